@@ -175,7 +175,7 @@ function createHub({ member, state, clock, log, problems }: ServicesOptions): Wa
       problems.note('large-revision', {
         what: 'a watch is cancelled, because one revision has too many events for it',
         cause:
-          'they do not fit into the memory budget. Its client is told that the revision is compacted',
+          'the events do not fit into the memory budget. The client is told that the revision is compacted',
         remedy: 'delete large ranges in parts, or give this member more memory',
         details: { key: from.slice(0, 200), revision },
       }),

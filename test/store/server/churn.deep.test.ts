@@ -41,10 +41,10 @@ const atOnce = 200;
 const TTL = 1_000_000;
 const long = { timeoutMs: 1000 * TTL };
 
-/** The log's tail and compiled code vary by this much, in bytes. */
+/** The tolerance for heap growth, in bytes. The in-memory Raft log and JIT-compiled code vary by this much. */
 const noiseBytes = 4_000_000;
 
-/** In bytes. */
+/** The memory that a member retains after garbage collection, in bytes. */
 type Retained = readonly [heap: number, buffers: number];
 
 class Churning {
@@ -139,7 +139,7 @@ const kinds: { readonly [name: string]: (at: Churning, n: number) => Promise<unk
     } else if (n % 3 === 2) {
       await new GrpcClient(socket, 'member').unary('/grpc.health.v1.Health/Check', Buffer.alloc(0));
     }
-    // A reset frees the port at once.
+    // Close with a TCP reset, which frees the local port immediately.
     socket.resetAndDestroy();
   },
 };
@@ -171,7 +171,7 @@ for (const [name, comeAndGo] of Object.entries(kinds)) {
   });
 }
 
-// A real login takes too long, because its password is hashed.
+// This test creates tokens directly, because password hashing makes real logins too slow.
 deepTest('memory stays flat while tokens are created and removed', async (context) => {
   const clock = new VirtualClock();
   const tokens = new Tokens(clock, 1000 * TTL);

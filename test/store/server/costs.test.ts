@@ -1,6 +1,6 @@
 /**
- * Counts the work of three simulated members for small requests. Unlike times, the counts are the same on each machine.
- * If one has changed on purpose, record the new one, and give the reason in the commit.
+ * Counts the work that three simulated members do for small requests. Unlike timings, these counts do not depend on the
+ * hardware. If a count changes on purpose, update its baseline, and give the reason in the commit message.
  */
 
 import assert from 'node:assert/strict';
@@ -51,11 +51,13 @@ const operations: Record<keyof typeof recorded, Operation> = {
 
 const repeats = 90;
 
-// Optimized code allocates less, and is ready after a time that depends on the machine.
+// Disable V8's optimizers, because optimized code allocates less, and when it takes over depends on the hardware.
 setFlagsFromString('--no-turbofan');
 setFlagsFromString('--no-maglev');
 
-/** Excludes the simulator and the test. Allocations in Node.js code are attributed to the caller. */
+/**
+ * Sums a heap profile's allocations, except the simulator's and the test's. Those in Node.js count for their caller.
+ */
 function productBytes(node: HeapProfiler.SamplingHeapProfileNode, isCallerProduct = false): number {
   const { url } = node.callFrame;
   const isProduct = url.startsWith('file:') ? /\/dist\/src\/(?!lab\/)/.test(url) : isCallerProduct;
@@ -102,7 +104,7 @@ for (const name of Object.keys(recorded) as (keyof typeof recorded)[])
         for (let count = 0; count < repeats / 3; count++) await operations[name](cluster, machine);
     };
 
-    // The first round also compiles all functions.
+    // The `countCalls` run also serves as a warm-up, so that compilation is not counted as allocation.
     const found = { ...(await countCalls(work)), kilobytes: (await allocatedBytes(work)) / 1000 };
 
     const { kilobytes, ...counts }: Costs = recorded[name];

@@ -21,7 +21,7 @@ export function drawOperation(random: Random, plain: PlainService): Operation {
   const rarely = (end = 2): number => (draw(4) === 0 ? draw(end) : 0);
   const oneOf = (texts: readonly string[]): string => texts[draw(texts.length)] ?? '';
   const pairs = [...plain.keyspace.after([]).values()];
-  /** Picks a value that an existing pair has, so that comparisons can succeed. */
+  /** Picks the revision of an existing key, so that comparisons can succeed. */
   const revision = (): number => {
     const pair = pairs[draw(pairs.length)];
     return (draw(2) > 0 ? pair?.modRevision : pair?.createRevision) ?? 0;
@@ -61,14 +61,14 @@ export function drawOperation(random: Random, plain: PlainService): Operation {
     return compareOf('', { ...range(), ...wanted, target, result });
   };
 
-  /** A transaction may write each key once. */
+  /** The keys not yet written, because a transaction may write each key only once. */
   const free = [...keys];
   const operation = (depth: number): Operation => {
     const kind = draw(10);
     if (kind < 5 && free.length > 0) {
       const [key = ''] = free.splice(draw(free.length), 1);
       if (kind < 4) return operationOf({ requestPut: put(key) });
-      // Within a transaction, only a range with an open end may have keys that are put.
+      // Within a transaction, a deleted range may overlap a put only if the range is open-ended.
       const deleted = depth === 0 ? range() : { key, rangeEnd: oneOf(['', '\0']) };
       return operationOf({ requestDeleteRange: { ...deleted, prevKv: draw(2) > 0 } });
     }

@@ -19,7 +19,7 @@ export const releases = {
   '0.5.0': 'd91ecdf177c7593a1730721f43e9518e9accdf12',
 } as const;
 
-/** `ownLevel` of 0.2.0, which is lower than that of this version. */
+/** The feature level of release 0.2.0, which is lower than this version's. */
 export const earlierLevel = 2;
 
 const root = repositoryFile('');
@@ -29,7 +29,7 @@ const isKnown = Object.values(releases).every(
 
 const advice = 'the clone lacks the commits of earlier releases: run `git fetch --unshallow`';
 
-/** Resolves to the program `raftwright` of the earlier version. It is deleted after the tests. */
+/** Builds an earlier release, and resolves to the path of its executable. The build is deleted after the tests. */
 export async function earlierVersion(commit: string = releases['0.2.0']): Promise<string> {
   return join(await buildRelease(commit, { raftwright: 'src/main.ts' }), 'bin/raftwright');
 }
@@ -53,7 +53,7 @@ export function extractRelease(commit: string, files: readonly string[]): string
 
 async function buildRelease(commit: string, entryPoints: Record<string, string>): Promise<string> {
   const directory = extractRelease(commit, ['bin', 'src', 'package.json']);
-  // As build/bundle.js does it, but without the compiler's checks and the pages.
+  // Bundle the release as build/bundle.js does, but without type checking or the web pages.
   await build({
     absWorkingDir: directory,
     entryPoints,

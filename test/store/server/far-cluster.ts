@@ -1,4 +1,4 @@
-/** Members on virtual time, with slow links between them. Clients are next to their member. */
+/** A simulated cluster with slow peer links, in virtual time. Clients reach their member without delay. */
 
 import assert from 'node:assert/strict';
 import { Hosts } from '../../../src/lab/ground/network/hosts.ts';
@@ -36,7 +36,7 @@ export class FarCluster {
     });
   }
 
-  /** Resolves when all members are ready. */
+  /** Bootstraps a cluster, and resolves when all members are ready. */
   static async found(options: FarOptions): Promise<FarCluster> {
     const cluster = new FarCluster(options);
     for (let count = 0; count < options.size; count++) cluster.add(options.size).start();
@@ -46,7 +46,7 @@ export class FarCluster {
     return cluster;
   }
 
-  /** Adds a machine whose flags name this many members. It does not run yet. */
+  /** Adds a simulated host, without starting it. Its `--initial-cluster` lists `size` members. */
   add(size: number): Machine {
     const { world, hosts } = this;
     const { flags = [] } = this.#options;

@@ -4,7 +4,7 @@ import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts
 import { copyVersions } from '../mvcc/copy-versions.ts';
 import { versionsInMemory } from '../mvcc/in-memory.ts';
 
-/** A machine without a disk that can resume from a snapshot. */
+/** An in-memory state machine that can be restored from a snapshot. */
 export class MachineInMemory extends StoreMachine {
   readonly #tables: { versions: Keyspace['versions'] };
 
@@ -14,7 +14,7 @@ export class MachineInMemory extends StoreMachine {
     this.#tables = tables;
   }
 
-  /** Takes the state of a machine, which may be this one. */
+  /** Restores this state machine from a snapshot of `from`, which may be itself. */
   install(from: StoreMachine, partBytes: number = Number.POSITIVE_INFINITY): void {
     const bytes = from.snapshot();
     this.#tables.versions = copyVersions(from.keyspace.versions);

@@ -116,7 +116,7 @@ class Follower {
     }
   }
 
-  /** Waits until it has seen these pairs, and nothing else. Ends the watch. */
+  /** Waits until the watch has seen exactly these key-value pairs, and then cancels it. */
   async end(kvs: readonly KeyValue[]): Promise<void> {
     const last = Math.max(...kvs.map(({ modRevision }) => modRevision));
     while (this.#seen < last) await new Promise((resolve) => setTimeout(resolve, 10));
@@ -190,7 +190,7 @@ test('a member that can no longer write its files exits and logs the reason', as
   const [port = 0] = await freePorts(1);
   const url = `http://127.0.0.1:${port}`;
   const flags = `--data-dir '${directory}' --listen-client-urls ${url} --log-level fatal`;
-  // No file may be longer than some kilobytes.
+  // Limit files to a few kilobytes, so that the member's writes fail.
   const script = `ulimit -f 8; exec '${repositoryFile('bin/raftwright')}' serve ${flags}`;
   const { status, stderr } = await run('/bin/sh', ['-c', script]);
   rmSync(directory, { recursive: true });
@@ -226,7 +226,7 @@ test('a member shuts down gracefully on a signal, exits with that signal, and re
   assert.equal(await members.kill(0, 'SIGTERM'), 'SIGTERM');
   const reason = await watchEnds;
   assert.equal(reason?.code, codes.unavailable);
-  // Clients do not hide etcd's own errors from their programs.
+  // The error must not be one of etcd's own, which client libraries pass to the application instead of retrying.
   assert.doesNotMatch(reason.message, /etcdserver/);
   await members.restart(0);
   assert.match(await put(), /a.*b/s);

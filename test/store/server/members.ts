@@ -1,4 +1,4 @@
-/** Members of a store as processes. */
+/** Runs the members of a test cluster as child processes. */
 
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
 import { Child, repositoryFile, run } from '../../support/process.ts';
 
-/** The command line of this version. */
+/** The path of this version's executable. */
 export const program: string = repositoryFile('bin/raftwright');
 
 const ready = /ready to serve client requests/;
@@ -128,13 +128,13 @@ export class Members {
     return join(this.directory, `n${at}`);
   }
 
-  /** Adds a member as an operator does, and resolves as `restart`. */
+  /** Adds a member through the API and starts it. Resolves when it is ready, or when its log matches `sign`. */
   async add(sign?: RegExp): Promise<void> {
     const [port = 0, peerPort] = await freePorts(2);
     const [name, peerURL] = [`n${this.ports.length}`, `http://127.0.0.1:${peerPort}`];
     const ask = () => post(this.ports[0], 'cluster/member/add', { peerURLs: [peerURL] });
     let answer = await ask();
-    // Members must have been connected for some seconds.
+    // Retry, because MemberAdd is rejected until the members have been connected for a few seconds.
     while (/unhealthy cluster/.test(String(answer.body['message']))) {
       await setTimeout(100);
       answer = await ask();
@@ -189,7 +189,7 @@ export class Members {
     return this.ports.map((port) => `127.0.0.1:${port}`).join();
   }
 
-  /** Resolves when the member logs that it is ready, or logs another expected line. */
+  /** Starts a member, and resolves when its log matches `sign`, which by default means that it is ready. */
   async restart(at: number, sign: RegExp = ready, env: Record<string, string> = {}): Promise<void> {
     this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])], {
       ...this.#env,

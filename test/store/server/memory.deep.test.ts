@@ -22,7 +22,7 @@ function askForAll(socket: Socket): void {
   stream.end();
 }
 
-/** What each client does. Those that read drop the bytes unseen. */
+/** The client behaviour in each phase of the test. Clients that read responses discard them without parsing. */
 const phases: { readonly [name: string]: (socket: Socket) => void } = {
   'ranges that are not read': (socket) => {
     askForAll(socket);

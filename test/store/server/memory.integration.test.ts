@@ -72,7 +72,7 @@ test('a write whose response would exceed the memory budget is rejected, and has
   assert.equal((await range({ key: 'mark' })).count, 1);
 });
 
-test('only the watch for which a revision is too large is cancelled', async () => {
+test('a revision with too many events cancels only the watch that would receive them', async () => {
   const watch = (createRequest: object): Promise<WatchResponse> =>
     new Promise((resolve, reject) => {
       const onMessage = (bytes: Buffer): void => {

@@ -24,7 +24,7 @@ test('etcdctl make-mirror copies all keys, and follows each change', {
   const [from, to] = [await Members.start(1), await Members.start(1)];
   const [source, target] = [await StoreClient.of(from), await StoreClient.of(to)];
   await writtenTo(source);
-  // The mirror copies keys in their order, and then changes in theirs. So this key arrives last.
+  // This key marks the end of the copy, because make-mirror copies existing keys in key order and then later changes.
   await source.put('the last', 'copied');
   const args = ['--endpoints', from.endpoints, 'make-mirror', to.endpoints];
   const mirror = new Child('etcdctl', args, { ETCDCTL_API: '3' });

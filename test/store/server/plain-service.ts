@@ -47,7 +47,7 @@ const missing = { version: 0, createRevision: 0, modRevision: 0, value: '', leas
 function holds(state: PlainState, comparison: Compare): boolean {
   const field = compareFields[comparison.target] ?? 'version';
   const found = within(state, comparison);
-  // All numbers of a missing key are 0, but it has no value.
+  // For a missing key, numeric fields compare as 0, and value comparisons always fail.
   if (found.length === 0 && field === 'value') return false;
   return (found.length === 0 ? [missing] : found).every((kv) => {
     const [actual, wanted] = [kv[field], comparison[field] ?? 0];
@@ -66,7 +66,7 @@ export class PlainService {
     return responseHeader.create({ revision });
   }
 
-  /** @throws RefusedRequest, and then nothing has changed */
+  /** Executes a request on the model. @throws RefusedRequest, leaving the state unchanged */
   answer(request: Operation): ResponseOp {
     // A put outside a transaction checks its lease first.
     if (request.requestPut !== undefined) this.#checkLease(request.requestPut);

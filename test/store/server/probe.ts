@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { collectAll } from '../../support/retained.ts';
 
 function retainedBytes(): string {
-  // Buffers are freed by the collection after the one that finds them.
+  // Run the garbage collector twice, because unreachable buffers are freed only by the second run.
   collectAll();
   collectAll();
   const { heapUsed, external } = process.memoryUsage();

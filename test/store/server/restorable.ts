@@ -26,7 +26,7 @@ export class Restorable {
     return new Restorable(members, list.map(({ name, peerURLs }) => `${name}=${peerURLs}`).join());
   }
 
-  /** Calls the first member, which must not refuse. */
+  /** Calls the first member's JSON gateway, and asserts that the call succeeds. */
   async post(
     path: string,
     request: object,
@@ -37,7 +37,7 @@ export class Restorable {
     return body;
   }
 
-  /** Returns the new revision. */
+  /** Puts a key, and returns the new revision. */
   async put(key: string, value: string, token?: string): Promise<number> {
     const { header } = await this.post('kv/put', { key: btoa(key), value: btoa(value) }, token);
     return Number((header as { readonly revision: string }).revision);
@@ -49,7 +49,7 @@ export class Restorable {
     await this.post('auth/enable', {});
   }
 
-  /** Returns a token of root. */
+  /** Logs in as root, and returns the auth token. */
   async logIn(): Promise<string> {
     return String((await this.post('auth/authenticate', root))['token']);
   }

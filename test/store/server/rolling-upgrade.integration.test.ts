@@ -1,4 +1,4 @@
-/** A cluster of an earlier release gets this version, one member at a time, while clients write. */
+/** Upgrades a cluster from an earlier release, one member at a time, while clients write. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,7 +9,7 @@ const text = (value: string): string => Buffer.from(value).toString('base64');
 
 type Body = { readonly [name: string]: unknown };
 
-/** Carries out a request at a member, however long the cluster needs for it. */
+/** Sends a request to a member, retrying until it succeeds. */
 async function call(port: number | undefined, path: string, request: object): Promise<Body> {
   for (;;) {
     const { status, body } = await post(port, path, request);
@@ -19,7 +19,8 @@ async function call(port: number | undefined, path: string, request: object): Pr
 }
 
 /**
- * Writes data that the two versions count differently: small keys, a deferred deletion, and a value that no read sees.
+ * Writes data whose size the two versions calculate differently: small keys, a deferred deletion, and a value that is
+ * never visible to reads.
  */
 async function write(port: number | undefined, round: number): Promise<void> {
   for (let from = 0; from < 1500; from += 100) {
@@ -51,7 +52,7 @@ test('no member diverges during a rolling upgrade, and all report the same datab
   const members = await Members.start(3, flags, [earlier, earlier, earlier]);
   members.setFlags(1, '--keys-in-memory-bytes', '100000000');
   let round = 0;
-  /** The member misses so much that it needs a snapshot. */
+  /** Restarts a member with the executable `next`, after enough missed writes that it needs a snapshot. */
   const restart = async (at: number, next: string): Promise<void> => {
     await members.kill(at);
     await write(members.ports[(at + 1) % 3], round++);

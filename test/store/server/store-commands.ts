@@ -1,4 +1,4 @@
-/** Random commands for the store's machine, and what clients can see of its state. */
+/** Generates random state machine commands, and reads the client-visible state. */
 
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import {
@@ -16,7 +16,7 @@ import { commandKinds, commandOf } from '../../../src/store/server/machine/comma
 import type { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../mvcc/requests.ts';
 
-/** A command of the log: one write, or a batch. */
+/** Generates a random log command: a single write, or a batch. */
 export function drawCommand(random: Random, machine: StoreMachine): Uint8Array {
   const length = nextInteger(random, 0, 5) === 0 ? nextInteger(random, 2, 6) : 1;
   return batchOf(Array.from({ length }, () => drawWrite(random, machine)));
@@ -65,7 +65,7 @@ export function drawWrite(random: Random, machine: StoreMachine): Uint8Array {
     return commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
   }
   if (kind === 18) {
-    // A member never grants the lease 0, which means none.
+    // Use odd lease IDs, to avoid 0, which means no lease.
     const request = { ID: 2n * BigInt(draw(1000)) - 999n, TTL: 60 };
     return commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode(request));
   }

@@ -7,7 +7,7 @@ import { Members, post, program } from './members.ts';
 
 const text = (value: string): string => Buffer.from(value).toString('base64');
 
-/** Carries out a request at a member, however long the cluster needs for it. */
+/** Sends a request to a member, retrying until it succeeds. */
 async function call(
   port: number | undefined,
   path: string,
@@ -16,7 +16,7 @@ async function call(
 ): Promise<{ readonly [name: string]: unknown }> {
   for (;;) {
     const { status, body } = await post(port, path, request, token);
-    // The attempt before may have had its effect.
+    // An "already exists" error counts as success, because an earlier attempt at this request may have been applied.
     if (status === 200 || /already/.test(String(body['message']))) return body;
     const passing = /timed out|no leader|leader changed|deadline|future revision/;
     assert.match(String(body['message']), passing, path);
@@ -78,7 +78,7 @@ for (const isEarlierLeader of [true, false]) {
 
     await members.kill(2);
     const running = members.ports.slice(0, 2);
-    // Either of the two may lead by now. Neither may keep the next entry that the third needs.
+    // Either running member may be leader, so both must compact their logs before the third is sure to need a snapshot.
     const ofBoth = (name: string): Promise<number[]> =>
       Promise.all(running.map((port) => metric(port, name)));
     const next = Math.max(...(await ofBoth('raft_last_log_index'))) + 1;
@@ -96,7 +96,7 @@ for (const isEarlierLeader of [true, false]) {
     const { body } = await post(first, 'maintenance/hashkv', {});
     for (const port of members.ports) {
       const request = { revision: body['hash_revision'] };
-      // The earlier version writes it as a string.
+      // Compare as strings, because the earlier version encodes the hash as a JSON string.
       const { hash } = await call(port, 'maintenance/hashkv', request);
       assert.equal(String(hash), String(body['hash']));
     }

@@ -8,7 +8,7 @@ import { earlierLevel, earlierVersion } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';
 import { Writers } from './writers.ts';
 
-/** Whether all members say that this is the level of the cluster. */
+/** Whether all members report this cluster feature level. */
 async function haveLevel({ ports }: Members, level: number): Promise<boolean> {
   const versions = ports.map(async (port) => {
     const response = await fetch(`http://127.0.0.1:${port}/version`);
@@ -43,7 +43,7 @@ async function change(
   await writers.grow();
 }
 
-test('members are upgraded one after the other, and lose no write', async () => {
+test('a rolling upgrade loses no writes', async () => {
   const earlier = await earlierVersion();
   const members = await Members.start(3, ['--snapshot-count', '50'], [earlier, earlier, earlier]);
   const ids = await idsOf(members);
@@ -77,7 +77,7 @@ test('a new member that runs an older version does not become a voter, and logs 
   while (!(await haveLevel(members, ownLevel)));
   members.program = await earlierVersion();
   await members.add(/too old for the cluster/);
-  // With a vote, it would stop the store.
+  // If the old member had become a voter, the cluster would lack a quorum for these writes.
   const writers = new Writers(members.ports.slice(0, 1));
   await writers.grow();
   await members.kill(1);

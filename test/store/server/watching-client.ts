@@ -11,13 +11,13 @@ import { type Watch, WatchHub } from '../../../src/store/server/watches/watch-hu
 
 export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** The watches of a machine, without real time. */
+/** Creates a watch hub for a state machine, with a fake clock. */
 export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub {
   return new WatchHub({
     keyspace: () => machine.keyspace,
     clock: {
       defer: queueMicrotask,
-      // Short waits take one turn, and long ones never end.
+      // Timers below one second fire on the next event loop turn, and longer ones never fire.
       after: (ms, action) => {
         if (ms < 1000) setImmediate(action);
         return () => {};
@@ -28,7 +28,7 @@ export function createHub(machine: StoreMachine, log: Log = () => {}): WatchHub 
   });
 }
 
-/** Passes an event of a machine on to its hub, and collects its garbage. */
+/** Forwards a state machine event to the watch hub, and runs garbage collection. */
 export function notifyHub(hub: WatchHub, machine: StoreMachine, { kind }: MachineEvent): void {
   if (kind === 'changed') hub.changed();
   if (kind === 'compacting') hub.beforeCompaction();
@@ -42,7 +42,7 @@ export function notifyHub(hub: WatchHub, machine: StoreMachine, { kind }: Machin
 export class WatchingClient {
   readonly from: string;
   readonly to: string | null;
-  /** The revisions that it could not see, because they were compacted first. */
+  /** The end of the revisions that this client missed, because they were compacted before it read them. */
   missedUntil = 0;
   isSlow = false;
   hub: WatchHub | null = null;

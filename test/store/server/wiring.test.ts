@@ -1,4 +1,6 @@
-/** The layering of the server holds at run time, too: a part gets its callbacks when it is constructed. */
+/**
+ * Checks that the server's components receive callbacks in their constructors, so that none can bypass the layering.
+ */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -41,7 +43,7 @@ test('the source scan for assignable callbacks finds exactly the hook fields and
 });
 
 // A call exists before its handler, and the interfaces of calls and exchanges require these fields.
-test('only per-request objects have assignable callbacks', () => {
+test("in the store's source, only per-request objects have callback fields that can be reassigned", () => {
   assert.deepEqual(findAll(hooksIn), [
     'server/http/json-call.ts: onCancel',
     'server/http/json-call.ts: onOver',

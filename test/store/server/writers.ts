@@ -23,7 +23,7 @@ export class Writers {
   constructor(ports: readonly number[], mark = '') {
     this.#ports = ports;
     this.#mark = mark;
-    // Also if the test fails.
+    // Stop the writers even if the test fails.
     after(() => {
       this.#isWriting = false;
     });

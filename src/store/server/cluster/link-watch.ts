@@ -39,7 +39,7 @@ export interface LinkState {
 class Link {
   failures = 0;
   /** Why the connection to the member fails; null while it works. */
-  outgoing: Failure | null = { kind: 'unreachable', reason: 'it has not answered yet' };
+  outgoing: Failure | null = { kind: 'unreachable', reason: 'the peer has not answered yet' };
   /** A rejection on the outbound connection, kept until that connection closes. */
   outboundRejection: Failure | null = null;
   /** Set while the member is connected to this one, with the address that it has reported. */

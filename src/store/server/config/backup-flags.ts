@@ -52,7 +52,7 @@ export function backupsOf(
       level: 'warn',
       msg: "the backups are inside the member's directory",
       fields: {
-        cause: 'they are lost when that directory is lost or emptied',
+        cause: 'the backups are lost when that directory is lost or emptied',
         remedy: phrase`put ${setting('backup-dir')} on another disk, or copy the backups to another machine`,
       },
     });

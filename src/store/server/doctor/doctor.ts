@@ -127,7 +127,7 @@ export class Doctor {
 }
 
 const hidden = {
-  cause: 'only root may see it',
+  cause: 'only root may see the cause',
   remedy: 'retry as root, or read the log of the member',
 };
 

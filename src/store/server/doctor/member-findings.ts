@@ -168,7 +168,7 @@ export function progressFindings(cluster: ClusterView, take: TakeProblems): Find
       return {
         what: `${name} runs, but its report has not arrived`,
         cause:
-          'it is overloaded or has just stopped, or its link to the member that was asked is cut',
+          'the member is overloaded or has just stopped, or its link to the member that was asked is cut',
         remedy: 'retry. If it persists, check its log, its load and the network',
       };
     }
@@ -184,11 +184,15 @@ export function progressFindings(cluster: ClusterView, take: TakeProblems): Find
     if (one.isLagging && !(isExplained && report?.leader === '')) {
       const what = `${name} lags ${counted(lag, 'entry', 'entries')} behind`;
       if (report?.problems.some(({ kind }) => kind === 'space'))
-        return { what, cause: 'it is short of disk space', remedy: 'add disk space, and retry' };
+        return {
+          what,
+          cause: 'the member is short of disk space',
+          remedy: 'add disk space, and retry',
+        };
       return {
         what,
         cause:
-          'it is catching up after a start or an outage, or its disk, CPU or network is too slow',
+          'the member is catching up after a start or an outage, or its disk, CPU or network is too slow',
         remedy:
           'retry in a minute. If the lag does not shrink, check its disk, its load and the network',
       };
@@ -196,7 +200,7 @@ export function progressFindings(cluster: ClusterView, take: TakeProblems): Find
     if (report?.leader !== '' || isExplained) return undefined;
     return {
       what: `${name} has no contact with the leader ${leader.name}`,
-      cause: 'it has just started, or messages between the two are lost or late',
+      cause: 'the member has just started, or its messages to and from the leader are lost or late',
       remedy: 'retry. If it persists, check the network between the two',
       ...logged,
     };
@@ -228,7 +232,7 @@ export function changeFindings({ members, leader, voters }: ClusterView): Findin
       found.push({
         severity: 'note',
         what: `${name} is a learner`,
-        cause: 'it was added with --learner, and does not count towards the quorum',
+        cause: 'the member was added with --learner, and does not count towards the quorum',
         remedy: `to give it a vote, run "raftwright ctl member promote ${hex(one)}"`,
       });
     }
@@ -236,7 +240,7 @@ export function changeFindings({ members, leader, voters }: ClusterView): Findin
       found.push({
         severity: 'attention',
         what: `${name} serves no clients`,
-        cause: 'it was drained',
+        cause: 'the member was drained',
         remedy: 'restart it',
       });
     }

@@ -123,7 +123,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     if (!member.machine.roster.get(member.node)?.isLearner) return null;
     return {
       what: 'this member is a learner',
-      cause: 'it was added as a learner',
+      cause: 'the member was added as a learner',
       remedy: phrase`to give it a vote, run "${etcdctl} member promote"`,
       fails: 'non_learner',
       quietMs: always,
@@ -137,7 +137,8 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     if (hasRole && !peers.guard.isRejoining && !peers.isRenewalDue) return null;
     return {
       what: 'this member has not finished joining',
-      cause: 'it must catch up before it becomes a voter, and the others must record its address',
+      cause:
+        'the member must catch up before it becomes a voter, and the others must record its address',
       remedy: 'keep all other members running until this one is ready',
       fails: 'non_learner',
       quietMs: 60_000,
@@ -281,9 +282,9 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
 };
 
 const stallCauses = {
-  partitioned: 'it has no leader, and the other voters may have one',
-  diskFull: 'it has no disk space for the log',
-  stalled: 'it does not keep up with the log',
+  partitioned: 'the member has no leader, and the other voters may have one',
+  diskFull: 'the member has no disk space for the log',
+  stalled: 'the member does not keep up with the log',
 } as const;
 
 function outageOf({ status, space }: HealthInputs): keyof typeof stallCauses {

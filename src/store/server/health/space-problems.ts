@@ -49,13 +49,13 @@ export function refusedPuts(volume: Volume, peer: string): Problem {
 
 export const stalled = (volume: Volume): Problem => ({
   what: 'the disk is full, and this member waits for space',
-  cause: `its reserve is used up, and it ${needOf(volume)}`,
+  cause: `the member's reserved disk space is used up, and it ${needOf(volume)}`,
   remedy: `stop any program that fills the disk, and ${moreSpaceFor(volume)}. The member then resumes automatically`,
 });
 
 export const compactionBlocked = (volume: Volume): Problem => ({
   what: 'this member lacks disk space to finish a compaction',
-  cause: `it writes new tables before it deletes old ones, and ${needOf(volume)}`,
+  cause: `the member writes new tables before it deletes old ones, and ${needOf(volume)}`,
   remedy: `${moreSpaceFor(volume)}. The member then resumes automatically`,
 });
 
@@ -69,7 +69,7 @@ export function cannotCatchUp(volume: Volume, { kind, bytes }: Shortfall): Probl
   }
   return {
     what: "this member lacks disk space for the leader's tables, and cannot catch up",
-    cause: `it keeps its own tables until it has all new ones, and ${needOf(volume, bytes)}`,
+    cause: `the member keeps its own tables until it has all new ones, and ${needOf(volume, bytes)}`,
     remedy: phrase`${moreSpaceFor(volume)}. If the leader's tables fit without its own, stop it, empty that directory, and start it with ${rejoinSetting}`,
   };
 }

@@ -28,7 +28,7 @@ const pollMs = 1000;
 /** The share of the quota at which compaction begins. The rest is headroom for writes that arrive meanwhile. */
 export const compactedShare = 0.95;
 
-/** The fraction of the history's revisions that one compaction drops: proactively, and when a write is waiting for space. */
+/** The fraction of the history that one compaction drops: proactively, and when a write is waiting for space. */
 const stepShares = { early: 1 / 4, urgent: 1 / 2 } as const;
 
 export class SpaceCompaction {

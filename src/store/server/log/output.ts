@@ -66,7 +66,7 @@ export class Output {
         const isStalled = (error as NodeJS.ErrnoException).code === 'EAGAIN';
         return this.#retry(isStalled ? 'its reader has stopped reading' : messageOf(error));
       }
-      if (written === 0) return this.#retry('it does not accept data');
+      if (written === 0) return this.#retry('the log output does not accept data');
       this.#waitingBytes -= written;
       if (written < first.length) this.#waiting[0] = first.slice(written);
       else this.#waiting.shift();

@@ -232,7 +232,7 @@ export class AuditLog {
   #noteLoss(): void {
     this.#options.problems.note('audit-log-gap', {
       what: 'the audit log loses lines',
-      cause: 'its file has failed, or is written more slowly than lines arrive',
+      cause: 'the audit log file cannot be written, or is written more slowly than lines arrive',
       remedy: 'put it on a fast disk with free space. Lines with LinesLost mark the gaps',
     });
   }

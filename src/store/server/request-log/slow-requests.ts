@@ -68,7 +68,7 @@ const causes = {
     remedy: 'reuse connections and tokens, instead of authenticating for each request',
   },
   everything: {
-    cause: 'it reads the whole history',
+    cause: 'the request reads the whole history',
     remedy: phrase`compact the history more often, for example by ${setting('auto-compaction-retention')}`,
   },
   load: {
@@ -76,15 +76,16 @@ const causes = {
     remedy: 'spread the clients over all members, or let them send fewer requests at once',
   },
   distance: {
-    cause: 'it waited for round trips to other members, which are far away',
+    cause: 'the request waited for round trips to other members, which are far away',
     remedy: phrase`raise ${setting('warning-unary-request-duration')} to three round trips or more`,
   },
   range: {
-    cause: 'its range may have many keys. If not, a disk, the network or the CPU was slow',
+    cause:
+      'the requested range may have many keys. If not, a disk, the network or the CPU was slow',
     remedy: 'use smaller ranges. If they are small, check the disks and the load of the members',
   },
   machine: {
-    cause: 'it waited for a disk, the network, the CPU, or a long request before it',
+    cause: 'the request waited for a disk, the network, the CPU, or a long request before it',
     remedy: phrase`check the disks and the load of the members. If such times are normal here, raise ${setting('warning-unary-request-duration')}`,
   },
 } as const;

@@ -150,8 +150,8 @@ export class SpaceReports {
 }
 
 /**
- * Parses a free space report. Returns null if it withdraws the previous one, and undefined for the other messages that 0.4.0
- * sends.
+ * Parses a free space report. Returns null if it withdraws the previous one, and undefined for the other messages that
+ * version 0.4.0 sends.
  */
 export function parseReport(bytes: Uint8Array): SpaceReport | null | undefined {
   try {

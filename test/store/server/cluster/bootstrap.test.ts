@@ -24,7 +24,7 @@ const ofRejoining = `{"checksum":"78334cde",
 }
 `;
 
-test('a rejoining member needs no cluster.json until it has published its own details', () => {
+test('a missing cluster.json counts as corruption only after a rejoining member has published its name and URLs', () => {
   const stored = readBootstrap({ dataDir: 'data' }, { ...realFiles, read: () => ofRejoining });
   assert.ok(stored?.published);
   const facts = { identity: { format: 1, store: 's', node: 'a', cluster: 'c' }, record: null };

@@ -35,7 +35,7 @@ const names = (members: readonly MemberMessage[]): string =>
     .sort()
     .join(' ');
 
-/** Removes a member, however long the cluster needs for it. */
+/** Removes a member, retrying until the cluster accepts the removal. */
 async function remove(port: number | undefined, id: unknown): Promise<void> {
   while ((await list(port)).some(({ ID }) => ID === id)) {
     await post(port, 'cluster/member/remove', { ID: id });
@@ -60,7 +60,7 @@ test('a store grows from one member to three, and loses no write on the way', as
   await writing;
   assert.equal(names(await list(members.ports[2])), 'n0 n1 n2');
   const range = { key: 'AA==', range_end: 'AA==', count_only: true };
-  // The first member is not needed any more.
+  // Once both new members are voters, the cluster must survive the loss of the first member.
   while ((await list(members.ports[1])).some(({ isLearner }) => isLearner));
   await members.kill(0);
   for (;;) {
@@ -131,7 +131,7 @@ test('concurrent removals of the last two members do not leave the cluster empty
   assert.deepEqual([...roster.removed], ['a']);
 });
 
-test('a member without its data is refused, and replaced by a new one', async () => {
+test('a member that lost its data directory cannot restart, but can be replaced by a new member', async () => {
   const members = await Members.start(3);
   await members.kill(2);
   rmSync(members.dataOf(2), { recursive: true });
@@ -147,7 +147,7 @@ test('a member without its data is refused, and replaced by a new one', async ()
   await members.restart(0);
 });
 
-test('a member without its own data is rejected, even if the others lack a quorum without it', async () => {
+test('a member with an empty or copied data directory is rejected, even if the others lack a quorum without it', async () => {
   const members = await Members.start(3);
   await members.kill(1);
   await members.kill(2);
@@ -261,7 +261,7 @@ test('a removed member exits once its removal is committed, even if it was offli
   const away = addressBook('b', new Roster(), () => ended.push('away'));
   const connect = async (): Promise<void> => {
     for (const removed of [present, away]) {
-      // A member that was added just now does not know it.
+      // A rejection by a newly added peer that does not know this member yet is not a removal.
       assert.ok(!removed.isRemoval('b is no peer of x, which was not told its address'));
       assert.ok(!removed.isRemoval('b was removed from the cluster y'), 'that is another cluster');
       other.tidy();

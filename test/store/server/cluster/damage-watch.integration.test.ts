@@ -1,4 +1,4 @@
-/** Members that find damage while they run. All three are in this process, so that a test can set their scrubs. */
+/** Corruption found at run time. The three members run in this process, so that tests can configure their scrubbers. */
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -20,7 +20,7 @@ async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
 
 interface StartOptions {
   readonly flags?: readonly string[];
-  /** Default: so short that the scrub finds damage at once. */
+  /** The scrubber's pause. The default is so short that corruption is found immediately. */
   readonly scrubPauseMs?: number;
   readonly wrapNetwork?: (network: Network) => Network;
 }
@@ -51,7 +51,7 @@ class TestMember {
     await this.member.ready;
   }
 
-  /** Changes a bit of the log that was read at the start. */
+  /** Corrupts a part of the WAL that the member has already read at startup. */
   damage(): void {
     const file = fs.openSync(join(this.directory, '0000000001.wal'), 'r+');
     fs.writeSync(file, 'rot', 300);
@@ -126,7 +126,7 @@ test('a corrupt leader transfers leadership, is not ready, and heals after a res
   assert.deepEqual([await keysAt(a.port), await alarmsAt(b)], [['kept'], []]);
 });
 
-test('when a repair request uncovers corruption on a peer, no files are quarantined until the operator acts', async (t) => {
+test('if a second member turns out to be corrupt during a repair, neither quarantines its files until the operator acts', async (t) => {
   const [a, b, c] = await threeMembers(t);
   const unscrubbed = { ...rejoin, scrubPauseMs: 1e9 };
   await Promise.all([a.start(rejoin), b.start(unscrubbed), c.start(rejoin)]);
@@ -137,7 +137,7 @@ test('when a repair request uncovers corruption on a peer, no files are quaranti
   assert.deepEqual([a.healings, b.healings], [0, 0]);
   await put(c.port, 'later');
 
-  // The steps of docs/store/damage.md.
+  // Follow the recovery steps in docs/store/damage.md.
   await a.member?.stop();
   fs.renameSync(a.directory, `${a.directory}.old`);
   await a.start(rejoin);
@@ -175,7 +175,7 @@ test("a member whose keys diverge heals itself once, even if its directory also 
   assert.ok(fs.existsSync(join(c.directory, 'member', 'snap')));
 });
 
-test('corruption on all members takes none out of service, and the warning clears when it is fixed', async (t) => {
+test('if all members are corrupt, all keep serving, and the warning clears once the corruption is fixed', async (t) => {
   const sites = await threeMembers(t);
   const [a, b, c] = sites;
   await Promise.all(sites.map((site) => site.start()));

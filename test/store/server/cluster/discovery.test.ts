@@ -23,7 +23,7 @@ const parse = (...args: string[]) =>
   parseMemberFlags([`--data-dir=${join(empty, 'none')}`, ...args], {});
 const discover = (...args: string[]) => withDiscovered(parse(...args), realClock, () => {});
 
-/** @param records the hosts of each name, all with port 1 */
+/** A fake DNS resolver. `records` maps each SRV name to its target hosts, which all use port 1. */
 function names(records: { [name: string]: string[] }, settings = ''): Resolver {
   const hosts: { [host: string]: string[] } = { a: ['10.0.0.1'], alias: ['10.0.0.1'] };
   return {
@@ -76,7 +76,7 @@ test('a member discovered through DNS uses the node ID that its peers derive for
   assert.deepEqual([node, first], ['a:1', ['a:1']]);
 });
 
-test('empty or auxiliary discovery flags do not enable discovery, and two bootstrap methods are rejected', () => {
+test('discovery stays off unless a flag selects a method, and combining two bootstrap methods is an error', () => {
   const idle = ['discovery=', 'discovery-srv=', 'discovery-fallback=proxy', 'discovery-user=u'];
   assert.equal(parse(...idle.map((flag) => `--${flag}`)).discovery, null);
   const srv = '--discovery-srv=x';

@@ -93,7 +93,7 @@ test('leadership returns to a high-latency preferred leader while clients write'
   const cluster = await FarCluster.found({ size: 3, flags, linkOf: () => ({ roundTripMs: 600 }) });
   const [preferred, other] = cluster.machines as [Machine, Machine];
   preferred.kill(false);
-  // Large enough not to wait for the batch before.
+  // The value is large enough that each put is proposed without waiting for the previous write batch.
   const request = putRequest.encode({ key: 'a', value: 'x'.repeat(140_000) });
   await cluster.pass(10_000);
   cluster.world.clock.every(
@@ -104,7 +104,7 @@ test('leadership returns to a high-latency preferred leader while clients write'
   await cluster.until('the move', () => memberAt(other).replica.leader === 'n1', 30_000);
 });
 
-test("with etcd's timer flags, a member is isolated after two to three election timeouts", async () => {
+test('with --election-timeout set, a member without a leader considers itself isolated after two to three timeouts', async () => {
   const cluster = await FarCluster.found({ size: 3, flags: timerFlags, linkOf: () => ({}) });
   const [, follower] = cluster.byRole;
   const member = memberAt(follower);

@@ -1,4 +1,4 @@
-/** Members whose files are damaged, as processes. */
+/** Self-healing of member processes whose files are corrupt. */
 
 import assert from 'node:assert/strict';
 import {
@@ -25,7 +25,7 @@ function flipBitSync(path: string, offset = 700): void {
   writeFileSync(path, bytes);
 }
 
-/** Members that all have twenty keys. */
+/** Starts a cluster, and replicates twenty keys to all members. */
 async function startWithKeys(count: number, flags: readonly string[] = []): Promise<Members> {
   const members = await Members.start(count, flags);
   for (let at = 0; at < 20; at++) await put(members.ports[0], `key-${at}`);
@@ -98,7 +98,7 @@ test('a member heals at most three times a day, unless the operator deletes the 
     mkdirSync(join(directory, 'damaged', `${number}-${time}`), { recursive: true });
     writeFileSync(join(directory, 'damaged', `${number}-${time}`, 'damage.txt'), '');
   }
-  // The file that has the addresses of the others.
+  // Corrupt members.json, which stores the peers' addresses.
   writeFileSync(join(directory, 'members.json'), '{"clus');
   const refusal = await members.refusal(2);
   assert.match(refusal, /members\.json is damaged.*replace its disk.* delete \S+\/damaged/);
@@ -107,7 +107,7 @@ test('a member heals at most three times a day, unless the operator deletes the 
   assert.equal((await keysAt(members.ports[2])).length, 20);
 });
 
-test('a log in --wal-dir is quarantined there, and stays linked to the quarantined data directory', async () => {
+test('a corrupt log in --wal-dir is quarantined inside that directory, and stays linked to the quarantined data directory', async () => {
   const members = await startWithKeys(3, ['--rejoin']);
   const walDir = join(members.directory, 'wal');
   await members.kill(2);
@@ -145,7 +145,7 @@ test('a corrupt voter in a two-member cluster does not claim that it will heal, 
   assert.equal((await keysAt(members.ports[1])).length, 20);
 });
 
-test('the doctor diagnoses members that were wiped too quickly, and the old directory restores the quorum', async () => {
+test('the doctor reports quorum loss after members are wiped in quick succession, and an old data directory restores the quorum', async () => {
   const members = await startWithKeys(3, ['--rejoin']);
   await Promise.all([members.kill(1), members.kill(2)]);
   for (const at of [1, 2]) {

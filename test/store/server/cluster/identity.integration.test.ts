@@ -35,13 +35,13 @@ test('two clusters stay intact when one reuses a peer address of the other', asy
   assert.notEqual(ofA.member_id, ofB.member_id);
 });
 
-test('a member started on a stale copy exits with a remedy, and its current directory is still accepted', async () => {
+test('a member started on a stale copy of its data directory exits with advice, and can still start on the current one', async () => {
   const members = await Members.start(3);
   const [own, copy] = [members.dataOf(2), `${members.dataOf(2)}.copy`];
   await members.kill(2);
   cpSync(own, copy, { recursive: true, filter: isData });
   await members.restart(2);
-  // Without n1, the write needs n2, and n0 knows that it has acknowledged it.
+  // With n1 down, n2 must acknowledge the write, so n0 can later detect that n2's copied directory lacks it.
   await members.kill(1);
   await put(members.ports[0], 'x');
   await members.kill(2, 'SIGTERM');
@@ -91,7 +91,7 @@ test('a wiped initial member whose flags list only itself abandons its empty clu
   assert.deepEqual(await keysAt(members.ports[0]), ['x']);
 });
 
-test('a member that was refused while it was empty joins when it is added again', async () => {
+test('a member rejected for its empty data directory can join after it is added again', async () => {
   const members = await Members.start(3, ['--strict-reconfig-check=false']);
   for (const at of [0, 1, 2]) await members.kill(at);
   rmSync(members.dataOf(2), { recursive: true });
@@ -121,10 +121,10 @@ test('members join and restart without --initial-cluster-token', async () => {
 });
 
 for (const how of ['new', 'exchanged', 'new, and known only to later members']) {
-  test(`all members move at once to addresses that are ${how}`, async () => {
+  test(`the cluster recovers when all members restart at once with peer addresses that are ${how}`, async () => {
     const members = await Members.start(3);
     await put(members.ports[0], 'x');
-    // A member notes its address soon after its start.
+    // Wait until each member has recorded its published address in members.json.
     for (const at of [0, 1, 2]) while (!members.hasPublished(at)) await setTimeout(20);
     const urls =
       how === 'exchanged'

@@ -12,7 +12,7 @@ import { Problems } from '../../../../src/store/server/log/problems.ts';
 const minuteMs = 60_000;
 const flagsOf = (line: string) => parseMemberFlags(line.split(' '), {});
 
-test('a member waits until its listen host name resolves to its own machine', async () => {
+test('a member waits until its listen host name resolves to a local address', async () => {
   const clock = new VirtualClock();
   const flags = flagsOf(
     '--listen-peer-urls http://pod:2380 --listen-metrics-urls http://[::1]:1,http://localhost:2',
@@ -52,7 +52,7 @@ for (const [url, more, minutes] of [
   });
 }
 
-test('a member does not rejoin by name a cluster that has a different token', () => {
+test('a rejoining member is not matched by name in a cluster with a different --initial-cluster-token', () => {
   const member = { node: 'a', name: 'a', peerURLs: ['http://a.test:2380'], hasStarted: true };
   const found = { cluster: 'test', isNewest: true, first: ['a'], members: [member] };
   const line = '--name a --initial-cluster a=http://a.live:2380 --initial-cluster-state existing';

@@ -1,4 +1,4 @@
-/** New commands wait until all members understand them. */
+/** Feature levels: new kinds of log commands are used only once all members support them. */
 
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { eventLoopClock, freeAddresses, openTestNode } from '../../../transport/
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { Members } from '../members.ts';
 
-/** The leader "a" of three members, and the state that all of them have. */
+/** Creates the leader "a" of a three-member cluster, with one state machine that stands for all members. */
 function leader() {
   const clock = new VirtualClock();
   const machine = new StoreMachine(keyspaceInMemory);
@@ -91,7 +91,7 @@ test("a peer's actual version is derived from its feature level if it misreports
   assert.equal(versionOf(5, '0.4.0'), '0.4.0');
 });
 
-test('a command that is too long for an older member is refused', async () => {
+test('a command above the message size limit of an older member is rejected', async () => {
   const { machine, put } = leader();
   machine.roster.raise({ level: 3, members: [] });
   assert.equal(await put(), 'OK');
@@ -120,7 +120,7 @@ test('a member stops applying the log at a feature level that it does not suppor
   assert.throws(() => new Roster({ members: [], removed: [], level }), remedy);
 });
 
-test('a member that is too old for its cluster does not start, and changes nothing', async () => {
+test('a member whose version is too old for its cluster refuses to start, and changes no files', async () => {
   const members = await Members.start(1);
   await members.kill(0);
   const path = join(members.dataOf(0), 'members.json');
@@ -130,7 +130,7 @@ test('a member that is too old for its cluster does not start, and changes nothi
   assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), newer);
 });
 
-test('a member that is too old for a cluster does not join it', async (t) => {
+test('a member whose version is too old for a cluster refuses to join it', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const known = { cluster: 'x', isNewest: true, first: ['a'], members: [], level: ownLevel + 1 };
   const introduction = async (): Promise<string> => JSON.stringify(known);
@@ -148,8 +148,8 @@ test('a member that is too old for a cluster does not join it', async (t) => {
   );
 });
 
-test('every command kind added since feature levels declares its required level', () => {
+test('every log command kind newer than feature level 0 declares the level that it requires', () => {
   const newer = Object.values(commandKinds).filter((kind) => kind > commandKinds.level);
-  // This version only reads `puts`.
+  // `puts` needs no declared level, because this version never writes it.
   assert.deepEqual([commandKinds.puts, ...neededLevels.keys()], newer);
 });

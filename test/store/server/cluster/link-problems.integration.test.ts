@@ -1,4 +1,4 @@
-/** Real connections fail, and the reason that the network gives leads to the right remedy. */
+/** Makes real peer connections fail, and checks the advice that is logged for each cause. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -77,7 +77,7 @@ async function served(t: TestContext, server: Server): Promise<string> {
   return addressOf(await listening(server));
 }
 
-test('a closed port, a silent port and an HTTP port each produce the matching remedy', async (t) => {
+test('dialling a closed port, a silent port or an HTTP port as a peer each yields specific advice', async (t) => {
   assert.match(await remedyAt((await freeAddresses('a'))['a'] ?? ''), /^start a/);
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
   assert.match(await remedyAt(await served(t, silent), undefined, eventLoopClock), /not stopped/);
@@ -105,7 +105,7 @@ for (const [what, asCaller, asCalled, remedy] of [
 ] as const) {
   const about = (who: string): RegExp => new RegExp(remedy.source.replace('WHO', who));
 
-  test(`an inbound peer whose certificate ${what} is rejected, and both sides report the remedy`, async (t) => {
+  test(`an inbound peer whose certificate ${what} is rejected, and both sides report how to fix it`, async (t) => {
     const ca = asCaller === foreign ? own.cert : asCaller.cert;
     const node = await nodeWith(t, { ...own, ca });
     assert.match(await remedyAt(node.address, { ...asCaller, ca: own.cert }), about('this member'));
@@ -146,7 +146,7 @@ test('an inbound connection that never starts its handshake is closed without a 
   assert.deepEqual(node.faults, []);
 });
 
-test('synthetic network errors map to their remedies', () => {
+test('each simulated peer connection error yields the matching advice for the operator', () => {
   for (const [code, remedy] of [
     ['ENOTFOUND', /DNS/],
     ['EHOSTUNREACH', /firewall/],
@@ -158,7 +158,7 @@ test('synthetic network errors map to their remedies', () => {
   }
 });
 
-test('the remedy for a rejected connection does not depend on names in the error message', () => {
+test('a rejected peer connection is classified correctly, whatever names its error message contains', () => {
   for (const name of ['a', 'certificate has expired', 'timed out', 'too old', 'the caller']) {
     for (const [reason, remedy] of [
       [`this is node ${name}, and not b`, /leads to the wrong member/],

@@ -14,7 +14,7 @@ const cause = new ConnectionFault(
 const closedPort = { reason: cause.message, cause };
 const expired = { reason: 'the certificate of the caller has expired' };
 
-/** A member that is connected with b, whose name is bert. */
+/** Creates a link monitor that is connected to node b, whose member name is bert. */
 function connected() {
   const world = recordProblems();
   const peers = new Map([['b', url]]);
@@ -97,7 +97,7 @@ for (const [name, reason] of [
   ['b', expired.reason],
   ['new', 'new is no peer of a, which was not told its address'],
 ] as const) {
-  test(`rejected inbound connections are reported only if they persist, and not as a member's fault: ${reason}`, async () => {
+  test(`rejected inbound connections are reported only if they persist, and are not blamed on a member: ${reason}`, async () => {
     const { clock, links, lines } = connected();
     clock.every(2000, () => links.noteInboundRejected({ host: '10.0.0.7', name }, { reason }));
     await clock.advance(name === 'b' ? 4000 : 9000);

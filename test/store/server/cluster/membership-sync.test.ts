@@ -1,4 +1,4 @@
-/** The leader makes Raft's membership follow the roster. */
+/** The leader reconciles the Raft configuration with the member list that clients have requested. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

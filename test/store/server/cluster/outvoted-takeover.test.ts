@@ -7,7 +7,7 @@ import type { Answer } from '../../../../src/store/server/cluster/introduction.t
 import { bootstrapIfOutvoted } from '../../../../src/store/server/cluster/outvoted-takeover.ts';
 import { realFiles } from '../../../../src/store/server/directory/text-files.ts';
 
-/** members.json as a takeover of 0.4.0 writes it, without its checksum. */
+/** members.json as version 0.4.0 writes it when migrating from etcd, without the checksum. */
 const stored = `{
   "cluster": "etcd continued as 1",
   "node": "a",
@@ -38,7 +38,7 @@ const majority: Answer = {
   etcdLog: { cluster: 'e7', lastChange: 18, committedChange: 17 },
 };
 
-/** members.json of the same member when it has dropped its state. */
+/** The expected members.json after the member has discarded its state to join the majority. */
 const storedAfter = `{
   "cluster": "etcd continued as 2",
   "node": "a",
@@ -49,11 +49,11 @@ const storedAfter = `{
   "isOutvoted": true
 }`;
 
-test('after an etcd takeover, a member with a different log joins a majority that has all its committed entries', () => {
+test('after migration from etcd, a member with a different log joins a majority that has all its committed entries', () => {
   assert.deepEqual(bootstrapIfOutvoted(own, [majority]), read(storedAfter));
 });
 
-test('after an etcd takeover, a member keeps its state unless a majority is known to have its committed entries', () => {
+test('after migration from etcd, a member keeps its state unless a majority is known to have its committed entries', () => {
   for (const other of [
     { isNewest: false },
     { cluster: own.cluster },

@@ -12,7 +12,7 @@ import { integrationTest } from '../../../support/tiers.ts';
 import { Members, post } from '../members.ts';
 import { headerAt } from '../operator.ts';
 
-/** The member a, which follows b and is up to date. */
+/** Creates member a as an up-to-date follower of leader b. */
 function setUp(preferredLeader = 'a') {
   const clock = new VirtualClock();
   const status = {
@@ -50,7 +50,7 @@ function setUp(preferredLeader = 'a') {
 }
 
 for (const index of ['durableIndex', 'appliedIndex'] as const) {
-  test(`the preferred leader requests leadership only while its ${index} keeps up`, async () => {
+  test(`the preferred leader requests leadership only while its ${index} keeps up with the leader's log`, async () => {
     const { clock, status, asks } = setUp();
     status[index] = 4;
     await clock.advance(60_000);
@@ -100,14 +100,14 @@ test('a preferred leader with corrupt keys does not request leadership', async (
   assert.deepEqual(asks, []);
 });
 
-test('if two members both claim to be preferred, the current leader stays and logs a warning', () => {
+test('if two members both claim to be the preferred leader, the current leader stays and logs a warning', () => {
   const { status, transfers, problems, preference } = setUp();
   status.role = 'leader';
   preference.receive('b');
   assert.deepEqual([transfers, problems.open[0]?.peer], [[], 'b']);
 });
 
-test('a --preferred-leader that is not a voter is reported until it becomes one', async () => {
+test('a warning is raised while --preferred-leader does not name a voter', async () => {
   const { clock, roster, problems } = setUp('c');
   await clock.advance(5000);
   assert.equal(problems.open[0]?.remedy, 'name one of a, b, or leave the flag out');

@@ -1,4 +1,4 @@
-/** Changes of members are refused without an effect, or are shown as pending. */
+/** The quorum checks that reject unsafe membership changes. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import {
   type Voter,
 } from '../../../../src/store/server/cluster/reconfiguration.ts';
 
-/** A letter for each voter: healthy, just connected, down, or never started. */
+/** Builds voters from a string with one letter per voter: healthy, just connected, down, or never started. */
 const votersOf = (letters: string): Voter[] =>
   [...letters].map((letter, at) => ({
     node: `n${at}`,

@@ -104,7 +104,7 @@ test('an auto-detected peer URL replaces an earlier auto-detected one, but not o
   assert.deepEqual(['http://0.0.0.0:2', 'http://h:2'].map(isPublishedOver), [true, false]);
 });
 
-test('listen URLs share a socket only if that enables no protocol that was not requested', () => {
+test('listen URLs share a socket unless that would expose plaintext or TLS on an address where it was not requested', () => {
   const sockets = (...urls: string[]): string[] =>
     bindingsOf(urls).map(({ address, hasPlain, hasTls }) =>
       [addressText(address), hasPlain ? 'plain' : [], hasTls ? 'tls' : []].flat().join(' '),
@@ -124,7 +124,7 @@ test('listen URLs share a socket only if that enables no protocol that was not r
   );
 });
 
-test('a peer URL converts to a host and a TLS flag and back, and to a dial address', () => {
+test('a peer URL round-trips through its host and TLS flag, and converts to a dial address', () => {
   for (const url of [
     'http://unix:1',
     'https://[::1]:443',

@@ -37,7 +37,7 @@ test('invalid or incomplete backup flags are rejected with the reason', () => {
   assert.throws(() => parsed('--name a', { ETCD_BACKUP_KEEP: '3' }), /ETCD_BACKUP_KEEP: --backup/);
 });
 
-test('backups inside the data directory get a warning', () => {
+test('a --backup-dir inside the data directory causes a warning', () => {
   assert.match(`${parsed('--data-dir d --backup-dir d/b').remarks[0]?.msg}`, /backups are inside/);
   assert.deepEqual(parsed('--data-dir d --backup-dir d2').remarks, []);
 });

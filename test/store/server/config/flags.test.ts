@@ -22,7 +22,7 @@ test('a single-member cluster may have several URLs', () => {
   assert.deepEqual([...flags.initialCluster], [['default', urls]]);
 });
 
-test('a member can join before another one that was added has started', () => {
+test('a joining member accepts an --initial-cluster that lists another added member without a name', () => {
   const flags = ['--name=n3', '--initial-cluster=n1=http://h:1,=http://h:2,n3=http://h:3'];
   const joining = parseMemberFlags([...flags, '--initial-cluster-state=existing'], {});
   assert.deepEqual([...joining.initialCluster.keys()], ['n1', 'n3']);
@@ -84,7 +84,7 @@ test('empty environment variables and Kubernetes service variables are ignored',
   assert.deepEqual(parseMemberFlags([], env), parseMemberFlags([], {}));
 });
 
-test('unknown ETCD_ variables cause a warning, or an error if they look like a critical misspelling', () => {
+test('unknown ETCD_ variables cause a warning, or an error if they look like a misspelled ETCD_DATA_DIR', () => {
   const image = { ETCD_VERSION: '3.6.1', ETCD_UNSUPPORTED_ARCH: 'arm64', ETCD_VERIFY: 'all' };
   const { remarks, ...rest } = parseMemberFlags([], { ...image, ETCD_NAME: 'default' });
   const named = remarks.map(({ fields }) => fields['environment-variable']);

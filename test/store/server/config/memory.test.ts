@@ -23,7 +23,7 @@ test('the memory budget never exceeds the container limit or the heap limit', (t
   assert.deepEqual([budgetBytes, cacheBytes, memtableBytes], [2 ** 28, 2 ** 24, 2 ** 22]);
 });
 
-test('flags for individual memory limits override the values derived from the budget', () => {
+test('flags for individual memory limits override the values derived from --memory-bytes', () => {
   const flags = ['--memory-bytes=256M', '--keys-in-memory-bytes=0', '--memtable-bytes=2K'];
   const { cacheBytes, memtableBytes, tableBytes } = memoryOf(...flags);
   assert.deepEqual([cacheBytes, memtableBytes, tableBytes], [0, 2048, 1024]);

@@ -71,7 +71,7 @@ test('a flag value of 0 selects the default', () => {
   assert.deepEqual(parse(...names.map((name) => `--${name}=0`)), parse());
 });
 
-test('a compaction retention may be long, and a duration is not treated as a revision count', () => {
+test('--auto-compaction-retention accepts long durations, and never treats a duration as a revision count', () => {
   const flag = '--auto-compaction-retention=720h';
   const expected = { mode: 'periodic', ms: 720 * 3_600_000 };
   assert.deepEqual(parse(flag, '--auto-compaction-mode=').retention, expected);

@@ -41,7 +41,7 @@ test('empty TLS flags enable nothing, and are not logged', () => {
   assert.deepEqual([clientTls, peerTls, undoneChecks.size, remarks], [null, null, 0, []]);
 });
 
-test('client certificates are required as in etcd, and a port that stays open despite a flag is reported', () => {
+test('client certificates are required as in etcd, with a warning if a requested certificate check has no effect', () => {
   const table: [flags: string, side: 'client' | 'peer', isDemanded: boolean, told: RegExp][] = [
     [`${clients} ${clientPair}`, 'client', false, /^$/],
     [`${clients} ${clientPair} --trusted-ca-file=a`, 'client', true, /^$/],

@@ -88,7 +88,10 @@ function documentOf(random: Random): string {
   });
 }
 
-/** The library differs from etcd: at empty lines after an escaped line end, and at a line in quotes that begins with #. */
+/**
+ * Matches YAML that the `yaml` package and etcd parse differently: empty lines after an escaped line break, and a
+ * quoted line that begins with #.
+ */
 const unlikeEtcd = /\\\n[ \t]*\n|['"].*\n *#.*['"]/s;
 
 const rounds = isDeep ? 100_000 : 1000;

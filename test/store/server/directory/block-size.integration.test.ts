@@ -22,11 +22,11 @@ function withoutPrograms(t: TestContext): string {
   return path;
 }
 
-test('the block size that Node.js reports is used', () => {
+test('the file system block size comes from statfs if Node.js reports frsize', () => {
   assert.equal(blockBytesOf('/', { ...virtiofs, frsize: 16_384 }), 16_384);
 });
 
-test('the transfer size is not mistaken for the block size', onLinux, () => {
+test("a file system's optimal transfer size is not mistaken for its block size", onLinux, () => {
   const { type, bsize } = statfsSync('/proc');
   assert.equal(blockBytesOf('/proc', { type, bsize: 2 ** 20 }), bsize);
 });

@@ -29,7 +29,7 @@ const stored = `{"checksum":"485b83bf",
 
 const read = (text: string) => readBootstrap({ dataDir: '/d' }, { ...realFiles, read: () => text });
 
-test('members.json keeps its format', () => {
+test('members.json keeps the on-disk format of version 0.4.0', () => {
   assert.equal(stringifyWithChecksum(bootstrap, 2), stored);
   assert.deepEqual(read(stored), bootstrap);
 });
@@ -51,7 +51,7 @@ test('no flipped bit or truncation of members.json is misread', () => {
   }
 });
 
-test('0.3.0 and an operator can rewrite members.json', () => {
+test('members.json is still accepted after version 0.3.0 or an operator has rewritten it', () => {
   const moved = { ...bootstrap, addresses: { n1: 'other:2380' } };
   assert.deepEqual(
     read(`${JSON.stringify({ ...JSON.parse(stored), ...moved }, null, 2)}\n`),

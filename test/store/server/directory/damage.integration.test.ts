@@ -80,7 +80,7 @@ const putKeys = async (from: number, to: number): Promise<void> => {
   }
 };
 
-// The first keys are in tables, and the others in several segments.
+// Prepare a data directory with the older keys in SSTables, and the newer ones in several WAL segments.
 before(async () => {
   const first = await start(['--snapshot-count=5', '--auto-compaction-retention=10s']);
   await first.member.ready;
@@ -114,7 +114,7 @@ async function tableOfSnapshot(): Promise<string> {
 const changed = (bytes: Buffer, at: number): Buffer =>
   bytes.length === 0 ? Buffer.from('x') : Buffer.from(bytes).fill((bytes[at] ?? 0) ^ 1, at, at + 1);
 
-/** The middle of the part that is in use. */
+/** The offset of the middle of a file's used part. */
 const middleOf = (bytes: Buffer): number =>
   Math.floor((bytes.findLastIndex(Boolean) + 1 || bytes.length) / 2);
 
@@ -182,7 +182,7 @@ interface Row {
   readonly name: string;
   readonly file?: () => string | Promise<string>;
   readonly ways?: readonly Way[];
-  /** Null skips that check. */
+  /** The expected result of the scrubber, of startup and of `wal verify`. Null skips that check. */
   readonly outcomes: readonly [
     scrub: Outcome | null,
     start: Outcome | null,
@@ -202,13 +202,13 @@ const rows: readonly Row[] = [
   },
   { name: 'cluster.json', ways: ['missing'], outcomes: always('repaired') },
   { name: 'members.json', ways: ['changed', 'cut', 'empty'], outcomes: onlyWhileRunning },
-  // Only startup can repair this file, because it has the flags, which list the same members.
+  // Startup can rebuild a missing members.json from the flags, which `wal verify` does not have.
   { name: 'members.json', ways: ['missing'], outcomes: ['repaired', 'repaired', 'damaged'] },
   { name: 'compaction.json', ways: ['changed', 'cut', 'empty'], outcomes: always('repaired') },
   { name: 'compaction.json', ways: ['missing'], outcomes: ['repaired', 'harmless', 'harmless'] },
   { name: 'state/manifest', ways: [...usual, 'of another format'], outcomes: always('repaired') },
   { name: 'log-directory', ways: ['cut', 'empty'], outcomes: ['repaired', 'repaired', 'damaged'] },
-  // A start treats this damage as a move, and `wal verify` does not find the log.
+  // To startup, a wrong pointer file looks like a moved WAL directory. `wal verify` cannot find the log at all.
   { name: 'log-directory', ways: ['changed', 'missing'], outcomes: ['repaired', 'harmless', null] },
   { name: 'log/data-directory', ways: ['cut', 'empty'], outcomes: always('repaired') },
   {
@@ -264,7 +264,7 @@ for (const { name, file: fileOf = () => name, ways: tried = usual, outcomes } of
         await member.ready;
         const file = await fileOf();
         const isNamed = (): boolean => outcomeIn(lines, file) !== 'harmless';
-        // The member may replace a small file before a pass reads it.
+        // Repeat the corruption, because the member may overwrite a small file before the scrubber reads it.
         while (!isNamed()) {
           damage(file, way);
           const before = await passes();
@@ -330,7 +330,7 @@ test('reads of a corrupt table fail with UNAVAILABLE, and the doctor names the f
       JSON.stringify(body['findings']),
       /default is damaged, and is not ready.*\.table.*restore a backup/,
     );
-    // A command cannot be skipped, so the only member ends.
+    // A write that needs the corrupt SSTable cannot be skipped, so it stops the member.
     const write = await post(port, 'kv/deleterange', { ...all, prev_kv: true });
     assert.equal(write.body['code'], 14);
     assert.match(`${(await member.ended)?.text}`, /\.table, byte \d+ is damaged.*restore a backup/);
@@ -354,7 +354,7 @@ test('wal verify reports a corrupt file in text and JSON, and its advice for mem
   assert.equal(await atStart('members.json'), 'repaired');
 });
 
-test('without members.json, flags that name other members are not trusted', async () => {
+test('a member that lost members.json refuses to start if its flags list different members', async () => {
   reset();
   damage('members.json', 'missing');
   await assert.rejects(start(['--name=other']), /members\.json is damaged: the file is missing/);

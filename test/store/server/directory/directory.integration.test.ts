@@ -51,7 +51,7 @@ const expected = await stateOf(member());
 const bootstrapOf = (data: string): { readonly cluster: string; readonly first: string[] } =>
   JSON.parse(readFileSync(join(data, 'members.json'), 'utf8'));
 
-test('the log moves to --wal-dir, and no change of the flag loses it', async () => {
+test('the WAL moves to --wal-dir, and is never lost when that flag changes', async () => {
   const [data, wal, other] = [member(), join(newDirectory(), 'wal'), newDirectory()];
   await prepared(data, '--wal-dir=');
   await prepared(data, '--wal-dir', `${data}/`);
@@ -142,7 +142,7 @@ test('a member that resets its data directory also deletes its log in --wal-dir'
   assert.deepEqual(readdirSync(data).sort(), ['log-directory', 'store.json.tmp']);
 });
 
-test('--force-new-cluster keeps all data, and acts once until a start without it', async () => {
+test('--force-new-cluster keeps all data, and takes effect again only after a start without the flag', async () => {
   const [data, wal] = [member(), ['--wal-dir', newDirectory()]];
   const clusterAfter = async (flag: string): Promise<string> => {
     await prepared(data, flag, '--name=a', '--initial-cluster=a=http://a:1,b=http://b:1', ...wal);
@@ -183,7 +183,7 @@ test('a crash during --force-new-cluster leaves either the old cluster or the ne
   }
 });
 
-test('the last member of three continues alone, refuses a former member, and grows again', async () => {
+test('with --force-new-cluster, one survivor of three continues alone, rejects a former member, and can add members', async () => {
   const members = await Members.start(3);
   const client = await StoreClient.of(members);
   await writtenTo(client);

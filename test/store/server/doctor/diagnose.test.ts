@@ -6,7 +6,7 @@ import type { Report, ReportedProblem } from '../../../../src/store/api/doctor.t
 import { diagnose } from '../../../../src/store/server/doctor/diagnose.ts';
 import { earlier, gone, listing, reportOf, three } from './reports.ts';
 
-/** The verdict, the number of spare voters, and the headlines. */
+/** Summarizes a diagnosis: its verdict, how many voters may still fail, and the title of each finding. */
 function outline(reports: readonly Report[]): unknown[] {
   const { verdict, spareVoters, findings } = diagnose(reports);
   return [verdict, spareVoters, ...findings.map(({ what }) => what)];
@@ -74,7 +74,7 @@ test('the doctor treats paused members as down, although their connections are s
 test("the doctor merges both sides of a partition into one finding, using the majority's view", () => {
   const expected = ['attention', 0, 'n3 has no connection to or from n1 and n2'];
   assert.deepEqual(outline([{ ...alone, appliedIndex: 10 }, ...withoutN3]), expected);
-  // The former leader has not noticed yet.
+  // The partitioned former leader still believes that it leads.
   const former = reportOf('n3', { leader: 'n3', term: 1, sees: { n1: gone, n2: gone } });
   assert.deepEqual(outline([former, ...withoutN3]), expected);
 });
@@ -176,7 +176,7 @@ test('the doctor notes an uncompacted history, and warns once it is large', () =
   ]);
 });
 
-test('the doctor reports a corrupt member only once', () => {
+test('the doctor lists a corrupt member only once', () => {
   const reports = three({ sees: { n2: { isCorrupt: true } }, problems: [problem('alarm')] });
   assert.deepEqual(outline(reports), [
     'attention',
@@ -209,7 +209,7 @@ test('the doctor shows older members that send no report as up, including the le
   assert.deepEqual(outline(reports), ['attention', 1, 'The members run different versions']);
 });
 
-test('members that report version 0.1.0 are shown with their true versions', () => {
+test('the doctor shows the real version of members that misreport it as 0.1.0', () => {
   const sees = { n2: { version: '0.1.0', level: 5 }, n3: earlier };
   const { members, findings } = diagnose([reportOf('n1', { sees }), reportOf('n2', { sees })]);
   assert.deepEqual(
@@ -219,7 +219,7 @@ test('members that report version 0.1.0 are shown with their true versions', () 
   assert.match(findings[0]?.cause ?? '', /^n1 runs 0\.4\.0; n2 runs 0\.3\.0; n3 runs 0\.2\.0\./);
 });
 
-test('two builds of one version are shown with their levels, if those differ', () => {
+test('the doctor shows feature levels if members with the same version differ in them', () => {
   const sameNumber = { version: '0.4.0', level: 6 };
   const { members } = diagnose([reportOf('n1', { sees: { n2: sameNumber, n3: sameNumber } })]);
   assert.deepEqual(
@@ -249,7 +249,7 @@ test('the doctor shows membership changes until they complete', () => {
   ]);
 });
 
-test('the doctor lists other logged problems, but those caused by clients do not make the cluster unhealthy', () => {
+test("the doctor lists members' warnings, but warnings caused by clients do not make the cluster unhealthy", () => {
   assert.deepEqual(outline(three({ problems: [problem('certificate')] })), [
     'attention',
     1,

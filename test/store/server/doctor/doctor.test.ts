@@ -38,7 +38,7 @@ class FakeCluster {
     }
   }
 
-  /** Asks n1. */
+  /** Sends a doctor RPC to member n1. */
   ask(user?: string): void {
     const call: Pick<UnaryCall, 'identity' | 'reply' | 'fail'> = {
       identity: user === undefined ? undefined : { user, since: null },
@@ -49,7 +49,7 @@ class FakeCluster {
     if (method?.kind === 'unary') method.handle(Buffer.alloc(0), call as UnaryCall);
   }
 
-  /** The number of reports in each answer, after some time. */
+  /** Advances the clock, and returns the number of member reports in each doctor response so far. */
   async after(ms: number): Promise<number[]> {
     await this.clock.advance(ms);
     return this.answers.map(({ reports }) => reports.length);
@@ -90,7 +90,7 @@ test('the doctor resends a lost report request', async () => {
   assert.deepEqual(await world.after(300), [3]);
 });
 
-test('concurrent doctor calls share one round of reports, up to a limit', async () => {
+test('concurrent doctor calls share one collection of member reports, and excess calls are rejected', async () => {
   const world = new FakeCluster(three());
   for (let count = 0; count < 101; count++) world.ask();
   assert.equal((await world.after(2)).length, 100);

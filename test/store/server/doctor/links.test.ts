@@ -113,7 +113,7 @@ test('the doctor treats a delayed commit as an outage unless slow links explain 
   assert.deepEqual([verdictWith('n2', 'n3'), verdictWith('n3')], ['well', 'broken']);
 });
 
-test('the doctor shows each round trip that is measured', () => {
+test('the doctor shows every measured round-trip time between members', () => {
   const far = { roundTripMicros: 600_000 };
   const reports = three(
     {},

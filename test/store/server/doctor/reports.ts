@@ -8,7 +8,7 @@ import {
 } from '../../../../src/store/api/doctor.ts';
 
 export interface Changes extends Partial<Report> {
-  /** How the author sees other members, by their names. */
+  /** Overrides for the reporting member's view of its peers, keyed by name. */
   readonly sees?: { readonly [node: string]: Partial<KnownMember> };
 }
 

@@ -119,7 +119,7 @@ test(
 );
 
 test(
-  "a partitioned member gives etcd's client a local token only after retries",
+  "a partitioned member rejects logins from etcd's client at first, and issues a local auth token only after retries",
   needsEtcdctl,
   async () => {
     await using cluster = await startCluster(3, { rootPassword: 'secret', timeoutMs: hangMs });

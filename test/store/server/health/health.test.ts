@@ -91,7 +91,7 @@ test('a member reports that it is waiting for the cluster to bootstrap', async (
   assert.match(textOf('leader'), /not admitted to a cluster yet.*not bootstrapped/);
 });
 
-test('one wiped voter of three can rejoin, but not while another is still being promoted', async () => {
+test('one wiped voter of three counts as a lost quorum only while another member is still being promoted', async () => {
   const { clock, textOf, status, guard } = setUp();
   status.leader = null;
   guard.hasLostData = (node) => node === 'b';
@@ -156,7 +156,7 @@ test('if all disks are equally slow, the leader keeps leadership, stays ready, a
     status.lastIndex++;
     await clock.advance(2500);
     status.commitIndex = status.lastIndex;
-    // The entry has come just after the leader had begun another sync.
+    // The entry just missed an fsync on the leader, so it must wait for a second one.
     await clock.advance(2500);
     assert.equal(failing(), '');
     status.durableIndex = status.lastIndex;
@@ -164,7 +164,7 @@ test('if all disks are equally slow, the leader keeps leadership, stays ready, a
   assert.deepEqual([transfers, lines], [[], ['warn: the disk is slow']]);
 });
 
-test('a leader keeps leadership if the other disks stall one entry after its own', async () => {
+test("a leader keeps leadership if its followers' disks stall just one entry later than its own disk", async () => {
   const { clock, status, transfers, failing } = setUp();
   status.commitIndex = ++status.lastIndex;
   await clock.advance(500);
@@ -184,7 +184,7 @@ test('consecutive slow fsyncs raise the slow disk warning, and isolated ones do 
   assert.equal(health.examine().size, 0);
 });
 
-test('file problems take a member out of service only while another member is healthier', () => {
+test('corrupt or unreadable files make a member unready only while another member is healthier', () => {
   const { files, guard, health, failing } = setUp();
   files.unreadable = new ReadFailure('a.table', new Error('EIO'));
   assert.deepEqual([failing(), health.alarms], ['serializable_read', []]);
@@ -195,7 +195,7 @@ test('file problems take a member out of service only while another member is he
   assert.deepEqual([failing(), health.alarms], ['', [{ node: 'a', name: 'CORRUPT' }]]);
 });
 
-test('the quota and alarms are reported while they last', async () => {
+test('quota warnings and alarms are reported until their cause is gone', async () => {
   const { clock, machine, problems } = setUp();
   const openAt = async (bytes: number): Promise<string> => {
     machine.size.databaseBytes = bytes;

@@ -85,7 +85,7 @@ function delayCommands(
   });
 }
 
-/** Each begins a fault, and returns a function that ends it. */
+/** Fault injectors. Each starts its fault, and returns a function that removes it. */
 const faults = {
   'a full disk'({ volume }) {
     volume.fill(true);
@@ -149,7 +149,7 @@ for (const [fault, begin] of Object.entries(faults)) {
 }
 
 for (const fault of ['a full disk', 'a frozen disk', 'a hung state machine'] as const) {
-  test(`no member leaves service if all have ${fault}`, async (t) => {
+  test(`no member takes itself out of service if all members have ${fault}`, async (t) => {
     const cluster = await startCluster();
     keepWriting(cluster, cluster.byRole[1]);
     for (const machine of cluster.machines) faults[fault](machine, cluster, t);
@@ -165,7 +165,7 @@ test('a member stays in service if the others are stopped', async () => {
   assert.equal(outagesOf(cluster), 0);
 });
 
-test('a follower that applies slowly stays in service', async (t) => {
+test('a follower that applies entries slowly stays in service', async (t) => {
   const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
   delayCommands(t, follower, () => cluster.world.sleep(1500));
@@ -175,7 +175,7 @@ test('a follower that applies slowly stays in service', async (t) => {
   assert.equal(outagesOf(cluster), 0);
 });
 
-test('a follower with a very slow disk does not flap', async () => {
+test('a follower with a very slow disk does not flap in and out of service', async () => {
   const cluster = await startCluster({ thresholds: { segmentBytes: 20_000 } });
   const [leader, follower] = cluster.byRole;
   const speedUp = follower.volume.slowDown(2500);
@@ -186,7 +186,7 @@ test('a follower with a very slow disk does not flap', async () => {
   await cluster.until('the recovery', () => memberAt(follower).outage === null, 20_000);
 });
 
-test('a follower that sheds all requests stays in service', async (t) => {
+test('an overloaded follower that sheds all requests is not treated as stalled', async (t) => {
   const cluster = await startCluster();
   const { replica } = memberAt(cluster.byRole[1]);
   t.mock.getter(replica, 'openRequests', () => Number.POSITIVE_INFINITY);
@@ -260,7 +260,7 @@ test('a partitioned member serves serializable reads', async () => {
   await call(cluster, follower, 'KV/RangeStream', localRead);
 });
 
-test('an interrupted Lock call does not delete the key with which its client acquires the lock on another member', async () => {
+test('a Lock call interrupted by an outage keeps its key, so that its client can acquire the lock on another member', async () => {
   const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
   const lockWith = (lease: bigint) => lockRequest.encode({ name: 'lock', lease });

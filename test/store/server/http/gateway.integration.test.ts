@@ -174,13 +174,13 @@ test('the gateway parses requests regardless of chunk boundaries', () => {
   }
 });
 
-test('the parts of a RangeStream add up to the Range response', async () => {
+test('the messages of a RangeStream call together equal the Range response', async () => {
   const { ports } = await Members.start(1);
   const client = await GrpcClient.connect(ports[0] ?? 0);
   for (let at = 100; at < 200; at++) {
     await client.unary('/etcdserverpb.KV/Put', putRequest.encode({ key: `${at}`, value: 'x' }));
   }
-  /** The sizes of the parts. Together, they must be the response of `Range`. */
+  /** Calls RangeStream, checks the combined result against Range, and returns the size of each message. */
   const streamed = async (options: Partial<RangeRequest>): Promise<number[]> => {
     const request = rangeRequest.encode({ key: '1', rangeEnd: '2', ...options });
     const whole = rangeResponse.decode(await client.unary('/etcdserverpb.KV/Range', request));
@@ -246,7 +246,7 @@ test('large JSON responses arrive complete, and later messages do not overtake t
     rest = lines.pop() ?? '';
     for (const line of lines) {
       const { created, events = [] } = JSON.parse(line).result;
-      // These come while the history is being sent.
+      // Write more keys while the watch is still receiving the history.
       if (created) for (let at = 20; at < 30; at++) void put(at);
       for (const { kv } of events) seen.push(kv.key);
     }

@@ -27,7 +27,7 @@ test('JsonValues yields the same objects wherever the body is split', () => {
 });
 
 test('JsonValues handles a large object that arrives byte by byte', () => {
-  // If each part copied the earlier ones, this would copy terabytes.
+  // An implementation that recopied its buffer for each chunk would copy terabytes here.
   const object = { value: 'x'.repeat(3_000_000) };
   assert.deepEqual(valuesIn(JSON.stringify(object), 1), [object]);
 });

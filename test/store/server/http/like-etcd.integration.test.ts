@@ -43,7 +43,7 @@ const differences: readonly (readonly [Probe, etcd: number, store: number])[] = 
   ],
 ];
 
-/** Fields whose values belong to one server. Only their types are compared. */
+/** Response fields whose values differ between servers by nature. Only their types are compared. */
 const ownFields =
   /^(cluster_id|member_id|raft_term|leader|raft\w*Index|raftTerm|dbSize\w*|hash|token|(peer|client)URLs|etcd\w+|storage\w*)$/;
 
@@ -113,12 +113,12 @@ class Pair {
     return new Pair([Number(new URL(url).port), ...ports]);
   }
 
-  /** @param probeOf gets 0 for etcd, and 1 for the store */
+  /** Sends a request to both servers. `probeOf` is called with 0 for etcd, and 1 for the store. */
   ask(probeOf: (at: number) => Probe) {
     return Promise.all(this.#ports.map((port, at) => answerOf(port, probeOf(at))));
   }
 
-  /** Returns the body of each response. */
+  /** Sends a request to etcd and the store, records any difference, and returns both response bodies. */
   async compare(probe: Probe | ((at: number) => Probe)): Promise<string[]> {
     const probeOf = typeof probe === 'function' ? probe : () => probe;
     const { target, isOwnText, body } = probeOf(0);
@@ -330,7 +330,8 @@ test('random gateway requests get the same responses as from etcd', needsEtcd, a
       drawn.revision = revision;
       const path = drawn.pick(paths);
       let probe = call(path, drawn.message((routes[path] as Route).request));
-      // etcd chooses other ids, and does not answer wrong JSON on a stream.
+      // Skip grants without an ID, for which the servers choose different IDs. Send only valid JSON on streams, because
+      // etcd does not respond to invalid JSON there.
       if (path === 'lease/grant' && !/"ID":"?-?[1-9]/.test(probe.body ?? '')) continue;
       if (path === 'lease/keepalive') probe = call(path, `{"ID":${drawn.integer()}}`.repeat(2));
       if (path === 'watch') {
@@ -341,7 +342,7 @@ test('random gateway requests get the same responses as from etcd', needsEtcd, a
       const [answer = ''] = await pair.compare(probe);
       revision = Number(/"revision":"(\d+)"/.exec(answer)?.[1] ?? revision);
     }
-    // The two states may differ from now on.
+    // Fail at the first differing response, because the two servers' states may have diverged after it.
     pair.check();
   }
 });

@@ -113,7 +113,7 @@ test('a gateway connection stays open after any kind of request', async (t) => {
     [{ ...putting, body: `{"key":"${'a'.repeat(1_000_000)}"}` }, 429],
     [{ ...putting, version: '1.0', headers: { Connection: 'keep-alive' } }, 200],
     [{ target: '/', verb: 'OPTIONS' }, 200],
-    // The method does not notice that its call is over.
+    // This handler ignores that its call has timed out.
     [{ target: '/v3/kv/range', body: '', headers: { 'Grpc-Metadata-Late': 'true' } }, 504],
     [{ ...putting, body: '{}{}' }, 200],
   ];

@@ -20,7 +20,7 @@ export interface Head {
 
 export const base64 = (text: string): string => Buffer.from(text, 'latin1').toString('base64');
 
-/** A frame of a client. */
+/** Encodes a client WebSocket frame. */
 export function frame(opcode: number, text: string, isFinal = true): Buffer {
   const payload = Buffer.from(text);
   const { length } = payload;
@@ -77,7 +77,7 @@ export class Wire {
     return { status, headers };
   }
 
-  /** The chunks of a body, or the whole of one that has none. */
+  /** Yields each HTTP chunk of a response body, or the whole body if it is not chunked. */
   async *body({ headers }: Head): AsyncIterable<string> {
     if (headers['transfer-encoding'] !== 'chunked') {
       return yield String(await this.#take(Number(headers['content-length'] ?? Infinity)));
@@ -113,7 +113,7 @@ export class Wire {
     return String(await this.#take(this.#unread.indexOf('\r\n') + 2)).slice(0, -2);
   }
 
-  /** Returns fewer bytes if the connection ends. */
+  /** Reads `length` bytes, or fewer if the connection ends. */
   async #take(length: number): Promise<Buffer> {
     await this.#fill(length);
     const taken = this.#unread.subarray(0, length);

@@ -15,7 +15,7 @@ import { type Sample, SampleFile } from '../../../../src/store/server/kv/sample-
 const minuteMs = 60_000;
 const hour: Retention = { mode: 'periodic', ms: 60 * minuteMs };
 
-/** A member of a store that makes a revision each minute. */
+/** A fake member whose revision advances once a minute. */
 class Compacting {
   readonly #clock = new VirtualClock();
   /** Each compaction, and when it came. */

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { connect, StoreError } from '../../../../src/store/client/index.ts';
 import { Members, post } from '../members.ts';
 
-/** More than the maximum number of arguments of a function call. */
+/** The number of keys, chosen to exceed JavaScript's limit on function arguments. */
 const keys = 130_000;
 /** How many operations a transaction may have. */
 const together = 128;
@@ -50,7 +50,7 @@ interface Deletion {
   readonly prev_kvs: readonly { readonly key: string; readonly value: string }[];
 }
 
-test('every member returns the deleted pairs of a large deletion', async () => {
+test('every member returns the previous values of a large deletion', async () => {
   const { ports } = await Members.start(3, ['--unsafe-no-fsync']);
   const store = connect({ endpoints: ports.map((port) => `http://127.0.0.1:${port}`) });
   const value = 'v'.repeat(15_000);

@@ -130,7 +130,7 @@ class Service {
     });
   }
 
-  /** Sends an operation by itself. */
+  /** Sends an operation as a standalone request, outside a transaction. */
   askFor(operation: Operation): Promise<unknown> {
     const [name = '', request] = Object.entries(operation).find(([, value]) => value) ?? [];
     return this.ask(name.slice('request'.length) as keyof typeof types, request);
@@ -147,7 +147,7 @@ function answerOf(answer: () => unknown): unknown {
   }
 }
 
-/** Whether ann may do all that a request could do, in whatever branch. */
+/** Whether the user ann has permission for every operation in the request, in both branches of a transaction. */
 function isAllowed(access: AccessControl, operation: Operation): boolean {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
   const written = requestPut ? { key: requestPut.key, rangeEnd: '' } : requestDeleteRange;

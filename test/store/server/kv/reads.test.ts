@@ -12,7 +12,7 @@ import { accountOf, clientsOf } from '../net/accounts.ts';
 
 const tooMany = 'etcdserver: too many requests';
 
-/** By default, there are two slots of each kind. */
+/** Creates a read scheduler. By default, it allows two concurrent reads of each class. */
 function setUp(answersBytes = 8 * 2 ** 20) {
   const clock = new VirtualClock();
   const reads = new Reads({ ...defaultThresholds, answersBytes }, clock, {
@@ -44,7 +44,7 @@ function setUp(answersBytes = 8 * 2 ** 20) {
   return { clock, clients, events, callOf, run, longFor };
 }
 
-test('long reads wait for a read slot or are rejected, and do not delay short reads', async () => {
+test('long reads beyond the concurrency limit wait or are rejected, and do not delay short reads', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   for (const name of 'abcde') run(name, callOf(), longFor(5000));
   run('short', callOf(), async () => {});
@@ -66,7 +66,7 @@ test('a long read does not wait for other, slow clients, and does not delay shor
   assert.deepEqual(events, ['short', 'c', 'd', 'e']);
 });
 
-test('one connection cannot take all read slots, however many reads it sends', async () => {
+test('one connection cannot use up the limit on concurrent reads', async () => {
   const { clock, clients, events, callOf, run, longFor } = setUp();
   const greedy = accountOf(clients);
   for (const name of 'abc') run(name, callOf(greedy), longFor(1000));
@@ -77,7 +77,7 @@ test('one connection cannot take all read slots, however many reads it sends', a
   assert.equal(greedy.requests.pool.heldBytes, 0);
 });
 
-test('a client that has stopped reading keeps its read slot only until another client needs it', async () => {
+test('a streaming read whose client has stalled is aborted when another client is waiting to read', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   const call = callOf(undefined, 2 ** 21);
   run('stalled', call, (slot) => {
@@ -94,7 +94,7 @@ test('a client that has stopped reading keeps its read slot only until another c
   assert.equal(call.account.answers.heldBytes, 0);
 });
 
-test('a slow client keeps its read slot, and a stalled client eventually loses it', async () => {
+test('a streaming read continues for a slow client, but is eventually aborted for a stalled client', async () => {
   const { clock, events, callOf, run, longFor } = setUp();
   const slow = { ...callOf(), waitingBytes: 2 ** 21 };
   const untilRead = (slot: ReadSlot): Promise<void> => {

@@ -32,7 +32,7 @@ const isDrawn = (): boolean => draw(2) === 0;
 
 const members = await Members.start(3, [
   ...['--watch-progress-notify-interval', '100ms', '--unsafe-no-fsync'],
-  // After some changes, keys are on disk.
+  // Use a tiny cache, so that keys are soon read from disk.
   ...['--keys-in-memory-bytes', '5000'],
 ]);
 const { ports } = members;
@@ -191,11 +191,11 @@ test('keys, leases and watches on three members match a reference model', async 
     for (let count = 0; count < 20; count++) {
       await change();
       if (draw(4) > 0) continue;
-      // From then on, this member knows the newest revision.
+      // This linearizable call brings the member up to the latest revision.
       await call('lease/leases', {}, at);
       const watch = new Watching();
       stream.send({ createRequest: watch.request });
-      // The watch may have much to read before that.
+      // Request progress while the new watch may still be catching up.
       stream.send({ progressRequest: {} });
       const { watchId } = await until(({ created }) => created);
       assert.ok(!watches.has(watchId));
@@ -262,7 +262,7 @@ test('users, roles and permissions read back as they were set', async () => {
   }
 });
 
-test('the first client keeps a leadership or lock until its key is deleted', async () => {
+test('the first client to win an election or lock holds it until its key is deleted', async () => {
   const name = 'chair';
   const observer = open<LeaderResponse>('election/observe', { name });
   const winners = new Set<bigint>();
@@ -341,7 +341,7 @@ test('a watch still receives events after the client half-closes its stream', as
   assert.equal((await next()).created, true);
   await call('kv/put', { key: 'last', value: 'news' });
   assert.equal((await next()).events[0]?.kv?.value, 'news');
-  // The tests below leave the first member alone. It must have applied the put by then.
+  // Make the first member apply the put now, because the following tests leave it without a quorum.
   await call('kv/range', { key: 'last' }, 0);
 });
 

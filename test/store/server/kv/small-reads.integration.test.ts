@@ -99,7 +99,7 @@ test('a small read does not wait behind ten large range reads', async (t) => {
     t.after(() => clearInterval(reading));
     return stream;
   };
-  // These two lists take the whole share of their connection.
+  // These two large reads use up their connection's share of response memory.
   await once(list(shared, 'Range', 100), 'response');
   await once(list(shared, 'RangeStream'), 'response');
   let begun = 0;

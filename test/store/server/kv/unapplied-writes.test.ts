@@ -37,7 +37,7 @@ class LateMember {
   #index = 0;
   #appliedIndex = 0;
   readonly member: Member;
-  /** Ends the wait of the last read. */
+  /** Makes the most recent read time out. */
   timeOut = (): void => {};
 
   constructor() {
@@ -113,7 +113,7 @@ test('a serializable read fails if an acknowledged write is not applied in time'
   assert.deepEqual(ends, ['etcdserver: request timed out']);
 });
 
-test('a new watch starts after acknowledged writes, and progress responses include later acknowledged ones', async () => {
+test('a new watch and its progress responses account for writes that are acknowledged but not yet applied locally', async () => {
   const late = new LateMember();
   const { hub } = late;
   const clock = { ...realClock, every: () => () => {} };

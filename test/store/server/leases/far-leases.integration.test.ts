@@ -82,7 +82,7 @@ for (const size of [3, 5]) {
   });
 }
 
-test('renewals do not wait for large entries, and a long lease gets a shorter TTL meanwhile', async () => {
+test('lease renewals do not wait behind large log entries, but return a shorter TTL for a long lease meanwhile', async () => {
   const cluster = await FarCluster.found({ size: 3, linkOf: () => ({ bitsPerSecond: 1e6 }) });
   const [leader, follower] = cluster.byRole;
   const [short, long] = [await grant(cluster, leader, 5), await grant(cluster, leader, 600)];

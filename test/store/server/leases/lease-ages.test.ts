@@ -44,7 +44,7 @@ class Cluster {
     return this.#clock.now();
   }
 
-  /** The member keeps its leases, but loses their ages. */
+  /** Restarts a member. It keeps its leases, but forgets when they were last renewed. */
   restart(node: string, keyspace = this.#members.get(node)?.keyspace ?? keyspaceInMemory()): void {
     this.#members.get(node)?.timers.end();
     if (this.#leader === node) this.#leader = null;
@@ -115,7 +115,7 @@ class Cluster {
       leaseClock.granted(keyspace.leases.grant(id, ttl));
   }
 
-  /** Resolves to the time to live that is promised, in seconds. */
+  /** Renews a lease, and resolves to the TTL in the response, in seconds. */
   async renew(id: bigint): Promise<number> {
     let promised = 0;
     const answer = ({ seconds }: LeaseTime): void => {

@@ -211,7 +211,7 @@ test('a lease cannot be renewed once its expiry has been proposed', async () => 
   grant(1n, 2);
   isAnswering = false;
   await clock.advance(2500);
-  // The command may still take effect.
+  // The failed expiry command may still be applied, so the lease exists but cannot be renewed.
   assert.deepEqual([keyspace.leases.size, leaseClock.renew(1n)], [1, 0]);
   isAnswering = true;
   await clock.advance(500);
@@ -262,7 +262,7 @@ test('a lease that is revoked and granted again during a mass expiry does not ex
   assert.equal(keyspace.leases.size, 1);
 });
 
-test('a leader that stops right after its election stops retrying its lease term announcement', async () => {
+test('a leader that stops right after its election stops retrying the command that takes over lease expiry', async () => {
   const virtual = new VirtualClock();
   let attempts = 0;
   const clock = new TimerScope(virtual);

@@ -53,7 +53,7 @@ test('a Lock call whose key was deleted does not delete the key of a later call'
   await unlock('work/1');
   await first;
   assert.equal(lockResponse.decode(await second).key, 'work/2');
-  // Any write of the first call precedes this one in the log.
+  // Use a write as a barrier: any cleanup by the first Lock call precedes it in the log.
   await unlock('another');
   assert.equal(await find(), 1);
   client.close();

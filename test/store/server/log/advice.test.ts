@@ -23,7 +23,7 @@ for (const [message, remedy] of [
   ['listen EADDRINUSE: address already in use', /another port/],
   ['listen EACCES: permission denied', /CAP_NET_BIND_SERVICE/],
 ] as const) {
-  test(`the error "${message}" includes its remedy exactly once, whichever layer throws it`, () => {
+  test(`the error "${message}" includes its advice for the operator exactly once, whichever layer throws it`, () => {
     const [, syscall, code] = /^(?:(\w+) )?(E[A-Z]+)/.exec(message) ?? [];
     const cause = Object.assign(new Error(message), { code, syscall });
     const errors = [

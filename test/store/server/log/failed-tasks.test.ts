@@ -53,7 +53,7 @@ test('a failed assertion is not classified as a system error', () => {
   assert.equal(systemCodeOf(new Error('wrapped', { cause: failure('EIO') })), 'EIO');
 });
 
-test('garbage collection that has failed is reported, and continues without another compaction', async (context) => {
+test('a failed garbage collection pass is logged, and retried without waiting for another compaction', async (context) => {
   const { virtual, lines, clock } = start();
   const machine = new StoreMachine(keyspaceInMemory);
   const { mock } = context.mock.method(machine.keyspace, 'collect');

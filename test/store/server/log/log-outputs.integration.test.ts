@@ -107,7 +107,7 @@ test('a log file is rotated before it exceeds its size limit, without losing lin
     );
     output.write(line, 'info');
     await output.close();
-    // Real restarts take longer than the one-millisecond resolution of the file names.
+    // Wait as a real restart would, because rotated file names have a resolution of one millisecond.
     await setTimeout(2);
   }
   assert.deepEqual(

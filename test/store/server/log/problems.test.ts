@@ -4,14 +4,14 @@ import { ended, recordProblems } from './recorded-problems.ts';
 
 const problem = (what: string) => ({ what, cause: 'a cause', remedy: 'a remedy' });
 
-test('a problem is logged when it begins, every ten minutes, and when it ends', async () => {
+test('an ongoing warning is logged when it begins, every ten minutes, and when it clears', async () => {
   const { clock, problems, lines } = recordProblems();
   clock.every(1000, () => problems.set('a', clock.now() < 15 * 60_000 ? problem('bad') : null));
   await clock.advance(60 * 60_000);
   assert.deepEqual(lines, ['warn: bad', 'warn: bad', ended]);
 });
 
-test("a problem's new cause is visible immediately, and logged after a delay", async () => {
+test('a change to an ongoing warning is visible immediately, but logged only after a delay', async () => {
   const { clock, problems, lines, textOf } = recordProblems();
   problems.set('a', problem('bad'));
   problems.set('a', problem('worse'));
@@ -22,7 +22,7 @@ test("a problem's new cause is visible immediately, and logged after a delay", a
   assert.deepEqual(lines, ['warn: bad', 'warn: worse']);
 });
 
-test('event-based problems are limited per kind, and clear automatically', async () => {
+test('warnings raised by one-off events are capped per kind, and expire automatically', async () => {
   const { clock, problems, textOf } = recordProblems();
   for (let at = 0; at < 1000; at++) problems.note(`caller:${at}`, problem('many'));
   problems.note('other', problem('one'));

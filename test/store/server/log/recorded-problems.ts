@@ -1,4 +1,4 @@
-/** Problems on a virtual clock, with the lines that they have logged. */
+/** A `Problems` tracker on a virtual clock, which records its log lines for tests. */
 
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import type { Log } from '../../../../src/store/server/log/logger.ts';
@@ -8,7 +8,7 @@ export interface RecordedProblems {
   readonly clock: VirtualClock;
   readonly log: Log;
   readonly problems: Problems;
-  /** Each as `level: message`. */
+  /** The logged lines, each formatted as `level: message`. */
   readonly lines: string[];
   /** The open problem with this key as `what | cause | remedy`, or an empty string. */
   readonly textOf: (key: string) => string;

@@ -1,4 +1,4 @@
-/** Processes of members whose log, files or timers fail. */
+/** Member processes keep running when their log output, files or timers fail. */
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';

@@ -40,7 +40,7 @@ test('a large transaction response encoded in parts equals the response encoded 
     assert.deepEqual(answers[1]?.responseRange?.kvs, pairs);
     assert.deepEqual(answers[2]?.responseDeleteRange?.prevKvs, pairs);
   }
-  // All else is as in the short answer.
+  // Apart from its key-value pairs, the large response must equal the small one.
   const withoutPairs = (answer: unknown): string =>
     JSON.stringify(answer, (name, value) =>
       name === 'kvs' || name === 'prevKvs' ? [] : typeof value === 'bigint' ? `${value}` : value,

@@ -73,7 +73,9 @@ test('an unknown command kind stops the node', () => {
   assert.throws(() => machine.apply(Uint8Array.of(99)), /a newer version has written it/);
 });
 
-/** Checks that `checkCommand` refuses exactly what `apply` throws at, and that both cases are frequent. */
+/**
+ * Asserts that `checkCommand` rejects exactly the commands on which `apply` throws, and that both outcomes are common.
+ */
 function assertSameRefusals(commands: readonly Uint8Array[]): void {
   const isFine = (action: () => unknown): boolean => {
     try {
@@ -98,7 +100,7 @@ test('a forwarded command is rejected if and only if applying it would stop the 
   const commands = Array.from({ length: 20_000 }, () =>
     Uint8Array.from({ length: nextInteger(random, 1, 8) }, () => nextInteger(random, 0, 20)),
   );
-  // With a user, the outcome also depends on that user's rights.
+  // Skip commands that carry a user, because their outcome also depends on that user's permissions.
   assertSameRefusals(commands.filter(([kind]) => kind !== commandKinds.asUser));
 });
 
@@ -108,7 +110,7 @@ for (const [name, valid] of Object.entries({
   'a batch': batchOf([put, put]),
   'the earlier command for puts': Buffer.from(`10${'0a070a016112026263'.repeat(2)}`, 'hex'),
 })) {
-  test(`${name} with a changed byte is refused if, and only if, it would stop the node`, () => {
+  test(`${name} with a corrupted byte fails validation if and only if applying it would stop the node`, () => {
     const changedAt = (at: number): Uint8Array[] =>
       Array.from({ length: 256 }, (_, byte) => Uint8Array.from(valid).fill(byte, at, at + 1));
     assertSameRefusals([...valid.keys()].slice(1).flatMap(changedAt));
@@ -142,7 +144,7 @@ test('a member that crashes while it applies commands recovers the same revision
     const machine = new StoreMachine(keyspaceInMemory);
     const taken = nextInteger(random, 1, log.length);
     for (const command of log.slice(0, taken)) machine.apply(command);
-    // The machine keeps applying commands while its snapshot is written, and crashes when that is done.
+    // The state machine keeps applying commands while its snapshot is written, and crashes when that is done.
     const parts: Uint8Array[] = [];
     const tables = copyVersions(machine.keyspace.versions);
     let applied = taken;
@@ -209,7 +211,7 @@ test('a member resumes a compaction that was unfinished when its snapshot was ta
   assert.equal(oldVersions(other), 0);
 });
 
-test('commands in the log do not retain response buffers', () => {
+test('commands kept in the Raft log do not pin the memory of response buffers', () => {
   const requests = Array.from({ length: 1000 }, (_, at) => Buffer.alloc(100, at));
   const commands = requests.map((request) => {
     for (let answer = 0; answer < 20; answer++) Buffer.allocUnsafe(400);

@@ -25,7 +25,7 @@ const sizes = async (): Promise<number[]> => {
   return [Number(body['dbSize']), Number(body['dbSizeInUse'])];
 };
 
-test('the reported database size is the size counted against the quota, and is all in use', async () => {
+test('dbSize and dbSizeInUse both report the size that counts against the quota', async () => {
   assert.deepEqual(await sizes(), [1, 1]);
   await put(0);
   for (const port of ports) await post(port, 'kv/range', { key: 'YQ==' });
@@ -38,7 +38,7 @@ test('disarming NOSPACE clears it on all members, until a write is rejected agai
   for (const other of [{ alarm: 'CORRUPT' }, { memberID: '1' }, { alarm: 'NONE' }]) {
     assert.deepEqual(await alarms(0, { action: 'DEACTIVATE', ...alarm, ...other }), []);
   }
-  // The client asks the other member.
+  // Disarm the alarm through a different member than the one that listed it.
   assert.deepEqual(await alarms(1, { action: 'DEACTIVATE', ...alarm }), [alarm]);
   assert.deepEqual([await alarms(0), await alarms(1)], [[], []]);
   assert.equal(await put(0), 429);
@@ -109,7 +109,7 @@ test('--max-learners limits explicitly requested learners, even if they are adde
       peerURLs: [`http://127.0.1.${host}:${ports[0]}`],
       isLearner,
     });
-  // The member is a learner until it runs.
+  // A new voter is a learner until it starts, but does not count towards --max-learners.
   assert.equal((await add(1, false)).status, 200);
   const answers = await Promise.all([add(2, true), add(3, true)]);
   const tooMany = 'etcdserver: too many learner members in cluster';

@@ -58,7 +58,7 @@ async function findOne(
   assert.deepEqual([...new Set(corrupt)], ['b']);
 }
 
-test('a leader starts no corruption check as the only member, or while its last hash is still running', async () => {
+test('a leader skips the corruption check if it is the only member, or is still computing its previous hash', async () => {
   for (const voters of [['a'], ['a', 'b', 'c']]) {
     const clock = new VirtualClock();
     let hashes = 0;

@@ -10,7 +10,7 @@ import { hashOf } from '../../../../src/store/server/maintenance/hash.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
-/** Long values are read a few at a time, short ones in thousands. */
+/** A keyspace with both long and short values, because hashing reads them in very different batch sizes. */
 function filled(): Keyspace {
   const keyspace = keyspaceInMemory();
   for (let at = 0; at < 3000; at++) runSync(keyspace.put(putOf(`short ${at}`, `${at}`)));

@@ -130,7 +130,7 @@ test("a member exports the metrics that etcd's dashboard and alerts use", async 
   const before = await failures();
   assert.ok(before >= 0);
   await members.kill(1);
-  // The alert needs a count that keeps rising.
+  // etcd's alert on peer failures needs the counter to keep rising while the peer is down.
   while ((await failures()) < before + 2) await setTimeout(20);
   assert.match(
     await scrape(0),

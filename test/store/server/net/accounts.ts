@@ -1,4 +1,4 @@
-/** Connections with limits, without a member. */
+/** Fake client connections with memory limits, for tests that need no member. */
 
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
 import type { Connection } from '../../../../src/rpc/http2/connection.ts';
@@ -52,7 +52,7 @@ export function clientsOf({
 export const accountOf = (clients: Clients = clientsOf()): Client =>
   clients.admit(new FakeSocket()) as Client;
 
-/** A connection of HTTP/2 that sends nothing. */
+/** A fake HTTP/2 connection that sends nothing. */
 export function quietConnection(parts: Partial<Connection>): Connection {
   return { ids: {}, output: { goAway() {}, flush() {} }, ...parts } as Connection;
 }

@@ -10,7 +10,7 @@ import { type ClientsSetup, clientsOf, FakeSocket, quietConnection } from './acc
 
 const mebibyte = 2 ** 20;
 
-/** With 16 MiB for requests. */
+/** Creates a connection registry with 16 MiB of memory for requests. */
 function setUp(setup: ClientsSetup = {}) {
   const clock = new VirtualClock();
   const noted: Problem[] = [];

@@ -40,7 +40,7 @@ test('the listener times out an HTTP request that is never completed', {
   await listener.close(0);
 });
 
-test('gRPC waits until the member is ready, and HTTP does not', async () => {
+test('gRPC calls wait until the member is ready, but HTTP requests are served immediately', async () => {
   let isReady = false;
   let getReady = (): void => {};
   const ready = new Promise<void>((resolve) => {
@@ -87,7 +87,7 @@ test('a connection without a complete request does not delay closing the listene
       exchange.end();
     },
   });
-  // Node.js would wait for the rest of its request.
+  // Send an incomplete request, which Node.js by itself would wait for when closing.
   const quiet = connect(listener.port, '127.0.0.1');
   await new Promise((resolve) => quiet.write('GET', resolve));
   const other = connect(listener.port, '127.0.0.1');

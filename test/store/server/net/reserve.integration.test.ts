@@ -38,7 +38,7 @@ for (const scheme of ['http', 'https']) {
     ];
     const members = await Members.start(1, flags, [limited]);
     const [port = 0] = members.ports;
-    /** Resolves to the status. The connection stays open. */
+    /** Sends an HTTP request, and resolves to its status. The connection stays open. */
     const ask = async (port: number, path: string, body?: object): Promise<number> => {
       const options = { ...trusting, port, path, method: body ? 'POST' : 'GET', agent: false };
       const request = (isSecure ? secureRequest : plainRequest)(options).on('error', () => {});
@@ -56,7 +56,8 @@ for (const scheme of ['http', 'https']) {
     let watches = 0;
     while ((await watch()) === 200) watches++;
     assert.equal(watches, 28);
-    // Neither requests nor handshakes that never end use up a reserve, or the descriptors for files.
+    // Open many connections that never finish a request or handshake. They must not lock out health probes, or use up
+    // the file descriptors that storage needs.
     for (const target of [port, metricsPort, Number(new URL(members.peerUrlOf(0)).port)]) {
       for (let at = 0; at < 150; at++) {
         const socket = connect(target, host).on('error', () => {});

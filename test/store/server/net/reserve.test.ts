@@ -1,4 +1,4 @@
-/** The connections reserved for health probes, in virtual time. Each part of a reserve has eight slots. */
+/** The connections reserved for health probes, in virtual time. The limit is eight new and eight active connections. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import type { ListenerKind } from '../../../../src/store/server/net/client.ts';
 import { accountOf, clientsOf, FakeSocket } from './accounts.ts';
 
-/** One client with an open call has the only ordinary connection. */
+/** Creates a connection registry whose only regular connection is taken by a client with an open call. */
 function setUp() {
   const clock = new VirtualClock();
   const clients = clientsOf({ descriptors: () => 1, clock });
@@ -22,7 +22,7 @@ function setUp() {
   return { clock, clients, watcher, connect, crowd };
 }
 
-test('reserved connections are bounded, and idle ones do not evict an active health probe', async () => {
+test('connections reserved for health probes are limited in number, and idle ones do not evict an active probe', async () => {
   const { clock, clients, watcher, connect, crowd } = setUp();
   const [probe, scraper] = [connect(), connect({}, 'metrics')];
   assert.ok(clients.admitCall(probe.client, true));
@@ -56,7 +56,7 @@ test('health probes that keep reserved connections open are evicted for new ones
   );
 });
 
-test('a non-probe call on a reserved connection is admitted only once a regular connection slot is free', () => {
+test('a connection accepted beyond the limit can make regular calls only after another connection has closed', () => {
   const { clients, watcher, connect, crowd } = setUp();
   const [first, second] = [connect(), connect()];
   assert.equal(clients.admitCall(first.client, false), false);

@@ -58,7 +58,8 @@ test('the audit log continues at its path after the file is renamed, deleted or 
   for (const [at, rotate] of rotations.entries()) {
     rotate(path);
     file.add(`line ${at}`);
-    // The clock stands still. A periodic sync could check the name just before a rotation, and write after it.
+    // Do not advance the virtual clock, because a periodic fsync could race with the rotation and write to the old
+    // file.
     while (textOf(path) !== `line ${at}\n`) await setTimeout(1);
   }
   await file.close();
@@ -85,7 +86,7 @@ for (const isEmptied of [false, true]) {
     assert.match(problems.open[0]?.remedy ?? '', /free up space/);
     assert.equal(file.waitingLines, 2);
     if (isEmptied) fs.truncateSync(path);
-    // An attempt that has seen the earlier contents must end first.
+    // Wait for one more failed write, so that no write that saw the file's old contents is still in flight.
     const { failures } = disk;
     await until(() => disk.failures > failures);
     disk.room = 1000;

@@ -138,7 +138,7 @@ test('each kind of change gets one audit line without values, and a restart repe
   assert.deepEqual(linesIn(file), before);
 });
 
-test('an abandoned lock without a lease is audited as a deletion', async () => {
+test('the cleanup of an abandoned Lock call without a lease is audited as a deletion', async () => {
   const file = join(directory, 'lock');
   const members = await Members.start(1, ['--audit-log', file]);
   const [port = 0] = members.ports;

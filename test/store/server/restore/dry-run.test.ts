@@ -20,7 +20,7 @@ import {
   restored,
 } from '../takeover/states.ts';
 
-/** The findings that are not `ok`, one on each line. */
+/** Runs a restore dry run, and returns its warnings and failures, one per line. */
 async function complaints(source: string, ...flags: readonly string[]): Promise<string> {
   const options = { source, skipHashCheck: true, bumpRevision: undefined, onProgress() {} };
   const { findings } = await dryRun(options, parseMemberFlags(flags, {}), checkMemberCertificates);
@@ -82,7 +82,7 @@ test('a restore dry run reports each invalid flag', async () => {
   );
 });
 
-test('a restore dry run reports learners, corruption, and an earlier takeover', async () => {
+test('a restore dry run reports etcd learners, corruption, and a directory that was already migrated', async () => {
   assert.match(
     await complaints(...etcdWithFlags('grown-3.6')),
     /^warning members: the learner .*$/,
@@ -96,7 +96,7 @@ test('a restore dry run reports learners, corruption, and an earlier takeover', 
   assert.match(await complaints(data, ...flags), /^failure data: .* is damaged at byte/);
 });
 
-test('a dry run names the users of a backup who could not log in', async () => {
+test('a restore dry run lists the users in a backup who would be unable to log in', async () => {
   const backupWith = (password: string): string => {
     const users = [{ name: 'root', password, since: 1, roles: ['root'] }];
     const buckets = Object.entries(

@@ -9,10 +9,10 @@ import { run } from '../../../support/process.ts';
 import { program } from '../members.ts';
 import { Restorable } from '../restorable.ts';
 
-/** Sets the clock of a process to a time that gives a revision above those of a new store. */
+/** Sets a process's clock to a past date whose clock-based revision is still above the revisions of a new store. */
 const late = { NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${Date.UTC(2025, 1, 1)}` };
 
-test("a clock counts as behind if it precedes the program's date, a backup's date, or a clock-based revision", () => {
+test("the system clock is detected as behind if it precedes the program's date, the backup's date, or an earlier restore", () => {
   const [nowMs, dayMs] = [Date.now(), 24 * 3_600_000];
   const backup = (timeMs: number) => [{ timeMs, event: 'the date of a backup' }];
   assert.equal(whyClockIsBehind(nowMs, 5, backup(nowMs + dayMs / 2)), null);
@@ -21,7 +21,7 @@ test("a clock counts as behind if it precedes the program's date, a backup's dat
   assert.match(`${whyClockIsBehind(0, 5)}`, /1970-01-01, which is before the date of this program/);
 });
 
-test('restore and the first start report a clock that is behind, and the remedy raises the revision', async () => {
+test('restore and the first start warn about a clock that is behind, and following their advice raises the revision', async () => {
   const store = await Restorable.start();
   const { members } = store;
   const backup = await store.backup();

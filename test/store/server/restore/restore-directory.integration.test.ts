@@ -56,7 +56,7 @@ class Directory {
   readonly skipped: string[] = [];
   #number = 0;
 
-  /** Adds a file as a schedule names it. Resolves to its name. */
+  /** Adds a backup that is named like a scheduled one, and resolves to its name. */
   async scheduled(cluster: string, day: number, revision: number): Promise<string> {
     const name = backupName({ cluster, timeMs: timeOf(day), revision, number: ++this.#number });
     this.write(name, await backupAt(revision, BigInt(`0x${cluster[0]}`)), day);
@@ -72,7 +72,7 @@ class Directory {
     writeFileSync(join(this.path, name), 'x', { flag: 'r+' });
   }
 
-  /** Resolves to the name of the file that is used. */
+  /** Restores from this directory, and resolves to the name of the chosen backup. */
   async restore(skipHashCheck = false): Promise<string> {
     const onSkipped = (reason: string): void => void this.skipped.push(reason);
     const { choice } = await restore(
@@ -108,7 +108,7 @@ test('restore picks the newest good backup regardless of timestamps, and reports
   }
 });
 
-test('a directory without a good backup is refused, and leaves nothing behind', async () => {
+test('restoring from a directory without a valid backup fails, and leaves no files behind', async () => {
   const directory = new Directory();
   await assert.rejects(directory.restore(), /has no backups, and is not the data directory/);
   directory.damage(await directory.scheduled('a', 1, 2));

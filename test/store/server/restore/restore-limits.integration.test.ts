@@ -1,4 +1,4 @@
-/** Restores of states that are larger than the heap, and restores that do not reach their end. */
+/** Restores of data larger than the heap, and restores that are interrupted. */
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -27,7 +27,7 @@ import { Members, program } from '../members.ts';
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-restore-limits-'));
 after(() => rmSync(directory, { recursive: true }));
 
-/** Writes a backup in which each revision puts one key. @param shift makes the revisions of the pairs wrong */
+/** Writes a backup in which each revision puts one key. A nonzero `shift` corrupts the keys' stored revisions. */
 function backupWith(name: string, count: number, valueBytes: number, shift = 0): string {
   const entries = Array.from({ length: count }, (_, at): [string, string] => {
     const main = at + 2;
@@ -107,7 +107,7 @@ test('a restore leaves no files after a signal, and no directory that looks comp
   const dataDir = join(directory, 'signalled');
   const args = ['restore', source, '--data-dir', dataDir];
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGKILL']) {
-    // The process pretends to have a terminal, and sends itself the signal when that shows a step.
+    // The process fakes a terminal to enable progress output, and signals itself when that output shows a restore step.
     const preload = join(directory, `${signal}.cjs`);
     writeFileSync(
       preload,

@@ -36,14 +36,14 @@ const revisionsOf = ({ keyspace, access }: StoreMachine): readonly number[] => [
   ...[keyspace.revision, keyspace.compactRevision, access.revision],
 ];
 
-test('the clock-based revision advances by 100,000 per second, and is always a safe integer', () => {
+test("a restored cluster's starting revision grows by 100,000 per second of wall-clock time, and is always a safe integer", () => {
   assert.equal(revisionAt(Date.UTC(2025, 0, 1, 0, 0, 1)), 100_000);
   assert.ok(revisionAt(Date.UTC(2056, 0, 1)) < 1e14);
   assert.equal(revisionAt(0), 0);
   assert.ok(Number.isSafeInteger(revisionAt(Date.UTC(9999, 0, 1)) + 1e15));
 });
 
-test('the first command that finishes a restore decides the revision', () => {
+test('if several finishRestore commands are applied, only the first sets the revision', () => {
   const machine = restoredAt(50);
   // The stored encoding: the command kind, and the revision 5e12.
   machine.apply(Buffer.from('110880a0e5b9c29101', 'hex'));

@@ -27,7 +27,7 @@ function stored(buckets: Buckets): StoredUsers {
 
 const restored = (buckets: Buckets): AccessControl => new AccessControl(stored(buckets).inStore);
 
-/** Without the key that only the store writes. */
+/** Removes the marker key that only this store writes, so that the backup looks like one of etcd's. */
 const ofEtcd = (buckets: Buckets): Buckets => ({
   ...buckets,
   auth: [{ key: 'authEnabled', value: Buffer.of(1) }],
@@ -90,7 +90,7 @@ test("the store's auth-enabled marker in a backup applies only until etcd change
   assert.deepEqual([inEtcd.isEnabled, inStore.isEnabled], [false, true]);
   assert.deepEqual([isAsBackedUp(20), isAsBackedUp(21)], [true, false]);
   assert.ok(!stored(withAuth('authRevision', Buffer.alloc(8, 1))).isAsBackedUp(20));
-  // Up to 0.3.0, the mark has no revisions.
+  // In backups from versions up to 0.3.0, the auth-enabled marker contains no revisions.
   const earlier = withAuth('authEnabledInRaftwright', Buffer.of(1));
   assert.ok(stored(earlier).inStore.isEnabled && stored(earlier).isAsBackedUp(21));
   assert.ok(!stored({ ...earlier, authUsers: [] }).isAsBackedUp(20));

@@ -154,7 +154,7 @@ test('a cluster that has lost its majority is restored from the remaining data',
   await Promise.all([members.kill(0), members.kill(1)]);
   await writing;
   const without = (list: readonly KeyValue[]) => list.filter(({ key }) => key !== 'counter');
-  // The member still gives a backup, though it can neither write nor promise that this is the newest state.
+  // Without a quorum, the surviving member still serves a backup, which may not have the latest writes.
   const path = stored('survivor.db', await survivor.backup());
   await members.kill(2);
   for (const source of [path, members.directoryOf(2)]) {
@@ -213,7 +213,7 @@ test('an invalid restore source is rejected with the cause, and nothing is writt
   client.close();
 });
 
-test('no member starts with an empty store where a restore was interrupted', async (t) => {
+test('a member refuses to start in a directory whose restore was interrupted', async (t) => {
   const path = join(directory, 'interrupted');
   const keyspace = { node: 'a', cluster: 'c', format: storedFormat.command };
   const { renameSync } = fs;

@@ -18,7 +18,7 @@ import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease
 import { FarCluster, memberAt } from '../far-cluster.ts';
 import { Load, noSpace } from './load.ts';
 
-/** About the defaults, divided by 64. */
+/** The default size thresholds, scaled down by about 64. */
 const thresholds = {
   reserveBytes: 1_000_000,
   leastFileBytes: 1000,
@@ -49,7 +49,7 @@ async function startCluster(
   await cluster.until('the founding', () =>
     cluster.machines.every(({ process: life }) => life?.isReady),
   );
-  // Wait for the cluster's level to rise.
+  // Wait for the cluster's feature level to rise.
   await cluster.pass(500);
   const loadAt = (machine: Machine): Load =>
     new Load(
@@ -110,7 +110,7 @@ test('a compaction alone frees a disk that overwrites have filled with history',
   await load.check();
 });
 
-test('deletions that are not compacted are refused before they fill the disk', async () => {
+test('without compaction, deletions are rejected before their tombstones fill the disk', async () => {
   const { load } = await startCluster(1, 20);
   load.suffixBytes = 50;
   await load.fill(5);
@@ -146,7 +146,7 @@ test('garbage collection leaves space for rewriting tables while a read view pin
   );
 });
 
-test('a lease can end even if its keys have filled the disk', async () => {
+test('a lease and its keys can be deleted even if those keys have filled the disk', async () => {
   const { load } = await startCluster(1, 300);
   load.lease = 7n;
   await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: load.lease }));
@@ -171,7 +171,7 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
   assert.doesNotMatch(problemsOf(small), /NOSPACE/);
   assert.equal(small.process?.offer?.services.health.obstacles.length, 1);
 
-  // The member cannot know how much it has missed, so it may ask again.
+  // The member cannot know how much data it has missed, so it may ask for more disk space several times.
   for (let round = 0; round < 3; round++) {
     small.volume.capacityBytes += Math.ceil(1000 * Number(need() ?? 0));
     await cluster.pass(6000);
@@ -205,7 +205,7 @@ test('puts are rejected while the quorum depends on a voter with a full disk', a
   await load.untilTaken();
 });
 
-test('at feature level 0, a deletion that needs too much space is rejected, and the suggested remedy works', async () => {
+test('at feature level 0, a deletion that needs too much space is rejected, and the advice in the error works', async () => {
   const { first, load } = await startCluster(2, 2000, [], 3);
   assert.equal(memberAt(first).machine.roster.level, 0);
   const fullBytes = await load.fill(1);
@@ -278,14 +278,14 @@ for (const missed of ['entries', 'tables'] as const) {
   });
 }
 
-test("a follower's space check for a snapshot includes the cached results, which are written after the tables", async () => {
+test("a follower's disk space check for a snapshot includes cached command results as well as SSTables", async () => {
   const { cluster, first, small, load, untilLogged, untilCaughtUp } = await startCluster(3);
   small.kill(false);
   await cluster.pass(7000);
   for (let added = 0; added < 280; added += 10) assert.ok(await load.add(10));
   await load.makeRoom(0.75);
   await load.call('Maintenance/Defragment', new Uint8Array(0));
-  // A restarted member never confirms the last result of its previous incarnation.
+  // A restarted member never acknowledges its last command result, so that result stays in snapshots.
   const other = cluster.machines[1] as Machine;
   const all = rangeRequest.create({ key: 'key/', rangeEnd: 'key0' });
   const success = [{ requestRange: all }, { requestPut: putRequest.create({ key: 'a' }) }];
@@ -316,7 +316,7 @@ test('a follower appends entries in smaller batches if they do not all fit on it
   assert.equal(small.process?.counts.snapshots, 0);
 });
 
-test('a second deletion of a range waits for a compaction if its copies do not fit', async () => {
+test('deleting a range a second time is rejected on a full disk until the history is compacted', async () => {
   const { cluster, small, load } = await startCluster(1, 200);
   const all = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' });
   await load.fill(10);
@@ -332,12 +332,12 @@ test('a second deletion of a range waits for a compaction if its copies do not f
   await load.makeRoom(1);
 });
 
-test('deleted tiny values that await a second compaction do not count against the quota', async () => {
+test('deleted keys whose removal needs a second compaction do not count against the quota', async () => {
   const { first, load } = await startCluster(1, 1, ['--quota-backend-bytes=50000']);
   await load.fill(100);
   assert.ok(first.process?.offer);
   const { deferred } = first.process.offer.machine.keyspace;
-  // Only the deletions see a tight disk.
+  // Report a full disk only to the code that defers deletions.
   Object.assign(deferred, { disk: { roomFor: () => -1, fileBytes: 0 } });
   await load.makeRoom(1);
   assert.ok(deferred.isPostponed);
@@ -346,7 +346,9 @@ test('deleted tiny values that await a second compaction do not count against th
   assert.ok(!deferred.isPostponed);
 });
 
-/** A member whose disk was full of long keys without values. They are deleted, and their tombstones would not fit. */
+/**
+ * Fills a member's disk with long keys without values, and deletes them when there is no space for their tombstones.
+ */
 async function withTinyValuesDeleted(flags: readonly string[]) {
   const { cluster, load } = await startCluster(1, 1, flags);
   let count = 0;
@@ -385,13 +387,13 @@ test('automatic compaction for space runs both compactions that are needed to dr
   for (let round = 0; round < 10; round++) assert.ok(await isTaken());
 });
 
-test('a member with no reserve and no free space serves reads, and resumes when there is room', async () => {
+test('a member with neither free nor reserved disk space serves reads, and resumes writes when space is added', async () => {
   const { cluster, small, load, problemsOf } = await startCluster(1);
   assert.ok(await load.add(10));
   await cluster.pass(1000);
   const { volume } = small;
   const reserve = volume.folder(`${volume.dataDir}/reserve`);
-  // The first time, the member still has an old segment to delete.
+  // Fill the disk twice, because the first time the member can still free space by deleting an old WAL segment.
   for (const ms of [2000, 12_000]) {
     for (const name of [...reserve.files.keys()])
       volume.remove(`${volume.dataDir}/reserve/${name}`);
@@ -437,7 +439,7 @@ test('a member that is waiting for disk space can still shut down', async () => 
   await cluster.until('the stop', () => small.process !== life);
 });
 
-test('a member with a full disk proposes an empty entry to allow a snapshot only if its log has no new entry', async (t) => {
+test('to take a snapshot on a full disk, a member proposes a no-op entry only if there is no entry since the last snapshot', async (t) => {
   const { small, load } = await startCluster(1);
   const member = memberAt(small);
   const renew = member.renewSnapshot.bind(member);

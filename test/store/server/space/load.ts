@@ -44,13 +44,13 @@ export class Load {
     this.end = Math.max(this.end, from + count);
   }
 
-  /** False if there is no space for these new keys. */
+  /** Puts `count` new keys. Returns false if they are rejected for lack of space. */
   async add(count: number, repeats = 20): Promise<boolean> {
     try {
       await this.put(this.end, count);
       return true;
     } catch (error) {
-      // A slow machine may still be freeing space when the wait ends. Clients retry the request then.
+      // Retry as clients do, because on slow hardware the write may time out while the member is still freeing space.
       if (repeats > 0 && /too many requests/.test(String(error)))
         return this.add(count, repeats - 1);
       assert.match(String(error), noSpace);

@@ -9,7 +9,7 @@ import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 
 const mebibyte = 2 ** 20;
 
-/** A member with 200 MiB of data. */
+/** Computes the disk pressure decision for a member with 200 MiB of data. */
 function decideWith(freeMebibytes: number, more: Partial<Measurements> = {}) {
   const [freeBytes, dataBytes] = [freeMebibytes * mebibyte, 200 * mebibyte];
   const sizes = { freeBytes, availableBytes: freeBytes, dataBytes, ownBytes: dataBytes };
@@ -51,12 +51,12 @@ test('garbage collection alternates with table rewrites only when disk space is 
   assert.deepEqual(decideWith(500, turn).due, []);
 });
 
-test('a leader reclaims garbage for a follower with a full disk, but keeps its own quarantined files', () => {
+test('a leader shrinks its SSTables to help a follower with a full disk, but does not delete its own quarantined files', () => {
   const found = { behind: 'follower', garbage: 'collected', releasableBytes: 1 } as const;
   assert.deepEqual(decideWith(2000, found).due, ['snapshot', 'thin']);
 });
 
-test('the disk reserve grows into free space, and probes an unreported limit while the member is idle or rejects puts', () => {
+test('ballast files grow into free disk space, and probe for a raised disk quota while the member is idle or rejects puts', () => {
   assert.equal(typeof decideWith(500).reserve, 'number');
   assert.equal(decideWith(500, { reserveBytes: 300 * mebibyte, idleMs: 999 }).reserve, 'shrink');
   const atLimit = { allowedBytes: 0, idleMs: 999 };

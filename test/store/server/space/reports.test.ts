@@ -16,7 +16,7 @@ const reportOf = (putBytes: number) => ({
   isFreeing: false,
 });
 
-/** The reports that `a` has of the voters a, b and c. A voter that is not in `rooms` is not under pressure. */
+/** Member a's view of the free disk space of voters a, b and c. Voters missing from `rooms` have plenty. */
 function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, number | null> = {}) {
   const membership = { voters: ['a', 'b', 'c'], outgoing: [], learners: ['d'] };
   const replica = { leader: 'a', status: () => ({ membership }) };
@@ -42,7 +42,7 @@ test('a newly connected voter is not assumed to have disk space before its first
   assert.equal(reportsOf({ c: -1 }, { b: 10 }).put(), verdicts.wait);
 });
 
-test("a write's estimated size stays reserved until a space report arrives after the write completes", () => {
+test('disk space reserved for a write is released by the first free space report after the write completes', () => {
   const { reports, put } = reportsOf({ a: 100 });
   const call = { isOver: false };
   assert.equal(put(100, call), verdicts.pass);

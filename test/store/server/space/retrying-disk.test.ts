@@ -1,6 +1,6 @@
 /**
  * Regression: a log batch that was larger than its preallocated segment was not counted against the free space. That
- * write, or the next one, then failed with ENOSPC although the member still held its reserve.
+ * write, or the next one, then failed with ENOSPC although the member still had ballast files to delete.
  */
 
 import assert from 'node:assert/strict';
@@ -42,7 +42,9 @@ function smallDisk(capacityBytes: number) {
   return { disk: disk as Disk, freeBytes, failedWrites };
 }
 
-/** Creates one blank segment, a reserve of nine segments, and free space for two more. */
+/**
+ * Creates a disk with one empty, preallocated WAL segment, ballast files the size of nine, and free space for two more.
+ */
 async function nearlyFullLog() {
   const small = smallDisk(12 * segmentBytes);
   const host: Host = {
@@ -62,13 +64,13 @@ async function nearlyFullLog() {
   return { ...small, disk, volume, persist };
 }
 
-test('the reserve shrinks before a log batch that exceeds the free space', async () => {
+test('ballast files are deleted before a WAL write that exceeds the free disk space', async () => {
   const { persist, failedWrites } = await nearlyFullLog();
   await persist(4 * segmentBytes);
   assert.deepEqual(failedWrites, []);
 });
 
-test('the next segment can be preallocated after a log batch that exceeds its segment', async () => {
+test('the next WAL segment can be preallocated after a write that overflows the current segment', async () => {
   const { disk, volume, persist, freeBytes, failedWrites } = await nearlyFullLog();
   await persist(3 * segmentBytes);
   await prepareSegment(disk, 2, segmentBytes / 2);
@@ -76,13 +78,13 @@ test('the next segment can be preallocated after a log batch that exceeds its se
   assert.equal(volume.freeBytes, freeBytes());
 });
 
-test('a log batch that fits its segment uses neither free space nor the reserve', async () => {
+test('a WAL write that fits its preallocated segment uses no free space, and deletes no ballast files', async () => {
   const { volume, persist } = await nearlyFullLog();
   await persist(segmentBytes);
   assert.deepEqual([volume.freeBytes, volume.reserve.bytes], [2 * segmentBytes, 9 * segmentBytes]);
 });
 
-test('a log batch that exceeds the free space and the reserve reports ENOSPC during startup', async () => {
+test('during startup, a WAL write larger than the free and reserved disk space fails with ENOSPC', async () => {
   const { persist } = await nearlyFullLog();
   await assert.rejects(persist(13 * segmentBytes), { code: 'ENOSPC' });
 });

@@ -65,7 +65,7 @@ export class SmallDisk {
     await this.#holder.until(({ lines }) => lines.length > length);
   }
 
-  /** Takes each free byte, as another program would. */
+  /** Fills all free space with a file, as another program might. */
   takeRest(): void {
     const file = openSync(join(this.path, 'other'), 'a');
     try {
@@ -77,7 +77,7 @@ export class SmallDisk {
     }
   }
 
-  /** Deletes what `takeRest` has taken. */
+  /** Frees the space that `takeRest` filled. */
   giveBack(): void {
     rmSync(join(this.path, 'other'));
   }

@@ -14,7 +14,7 @@ import { needsSmallDisk, SmallDisk } from './small-disk.ts';
 
 const megabyte = 2 ** 20;
 
-/** Connects again after a restart. */
+/** Returns a function that calls the member at `port`, and reconnects after the member restarts. */
 function callAt(port = 0): Call {
   let client: GrpcClient | null = null;
   after(() => client?.close());
@@ -66,25 +66,29 @@ test(
   },
 );
 
-test('--force-new-cluster waits for the space that its copy needs', needsSmallDisk, async () => {
-  const disk = await SmallDisk.mount(256);
-  const members = await startOn([disk], ['--snapshot-count=1', '--memory-bytes=128MiB']);
-  const load = loadAt(members, 0, 10_000);
-  for (let round = 0; round < 20; round++) await load.add(100);
-  await members.kill(0, 'SIGTERM');
-  await disk.resize(disk.usedBytes + megabyte);
-  members.setFlags(0, '--force-new-cluster');
-  await members.restart(0, /the member waits for disk space.*it needs at least/);
+test(
+  '--force-new-cluster waits for enough disk space to copy the data',
+  needsSmallDisk,
+  async () => {
+    const disk = await SmallDisk.mount(256);
+    const members = await startOn([disk], ['--snapshot-count=1', '--memory-bytes=128MiB']);
+    const load = loadAt(members, 0, 10_000);
+    for (let round = 0; round < 20; round++) await load.add(100);
+    await members.kill(0, 'SIGTERM');
+    await disk.resize(disk.usedBytes + megabyte);
+    members.setFlags(0, '--force-new-cluster');
+    await members.restart(0, /the member waits for disk space.*it needs at least/);
 
-  await disk.resize(256 * megabyte);
+    await disk.resize(256 * megabyte);
 
-  await members.untilLogged(0, /ready to serve client requests/);
-  await load.untilTaken();
-  await load.check();
-});
+    await members.untilLogged(0, /ready to serve client requests/);
+    await load.untilTaken();
+    await load.check();
+  },
+);
 
 test(
-  'with 8 % free, a compaction frees the history, and puts continue',
+  'with 8 % of the disk free, a compaction reclaims the key history, and puts continue',
   needsSmallDisk,
   async () => {
     const disk = await SmallDisk.mount(1024);

@@ -1,4 +1,4 @@
-/** Starts on a real file system without a free byte. */
+/** Starting a member on a real file system that is completely full. */
 
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
@@ -39,7 +39,7 @@ test(
   },
 );
 
-test('SIGTERM ends a member that waits for space', needsSmallDisk, async () => {
+test('SIGTERM stops a member that is waiting for disk space', needsSmallDisk, async () => {
   const { members } = await onFullDisk();
   await members.restart(0, waiting);
   assert.equal(await members.kill(0, 'SIGTERM'), 'SIGTERM');

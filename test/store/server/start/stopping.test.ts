@@ -59,7 +59,7 @@ test('after a full cluster restart, a slightly lagging member catches up from th
   assert.equal(behind.process?.counts.snapshots, 0);
 });
 
-test('a member without space for its last snapshot still stops, and loses nothing', async () => {
+test('a member without disk space for its shutdown snapshot still stops, and loses no data', async () => {
   const { cluster, put, countAt, stop, start } = await startCluster(1);
   const [machine] = cluster.machines as [Machine];
   await put(machine, 'kept');

@@ -1,4 +1,4 @@
-/** Large deletions, in all their forms. A machine in memory, which defers nothing, is the reference. */
+/** Large range deletions, compared against an in-memory state machine that deletes immediately. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -42,7 +42,7 @@ class Twins {
   machine = this.#state.machine;
   readonly reference = new StoreMachine(keyspaceInMemory);
 
-  /** Both have the keys k100 to k199. */
+  /** Starts an on-disk and an in-memory state machine, both with the keys k100 to k199. */
   static async start(): Promise<Twins> {
     const twins = new Twins();
     await twins.#state.open(null);
@@ -66,7 +66,9 @@ class Twins {
     this.machine.restore(snapshot);
   }
 
-  /** Their sizes differ until all garbage is collected. */
+  /**
+   * Asserts that both state machines have the same contents. Sizes are ignored: they differ until garbage is collected.
+   */
   async assertSame(): Promise<void> {
     const seen = async (machine: StoreMachine): Promise<object> => ({
       ...((await visible(machine)) as object),
@@ -133,7 +135,7 @@ test('a very large deletion writes nothing until it is compacted, also after a r
   assert.ok(deferred.isEmpty);
 });
 
-test('many small deferred deletions still leave a slot for a very large one', async () => {
+test('a very large range deletion can still be deferred while many small ones are pending', async () => {
   const twins = await Twins.start();
   await twins.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
   const puts = Array.from({ length: 100 }, (_, at) => put(`k${100 + at}x`));

@@ -1,4 +1,4 @@
-/** The counts of keys in a large store, compared with a count of each key. */
+/** Compares the cached key counts of a large store with the results of a full scan. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -104,7 +104,7 @@ test("splitting a key count partition evenly does not overwrite the next partiti
     for (let turns = 0; turns < 20; turns++) await turn();
   };
   await add('z', 3);
-  // The first part ends with its last key, and is divided when it has grown to 5.
+  // Grow the first partition to 5 keys, which splits it. The next partition begins right after its last key.
   await add('a', 4);
   assert.equal(await counts.view(keys.view())({ from: '', to: null }), 7);
 });

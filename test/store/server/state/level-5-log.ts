@@ -1,4 +1,4 @@
-/** The commands that have made the snapshots in `level-5/` and `level-0-snapshot`. They must not change. */
+/** The commands that produced the snapshots in `level-5/` and `level-0-snapshot`. They must not change. */
 
 import { createHash } from 'node:crypto';
 import { deleteRangeRequest, putRequest } from '../../../../src/store/api/kv.ts';

@@ -4,7 +4,7 @@ import { createRandom, nextInteger, type Random } from '../../../../src/raft/ind
 import { compress, decompress, maxInputBytes } from '../../../../src/store/server/state/lz4.ts';
 import { valueFormat } from '../../../../src/store/server/state/records.ts';
 
-/** New bytes between copies of earlier ones, short and long. */
+/** Generates compressible text: random bytes mixed with short and long repeats. */
 function drawText(random: Random, length: number): string {
   const draw = (below: number): number => nextInteger(random, 0, below);
   let text = '';
@@ -26,7 +26,7 @@ test('LZ4 round-trips input of any length', () => {
   assert.throws(() => compress('a'.repeat(maxInputBytes + 1)), RangeError);
 });
 
-test('a block of liblz4 1.9.4 can be read', () => {
+test('a block compressed by liblz4 1.9.4 can be decompressed', () => {
   const block =
     'ff016d657461646174613a6c6162656c733d10000d1f610100ff19fc05000102030405060708090a0b0c0d0e0f10111213' +
     '600190656e64206f66206974';

@@ -1,4 +1,4 @@
-/** The store's machine on the storage engine: it answers as one in memory does, also after crashes. */
+/** The state machine returns the same results on the storage engine as in memory, including after crashes. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -79,7 +79,7 @@ async function run(seed: number, steps: number): Promise<void> {
   let disk = new MemoryDisk();
   let saved: Saved | null = null;
   let [state, machine] = await open(disk, null, drawMemory());
-  // `inMemory` stays at level 0, so it keeps each value with its key.
+  // `inMemory` stays at feature level 0, so it never stores values separately from their keys.
   await apply(machine, log);
   const both = async (commands: readonly Uint8Array[], step?: number): Promise<void> => {
     log.push(...commands);
@@ -128,7 +128,7 @@ async function run(seed: number, steps: number): Promise<void> {
       seen.snapshots++;
       saved = { disk, state: taken, files, applied };
     } else if (event === 1) {
-      // A crash: what was not in a snapshot comes from the log again.
+      // Simulate a crash. The commands after the last snapshot are replayed from the log.
       disk = disk.copy();
       seen.restarts++;
       await state.close();
@@ -165,7 +165,7 @@ async function run(seed: number, steps: number): Promise<void> {
       // Only the keyspace in memory collects its garbage at once.
       const [own, least] = [machine.keyspace, inMemory.keyspace];
       assert.ok(own.databaseBytes >= least.databaseBytes, `step ${step}`);
-      // A deferred deletion needs memory for its tombstones as it writes them.
+      // Skip this size check while a deletion is deferred, because its tombstones are counted only as they are written.
       if (own.deferred.isEmpty) assert.ok(own.bytes >= least.bytes, `step ${step}`);
     }
   }
@@ -187,7 +187,7 @@ test('keys and values of any length survive a snapshot unchanged', async () => {
   const [state, machine] = await open(disk);
   const textOf = (length: number): string =>
     Array.from({ length }, (_, at) => String.fromCharCode((length + at) % 256)).join('');
-  // Short keys and values share their memory on the way to the engine, and long ones do not.
+  // Cover lengths on both sides of the limits at which the encoder switches buffers.
   const lengths = [1, 40, 41, 63, 64, ...Array.from({ length: 30 }, (_, at) => 1000 + at), 70_000];
   const puts = [...lengths, ...lengths].map((length, at) =>
     commandOf(commandKinds.put, putRequest.encode(putOf(textOf(length), textOf(length + at)))),
@@ -203,7 +203,7 @@ test('keys and values of any length survive a snapshot unchanged', async () => {
 test('pending local writes do not overwrite a snapshot installed from the leader', async () => {
   const disk = new MemoryDisk();
   const [state, machine] = await open(disk);
-  // Enough keys that the snapshot is complete before they are written.
+  // Use enough keys that their flush is still pending when the snapshot is installed.
   const put = (value: string): Promise<unknown> => {
     const puts = Array.from({ length: 9000 }, (_, at) => putRequest.encode(putOf(`k${at}`, value)));
     return apply(
@@ -255,7 +255,7 @@ test('a large deletion does not block later commands, even on its keys or after 
   await later.close();
 });
 
-test('the database size stays correct when a long command overlaps a compacted deferred deletion', async () => {
+test('the database size stays correct when a long command runs while a deferred deletion is being garbage-collected', async () => {
   const [state, machine] = await open(new MemoryDisk());
   const { keyspace } = machine;
   const puts = Array.from({ length: 50 }, (_, at) =>
@@ -309,7 +309,7 @@ test('a 0.3.0 snapshot with inline keys (feature level 0) is migrated to tables'
   for (const each of [state, later]) await each.close();
 });
 
-test('a compaction that is under way deletes nothing that a snapshot restores', async () => {
+test('a compaction in progress does not delete data from a newly installed snapshot', async () => {
   const [state, machine] = await open(new MemoryDisk());
   await apply(machine, [raiseLevelCommand]);
   for (let at = 0; at < 300; at++) {
@@ -328,7 +328,7 @@ test('a compaction that is under way deletes nothing that a snapshot restores', 
     })
   );
   assert.ok(restoring !== null);
-  // Reads of one turn share a view.
+  // Wait for the next event loop turn, because reads in the same turn share one view of the storage engine.
   await setImmediate();
   assert.deepEqual(await visible(machine), expected);
   await state.close();

@@ -22,14 +22,14 @@ function renewals(diskMegabytes: number, replacedMegabytes: readonly number[]): 
   return asked;
 }
 
-test('a snapshot is due when a quarter of the tables is replaced', () => {
+test('a snapshot is requested when obsolete SSTables reach a quarter of the size of the live ones', () => {
   assert.deepEqual(renewals(400, [50, 99, 110, 0, 60, 105]), [110, 105]);
 });
 
-test('replaced tables pinned by a backup trigger only one snapshot', () => {
+test('obsolete SSTables pinned by a backup trigger only one snapshot', () => {
   assert.deepEqual(renewals(400, [300, 300, 300, 350, 0, 120]), [300, 120]);
 });
 
-test('a few megabytes of replaced tables trigger no snapshot', () => {
+test('a few megabytes of obsolete SSTables trigger no snapshot', () => {
   assert.deepEqual(renewals(0, [0, 10, 30]), []);
 });

@@ -42,7 +42,7 @@ test("a killed member catches up by receiving the leader's table files", async (
   client.close();
 });
 
-test('a data directory from before the storage engine is migrated', async () => {
+test('a data directory written before the LSM storage engine existed is migrated', async () => {
   const earlier = repositoryFile('test/store/server/earlier-member');
   const members = await Members.continued(earlier, ['--snapshot-count', '20']);
   for (const hasNewSnapshot of [false, true]) {
@@ -87,7 +87,8 @@ test('both a failed startup and wal verify name the corrupt table', async () => 
       return false; // deleted just now
     }
   };
-  // The first snapshot may still be in the earlier form. When a second one with files comes, the first counts.
+  // Wait for two snapshots with SSTables: the second shows that the first has taken effect. An earlier snapshot may
+  // still use the old inline format.
   const found = new Set<string>();
   while (found.size < 2) {
     await client.put('new', 'value');

@@ -31,7 +31,7 @@ test('an idle store frees disk space after a compaction', async () => {
   await watch.ready;
   for (let at = 0; at < keys; at++) {
     await store.put(`k${at}`, randomBytes(valueBytes / 2).toString('hex'));
-    // Each kind of read keeps the tables that it started with until it has ended.
+    // Run every kind of read, because each pins SSTables and must release them when it ends.
     if (at % 50 > 0) continue;
     await store.get('k0');
     await store.count({ prefix: 'k' });

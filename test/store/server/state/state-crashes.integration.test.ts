@@ -54,7 +54,7 @@ interface Disks<Kind = Disk> {
   readonly state: Kind;
 }
 
-/** A log and its machine, as a member has them. */
+/** A log store and its state machine, combined as in a real member. */
 class Node {
   readonly machine: StoreMachine;
   readonly #state: MemberState;
@@ -149,9 +149,9 @@ const mounted = ({ log, state }: Disks<SimulatedDisk>): Disks => ({
 
 interface NodePoint extends CrashPoint {
   readonly where: keyof Disks;
-  /** The other disk at this moment. */
+  /** The state of the member's other disk at the time of the crash. */
   readonly other: SimulatedDisk;
-  /** How many commands were acknowledged, and how many may be there. */
+  /** The numbers of commands acknowledged and written, which bound how many may be recovered. */
   readonly acknowledged: number;
   readonly written: number;
 }
@@ -186,7 +186,7 @@ async function recordPoints(): Promise<NodePoint[]> {
   return points;
 }
 
-/** What a crash can leave of both disks. */
+/** Yields possible states of both disks after a crash at this point. */
 function* crashesAt(point: NodePoint, random: ReturnType<typeof createRandom>) {
   for (const { disk, what } of disksAfter(point, random, isDeep ? 53 : 997)) {
     const other = point.other.copy();
@@ -204,7 +204,7 @@ async function keysOf(machine: StoreMachine): Promise<unknown> {
   return [await run(from), await run(rangeOf('\0', '\0'))];
 }
 
-test('a crash at any byte loses no command', async () => {
+test('a power failure at any byte of the WAL or SSTables loses no acknowledged command', async () => {
   const expected: unknown[] = [];
   const plain = new StoreMachine(keyspaceInMemory);
   for (let index = 0; index <= 70; index++) {

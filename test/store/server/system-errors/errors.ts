@@ -1,13 +1,13 @@
 /**
- * The errors that Linux's manual pages list for the calls of a member, as far as a valid call on its own files can get
- * them. So EBADF, EFAULT, ELOOP and the like are left out. So are ENOENT and ENOTDIR, which say that a file is lost.
+ * The errors that Linux's manual pages list for a member's system calls. Errors that a valid call cannot get, such as
+ * EBADF, EFAULT and ELOOP, are omitted. So are ENOENT and ENOTDIR, which mean that a file is lost.
  */
 
 export interface Call {
   /** The system call's names, which differ between CPU architectures. */
   readonly names: readonly string[];
   readonly errors: readonly string[];
-  /** Whether the log needs the call for writing. Only then may its failure end a running member. */
+  /** Whether WAL writes use this system call. Only such a call's failure may stop a running member. */
   readonly writes?: boolean;
   /** Whether the failure is injected while a member starts. */
   readonly atStart?: boolean;
@@ -15,7 +15,7 @@ export interface Call {
   readonly files?: readonly string[];
 }
 
-/** These errors never end a member. */
+/** The out-of-space errors, which must never stop a member. */
 export const noSpace: readonly string[] = ['ENOSPC', 'EDQUOT'];
 const noRight = ['EACCES', 'EPERM', 'EROFS'];
 

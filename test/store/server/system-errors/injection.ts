@@ -37,7 +37,7 @@ export class Injection {
     ]);
   }
 
-  /** Resolves when the fault has begun. */
+  /** Resolves when strace has attached, and is injecting errors. */
   attached(): Promise<void> {
     return this.#strace.until(({ stderr }) => stderr.includes('attached'));
   }
@@ -51,8 +51,8 @@ export class Injection {
   }
 
   /**
-   * Ends the fault. strace makes a call invalid when it begins, and sets the error when it returns. If strace left
-   * between the two, the call would fail with ENOSYS. So the process is paused while strace leaves.
+   * Stops injecting errors. strace invalidates a system call on entry, and sets the error on exit. If it detached in
+   * between, the call would fail with ENOSYS, so the process is paused while strace detaches.
    */
   async end(): Promise<void> {
     this.#signal('SIGSTOP');

@@ -53,7 +53,7 @@ class SupervisedMember {
     await this.#child.ended;
   }
 
-  /** Resolves when the error has hit, and the fault has ended. */
+  /** Injects an error into a system call, and resolves after a call has failed and the injection has stopped. */
   async suffer({ names, files = [], atStart }: Call, error: string): Promise<void> {
     if (atStart) {
       await this.kill();
@@ -117,7 +117,7 @@ async function threeMembers(t: TestContext): Promise<SupervisedMember[]> {
   return sites;
 }
 
-/** Each member gets one error after the other. Their faults overlap. */
+/** Injects the errors one by one into each member. The members are affected concurrently. */
 async function tryErrors(
   call: Call,
   sites: readonly SupervisedMember[],

@@ -1,6 +1,6 @@
 /**
- * A cluster of real etcds with a history of changes. At any point, the takeover can be compared with etcd's own
- * restart.
+ * A real etcd cluster that tests can modify. At any point, a migration to the store can be compared with a restart of
+ * etcd.
  */
 
 import assert from 'node:assert/strict';
@@ -31,7 +31,7 @@ interface Member {
 }
 
 export class EtcdCluster {
-  /** The program that is started from now on. */
+  /** The etcd executable used for subsequent starts. */
   etcd: string;
   /** More flags for etcd. */
   flags: readonly string[];
@@ -145,7 +145,7 @@ export class EtcdCluster {
     const others = [...this.#members].map(([other, it]) => `${other}=${it.site.peer}`);
     const cluster = [...others, `${name}=${site.peer}`].join();
     this.#members.set(name, { site, cluster, isLearner: true });
-    // The new member asks any of the others.
+    // Let all voters apply the addition first, because the new member may fetch the member list from any of them.
     await this.#settle();
     await this.start('--initial-cluster-state=existing');
   }
@@ -209,7 +209,7 @@ export class EtcdCluster {
     }
   }
 
-  /** What clients see. @param revision of the keys; 0 for the newest */
+  /** Reads the state that clients see, with the keys at `revision` (0 for the latest). */
   async #served(revision = 0): Promise<Served> {
     const all = { key: b64('\0'), range_end: b64('\0') };
     const { kvs = [], header } = await this.call('kv/range', { ...all, revision });
@@ -234,13 +234,13 @@ export class EtcdCluster {
     };
   }
 
-  /** etcd also lists some members that Raft does not count. */
+  /** Whether a member really votes. etcd's own member list also has members that are not in the Raft configuration. */
   #isVoter(name: string): boolean {
     return this.#members.has(name) && !this.#member(name).isLearner;
   }
 
   /**
-   * Takes over each voter, as docs/store/backup.md says. Returns what `restore` has printed.
+   * Migrates each voter, as docs/store/backup.md says. Returns what `restore` has printed.
    *
    * @param isBusy the logs may all end differently, so each voter gets the most complete one
    */
@@ -275,7 +275,7 @@ export class EtcdCluster {
     return results.map(({ stdout }) => stdout).join('');
   }
 
-  /** Follows the advice of a second `restore`. */
+  /** Removes the store's files from etcd's directory, as listed in the error of a repeated `restore`. */
   async #removeStore(name: string): Promise<void> {
     const { stderr } = await run(program, [
       'restore',

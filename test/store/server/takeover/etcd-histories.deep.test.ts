@@ -1,5 +1,5 @@
 /**
- * Takeovers of real etcd clusters with a history of changes. The store must serve what etcd serves after its own
+ * Migrations of real etcd clusters with a history of changes. The store must serve what etcd serves after its own
  * restart. `FIXTURE=test/store/server/takeover/lived` keeps some directories for recorded.integration.test.ts.
  */
 
@@ -25,7 +25,7 @@ const releases = {
 
 const withSnapshots = '--snapshot-count=4';
 
-/** With this flag, most writes are only in the log. */
+/** Delays etcd's database commits, so that most writes exist only in its WAL. */
 const lateCommits = '--backend-batch-interval=1h';
 
 function etcdClusterOf(t: TestContext, etcd: string, ...flags: readonly string[]): EtcdCluster {
@@ -36,7 +36,7 @@ function etcdClusterOf(t: TestContext, etcd: string, ...flags: readonly string[]
 
 for (const [version, etcd] of Object.entries(releases)) {
   for (const flags of version === '3.5.16' ? [[], [withSnapshots]] : [[withSnapshots]]) {
-    test(`takes over etcd ${version} after learners were promoted, and members moved and removed ${flags}`, async (t) => {
+    test(`the store migrates from etcd ${version} after learners were promoted, and members moved and removed ${flags}`, async (t) => {
       const etcdCluster = etcdClusterOf(t, etcd, ...flags);
       await etcdCluster.found(['a']);
       await etcdCluster.move('a');
@@ -52,7 +52,7 @@ for (const [version, etcd] of Object.entries(releases)) {
     });
   }
 
-  test(`takes over a killed etcd ${version} on which authentication was enabled and disabled`, async (t) => {
+  test(`the store migrates from a killed etcd ${version} on which authentication was enabled and disabled`, async (t) => {
     const etcdCluster = etcdClusterOf(t, etcd, lateCommits);
     await etcdCluster.found(['a']);
     await sendEveryKind(etcdCluster.port);
@@ -75,7 +75,7 @@ for (const [version, etcd] of Object.entries(releases)) {
   });
 
   for (const names of version === '3.6' ? [['a'], ['a', 'b', 'c']] : [['a', 'b', 'c']]) {
-    test(`takes over etcd ${version} with members ${names} after a dry run under load and a kill`, async (t) => {
+    test(`the store migrates from etcd ${version} with members ${names} after a dry run under load and a kill`, async (t) => {
       const etcdCluster = etcdClusterOf(t, etcd, '--snapshot-count=300');
       await etcdCluster.found(names);
       const client = await StoreClient.of({ ports: [etcdCluster.port] });
@@ -101,7 +101,7 @@ for (const [version, etcd] of Object.entries(releases)) {
     });
   }
 
-  test(`takes over etcd ${version} after quorum loss and --force-new-cluster`, async (t) => {
+  test(`the store migrates from etcd ${version} after quorum loss and --force-new-cluster`, async (t) => {
     const etcdCluster = etcdClusterOf(t, etcd, withSnapshots);
     await etcdCluster.found(['a', 'b', 'c']);
     await etcdCluster.write(9);
@@ -115,7 +115,7 @@ for (const [version, etcd] of Object.entries(releases)) {
   });
 }
 
-test('takes over an etcd that was restored on 3.4 and then upgraded to 3.7', async (t) => {
+test('the store migrates from an etcd that was restored on 3.4 and then upgraded to 3.7', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.4.13']);
   await etcdCluster.found(['a', 'b', 'c']);
   await etcdCluster.write();
@@ -138,7 +138,7 @@ test('takes over an etcd that was restored on 3.4 and then upgraded to 3.7', asy
   await etcdCluster.compare({ fixture: 'upgraded-3.7.5' });
 });
 
-test('takes over etcd 3.6 with stale members left by a restore on 3.4', async (t) => {
+test('the store migrates from etcd 3.6 with stale members left by a restore on 3.4', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.4.13'], withSnapshots);
   await etcdCluster.found(['a', 'b']);
   await etcdCluster.write();
@@ -147,20 +147,21 @@ test('takes over etcd 3.6 with stale members left by a restore on 3.4', async (t
     ['etcdctl-3.4.13', 'snapshot', 'restore', await etcdCluster.backup()],
   );
   await etcdCluster.upgrade(releases['3.5.16'], 5);
-  // The former members keep the version of the cluster from rising.
+  // The stale members prevent etcd from raising its cluster version.
   await etcdCluster.upgrade(releases['3.6']);
   await etcdCluster.write(9);
   await etcdCluster.compare({ fixture: 'former-members-3.6' });
 });
 
 for (const flags of [[], [withSnapshots]]) {
-  test(`takes over etcd 3.6 whose database missed membership changes under 3.5.16 ${flags}`, async (t) => {
+  test(`the store migrates from etcd 3.6 whose database missed membership changes under 3.5.16 ${flags}`, async (t) => {
     const etcdCluster = etcdClusterOf(t, releases['3.5.16'], ...flags);
     await etcdCluster.found(['a', 'b']);
     await etcdCluster.grow('c');
     await etcdCluster.move('c');
     await etcdCluster.write(9);
-    // After a snapshot, 3.6 returns to the first address of c, and keeps the version of the cluster.
+    // If there was a snapshot, etcd 3.6 reverts member c to its original address, and does not raise the cluster
+    // version.
     await etcdCluster.upgrade(releases['3.6']);
     await etcdCluster.write(9);
     const { stdout } = await etcdCluster.dryRun('c');
@@ -175,7 +176,7 @@ for (const flags of [[], [withSnapshots]]) {
   });
 }
 
-test('takes over etcd 3.5.16 when one voter stopped before the others', async (t) => {
+test('the store migrates from etcd 3.5.16 when one voter stopped before the others', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.5.16']);
   await etcdCluster.found(['a']);
   for (const name of ['b', 'c']) await etcdCluster.grow(name);
@@ -184,7 +185,7 @@ test('takes over etcd 3.5.16 when one voter stopped before the others', async (t
   await etcdCluster.compare();
 });
 
-test('takes over a restored etcd whose confState still lists the former voters', async (t) => {
+test('the store migrates from a restored etcd whose confState still lists the former voters', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.6']);
   await etcdCluster.found(['a', 'b', 'c']);
   await etcdCluster.write();
@@ -193,7 +194,7 @@ test('takes over a restored etcd whose confState still lists the former voters',
   await etcdCluster.compare({ fixture: 'restored-3.6' });
 });
 
-test('a learner that 3.5.16 lists as a voter after an update does not become a voter', async (t) => {
+test('migration keeps a learner out of the voters, although etcd 3.5.16 lists it as a voter after a member update', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.5.16']);
   await etcdCluster.found(['a']);
   await etcdCluster.addLearner('b');
@@ -203,13 +204,13 @@ test('a learner that 3.5.16 lists as a voter after an update does not become a v
   });
   assert.notEqual(status, 200);
   await etcdCluster.write();
-  // A backup commits the database.
+  // Taking a backup forces etcd to commit its database.
   await etcdCluster.backup();
   await etcdCluster.compare({ fixture: 'updated-learner-3.5.16' });
 });
 
 for (const version of ['3.5.16', '3.6'] as const) {
-  test(`takes over etcd ${version} that ran without authentication on a backup of this store`, async (t) => {
+  test(`the store migrates from etcd ${version} that ran without authentication on a backup of this store`, async (t) => {
     const { port, flags } = await siteAt('s', newDirectory());
     const store = await started(program, ['serve', ...flags]);
     const root = { name: 'root', password: 'first' };

@@ -14,7 +14,7 @@ export const skip: string | false =
 export interface Site {
   readonly port: number;
   readonly peer: string;
-  /** Without `--initial-cluster`. */
+  /** The member's flags, except `--initial-cluster`. */
   readonly flags: readonly string[];
 }
 

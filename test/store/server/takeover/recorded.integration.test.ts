@@ -1,4 +1,4 @@
-/** Takeovers of recorded etcd directories with a history of changes. etcd-histories.deep.test.ts creates them. */
+/** Migrations of recorded etcd directories with a history of changes. etcd-histories.deep.test.ts creates them. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ const takenOver = ({ data, name }: ReturnType<typeof recordedEtcd>) =>
   restored(data, '--data-dir', data, '--name', name);
 
 for (const story of recordedNames()) {
-  test(`${story}: after a takeover, the store serves what etcd served after its restart`, async () => {
+  test(`${story}: after migration from etcd, the store serves what etcd served after its restart`, async () => {
     const etcd = recordedEtcd(story);
     const { data, served } = etcd;
     const { from, bumpRevision } = await takenOver(etcd);
@@ -29,10 +29,10 @@ for (const story of recordedNames()) {
   });
 }
 
-test('the takeover report counts rejected writes by reason', async () => {
+test('the etcd migration report counts rejected writes by reason', async () => {
   const refusedIn = async (story: string) =>
     Object.fromEntries((await takenOver(recordedEtcd(story))).etcd?.refused ?? []);
-  // Up to 3.6, a read cannot make a transaction fail when etcd applies it at its start.
+  // Up to 3.6, etcd ignores a transaction's reads during WAL replay, so they cannot make it fail.
   assert.deepEqual(await refusedIn('users-3.6'), {
     'user name is empty': 1,
     'permission denied': 1,
@@ -44,13 +44,13 @@ test('the takeover report counts rejected writes by reason', async () => {
   assert.deepEqual(await refusedIn('back-from-3.6'), {});
 });
 
-test('authentication stays disabled when taking over a store backup on which etcd ran without authentication', async () => {
+test('authentication stays off when migrating from an etcd that ran without it on a backup of this store', async () => {
   const database = join(recordedEtcd('back-from-3.6').data, 'member/snap/db');
   const { findings } = await restored(database, '--data-dir', newDirectory());
   assert.match(findings.map(({ text }) => text).join(), /is off, as in etcd.*etcdctl auth enable/);
 });
 
-test('a takeover skips a corrupt etcd snapshot, and without any snapshot requires the membership records to agree', async () => {
+test("migration skips a corrupt etcd snapshot, and without any snapshot requires etcd's member lists to agree", async () => {
   const snapshotsOf = ({ data }: ReturnType<typeof recordedEtcd>): string[] =>
     readdirSync(join(data, 'member/snap'))
       .filter((name) => name.endsWith('.snap'))

@@ -1,4 +1,4 @@
-/** An idle etcd is seen on overlayfs, from another PID namespace. */
+/** Detects an idle but running etcd on overlayfs, from another PID namespace. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -22,7 +22,9 @@ const inNamespaces = (script: string): string[] => [
 const skip =
   spawnSync('unshare', inNamespaces(mounting)).status !== 0 && 'this user cannot mount overlayfs';
 
-test('restore refuses an etcd in another PID namespace, until it has ended', { skip }, async () => {
+test('restore refuses to migrate an etcd that is still running in another PID namespace', {
+  skip,
+}, async () => {
   const script = `${mounting}
     PATH=$PATH:/usr/sbin; ip link set lo up
     etcd --data-dir merged/etcd 2>log & etcd=$!

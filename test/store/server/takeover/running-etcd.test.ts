@@ -30,7 +30,7 @@ test('on overlayfs, a running etcd is detected by its WAL locks, because the dat
   assert.ok(isLocked(filesOn(0xfe01n), locks('00:50', 11, 12), mounts), "a container's mount");
 });
 
-test('locks on the same inode numbers of another file system, or one chance match, are not mistaken for etcd', () => {
+test('unrelated file locks with matching inode numbers are not mistaken for a running etcd', () => {
   assert.ok(!isLocked(filesOn(0xfe01n), locks('fe:02', 10, 11, 12), mounts));
   assert.ok(!isLocked(filesOn(43n), locks('00:2a', 10, 11, 12), mounts));
   assert.ok(!isLocked(filesOn(40n), locks('00:29', 11), mounts));

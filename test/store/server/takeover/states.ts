@@ -51,7 +51,7 @@ export async function stateOfDatabase(source: string): Promise<State> {
   return stateOf(directory);
 }
 
-/** A file that takeover-etcd.integration.test.ts has kept of a real etcd. All requests came after `first.db`. */
+/** Reads a file recorded from a real etcd by takeover-etcd.integration.test.ts. `first.db` predates all requests. */
 export const fixture = (name: 'first.db' | 'last.db' | 'wal', version = '3.6'): Buffer =>
   gunzipSync(readFileSync(repositoryFile(`test/store/server/takeover/etcd-${version}/${name}.gz`)));
 
@@ -74,7 +74,7 @@ export const etcdDirectory = (version?: string): string =>
 
 /** What clients of etcd or of the store see, in the form of the JSON gateway. */
 export interface Served {
-  /** As in `--initial-cluster`. */
+  /** The voters, in the format of `--initial-cluster`. */
   readonly voters: readonly string[];
   readonly revision: number;
   readonly kvs: readonly {
@@ -89,7 +89,7 @@ export interface Served {
 
 /** The directory of an etcd, its name, and what it has served after its restart. */
 interface RecordedEtcd {
-  /** In base64, by their paths. */
+  /** The contents of each file in base64, keyed by path. */
   readonly files: { readonly [path: string]: string };
   readonly name: string;
   readonly served: Served;
@@ -107,7 +107,7 @@ export function keepDirectory(
     .filter((path) => /(\/db|\.snap|\.wal)$/.test(path))
     .map((path) => {
       const bytes = readFileSync(join(directory, path));
-      // Most of a segment and of a database is zeros. A page has 4096 bytes.
+      // Trim the trailing zeros, which make up most of each file, at a 4096-byte page boundary.
       const end = 4096 * Math.ceil((bytes.findLastIndex((byte) => byte > 0) + 16) / 4096);
       return [path, bytes.subarray(0, end).toString('base64')];
     });

@@ -1,4 +1,4 @@
-/** The store takes over from a real etcd. `FIXTURE=DIRECTORY` keeps the files for takeover.integration.test.ts. */
+/** Migration from a real etcd. `FIXTURE=DIRECTORY` keeps the files for takeover.integration.test.ts. */
 
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { post, program } from '../members.ts';
 import { killed, sendEveryKind, siteAt, skip, started } from './etcd.ts';
 import { newDirectory, restored, stateOf, stateOfDatabase } from './states.ts';
 
-test("a takeover replays etcd's WAL with the same result as an etcd restart", {
+test("migration replays etcd's WAL with the same result as an etcd restart", {
   skip,
 }, async () => {
   const [data, kept] = [newDirectory(), newDirectory()];
@@ -48,7 +48,7 @@ test("a takeover replays etcd's WAL with the same result as an etcd restart", {
   }
 });
 
-test('a member starts from what etcdutl has restored, unless etcd has run there', {
+test('a member starts directly on a directory restored by etcdutl, unless etcd has already run on it', {
   skip,
 }, async () => {
   const directory = newDirectory();
@@ -94,7 +94,7 @@ test('a member starts from what etcdutl has restored, unless etcd has run there'
 });
 
 for (const count of [1, 3]) {
-  test(`a takeover of ${count} etcd member(s) killed under load keeps every acknowledged write`, {
+  test(`migrating ${count} etcd member(s) killed under load keeps every acknowledged write`, {
     skip,
   }, async () => {
     const names = ['a', 'b', 'c'].slice(0, count);
@@ -141,7 +141,7 @@ for (const count of [1, 3]) {
     assert.equal((body['members'] as unknown[]).length, count);
     await Promise.all(members.map(killed));
 
-    // The files of etcd are unchanged. Another leader may drop writes that were not acknowledged.
+    // etcd can still start on its unchanged files. Its new leader may drop unacknowledged writes.
     const again = await Promise.all(flags.map((own) => started('etcd', own)));
     const etcd = await StoreClient.of({ ports });
     const theirs = await etcd.all();

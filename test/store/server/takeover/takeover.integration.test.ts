@@ -1,4 +1,4 @@
-/** The directory of etcd is taken over, with files that real etcd has written. */
+/** Migration from etcd data directories, using files recorded from a real etcd. */
 
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ const prepared = (...flags: readonly string[]): Promise<void> =>
   prepareDirectory(parseMemberFlags(flags, {}), () => {});
 
 for (const version of ['3.4', '3.6']) {
-  test(`a takeover of etcd ${version} reproduces its state, and leaves its files unchanged`, async () => {
+  test(`migration from etcd ${version} reproduces its state, and leaves its files unchanged`, async () => {
     const data = etcdDirectory(version);
     const { bumpRevision, etcd } = await restored(data, '--data-dir', data);
     assert.equal(bumpRevision, 0);
@@ -71,7 +71,7 @@ test('a member refuses to start empty next to etcd data, and prints the restore 
     await restored(data, '--name', 'other');
     await prepared('--name', 'other');
     await assert.rejects(prepared('--name', 'a b'), /a b.etcd has the data of etcd/);
-    // Members of one machine get a directory each, unless there is one already.
+    // Members on one host get separate default data directories, unless raftwright.data already exists.
     const local = ['--name=x', '--initial-cluster=x=http://127.0.0.1:1,y=http://localhost:2'];
     assert.equal(parseMemberFlags(local, {}).dataDir, 'raftwright.data');
     rmSync('raftwright.data', { recursive: true });
@@ -83,7 +83,7 @@ test('a member refuses to start empty next to etcd data, and prints the restore 
   }
 });
 
-test('an interrupted takeover can be repeated, and the error does not advise emptying the directory', async () => {
+test('an interrupted migration from etcd can be repeated, and the error does not advise emptying the directory', async () => {
   const data = etcdDirectory();
   for (const name of [interruptedMarker, 'members.json', '0000000001.wal'])
     writeFileSync(join(data, name), '');
@@ -93,7 +93,7 @@ test('an interrupted takeover can be repeated, and the error does not advise emp
   assert.ok(!existsSync(join(data, interruptedMarker)));
 });
 
-test("with --wal-dir, the takeover error lists all of the store's files to move, and none of etcd's", async () => {
+test("with --wal-dir, the error for a repeated migration lists all of the store's files to move, and none of etcd's", async () => {
   const data = etcdDirectory();
   const flags = ['--data-dir', data, '--wal-dir', join(data, 'member/wal')];
   const follow = async (attempt: Promise<unknown>): Promise<void> => {
@@ -143,7 +143,7 @@ const memberAt = (port: number, name = '') => ({ name, peerURLs: [`http://127.0.
 const committed = (index: number): LogRecord => [3, encoded([3, index])];
 const snapshot = (term: number, index: number): LogRecord => [5, encoded([1, index], [2, term])];
 
-/** A segment that continues a checksum, and the checksum at its end. */
+/** Encodes an etcd WAL segment that continues the rolling checksum `before`. Also returns the final checksum. */
 function segment(before: number, records: readonly LogRecord[]): readonly [Buffer, number] {
   let crc = before;
   const frames = [[4, Buffer.alloc(0)] as const, ...records].map(([type, data]) => {
@@ -189,7 +189,7 @@ async function newKeysOf(data: string, ...flags: readonly string[]): Promise<str
   return (await stateOf(data)).keys.map(([key]) => key).filter((key) => key.startsWith('+'));
 }
 
-test('a takeover applies entries beyond the commit index, but not those that a later leader overwrote', async () => {
+test('migration from etcd applies entries beyond the commit index, but not those that a later leader overwrote', async () => {
   const old = ['+kept', '+replaced', '+cut'].map((key, at) => put(term, next + at, key));
   assert.deepEqual(await newKeysOf(continued(...old, put(term + 1, next + 1, '+new'))), [
     '+kept',
@@ -197,7 +197,7 @@ test('a takeover applies entries beyond the commit index, but not those that a l
   ]);
 });
 
-test('a takeover drops a torn last write, but rejects other corruption and gaps without leaving files', async () => {
+test('migration from etcd drops a torn last write, but rejects other corruption and gaps without leaving files', async () => {
   const [whole] = segment(real.crc, [put(term, next, '+whole'), put(term, next + 1, '+torn')]);
   for (const torn of [whole.subarray(0, -100), Buffer.from(whole).fill(0, 3072)]) {
     assert.deepEqual(await newKeysOf(continuedBy(torn)), ['+whole']);
@@ -225,7 +225,7 @@ test('a takeover drops a torn last write, but rejects other corruption and gaps 
   }
 });
 
-test('a snapshot that etcd has received replaces its database and the log before it', async () => {
+test('migration uses a snapshot that etcd received but did not install, instead of its older database and log', async () => {
   const [second] = segment(real.crc, [
     snapshot(term, real.index),
     committed(real.index),
@@ -245,7 +245,7 @@ test('a snapshot that etcd has received replaces its database and the log before
   assert.deepEqual(await newKeysOf(data, ...walDir), ['+after']);
 });
 
-test("a takeover keeps etcd's voters, and only those with identical logs form a cluster", async () => {
+test("migration keeps etcd's voters, and only those with identical logs form a cluster", async () => {
   const three = [
     change(next, addVoter, 2, memberAt(2, 'f')),
     change(next + 1, addVoter, 3, memberAt(3, 'g')),
@@ -267,12 +267,12 @@ test("a takeover keeps etcd's voters, and only those with identical logs form a 
   await assert.rejects(taken('e', added('')), /One voter has never started/);
   const naming = '--initial-cluster=e=http://e:1,h=http://127.0.0.1:4';
   assert.deepEqual((await taken('e', added(''), naming)).members, ['e', 'f', 'g', 'h']);
-  // The others may have had more revisions.
+  // With --force-new-cluster the revision is raised, because the other voters may have had later revisions.
   const alone = await taken('e', [], '--force-new-cluster');
   assert.deepEqual([alone.members, alone.bumpRevision], [['e'], null]);
 });
 
-test('a takeover ignores membership changes that etcd rejected, and a stale --initial-cluster', async () => {
+test('migration ignores membership changes that etcd rejected, and a stale --initial-cluster', async () => {
   const changes = [
     [addVoter, 2, memberAt(2, 'f')],
     [addVoter, 3, memberAt(2, 'same address')],
@@ -297,13 +297,13 @@ test('a takeover ignores membership changes that etcd rejected, and a stale --in
   assert.deepEqual([addresses['g'], addresses['h']], ['127.0.0.1:6', '127.0.0.1:8']);
 });
 
-test('a takeover warns when it drops keys of the v2 API', async () => {
+test('migration from etcd warns when it drops keys of the v2 API', async () => {
   const data = continued(entry(term, next, encoded([1, 7], [2, 'PUT'], [3, '/1/key'], [4, 'v'])));
   const { findings } = await restored(data, '--data-dir', data);
   assert.match(findings[0]?.text ?? '', /v2 API are not taken over/);
 });
 
-test("an etcd learner's directory can be taken over only with --force-new-cluster, which raises the revision", async () => {
+test("an etcd learner's directory can be migrated only with --force-new-cluster, which raises the revision", async () => {
   const data = continued(
     [1, encoded([1, 2], [2, 7])],
     change(next, addLearner, 2, memberAt(2, 'f')),
@@ -313,13 +313,13 @@ test("an etcd learner's directory can be taken over only with --force-new-cluste
   assert.equal((await restored(data, ...flags, '--force-new-cluster')).bumpRevision, null);
 });
 
-test('a takeover ignores auth changes that etcd rejected, and fails instead of dropping an uncertain write', async () => {
+test('migration ignores auth changes that etcd rejected, and fails rather than drop a write that etcd may have applied', async () => {
   const database = join(directoryWith({ db: fixture('last.db') }), 'db');
   const { revision } = (await stateOfDatabase(database))['access'] as AccessState;
   const write = (key: string): Field => [4, putRequest.encode({ key })];
   const enable: Field = [1000, ''];
   const addRole: Field = [1200, encoded([1, 'new'])];
-  /** Each request is from root, who has seen this many changes. */
+  /** Migrates a log of requests from root, each paired with the number of auth changes that its sender had seen. */
   const keysAfter = (...requests: readonly (readonly [Field, number])[]): Promise<string[]> => {
     const entries = [[enable, 0] as const, ...requests].map(([request, seen], at) =>
       entry(term, next + at, encoded([100, encoded([2, 'root'], [3, revision + seen])], request)),

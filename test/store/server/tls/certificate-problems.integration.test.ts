@@ -64,7 +64,7 @@ test('the certificate self-check reports keys that Go supports and Node.js does 
   );
 });
 
-test("a member's certificate is compared with its allowed names and its revocation list", () => {
+test("the certificate self-check applies the member's own allowed names and revocation list", () => {
   const own = signedByRoot();
   assert.match(diagnose('peer', own, '--peer-cert-allowed-cn=other'), /^warning.*not allowed/);
   const list = `--peer-crl-file=${written('crl', revoke(root, own.shown))}`;

@@ -24,13 +24,13 @@ const hosts = [host('db.example'), address(...Array<number>(15).fill(0), 1)];
 const valid = (from: number, to: number, ...extensions: readonly Extension[]): Pair =>
   leaf(root, { days: [from, to], extensions: [has.names(...hosts), ...extensions] });
 
-/** A member that uses the same files for members and for clients. */
+/** A member that uses the same certificate files for its peer and client ports. */
 function watched(t: TestContext, first: Pair, authorities = root.cert) {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-certificates-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const [cert = '', key = '', ca = ''] = ['cert', 'key', 'ca'].map((name) => join(directory, name));
   const write = (pair: Pair): void => {
-    // Replaced files are detected even if the wall clock does not advance.
+    // Vary the file size, so that the change is detected even if the modification time stays the same.
     writeFileSync(cert, pair.cert + '\n'.repeat(world.clock.now() / 1000));
     writeFileSync(key, pair.key);
   };
@@ -43,7 +43,7 @@ function watched(t: TestContext, first: Pair, authorities = root.cert) {
   const urls = ['https://db.example:1', 'https://[::1]:1', 'https://0.0.0.0:1', 'http://other:1'];
   const certificates = readCertificates(clientTls);
   const renew = (): void => {};
-  // Time stands still while real files are read.
+  // Trigger polls manually, so that virtual time does not advance while real files are read.
   let look = (): unknown => null;
   const every = (_: number, action: () => void) => {
     look = action;
@@ -102,7 +102,7 @@ test('short-lived certificates that are renewed in time cause no warning', async
   assert.equal(aboutCert(), '');
 });
 
-test('an expired CA is reported, unless it has a successor', (t) => {
+test('an expired CA causes a warning, unless the CA file also contains its replacement', (t) => {
   const old = issueCa(null, { subject: root.subject, keys: root.keys, days: [-9, -1] }).cert;
   assert.match(watched(t, valid(-1, 400), old).aboutAuthority(), /the CA .* expired/);
   assert.equal(watched(t, valid(-1, 400), old + root.cert).aboutAuthority(), '');

@@ -49,7 +49,7 @@ const chained = { key: below.key, cert: Buffer.concat([below.cert, intermediate.
 const listsBad = root.revoke(bad);
 const derOf = (pem: string): Buffer => Buffer.from(pem.replace(/-----.*/g, ''), 'base64');
 
-// This process has no other use for the system CAs.
+// Overriding the system CAs is safe, because nothing else in this test process uses them.
 process.env['SSL_CERT_FILE'] = root.certFile;
 process.env['SSL_CERT_DIR'] = join(directory, 'none');
 
@@ -62,7 +62,7 @@ async function clientPort(t: TestContext, flags: readonly string[]) {
   const server = new SecureServer(tls, problems, (socket) => socket.end('welcome'));
   t.after(() => server.close());
   const { host, port } = parseAddress(addressOf(await listening(server)));
-  /** Each call tries to resume the session of the last one with this certificate. */
+  /** The last TLS session for each certificate, which the next connection tries to resume. */
   const sessions = new Map<object, Buffer>();
   const call = (options: ConnectionOptions): Promise<string | null> =>
     new Promise((resolve) => {
@@ -110,7 +110,7 @@ test('the last CRL stays in use while reads of its file hang', async (t) => {
   const file = written('hanging.crl', listsBad);
   const { call } = await clientPort(t, [`--client-crl-file=${file}`]);
   rmSync(file);
-  // A read of a pipe waits for a writer.
+  // Simulate a hanging file with a FIFO, whose reads block until it has a writer.
   execFileSync('mkfifo', [file]);
   const outcomes = [await call(good), await call(bad)];
   const pipe = openSync(file, 'w');

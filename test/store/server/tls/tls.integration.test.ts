@@ -87,7 +87,7 @@ test('a running member does not load certificate files that are empty, truncated
     );
   };
   read({});
-  // Otherwise, certificates from all of Node.js's built-in CAs would be accepted.
+  // An empty CA file must be an error, or Node.js would fall back to trusting all of its built-in CAs.
   assert.throws(() => read({ ca: '' }), /cannot use .*ca: it has no certificate/);
   assert.throws(() => read({ ca: (own.cert + foreign.cert).slice(0, -100) }), /cannot use .*ca/);
   assert.throws(() => read({ cert: '' }), /cannot use .*cert/);
@@ -102,7 +102,7 @@ test('a running member does not load certificate files that are empty, truncated
 test('with auto-TLS, members generate certificates, and reuse them until they expire', async () => {
   const members = await Members.start(3, ['--auto-tls', '--peer-auto-tls']);
   const file = (name: string): string => join(members.directoryOf(0), 'fixtures/client', name);
-  /** Unlike above, the address in the certificate is checked. */
+  /** Requests the member's health, and verifies that its certificate matches its address. */
   const status = (ca: string | undefined): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
       const [port] = members.ports;

@@ -166,7 +166,7 @@ test('thousands of watches that fail over from another member share their histor
   assert.equal(reads, 1);
 });
 
-test('a watch that has missed no events causes no work, whatever happens to its member', async () => {
+test('a watch that has missed no events becomes live again after a burst of writes or a snapshot install', async () => {
   const put = commandOf(commandKinds.put, putRequest.encode({ key: 'a' }));
   const many = Array.from({ length: 1500 }, () => put);
   for (const next of [2, 5000]) {
@@ -267,7 +267,7 @@ test('a watch continues after a disk read error clears, and the error and recove
   ]);
 });
 
-test('many megabytes of watch events are delivered in steps', async () => {
+test('many megabytes of watch events are delivered in several steps, not all at once', async () => {
   const state: MemberState = new MemberState(new MemoryDisk(), {
     announce: (event) => notifyHub(hub, machine, event),
   });
@@ -372,14 +372,14 @@ test('a previous value that cannot be read synchronously neither crashes the pro
   assert.equal(client.seen[1]?.prevKv?.value.length, 2000);
 });
 
-test('fan-out to thousands of watches yields and batches revisions, while other watches stay up to date', async (t) => {
+test("delivering one key's events to thousands of watches is batched, and does not delay watches on other keys", async (t) => {
   const { machine, hub } = new Member();
   const crowd = Array.from({ length: 2000 }, () => new WatchingClient('s', 't'));
   const other = new WatchingClient('o', 'p');
   for (const client of [...crowd, other]) client.moveTo(hub);
   while (hub.behindCount > 0) await turn();
   const deliver = t.mock.method(crowd[0]?.watch as Watch, 'deliver').mock;
-  // An event takes 10 µs.
+  // Mock the clock so that sending an event takes 10 µs.
   t.mock.method(realLoop, 'now', () => hub.sentEvents / 100);
   for (const key of [...'s'.repeat(20), 'o'])
     machine.apply(commandOf(commandKinds.put, putRequest.encode({ key })));

@@ -7,7 +7,7 @@ import { copyOf, SimulatedFile } from './simulated-file.ts';
 type Done = (failure: Error | null) => void;
 
 /**
- * Mounts the disk for a new process. After a crash, its pending operations never complete.
+ * Mounts the disk for a new process. If the process crashes, its pending disk operations never complete.
  *
  * @param survivesStep called before each change to the disk, and between a write and its sync; returns false if the
  * process has crashed
@@ -173,7 +173,7 @@ class OpenFile implements DiskFile {
   }
 }
 
-/** A promise that is settled by a disk, unless the process has crashed by then. */
+/** Wraps a disk operation in a promise. The promise never settles if the process crashes first. */
 function promise({ disk, isAlive }: Mount, act: (settle: Done) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     if (!isAlive()) return;

@@ -1,6 +1,6 @@
 /**
- * A simulated disk. Synced data is on the medium, and the rest is in memory. A crash loses the
- * memory or a part of it. The disk can be slow, full, failing or corrupted, as configured.
+ * A simulated disk. Synced data is durable, and unsynced data is held in a page cache, which a power failure loses in
+ * whole or in part. The disk can be configured to be slow, full, failing or corrupted.
  */
 
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
@@ -10,7 +10,7 @@ import { drawSurvival, type Survival, type SurvivalChances } from './survival.ts
 
 /** The disk's latency and faults. Times are in simulated milliseconds, and probabilities from 0 to 1. */
 export interface SimulatedDiskFaults extends SurvivalChances {
-  /** The mean duration of a sync; 0 means none. */
+  /** The mean duration of an fsync. With 0, it completes immediately. */
   readonly diskMs: number;
   /** The chance that a write fails. A part of it may have been written. */
   readonly diskFailure: number;
@@ -22,18 +22,18 @@ export interface SimulatedDiskOptions {
   readonly clock: Pick<Clock, 'after'>;
   readonly random: Random;
   readonly faults: SimulatedDiskFaults;
-  /** The free space, if the disk shares its capacity with others. */
+  /** Returns the free space in bytes, if this disk shares its capacity with other simulated disks. */
   readonly roomBytes?: () => number;
   /** Called when a write or a sync fails. */
   readonly onFailure?: (code: 'EIO' | 'ENOSPC', isInjected: boolean) => void;
-  /** Called after a promise was settled, so that its reactions can run. */
+  /** Called whenever a disk operation completes, so that the simulator can let promise callbacks run. */
   readonly onTurn?: () => void;
 }
 
-/** Assigns names to files, or removes names. A rename does both in one step. */
+/** An atomic directory change: each name is linked to a file, or unlinked (null). A rename does both. */
 type NameChange = readonly (readonly [name: string, file: SimulatedFile | null])[];
 
-/** How many bytes of a write succeed, and the error if not all do. */
+/** The outcome of a write: the number of bytes written, and the error if the write was incomplete. */
 interface Admission {
   readonly bytes: number;
   readonly failure: Error | null;
@@ -42,7 +42,7 @@ interface Admission {
 type Names = Map<string, SimulatedFile>;
 
 export class SimulatedDisk {
-  /** `code` is the error of the injected failures. Default: EIO. */
+  /** The current fault settings. `code` is the error code of injected failures, EIO by default. */
   faults: SimulatedDiskFaults & { readonly code?: 'EIO' | 'ENOSPC' };
   /** The maximum total size of all files. */
   capacityBytes: number = Number.POSITIVE_INFINITY;
@@ -51,9 +51,9 @@ export class SimulatedDisk {
   readonly #durableNames: Names = new Map();
   /** Directory changes since the last sync, in order. */
   readonly #changes: NameChange[] = [];
-  /** The number of directory changes that precede `#changes`. */
+  /** The number of earlier directory changes, which have already been removed from `#changes`. */
   #changesBefore = 0;
-  /** Changes that could not be made durable. */
+  /** Directory changes whose fsync failed. */
   readonly #failedChanges: NameChange[] = [];
   #isTaken = false;
   #hasFailed = false;
@@ -69,7 +69,7 @@ export class SimulatedDisk {
     return this.#hasFailed;
   }
 
-  /** Limits the free space to at most this many bytes from now on. */
+  /** Sets the disk's capacity so that a random amount of space, up to the given number of bytes, remains free. */
   makeRoom(mostBytes: number): void {
     this.capacityBytes = this.usedBytes + nextInteger(this.#options.random, 0, mostBytes + 1);
   }
@@ -106,8 +106,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * The power fails, and pending operations never complete. Which unsynced data survives is
-   * random, unless it is given.
+   * Simulates a power failure. Pending operations never complete. `survival` decides which unsynced data survives, and
+   * is random by default.
    */
   crash(survival: Survival = drawSurvival(this.#options.random, this.faults)): void {
     this.#failedChanges.length = 0;
@@ -138,7 +138,7 @@ export class SimulatedDisk {
     return null;
   }
 
-  /** A copy with the same data on its medium and in its memory. It is not in use by any process. */
+  /** Copies the disk, including its unsynced data. No process holds the lock on the copy. */
   copy(): SimulatedDisk {
     const copy = new SimulatedDisk({ ...this.#options, faults: this.faults });
     const copies = new Map<SimulatedFile, SimulatedFile>();
@@ -155,12 +155,12 @@ export class SimulatedDisk {
     return copy;
   }
 
-  // The rest is for mounted-disk.ts.
+  // The methods below are used by mounted-disk.ts.
 
   take(): void {
     if (this.#isTaken) throw new Error('the simulated disk is used by another process');
     this.#isTaken = true;
-    // As in `kill`: for the system, reopening the directory is the same as starting a new process.
+    // Reopening the directory counts as starting a new process, so failed directory changes are retried, as in `kill`.
     this.#changes.unshift(...this.#failedChanges.splice(0));
   }
 
@@ -219,7 +219,7 @@ export class SimulatedDisk {
     return drawSurvival(this.#options.random, this.faults);
   }
 
-  /** How many bytes of a write fit and succeed, and the error for the rest. */
+  /** Decides the outcome of a write, which an injected failure or a full disk may cut short. */
   admit(file: SimulatedFile, bytes: number, position: number): Admission {
     const { random } = this.#options;
     if (this.#draws(this.faults.diskFailure)) {
@@ -240,7 +240,7 @@ export class SimulatedDisk {
     return this.#options.roomBytes?.() ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The error of a sync, or null when it succeeds. */
+  /** Decides at random whether an fsync fails. Returns the injected error, or null for success. */
   syncFailure(): Error | null {
     return this.#draws(this.faults.syncFailure) ? this.#inject('sync') : null;
   }
@@ -263,7 +263,7 @@ export class SimulatedDisk {
     return Object.assign(new Error(`${code}: ${what}`), { code });
   }
 
-  /** Runs the action after the duration of a sync, but never after a crash. */
+  /** Runs the action after a simulated fsync delay, unless the process crashes first. */
   afterSync(action: () => void): void {
     const { clock, random } = this.#options;
     const { diskMs } = this.faults;

@@ -2,15 +2,15 @@
 
 import type { Survival } from './survival.ts';
 
-/** The unit that a medium writes completely or not at all, in bytes. */
+/** The size of a sector, the unit that a disk writes atomically. */
 export const sectorBytes = 512;
 
 interface CachedWrite {
-  /** The number of this write to the file, from 0. */
+  /** The sequence number of this write within its file, starting at 0. */
   readonly order: number;
   readonly position: number;
   data: Uint8Array;
-  /** The write has reached the medium or has failed, so no sync repeats it. */
+  /** Whether the write has already been flushed, successfully or not. Later fsyncs skip it. */
   isClean: boolean;
 }
 
@@ -23,7 +23,7 @@ export class SimulatedFile {
   /** The durable data, with spare capacity. */
   #medium: Uint8Array = new Uint8Array(0);
   #mediumLength = 0;
-  /** In the order in which they were written. */
+  /** The writes in the page cache, oldest first. */
   #cached: CachedWrite[] = [];
   #writes = 0;
   #length = 0;
@@ -54,7 +54,7 @@ export class SimulatedFile {
     return result;
   }
 
-  /** `data` must not change until its sync has ended. */
+  /** Adds a write to the page cache. `data` is not copied, so the caller must not modify it until it is synced. */
   write(data: Uint8Array, position: number): void {
     if (data.length === 0) return;
     this.#cached.push({ order: this.#writes++, position, data, isClean: false });
@@ -65,7 +65,7 @@ export class SimulatedFile {
   sync(writes: number): void {
     const [first] = this.#cached;
     if (first !== undefined && this.#cached.length === 1 && !this.#hasLost) {
-      // The most frequent case.
+      // Fast path for the common case of a single cached write.
       if (first.order < writes) this.#put(this.#cached.pop() ?? first);
       return;
     }
@@ -93,12 +93,12 @@ export class SimulatedFile {
     }
   }
 
-  /** Copies the data of the writes, because the process that owns it has ended. */
+  /** Copies the buffers of all cached writes, because the process that owned those buffers has exited. */
   detach(): void {
     for (const write of this.#cached) write.data = copyOf(write.data);
   }
 
-  /** Loses the data in memory, except for the part that had reached the medium. */
+  /** Simulates a power failure: discards all unsynced data, except for the part that `survival` keeps. */
   crash(survival: Survival): void {
     const dirty = this.#dirty(this.#writes);
     this.#cached = [];
@@ -181,7 +181,7 @@ export class SimulatedFile {
   }
 }
 
-/** Needed because `slice` of a Buffer does not copy. */
+/** Copies the first `length` bytes. `slice` is not suitable, because on a Buffer it returns a view. */
 export function copyOf(data: Uint8Array, length: number = data.length): Uint8Array {
   return new Uint8Array(data.subarray(0, length));
 }

@@ -3,11 +3,14 @@
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 
 export interface Survival {
-  /** The length of the surviving prefix of directory changes. */
+  /** Returns how many of the unsynced directory changes survive a crash, counted from the oldest. */
   names(changes: number): number;
-  /** The length of the surviving prefix of written bytes; null if each sector survives or is lost independently. */
+  /**
+   * Returns how many of a file's unsynced bytes survive a crash, counted from the first byte written. Null means that
+   * each sector survives or is lost independently.
+   */
   bytes(written: number): number | null;
-  /** The length of the surviving prefix of writes to one sector. */
+  /** Returns how many of the unsynced writes to one sector survive a crash, counted from the oldest. */
   sector(writes: number): number;
 }
 
@@ -21,7 +24,7 @@ export const allSurvives: Survival = { names: same, bytes: same, sector: same };
 export interface SurvivalChances {
   /** The probability that all unsynced data is lost. */
   readonly lostWrites: number;
-  /** If not all is lost: the chance that random sectors survive, instead of the first ones. */
+  /** The probability that the unsynced data that survives is a random set of sectors instead of a prefix. */
   readonly looseSectors: number;
 }
 

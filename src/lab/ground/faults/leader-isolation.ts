@@ -17,7 +17,7 @@ export interface LeaderIsolationOptions
   /** All leaders so far, in the order of their elections; null if the nodes report no roles. */
   readonly leaders: () => readonly Leader[] | null;
   readonly onIsolated: (leader: Leader) => void;
-  /** Starts the faults that follow. */
+  /** Starts the test's remaining faults, once the leader's partition has healed. */
   readonly startNext: () => Cancel;
 }
 
@@ -25,7 +25,10 @@ export interface LeaderIsolationOptions
 const phaseMs = 2000;
 const pollIntervalMs = 1000;
 
-/** The returned function also cancels the faults that follow. It does not heal the network. */
+/**
+ * Schedules a partition that isolates the leader. The returned function cancels the schedule and any faults that
+ * `startNext` has started, but does not heal the network.
+ */
 export function startLeaderIsolation(options: LeaderIsolationOptions): Cancel {
   const { clock, network, nodes, onEvent } = options;
   let cancel = clock.after(phaseMs, isolateLeader);
@@ -64,7 +67,7 @@ export function startLeaderIsolation(options: LeaderIsolationOptions): Cancel {
   }
 }
 
-/** The first other node that was elected in a later term. */
+/** Returns the first node other than `leader` to be elected in a later term. */
 export function successorOf<T extends Leader>(
   leader: Leader,
   leaders: readonly T[],

@@ -12,11 +12,14 @@ import { drawTarget, type Target } from './targets.ts';
 export const faultKinds = ['partition', 'kill', 'pause'] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
-/** The sources of non-random faults. Their kills and pauses affect one node each, and may overlap. */
+/**
+ * The sources of faults that are not chosen at random: a user, or the course's grader. Each such kill or pause affects
+ * one node, and several may be active at once.
+ */
 export const choosers = ['manual', 'grader'] as const;
 type Chooser = (typeof choosers)[number];
 
-/** The names of events are Jepsen's. `nodes` are the affected nodes. */
+/** The start or end of a fault. `f` is the event's name in Jepsen, and `nodes` are the affected nodes. */
 export type FaultEvent =
   | {
       readonly f: 'start-partition';
@@ -32,17 +35,17 @@ export type FaultEvent =
   | { readonly f: 'start' | 'resume'; readonly nodes: readonly string[] }
   /** A node has answered `init` again, `tookMs` after its restart began. */
   | { readonly f: 'restarted'; readonly node: string; readonly tookMs: number }
-  /** Output of a node is ignored from now on, because it has written to a client that had left. */
+  /** The harness ignores this node's output from now on, because the node sent a message to a closed client. */
   | { readonly f: 'silenced'; readonly node: string; readonly why: string };
 
-/** Operations on the processes of nodes. Each returns the affected nodes. */
+/** Kills, pauses and restarts node processes. The methods return the nodes that they affected. */
 export interface Processes {
   kill(nodes: readonly string[]): readonly string[];
   /** Restarts all killed nodes. */
   startAll(): readonly string[];
   /** Resolves when the restarted nodes have answered `init`. */
   whenRestarted(): Promise<void>;
-  /** Skips nodes that are down or have not answered `init` yet. */
+  /** Pauses the given nodes, except those that are down or have not replied to `init` yet. */
   pause(nodes: readonly string[]): readonly string[];
   resumeAll(): readonly string[];
 }
@@ -50,22 +53,25 @@ export interface Processes {
 export interface NemesisOptions {
   readonly clock: Clock;
   readonly kinds: readonly FaultKind[];
-  /** A separate random generator for each kind, so that adding one does not change the others. */
+  /**
+   * Returns a separate random generator for each kind of fault, so that enabling one kind does not change the schedule
+   * of the others.
+   */
   readonly randomOf: (kind: FaultKind) => Random;
   readonly network: Pick<MaelstromNetwork, 'partition' | 'heal'>;
   readonly processes: Processes;
   readonly nodes: readonly string[];
-  /** The average duration of a fault, and the average time until the next of its kind. */
+  /** The mean duration of a fault, which is also the mean gap between two faults of the same kind. */
   readonly intervalMs: number;
   readonly onEvent: (event: FaultEvent) => void;
 }
 
 /**
- * Starts with a partition at once. Kills and pauses first wait for a random time, because a
- * cluster that has just started has nothing to lose.
+ * Starts injecting faults. The first partition begins immediately. The first kill or pause follows a random delay,
+ * because a cluster that has just started has no data to lose.
  *
- * The returned function ends the faults: paused nodes continue, so that open requests can end.
- * The network stays as it is, and killed nodes stay down.
+ * The returned function stops the injection and resumes paused nodes, so that pending requests can complete. It does
+ * not heal the network or restart killed nodes.
  */
 export function startNemesis(options: NemesisOptions): Cancel {
   const { kinds, processes, onEvent } = options;
@@ -79,7 +85,7 @@ export function startNemesis(options: NemesisOptions): Cancel {
 
 interface Fault {
   readonly begin: (random: Random) => void;
-  /** If it returns a promise, the time until the next fault counts from its end. */
+  /** Ends the fault. If this returns a promise, the delay before the next fault starts when the promise resolves. */
   readonly end: () => Promise<void> | void;
 }
 
@@ -169,12 +175,12 @@ export function transitionOf(
   }
 }
 
-/** Larger clusters get a summary, because the list of links grows quadratically. */
+/** The largest cluster for which a partition is described link by link. The number of links grows quadratically. */
 const maxListedNodes = 9;
 
 /**
- * A partition in a few words: "n1 | n0 n2 n3 n4" when it separates the nodes into groups;
- * otherwise the nodes that each node hears, or in a large cluster how many.
+ * Describes a partition briefly. A split into groups is written as "n1 | n0 n2 n3 n4". Other partitions list the cut
+ * links, or the peers that each node can receive from. For a large cluster, only the number of peers is given.
  */
 export function describeGrudge(grudge: Grudge, nodes: readonly string[]): string {
   const heardBy = (node: string): readonly string[] =>

@@ -10,7 +10,7 @@ import { shuffle } from './targets.ts';
 export const partitionShapes = ['one', 'majority', 'majorities-ring', 'minority-third'] as const;
 export type PartitionShape = (typeof partitionShapes)[number];
 
-/** Further partitions of real networks: Jepsen's bridge, one-way links, and arbitrary links. */
+/** Adds other partition shapes that occur in real networks: Jepsen's bridge, one-way cuts, and random cut links. */
 export type AnyPartitionShape = PartitionShape | 'bridge' | 'one-deaf' | 'one-mute' | 'some-links';
 
 export const allPartitionShapes: readonly AnyPartitionShape[] = [
@@ -46,7 +46,7 @@ export function drawPartition(
     case 'majority':
       return split(shuffled, Math.floor(nodes.length / 2));
     case 'minority-third':
-      // Fewer than a third of the nodes: for three nodes this is none.
+      // Isolate fewer than a third of the nodes. In a three-node cluster, no node is isolated.
       return split(shuffled, Math.floor((nodes.length - 1) / 3));
     case 'majorities-ring':
       return nodes.length <= 5 ? smallRing(shuffled) : largeRing(shuffled, random);
@@ -90,7 +90,10 @@ function smallRing(nodes: readonly string[]): Grudge {
   );
 }
 
-/** For larger clusters: adds links between the least connected nodes until each has a majority. */
+/**
+ * Builds the `majorities-ring` partition for more than five nodes, by linking the least connected nodes until every
+ * node can reach a majority.
+ */
 function largeRing(nodes: readonly string[], random: Random): Grudge {
   const majority = Math.floor(nodes.length / 2) + 1;
   const links = new Map(nodes.map((node) => [node, new Set([node])]));

@@ -47,28 +47,30 @@ export interface AvailabilityOptions {
   readonly clientTimeoutMs: number;
   /** The mean latency between nodes. */
   readonly latencyMs: number;
-  /** Default: false, as for consensus. */
+  /** Whether a node may answer without contacting other nodes. Default: false, as in a consensus protocol. */
   readonly answersAlone?: AnswersAlone;
 }
 
 export interface AvailabilityBound {
-  /** The number of requests that an ideal protocol could have answered; `attained` counts those that were. */
+  /**
+   * The number of requests that an ideal protocol could have answered. `attained` is how many of them were answered.
+   */
   readonly attainable: number;
   readonly attained: number;
   /** `attained / attainable`, rounded to four decimals; 1 when nothing was attainable. */
   readonly attainedShare: number;
   /** Requests that no protocol could have answered. `answered` is above 0 only with lease reads. */
   readonly unattainable: { readonly invoked: number; readonly answered: number };
-  /** Requests that are neither attainable nor unattainable for certain. */
+  /** Requests for which the analysis cannot decide whether any protocol could have answered them. */
   readonly uncertain: { readonly invoked: number; readonly answered: number };
-  /** Attainable requests that were not answered, grouped into bursts. */
+  /** Unanswered requests that an ideal protocol could have answered, grouped into bursts. */
   readonly missed: readonly MissedBurst[];
 }
 
-/** Consecutive requests of one node that were attainable and not answered. */
+/** Consecutive unanswered requests to one node that an ideal protocol could have answered. */
 export interface MissedBurst {
   readonly node: string;
-  /** When the first and the last were invoked, in whole milliseconds. */
+  /** The invocation times of the burst's first and last request, in whole milliseconds. */
   readonly fromMs: number;
   readonly toMs: number;
   readonly requests: number;
@@ -84,7 +86,7 @@ export interface JudgedOperation extends CompletedOperation {
 /** The minimum time to pipe a message to a node, process it, and pipe the reply back. */
 const leastDelayMs = 1;
 
-/** Classifies each completed operation by attainability. The result is in invocation order. */
+/** Classifies each completed operation by whether any protocol could have answered it. Sorted by invocation time. */
 export function judgeOperations(
   events: readonly HistoryEvent[],
   options: AvailabilityOptions,
@@ -132,7 +134,7 @@ export function availabilityBound(operations: readonly JudgedOperation[]): Avail
   };
 }
 
-/** Attainable, and not answered. */
+/** Whether the operation went unanswered although an ideal protocol could have answered it. */
 export function isMissed({ attainability, isAnswered }: JudgedOperation): boolean {
   return attainability === 'attainable' && !isAnswered;
 }

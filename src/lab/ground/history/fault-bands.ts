@@ -14,7 +14,10 @@ export interface FaultBand {
 /** Returns the intervals by start time. A fault that was never stopped lasts until the end of the run. */
 export function faultBands(events: readonly HistoryEvent[], durationMs: number): FaultBand[] {
   const bands: FaultBand[] = [];
-  /** Active faults by kind. A non-random kill or pause ends independently, so its key includes the node. */
+  /**
+   * The active faults, keyed by kind. Kills and pauses requested by a user or the grader end separately for each node,
+   * so their keys also include the node name.
+   */
   const open = new Map<string, Omit<FaultBand, 'toMs'>>();
   const close = (key: string, toMs: number): void => {
     const band = open.get(key);

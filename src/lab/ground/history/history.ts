@@ -1,4 +1,4 @@
-/** The events of clients and faults in order, as the checker and the report read them. */
+/** The history of a test run: client operations and fault events in time order, for the checker and the report. */
 
 import type { Json } from '../../../machine/json.ts';
 import type { FaultEvent } from '../faults/nemesis.ts';
@@ -15,7 +15,7 @@ export interface ClientEvent {
   readonly f: string;
   /** Null where the workload has no keys. */
   readonly key: Json;
-  /** The value of the request; for an operation that ended ok, its result. */
+  /** The value sent in the request or, in an `ok` event, the operation's result. */
   readonly value: Json;
   readonly error?: Json;
   /** Set if the operation was invoked after the faults ended and the recovery period passed. */
@@ -96,7 +96,7 @@ function phaseOf({ final }: ClientOperation): { readonly final?: true } {
   return final === undefined ? {} : { final };
 }
 
-/** Nodes whose output was ignored because they had written to a client that had left. */
+/** Returns the nodes whose output the harness ignored because they had sent a message to a closed client. */
 export function silencedIn(
   events: readonly HistoryEvent[],
 ): readonly { readonly node: string; readonly why: string }[] {

@@ -11,7 +11,7 @@ export interface Request {
   readonly first: number;
 }
 
-/** Caches results, because many requests need the same ones. */
+/** Computes whether a node could reach a majority during a request. Results are cached and shared between requests. */
 export class RoundTrips {
   readonly #situations: readonly Situation[];
   readonly #nodes: readonly string[];
@@ -24,9 +24,9 @@ export class RoundTrips {
   }
 
   /**
-   * Whether, from some moment until the deadline, there is time for two round trips between the
-   * node and a majority, over links and nodes that work during the whole time. The request takes
-   * one delay to reach its node, which must not be killed before.
+   * Whether the node had time for two round trips to a majority before the request's deadline, using only links and
+   * nodes that worked throughout both round trips. The request itself takes `delayMs` to reach the node, and is lost if
+   * the node is killed.
    */
   isAttainable({ node, startMs, deadlineMs, first }: Request, delayMs: number): boolean {
     for (let from = first; this.#fromMs(from) < deadlineMs; from++) {
@@ -43,8 +43,8 @@ export class RoundTrips {
   }
 
   /**
-   * Whether a majority could have received the request and its node a reply, with messages that
-   * take no time.
+   * Whether the node could have reached a majority and received their replies before the request's deadline, assuming
+   * zero network latency.
    */
   isConceivable({ node, deadlineMs, first }: Request): boolean {
     let last = first;
@@ -71,7 +71,10 @@ export class RoundTrips {
     return this.#situations[position]?.conditions.get(node) ?? 'down';
   }
 
-  /** The hop count to a majority and back, over links that work throughout these periods; null if there is no route. */
+  /**
+   * Returns the hop count from `node` to a majority and back, over links that work throughout the fault periods `from`
+   * to `to`. Returns null if there is no such route.
+   */
   #roundTrip(node: string, from: number, to: number): number | null {
     return remembered(this.#linksOfTrips, `${node} ${from} ${to}`, () => {
       const lasting = this.#situations.slice(from, to + 1);
@@ -121,7 +124,10 @@ export class RoundTrips {
     return this.#situations[position]?.grudge.get(receiver)?.has(sender) ?? false;
   }
 
-  /** The first period in which a node runs. A starting node counts: it may be ready before the harness notices. */
+  /**
+   * Returns the first fault period from `first` to `last` in which the node is running. A node that is still starting
+   * counts as running, because it may be ready before the harness notices.
+   */
   #runsFrom(node: string, first: number, last: number): number | null {
     for (let position = first; position <= last; position++) {
       if (['up', 'starting'].includes(this.#condition(position, node))) return position;

@@ -14,7 +14,7 @@ export interface Situation {
   readonly grudge: Grudge;
 }
 
-/** Covers all time from 0 on without gaps. At first all nodes are up. */
+/** Splits a history into consecutive periods at its fault events. The first starts at time 0 with all nodes up. */
 export function situationsIn(
   events: readonly HistoryEvent[],
   nodes: readonly string[],

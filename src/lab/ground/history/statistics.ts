@@ -25,17 +25,17 @@ export interface OperationStatistics extends Counts {
 
 /** An operation with its completion, for plots and diagrams. */
 export interface CompletedOperation {
-  /** The number of its invocation, from 0; traces refer to it by this. */
+  /** The operation's position in invocation order, starting at 0. Traces use this number as the operation's ID. */
   readonly number: number;
   readonly process: number;
   readonly f: ClientEvent['f'];
   readonly type: 'ok' | 'fail' | 'info';
-  /** The operation ended ok, or the register refused it: the key does not exist, or has another value. */
+  /** Whether the operation succeeded, or failed with a valid answer: a missing key or a compare-and-set mismatch. */
   readonly isAnswered: boolean;
   readonly key: ClientEvent['key'];
   /** The value that was read, or the value of the request. */
   readonly value: Json;
-  /** Null when it ended ok. */
+  /** The operation's error, or null if it succeeded. */
   readonly error: Json;
   readonly startMs: number;
   readonly durationMs: number;
@@ -49,7 +49,7 @@ export interface MessageCounts {
   readonly clients: number;
   /** Messages dropped by a partition, at a node that was down, or at a paused node with a full queue. */
   readonly lost: number;
-  /** The part of `lost` that did not fit into the queue of a paused node. */
+  /** How many of the `lost` messages were dropped because a paused node's queue was full. */
   readonly overflowed: number;
 }
 
@@ -61,7 +61,7 @@ export interface FaultStatistics {
   readonly pauses: number;
   /** Nodes that were restarted and answered `init`. */
   readonly restarts: number;
-  /** From the start of a restart until the reply to `init`. Null when there was none. */
+  /** The time from restarting a node until it replies to `init`. Null if no node was restarted. */
   readonly restartMs: { readonly median: number; readonly max: number } | null;
 }
 
@@ -70,13 +70,13 @@ export interface Statistics {
   readonly byFunction: { readonly [f: string]: OperationStatistics };
   /** The share of invoked operations that ended ok. */
   readonly availability: number;
-  /** The longest time within the run without an operation that ended ok. */
+  /** The longest interval of the run in which no operation succeeded. */
   readonly longestWithoutOkMs: number;
   readonly faults: FaultStatistics;
   readonly messages: MessageCounts & { readonly serverMessagesPerOperation: number };
 }
 
-/** @param functions all functions that clients can call, even if none was called */
+/** @param functions the names of all operation types in the workload, including any that were never invoked */
 export function computeStatistics(
   events: readonly HistoryEvent[],
   messages: MessageCounts,
@@ -103,7 +103,7 @@ export function computeStatistics(
   };
 }
 
-/** Excludes the recovery period, which has no operations by design, and the final operations after it. */
+/** Returns the events before the final recovery period, in which clients are deliberately idle. */
 function beforeTheEnd(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
   const isFinal = (event: HistoryEvent): boolean => 'final' in event;
   if (!events.some(isFinal)) return events;
@@ -198,7 +198,7 @@ function summarize(
   };
 }
 
-/** The smallest value such that at least a share `q` of the values is not above it. */
+/** Returns the `q` quantile of the sorted values, using the nearest-rank method. */
 function quantile(sorted: readonly number[], q: number): number {
   const rank = Math.max(1, Math.ceil(q * sorted.length));
   return round(sorted[rank - 1] ?? 0);

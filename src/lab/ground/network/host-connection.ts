@@ -1,4 +1,7 @@
-/** A simulated connection from one host to another: the handshake of `TcpNetwork`, its two lanes, and their pings. */
+/**
+ * A simulated connection from one host to another. Like `TcpNetwork`, it has a handshake, pings, and two lanes
+ * (separate TCP streams for regular messages and for bulk data).
+ */
 
 import { messageOf } from '../../../common/message-of.ts';
 import type { Cancel } from '../../../replica/index.ts';
@@ -24,7 +27,7 @@ export interface Host {
   readonly options: HostOptions;
   /** The address of each peer. */
   readonly addresses: ReadonlyMap<string, string>;
-  /** The meter of the link to each peer. */
+  /** The link measurements, such as the round-trip time, for each peer. */
   readonly meters: ReadonlyMap<string, LinkMeter>;
   readonly connections: Set<Connection>;
 }
@@ -39,7 +42,8 @@ export interface ConnectionOptions {
 }
 
 /**
- * The typical size of a delta-encoded handshake update. Real compression would make runs depend on the zlib version.
+ * The typical compressed size of a handshake update. The simulator uses a constant, because real compression would make
+ * runs depend on the zlib version.
  */
 const changeBytes = 50;
 
@@ -52,7 +56,7 @@ interface End {
 
 const endAt = (host: Host): End => ({ host, checkpoint: undefined, isClosed: false });
 
-/** The TCP connection of a lane. */
+/** The simulated TCP connection that carries one lane (main or bulk traffic). */
 interface Socket {
   readonly out: Stream;
   readonly back: Stream;
@@ -93,7 +97,7 @@ export class Connection {
     return this.#far?.host ?? null;
   }
 
-  /** @param out the wire to the callee; `back` is the other direction */
+  /** Connects to the accepting host and starts the handshake. `out` and `back` are the two directions of the link. */
   reach(callee: Host, out: Wire, back: Wire): void {
     const { caller, meter } = this.#options;
     const { clock } = caller.place;
@@ -163,7 +167,7 @@ export class Connection {
     place.lost(to);
   }
 
-  /** Returns whether the message is on its way. */
+  /** Sends a message. Returns false if it was dropped because the connection is not open. */
   send(message: Uint8Array, lane: Lane): boolean {
     const [near, far] = [this.#near, this.#far];
     if (far === null || !this.#isWelcome || near.isClosed || near.checkpoint?.isOpen === false)
@@ -193,7 +197,7 @@ export class Connection {
     if (end !== null) this.#carry(end, changeBytes, () => end.checkpoint?.hear(greeting));
   }
 
-  /** Sends a frame to either end, in the main lane. */
+  /** Sends a frame to the given end of the connection, over the main TCP stream. */
   #carry(end: End, bodyBytes: number, take: () => void): void {
     if (end === this.#far) this.#write('main', bodyBytes, take);
     else this.#writeBack('main', headerBytes + bodyBytes, take);
@@ -244,7 +248,7 @@ export class Connection {
     try {
       take();
     } catch (error) {
-      // A rejection is a plain Error. Any subclass indicates a bug.
+      // A host rejects a connection by throwing a plain Error. A subclass, such as TypeError, indicates a bug.
       if ((error as Error).constructor !== Error)
         throw new Error(messageOf(error), { cause: error });
       this.#refuse(end);

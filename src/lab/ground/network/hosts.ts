@@ -29,7 +29,7 @@ export interface Sent {
 }
 
 export interface LinkOptions {
-  /** The link between two addresses. Default: a perfect one. */
+  /** Returns the link between two addresses. By default, links have no delay, loss or bandwidth limit. */
   readonly linkOf?: (from: string, to: string) => Link;
   readonly onSent?: (sent: Sent) => void;
   readonly onPacketLost?: () => void;
@@ -45,7 +45,7 @@ export class Hosts {
   readonly #links: LinkOptions;
   readonly #hosts = new Map<string, Host>();
   readonly #redirects = new Map<string, string>();
-  /** The wires, by the addresses of sender and receiver. */
+  /** One `Wire` for each direction of each link, keyed by the sender's and receiver's addresses. */
   readonly #wires = new Map<string, Wire>();
   #isolated: ReadonlySet<string> = new Set();
 
@@ -57,7 +57,7 @@ export class Hosts {
     this.#links = links;
   }
 
-  /** The network of one process, which knows its peers by these addresses. */
+  /** Creates the network for a process at `address`. `first` maps its initial peers to their addresses. */
   networkAt(
     address: string,
     first: ReadonlyMap<string, string>,
@@ -119,7 +119,7 @@ export class Hosts {
     };
   }
 
-  /** Asks the node at an address for its introduction, as `askNode` does. */
+  /** Simulates `askNode`: requests the self-description (`introduction`) of the node at an address. */
   ask(from: string, address: string, clock: Clock, timeoutMs: number): Promise<Reply> {
     return new Promise((resolve) => {
       const callee = this.#hosts.get(address);
@@ -181,7 +181,7 @@ export class Hosts {
     this.#hosts.delete(address);
   }
 
-  /** Cuts these hosts off from all others, and ends the earlier partition. */
+  /** Isolates the given hosts from all others, replacing any previous partition. */
   partition(addresses: readonly string[]): void {
     this.#isolated = new Set(addresses);
     this.#silenceAll(({ caller, callee }) => callee !== null && this.#isCut(caller, callee));

@@ -1,11 +1,10 @@
 /**
  * The network between nodes, services and clients, with the behaviour of Maelstrom's.
  *
- * Each receiver has one queue, ordered by due time. The receiver takes the first message out and
- * waits until it is due, even if a message that is due earlier arrives meanwhile. A partition
- * drops messages at the moment when they are taken out. So a message that is already waited for
- * still arrives, and so does one that is still in the queue when the partition ends. Messages
- * from and to clients take no time and are never lost.
+ * Each receiver has one queue, ordered by delivery time. The receiver dequeues the first message and waits until it is
+ * due, even if a message that is due earlier is queued meanwhile. A partition drops messages only as they are dequeued.
+ * A message therefore still arrives if it was dequeued before the partition began, or is still queued when the
+ * partition ends. Messages from and to clients have no latency and are never lost.
  *
  * The network can also be made worse than Maelstrom's: messages between servers are then lost,
  * duplicated, delayed and reordered. Messages that may be reordered bypass the queue, and a
@@ -33,7 +32,10 @@ export interface NetworkMessage<B extends AnyBody> {
   readonly body: B;
 }
 
-/** Disturbances of messages between servers, beyond their latency. Chances are from 0 to 1. */
+/**
+ * Network faults for messages between servers: loss, duplication, reordering and latency spikes. Probabilities range
+ * from 0 to 1.
+ */
 export interface Disturbance {
   readonly loss: number;
   readonly duplication: number;
@@ -47,7 +49,7 @@ export interface Disturbance {
 /** For each receiver, the senders whose messages it does not get. */
 export type Grudge = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** Thrown on sending to a client that has left. The error describes the late message. */
+/** Thrown when a message is sent to a client that has already closed. The error text describes that message. */
 export class ReceiverGone extends Error {
   override readonly name: string = 'ReceiverGone';
 }
@@ -58,7 +60,7 @@ export type EndpointKind = 'server' | 'service' | 'client';
 export interface Envelope<B extends AnyBody = Body> {
   readonly id: number;
   readonly message: NetworkMessage<B>;
-  /** The result of `textOf`, or empty before its first call. */
+  /** The serialized message, cached by `textOf`. Empty until the message is first serialized. */
   text: string;
 }
 
@@ -68,9 +70,9 @@ export interface NetworkOptions<B extends AnyBody = Body> {
   readonly clock: Clock;
   readonly random: Random;
   readonly latency: Latency;
-  /** Called for every event of a message. */
+  /** Called whenever a message is sent, received or lost. */
   readonly onEvent: (event: NetworkEvent, envelope: Envelope<B>) => void;
-  /** Whether a message may arrive twice; asked only while the network is disturbed. */
+  /** Whether the network may duplicate this message. Called only while duplication is enabled. */
   readonly mayDuplicate?: (body: B) => boolean;
 }
 
@@ -82,7 +84,7 @@ interface Endpoint<B extends AnyBody> {
   readonly queue: Queued<B>[];
   /** Messages kept while the receiver is down; null while it is up. */
   backlog: Envelope<B>[] | null;
-  /** The first message has been taken out of the queue and is not due yet. */
+  /** Whether the receiver has dequeued a message and is waiting for its delivery time. */
   isWaiting: boolean;
 }
 
@@ -97,7 +99,7 @@ const maxBacklog = 10;
 export class MaelstromNetwork<B extends AnyBody = Body> {
   readonly #options: NetworkOptions<B>;
   readonly #endpoints = new Map<string, Endpoint<B>>();
-  /** For each client that has left, describes a message to it. */
+  /** For each closed client, a function that builds the error text for a message that is still sent to it. */
   readonly #gone = new Map<string, (message: NetworkMessage<B>) => string>();
   #latency: Latency;
   #disturbance: Disturbance | null = null;
@@ -105,7 +107,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   #nextId = 0;
   /** The maximum number of messages per second between servers. */
   #capacity = Number.POSITIVE_INFINITY;
-  /** Messages that wait for capacity. The first one is being transmitted. */
+  /** Messages queued because of the throughput limit. The first one is being transmitted. */
   readonly #congested: Envelope<B>[] = [];
   #cancelCarrying: Cancel = () => {};
   #sentAmongServers = 0;
@@ -130,9 +132,9 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   /**
-   * Removes a client permanently. From now on, sending to it is an error of the sender.
+   * Removes a client permanently. Sending to it afterwards throws `ReceiverGone`.
    *
-   * @param explain describes a message that came too late
+   * @param explain builds the error text for such a late message
    */
   remove(name: string, explain: (message: NetworkMessage<B>) => string): void {
     this.#endpoints.delete(name);
@@ -140,27 +142,27 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   /**
-   * The receiver goes down. As in Maelstrom, the first few messages that arrive are kept for its
-   * next incarnation, and all others are lost.
+   * Marks a node as down. As in Maelstrom, the first few messages that arrive are buffered until the node restarts, and
+   * all others are lost.
    */
   takeDown(name: string): void {
     this.#endpoint(name).backlog ??= [];
   }
 
-  /** The receiver is up again, with an empty queue. Returns the messages that were kept. */
+  /** Marks a node as up again, with an empty queue. Returns the messages that were buffered while it was down. */
   bringUp(name: string): readonly Envelope<B>[] {
     const gone = this.#endpoint(name);
     this.add(name, gone.kind, gone.deliver, gone.canTake);
     const queued = gone.queue.splice(0).map(({ envelope }) => envelope);
     const waiting = [...(gone.backlog ?? []), ...queued];
-    // The message taken out of the old queue is not due yet; it will be lost.
+    // Disable the old endpoint, so that a message that it has dequeued but not yet delivered is lost.
     gone.backlog = null;
     gone.canTake = () => false;
     for (const envelope of waiting.slice(maxBacklog)) this.#options.onEvent('lose', envelope);
     return waiting.slice(0, maxBacklog);
   }
 
-  /** Delivers the messages that were kept, unless a partition blocks them now. */
+  /** Delivers the messages that were buffered while their receiver was down, unless a partition now blocks them. */
   redeliver(kept: readonly Envelope<B>[]): void {
     for (const envelope of kept)
       this.#deliverUncut(this.#endpoint(envelope.message.dest), envelope);
@@ -182,7 +184,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
     this.#grudge = new Map();
   }
 
-  /** Applies disturbances to messages between servers from now on; null ends them. */
+  /** Sets the latency and the faults of messages between servers. A null `disturbance` disables the faults. */
   disturb(latency: Latency, disturbance: Disturbance | null): void {
     this.#latency = latency;
     this.#disturbance = disturbance;
@@ -195,7 +197,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
     this.#carryFirst();
   }
 
-  /** The number of messages that wait for capacity. */
+  /** The number of messages that are queued because of the throughput limit. */
   get congestion(): number {
     return this.#congested.length;
   }
@@ -206,8 +208,8 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   /**
-   * @param text the result of `textOf`, if it is known
-   * @throws ReceiverGone when the receiver has left
+   * @param text the serialized message, if the caller already has it
+   * @throws ReceiverGone when the receiver is a client that has closed
    * @throws Error when sender or receiver is unknown
    */
   send(message: NetworkMessage<B>, text = ''): void {
@@ -298,8 +300,8 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   /**
-   * Whether a partition blocks a message. For a receiver that is down, this is checked on
-   * delivery.
+   * Whether a partition blocks a message. Always false while the receiver is down, because its buffered messages are
+   * checked when they are redelivered.
    */
   #isCut({ backlog }: Endpoint<B>, { message: { src, dest } }: Envelope<B>): boolean {
     return backlog === null && (this.#grudge.get(dest)?.has(src) ?? false);
@@ -322,7 +324,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 }
 
-/** Keeps the order of sending among messages that are due at the same time. */
+/** Inserts a message into a queue sorted by delivery time. Messages with equal times stay in send order. */
 function insertByDue<B extends AnyBody>(queue: Queued<B>[], item: Queued<B>): void {
   let at = queue.length;
   while (at > 0 && (queue[at - 1]?.dueMs ?? 0) > item.dueMs) at--;

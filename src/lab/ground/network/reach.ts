@@ -1,6 +1,6 @@
 /** Computes which nodes messages can reach, directly or through other nodes. */
 
-/** The number of links to each node that can be reached. */
+/** Returns the hop count from `from` to each reachable node. */
 export function distances(
   from: string,
   nodes: readonly string[],

@@ -8,7 +8,7 @@
 import { nextFraction, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 
-/** A link is the same in both directions. */
+/** The properties of a network link, which apply to both directions. */
 export interface Link {
   readonly roundTripMs: number;
   readonly bitsPerSecond: number;
@@ -22,29 +22,32 @@ export const perfectLink: Link = {
   loss: 0,
 };
 
-/** The data in a TCP packet on Ethernet. */
+/** The payload size of a TCP packet on Ethernet. */
 export const packetBytes = 1448;
 
 /** The time in which a link sends this many bytes. */
 export const sendingMs = ({ bitsPerSecond }: Link, bytes: number): number =>
   (8000 * bytes) / bitsPerSecond;
 
-/** The delay of a lost packet if only a timer finds the loss. Linux adds at least 200 ms to the round trip. */
+/** TCP's retransmission timeout for a lost packet. Linux uses the round-trip time plus at least 200 ms. */
 export const retransmissionMs = ({ roundTripMs }: Link): number => roundTripMs + 200;
 
-/** If this many packets follow a lost one, their acknowledgements report it within a round trip. (RFC 5681, 3.2) */
+/**
+ * TCP's fast retransmit threshold: if this many packets follow a lost packet, duplicate ACKs reveal the loss within one
+ * round trip. (RFC 5681, 3.2)
+ */
 const reportingPackets = 3;
 
 export interface WireOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly link: Link;
-  /** Each packet takes up to this much longer. */
+  /** The maximum random delay that is added to each packet. */
   readonly jitterMs: number;
   readonly onLost?: (() => void) | undefined;
 }
 
-/** Called when a packet of a write arrives. */
+/** Called each time a packet arrives. `isLast` marks the final packet of a write. */
 export type Arrive = (bytes: number, isLast: boolean) => void;
 
 /** One direction of a connection. */
@@ -64,7 +67,7 @@ interface Queue {
 export class Wire {
   readonly link: Link;
   readonly #options: WireOptions;
-  /** The streams that have bytes to send, in the order of their turns. */
+  /** The streams that have bytes to send, in round-robin order. */
   readonly #turns = new Set<Queue>();
   #isBusy = false;
 

@@ -10,9 +10,7 @@ export interface NodeClockOptions {
   readonly clock: Clock;
   /** The rate of this clock; 1 is exact. */
   readonly rate: number;
-  /**
-   * The length of `defer`, in simulation time. A longer one lets more events be handled together.
-   */
+  /** The simulated delay before a deferred action runs. A longer delay makes the node batch more events. */
   readonly deferMs: number;
 }
 

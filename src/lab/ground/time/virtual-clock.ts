@@ -99,7 +99,7 @@ export class VirtualClock implements Clock {
     timer.at = -1;
   }
 
-  /** Moves a free position of the heap up or down, until the timer fits there. */
+  /** Inserts the timer at the vacant heap position `free`, then sifts it up or down to restore the heap order. */
   #place(timer: Timer, free: number): void {
     const timers = this.#timers;
     let at = free;
@@ -127,7 +127,7 @@ function isBefore(a: Timer, b: Timer): boolean {
   return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.order < b.order);
 }
 
-/** Resolves when promises that are settled now have run their reactions. */
+/** Resolves after all pending promise callbacks (microtasks) have run. */
 export function settled(): Promise<void> {
   return new Promise((resolve) => inNextTurn(resolve));
 }

@@ -23,7 +23,7 @@ export class ClientTrace<Operation, Completion extends Ending>
   implements Recorder<Operation, Completion>
 {
   readonly #options: ClientTraceOptions;
-  /** The open operation of each process. */
+  /** The ID of each client process's pending operation. */
   readonly #open = new Map<number, number>();
   #count = 0;
 

@@ -38,23 +38,23 @@ export class Client<B extends AnyBody = Body> {
       };
       const cancel = this.#clock.after(timeoutMs, () => end(null));
       this.#waitingFor = { msgId, resolve: end };
-      // A literal that begins with a spread is many times slower when shapes differ.
+      // The spread comes last, because an object literal that starts with one is much slower when object shapes vary.
       const request = { msg_id: msgId, ...body };
       this.#network.send({ src: this.name, dest, body: request });
     });
   }
 
-  /** Whether a request is open. */
+  /** Whether the client is waiting for a reply. */
   get isWaiting(): boolean {
     return this.#waitingFor !== null;
   }
 
-  /** Ends the open request now, without a reply. */
+  /** Abandons the pending request, as if it had timed out. */
   giveUp(): void {
     this.#waitingFor?.resolve(null);
   }
 
-  /** Leaves the network. Replies from now on go to an unknown receiver. */
+  /** Removes the client from the network. Sending a reply to it afterwards throws `ReceiverGone`. */
   close(): void {
     this.#network.remove(this.name, (message) => this.#describeLate(message));
   }

@@ -11,9 +11,9 @@ import { Client } from './client.ts';
 import { isAnswerOfRegister } from './observation.ts';
 import { type Ending, MalformedReply, type Protocol, type Workload } from './workload.ts';
 
-/** Receives the events of clients. */
+/** Records the invocation and completion of each client operation. */
 export interface Recorder<Operation, Completion> {
-  /** @param client its name in the network */
+  /** @param client the client's name in the network */
   invoke(timeMs: number, process: number, operation: Operation, client: string): void;
   complete(timeMs: number, process: number, operation: Operation, completion: Completion): void;
 }
@@ -36,8 +36,8 @@ export interface LoadOptions<Operation, Completion extends Ending, B extends Any
   readonly protocol: Protocol<Operation, Completion, B>;
   readonly history: Recorder<Operation, Completion>;
   /**
-   * Called before each operation, which starts when `done` is called. The next one may be due
-   * from then on. Default: starts at once.
+   * A hook that runs before each operation. Neither that operation nor any later one starts until the hook calls
+   * `done`. By default, operations start immediately.
    */
   readonly beforeStart?: ((done: () => void) => void) | undefined;
   /** A node's reply violated the protocol. */
@@ -48,7 +48,7 @@ export interface LoadCounts {
   invoked: number;
   ok: number;
   fail: number;
-  /** Operations counted as failed although they were answered: another value, or no such key. */
+  /** The number of failed operations that had a valid answer: a compare-and-set mismatch or a missing key. */
   no: number;
   info: number;
 }
@@ -58,11 +58,11 @@ interface Worker<B extends AnyBody> {
   readonly node: string;
   client: Client<B>;
   process: number;
-  /** The client belongs to an earlier process. */
+  /** Whether `client` must be replaced before the next operation, because its last one had an unknown outcome. */
   isOutdated: boolean;
 }
 
-/** The clients of manual requests have numbers above those of all other clients. */
+/** The lowest process number for requests that a user sends manually. Generated load uses lower numbers. */
 const firstManualProcess = 3_000_000;
 
 export function isManualClient(name: string): boolean {
@@ -99,7 +99,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
     if (options.rate > 0) this.#schedule(0);
   }
 
-  /** The first names are taken by the clients that send `init`. */
+  /** Creates the client for a process. Names are offset by the node count, because the `init` clients come first. */
   #openClient(process: number): Client<B> {
     const { network, clock, nodes } = this.#options;
     return new Client(network, clock, `c${nodes.length + process}`);
@@ -110,7 +110,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
     return this.#options.clock.now() - this.#startMs;
   }
 
-  /** Starts no more operations; resolves when the open ones have ended. */
+  /** Stops starting operations, and resolves when all pending operations have completed. */
   async finish(): Promise<void> {
     this.#isOver = true;
     this.#cancelNext();
@@ -121,8 +121,8 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   }
 
   /**
-   * Every client sends its operations one after the other, without regard to the rate. Call it
-   * after `finish` has resolved; it resolves when all operations have ended.
+   * Makes every client run the given operations sequentially, ignoring the rate limit, and resolves when all have
+   * completed. Must be called after `finish` has resolved.
    */
   async askAll(operationsOf: (client: number) => Iterable<Operation>): Promise<void> {
     const workers = this.#free.toSorted((a, b) => a.number - b.number);
@@ -137,7 +137,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   async askManually(node: string, operation: Operation): Promise<void> {
     const { nodes, concurrency } = this.#options;
     const number = nodes.indexOf(node);
-    // Readers of a history derive the node from the process number.
+    // Choose a process number that maps to this node, because a history records the process but not the node.
     const round = Math.ceil(firstManualProcess / concurrency) + this.#manualCount++;
     const process = round * concurrency + number;
     await this.#ask(
@@ -183,7 +183,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
     });
   }
 
-  /** Marks a client as idle. The load does not catch up on time in which all clients were busy. */
+  /** Marks a client as idle. Operations that were missed while all clients were busy are not made up later. */
   #release(worker: Worker<B>): void {
     const wasNoneFree = this.#free.length === 0;
     this.#free.push(worker);

@@ -3,7 +3,7 @@
 import type { Operation, Outcome } from '../../../replica/index.ts';
 import type { Ending } from './workload.ts';
 
-/** A command with the number of its operation. */
+/** A state machine command, tagged with the number of the client operation that submitted it. */
 export interface NumberedCommand<Command> {
   readonly operation: number;
   readonly command: Command;

@@ -1,6 +1,6 @@
 /** Finds errors that reveal the value of a register. */
 
-/** What a definite failure says about the register at some time while the operation ran. */
+/** What a failed read or compare-and-set reveals about the register: its value was different, or it did not exist. */
 export type Observation = 'precondition-failed' | 'key-does-not-exist';
 
 /**
@@ -30,7 +30,7 @@ export function observationIn(error: unknown): Observation | undefined {
   return typeof first === 'string' ? observationOf(first.replace(/^:/, '')) : undefined;
 }
 
-/** Whether an error is an answer of the register itself: there is another value, or no such key. */
+/** Whether an error is a valid answer about the register's state: a compare-and-set mismatch or a missing key. */
 export function isAnswerOfRegister(error: unknown): boolean {
   return observationIn(error) !== undefined;
 }

@@ -6,9 +6,9 @@ import type { AnyBody } from '../network/maelstrom-network.ts';
 export interface Workload<Operation, Completion extends Ending = Ending> {
   /** The next operation of one of the clients, numbered from 0. */
   next(client: number): Operation;
-  /** A client continues as a new process, because the outcome of its last operation is unknown. */
+  /** Called when a client gets a new process number, as in Jepsen, after an operation with an unknown outcome. */
   replaceProcess(client: number): void;
-  /** Called for every operation that ends, if the next choice depends on it. */
+  /** Called when an operation completes, for workloads whose next operation depends on earlier results. */
   completed?(client: number, operation: Operation, completion: Completion): void;
 }
 

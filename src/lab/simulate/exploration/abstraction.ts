@@ -21,7 +21,7 @@
 
 import { asWriteToken, type RaftState, type RaftView, type Settings } from '../../../raft/index.ts';
 
-/** Plain data for `load`, once the settings are added again. */
+/** The Raft core's state without its settings. Adding the settings makes it a valid argument for `Raft.load`. */
 export type AbstractCore = Omit<RaftState<number>, 'settings'>;
 
 export function abstractCore(view: RaftView): unknown {
@@ -105,7 +105,7 @@ export function expireElectionTimer(core: AbstractCore): void {
   core.electionElapsedTicks = core.electionTimeoutTicks - 1;
 }
 
-/** Acts as if no follower was heard for an election timeout. */
+/** Sets a leader's timers as if it had not heard from any follower for an election timeout. */
 export function expireContacts(core: AbstractCore, settings: Settings): void {
   if (core.role.kind !== 'leader') return;
   for (const progress of core.role.progress) {
@@ -113,7 +113,7 @@ export function expireContacts(core: AbstractCore, settings: Settings): void {
   }
 }
 
-/** Acts as if no append in flight was answered for an election timeout. */
+/** Sets a leader's timers as if its in-flight appends had gone unanswered for an election timeout. */
 export function expireAppends(core: AbstractCore, settings: Settings): void {
   if (core.role.kind !== 'leader') return;
   for (const progress of core.role.progress) {

@@ -11,7 +11,7 @@ import type { LocalInput, SmallMessage } from './local-input.ts';
 import { type NodeEvent, type NodeMemory, stepNode, textOf } from './node.ts';
 import type { World } from './world.ts';
 
-/** The facts about a node that the rules and the choice of next actions need. */
+/** The parts of a node's state that are needed to check the invariants and to list the possible next actions. */
 export interface NodeFacts {
   readonly id: NodeId;
   readonly role: NodeMemory['core']['role']['kind'];
@@ -28,7 +28,7 @@ export interface NodeFacts {
   readonly writesInFlight: number;
   readonly isTransferring: boolean;
   readonly isTakingSnapshot: boolean;
-  /** Equal for two nodes exactly if all fields above are equal. */
+  /** An interned ID, which is the same for two `NodeFacts` if and only if all their other fields are equal. */
   readonly number: number;
 }
 
@@ -64,7 +64,7 @@ export class Automaton {
     this.#renamedInputs = renamings.map(() => []);
   }
 
-  /** The number of distinct node states, and of steps that ran in the core. */
+  /** The number of distinct node states (`memories`) and of cached transitions (`steps`). */
   get size(): { readonly memories: number; readonly steps: number } {
     return { memories: this.#nodeStates.size, steps: this.#steps.size };
   }

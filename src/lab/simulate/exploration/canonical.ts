@@ -11,7 +11,7 @@ import type { NodeId } from '../../../raft/index.ts';
 /** The new name of each node. */
 export type Renaming = ReadonlyMap<string, string>;
 
-/** Lists of node ids whose order has no meaning. */
+/** The names of fields that hold an unordered list of node IDs. */
 const setsOfNodes: ReadonlySet<string> = new Set([
   'voters',
   'outgoing',
@@ -20,10 +20,10 @@ const setsOfNodes: ReadonlySet<string> = new Set([
   'refused',
 ]);
 
-/** Lists with one record for each node. */
+/** The names of fields that hold a list with one record per peer. */
 const recordsByPeer: ReadonlySet<string> = new Set(['progress', 'catchUps', 'matchHints']);
 
-/** Plain data with sorted sets and renamed nodes. */
+/** Returns a deep copy of `value` in which node IDs are renamed and unordered lists are sorted. */
 export function canonical(value: unknown, renaming: Renaming | null, name = ''): unknown {
   if (typeof value === 'string') return renaming?.get(value) ?? value;
   if (typeof value !== 'object' || value === null) return value;

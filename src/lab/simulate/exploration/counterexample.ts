@@ -9,13 +9,13 @@ import type { Action, StateSpace } from './space.ts';
 export interface Counterexample {
   /** One line for each action. The last action breaks the rule. */
   readonly steps: readonly string[];
-  /** The rule that is broken. */
+  /** A description of the invariant violation at the end of the path. */
   readonly end: string;
-  /** The nodes before the first step. */
+  /** A description of each node's initial state. */
   readonly beginning: readonly string[];
 }
 
-/** @param path leads to the state before the action that breaks the rule */
+/** @param path the actions from the initial state up to, but excluding, the action that violates `rule` */
 export function describeCounterexample(
   space: StateSpace,
   path: readonly Action[],
@@ -75,7 +75,7 @@ function describeInput(input: Exclude<LocalInput, { readonly kind: 'receive' }>)
   }
 }
 
-/** The kind, sender and term of a message, and all fields that are not always the same. */
+/** Formats a message as its kind, sender, term and other fields, omitting fields that are constant in a model. */
 function describeMessage(message: SmallMessage): string {
   const { kind, from, to: _to, term, ...rest } = message;
   const parts = Object.entries(rest).map(([name, value]) => {
@@ -105,7 +105,7 @@ function describeLog({ base, keys }: LogFacts): string {
   return `[${base > 0 ? `..${base} ` : ''}${entries}]`;
 }
 
-/** The term, and the content unless it is a command. */
+/** Formats a log entry as its term, followed by `-` for a no-op, `:N` for proposal N, or the membership in braces. */
 function describeEntry([term, payload]: EntryKey): string {
   if (payload === 'noop') return `${term}-`;
   if (typeof payload === 'number') return payload === 0 ? `${term}` : `${term}:${payload}`;

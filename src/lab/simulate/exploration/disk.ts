@@ -15,7 +15,7 @@ export interface Disk {
 /** A placeholder for snapshot data, which explored states do not store. */
 export const noBytes = [] as unknown as Uint8Array;
 
-/** A disk during one step of its node. */
+/** A mutable copy of a node's disk, used while the node executes one step. */
 export class OpenDisk extends DrivenDisk<number> {
   constructor({ hardState, snapshot, entries }: Disk, writes: readonly Persist[]) {
     super();

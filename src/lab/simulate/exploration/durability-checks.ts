@@ -8,7 +8,7 @@ import type { Message, RaftView } from '../../../raft/index.ts';
 import { type Disk, lastOnDisk } from './disk.ts';
 import { firstDifference, logFacts } from './entry-key.ts';
 
-/** A rule of the exploration is broken; the message says where. */
+/** Thrown when the model checker finds an invariant violation. The message names the invariant and gives details. */
 export class BrokenRule extends Error {
   override readonly name: string = 'BrokenRule';
   readonly rule: string;
@@ -25,7 +25,7 @@ export interface SentVote {
   readonly candidate: string;
 }
 
-/** Checks a message that is being sent. Returns the latest vote that this node has sent. */
+/** Checks that the state reported in an outgoing message is on disk. Returns the latest vote that the node has sent. */
 export function checkSentMessage(
   message: Message<number>,
   view: RaftView,

@@ -1,6 +1,6 @@
 /**
- * Visits every state of a world in breadth-first order, so that the first violation found has a
- * shortest path.
+ * Visits every state of a cluster model in breadth-first order, so that the first counterexample found is as short as
+ * possible.
  */
 
 import { type Counterexample, describeCounterexample } from './counterexample.ts';
@@ -18,13 +18,13 @@ export interface ExplorationStats {
   readonly depth: number;
   /** Steps that were skipped because too many messages would be in flight. */
   readonly cuts: number;
-  /** The number of distinct node states, and of steps that ran in the core instead of being looked up. */
+  /** The number of distinct single-node states. `coreSteps` counts the transitions that missed the cache. */
   readonly memories: number;
   readonly coreSteps: number;
 }
 
 export type Verdict =
-  /** Every state within the budgets was visited, and no rule is broken. */
+  /** The search visited every reachable state of the model, and found no violation. */
   | { readonly kind: 'complete' }
   /** The search reached the state limit without finding a violation. */
   | { readonly kind: 'bounded' }
@@ -50,7 +50,7 @@ export function explore(world: World, limits: Limits): Exploration {
     space = new StateSpace(world);
   } catch (error) {
     if (!(error instanceof BrokenRule)) throw error;
-    // The prelude already breaks the rule.
+    // The model's setup steps (its prelude) violated an invariant before the search began.
     const tale = { beginning: [], steps: [], end: error.message };
     return { world, verdict: { kind: 'violation', rule: error.rule, tale }, figures: emptyStats };
   }
@@ -117,7 +117,10 @@ class Explorer {
     return null;
   }
 
-  /** The actions that lead to a state, using the same node names along the whole path. */
+  /**
+   * Reconstructs the actions that lead to a state. Symmetry reduction may have renamed the nodes in stored states, so
+   * the path is replayed from the initial state to keep the names consistent.
+   */
   #pathTo(index: number): readonly Action[] {
     const rows: Row[] = [];
     for (let at = index; at > 0; at = this.#states.parentOf(at)) {

@@ -1,10 +1,10 @@
-/** The inputs of a node in a small world. */
+/** The inputs that the model checker can give to a node. */
 
 import type { Message, NodeId } from '../../../raft/index.ts';
 
 /** The inputs of a node other than messages. */
 export type LocalAction =
-  /** The node heard from no leader for too long; or, as leader, from no quorum of followers. */
+  /** The election timeout expires. For a leader, this means that it has not heard from a quorum. */
   | { readonly kind: 'timeout' }
   | { readonly kind: 'heartbeat' }
   /** A leader treats the messages it has sent as lost. */
@@ -29,5 +29,5 @@ export type LocalAction =
 
 export type LocalInput = LocalAction | { readonly kind: 'receive'; readonly message: SmallMessage };
 
-/** A message without the bytes of a snapshot, which are always the same. */
+/** A Raft message in a model. Snapshot data is omitted, because it never varies. */
 export type SmallMessage = Message<number>;

@@ -1,9 +1,8 @@
 /**
- * One node of a small world: a real core, its disk and its pending writes.
+ * One node of a cluster model: a real Raft core, its disk and its pending writes.
  *
- * The next state of a node depends only on its memory and the input. So a step is a function, and
- * its results are cached: when a node is in the same state in many states of the world, the core
- * runs only once.
+ * A node's next state depends only on its current state and the input, so transitions can be cached. If many cluster
+ * states contain the same node state, the core runs only once for each input.
  */
 
 import {
@@ -34,15 +33,15 @@ import type { NodeStart, World } from './world.ts';
 export interface NodeMemory {
   readonly core: AbstractCore;
   readonly disk: Disk;
-  /** Oldest first. */
+  /** The pending disk writes, oldest first. */
   readonly writes: readonly Persist[];
   /** A vote that was sent and is not on disk; null when there is none. */
   readonly promised: SentVote | null;
-  /** The number of restarts; always 0 when it makes no difference. */
+  /** The number of restarts. It affects only read index requests, so it stays 0 in models without reads. */
   readonly incarnation: number;
 }
 
-/** Results of a step that the rules for the whole world need. */
+/** An event during a node's step that the cluster-wide invariant checks need to know about. */
 export type NodeEvent =
   | { readonly kind: 'applied'; readonly index: number; readonly entry: EntryKey }
   | { readonly kind: 'restored'; readonly index: number; readonly term: number }
@@ -90,7 +89,7 @@ function restart(
 }
 
 /**
- * One step of a node.
+ * Applies one input to a node, and returns its new state, the messages it sent and its events.
  *
  * @throws BrokenRule if the node sends a message before it has persisted the state that the message reports
  * @throws InvariantViolation when the core finds one of its own invariants broken
@@ -133,7 +132,7 @@ class NodeRun {
     if (kind === 'resend') expireAppends(core, world.settings);
     if (kind === 'abandon') expireTransfer(core, world.settings);
     this.#raft = Raft.load<number>({ ...core, settings: world.settings } as RaftState<number>);
-    // Only the core remembers a snapshot that an earlier step has begun.
+    // `Disk` does not record a snapshot that is still being saved, so recreate the pending save from the core's state.
     const { taking } = this.#raft.view.snapshots;
     if (taking !== null) this.#disk.saving.push({ meta: taking, data: noBytes });
     this.#driver = new Driver({
@@ -155,7 +154,7 @@ class NodeRun {
     this.#settle();
   }
 
-  /** Grants all pre-votes. A node that would have refused still refuses the vote itself. */
+  /** Grants this node's pre-vote on behalf of all peers. A peer that would have rejected it still rejects the vote. */
   #grantPreVotes(): void {
     const { nodes, voters } = this.#world;
     for (const id of new Set([...nodes.map((node) => node.id), ...voters])) {

@@ -24,17 +24,17 @@ export interface History {
     readonly node: NodeId;
     readonly floor: number;
   }[];
-  /** Proposals that were refused definitely. */
+  /** The request IDs of proposals that were rejected with the guarantee that they will never be committed. */
   readonly refused: readonly number[];
 }
 
 export const emptyHistory: History = { committed: [], leaders: [], reads: [], refused: [] };
 
-/** A step of one node, with the world after it. */
+/** One step of one node, together with the state of all nodes after that step. */
 export interface Change {
   readonly nodes: readonly NodeFacts[];
   readonly changed: NodeFacts;
-  /** The same node before the step. */
+  /** The state of the `changed` node before the step. */
   readonly before: NodeFacts;
   readonly events: readonly NodeEvent[];
   /** The request id of a read that was requested in this step, or null. */
@@ -168,7 +168,10 @@ function checkCompleteness(committed: History['committed'], nodes: readonly Node
   }
 }
 
-/** The last membership in a node's log up to an index, or among the entries committed before it. */
+/**
+ * Returns the membership in effect at `index` of the changed node's log. The committed history supplies any entries
+ * that the node has compacted.
+ */
 function membershipAsOf(
   committed: History['committed'],
   { changed, firstMembership }: Change,
@@ -181,7 +184,7 @@ function membershipAsOf(
   return typeof found === 'object' ? found : firstMembership;
 }
 
-/** The membership in effect is the last one in the log, or the one at the log's beginning. (6) */
+/** Checks that a node uses the latest membership in its log, counting compacted entries too. (Paper, section 6) */
 function checkMembership(committed: History['committed'], change: Change): void {
   const { id, log, membership } = change.changed;
   const expected = JSON.stringify(membershipAsOf(committed, change, lastOf(log)));
@@ -223,7 +226,7 @@ function noteRefused({ refused }: History, events: readonly NodeEvent[]): readon
   return added.length === 0 ? refused : [...refused, ...added].sort((x, y) => x - y);
 }
 
-/** A definitely refused proposal is never committed. */
+/** Checks that no proposal was committed after being reported as definitely rejected. */
 function checkRefused(committed: History['committed'], refused: readonly number[]): void {
   for (const { entry } of committed) {
     const [, payload] = entry;
@@ -243,8 +246,9 @@ function noteReadRequest({ reads, committed }: History, change: Change): History
 }
 
 /**
- * A read returns everything that was committed when it was requested (6.4), and nothing that is
- * not committed. Together this implies that no later read returns less.
+ * Checks the reads served in this step, and returns those still pending. A read must see every entry that was committed
+ * when it was requested, and no uncommitted entry (dissertation 6.4). It follows that a later read never sees an older
+ * state than an earlier read.
  */
 function answerReads(
   reads: History['reads'],

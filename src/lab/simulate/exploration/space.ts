@@ -1,8 +1,8 @@
 /**
- * The states of a world and the steps between them.
+ * The state space of a cluster model: its states and the transitions between them.
  *
- * A state is a row of numbers: each node's memory, the history, the remaining budgets, and the
- * messages in flight as a sorted multiset. The automaton maps the numbers to their meaning.
+ * A state is encoded as a row of numbers: each node's state, the history, the remaining event budgets, and the messages
+ * in flight as a sorted multiset. `Automaton` decodes the numbers of node states and messages.
  */
 
 import type { Membership, NodeId } from '../../../raft/index.ts';
@@ -24,7 +24,7 @@ export type Row = readonly number[];
 
 /** A possible next step: an input of one node. */
 export interface Action {
-  /** The position of the node in the row. */
+  /** The index of the node that receives the input. */
   readonly place: number;
   readonly input: number;
   readonly kind: LocalInput['kind'];
@@ -35,11 +35,11 @@ export interface Action {
 
 export type Step =
   | { readonly kind: 'to'; readonly row: Row }
-  /** The step would leave more messages in flight than the world allows. */
+  /** The step is pruned, because it would exceed the model's limit on messages in flight. */
   | { readonly kind: 'cut' }
   | { readonly kind: 'broken'; readonly rule: string; readonly detail: string };
 
-/** Three bits for each budget. */
+/** The remaining count (budget) of each kind of event is packed into this many bits of one integer. */
 const budgetBits = 3;
 const budgetMask = (1 << budgetBits) - 1;
 
@@ -52,9 +52,9 @@ export class StateSpace {
   readonly #historyValues: History[] = [];
   readonly #renamedHistories: number[][];
   readonly #renamings: ReturnType<typeof renamingsOf>;
-  /** Permutations of node names that do not change the world, except the identity. */
+  /** The indexes of the node name permutations under which the model is symmetric, excluding the identity. */
   readonly symmetries: readonly number[];
-  /** `#positionUnder[renaming][position]` is the position of the node that takes this position's name. */
+  /** `#positionUnder[r][i]` is the index of the node that permutation `r` renames to the name of node `i`. */
   readonly #positionUnder: readonly (readonly number[])[];
   readonly #historySteps = new Map<string, number>();
   readonly #firstMembership: Membership;
@@ -208,7 +208,7 @@ export class StateSpace {
     return (name) => (packed >> (budgetNames.indexOf(name) * budgetBits)) & budgetMask;
   }
 
-  /** The state after an action, with unchanged names; see `representative`. */
+  /** Applies an action and returns the next state, without the symmetry reduction of `representative`. */
   take(row: Row, action: Action): Step {
     const { place, input, kind, spends } = action;
     const count = this.#ids.length;
@@ -251,7 +251,7 @@ export class StateSpace {
     const isQuiet = events.length === 0 && asked === null && kind !== 'crash';
     if (isQuiet && before.number === changed.number) return history;
     const nodes = this.factsOf(next);
-    // The same facts give the same answer, so it is cached.
+    // For a step without events, the next history depends only on the values in this key, so it can be cached.
     const key = isQuiet
       ? `${history}/${place}/${before.number}/${nodes.map((it) => it.number).join()}`
       : '';
@@ -290,7 +290,10 @@ export class StateSpace {
     return smallest;
   }
 
-  /** Compares only the nodes, because renaming the rest is slower. */
+  /**
+   * A quick test of whether the renamed state could sort before `smallest`. It compares only the node states, because
+   * renaming the history and the messages is slower.
+   */
   #mayBeLess(row: Row, renaming: number, smallest: Row): boolean {
     for (let place = 0; place < this.#ids.length; place++) {
       const node = this.#renamedNode(row, renaming, place);

@@ -100,7 +100,7 @@ function enlarged<Numbers extends Float64Array | Int32Array>(from: Numbers, to: 
   return to;
 }
 
-/** The 32-bit mixing function of MurmurHash3; it affects only the speed. */
+/** Hashes a state with 32-bit MurmurHash3. Collisions only cost time, because states are also compared in full. */
 function hashOf(row: readonly number[]): number {
   let hash = row.length;
   for (const value of row) {

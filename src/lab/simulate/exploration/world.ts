@@ -15,7 +15,7 @@ import {
 } from '../../../raft/index.ts';
 import type { LocalAction } from './local-input.ts';
 
-/** Events with a budget: the total number of times that each may happen, on all nodes together. */
+/** The kinds of events that have a budget: a limit on how often they may occur along one path, across all nodes. */
 export const budgetNames = [
   'timeouts',
   'heartbeats',
@@ -43,11 +43,11 @@ export interface NodeStart {
   readonly id: NodeId;
   readonly term: number;
   readonly votedFor: NodeId | null;
-  /** The terms of the entries in its log, from index 1 on. */
+  /** The term of each entry in the node's log, starting at index 1. */
   readonly log: readonly number[];
 }
 
-/** A step before the exploration, to start it in an interesting state. */
+/** A setup step that runs before the search, so that the search starts from an interesting state. */
 export type PreludeStep =
   | { readonly kind: 'act'; readonly node: NodeId; readonly action: LocalAction }
   /**
@@ -69,7 +69,7 @@ export interface VotersAndLearners {
 
 export interface World {
   readonly name: string;
-  /** The purpose of the world, in one sentence. */
+  /** One sentence that describes what this model tests. */
   readonly aim: string;
   readonly nodes: readonly NodeStart[];
   readonly voters: readonly NodeId[];
@@ -84,7 +84,7 @@ export interface World {
   readonly slowDisks: readonly NodeId[];
   /** Whether pre-votes are sent as messages or always granted; docs/testing/exploration.md says why. */
   readonly preVotes: 'asked' | 'granted';
-  /** The nodes that may time out, crash, and get read requests. */
+  /** The nodes that may time out. The next two fields list those that may crash and receive read requests. */
   readonly mayTimeOut: readonly NodeId[];
   readonly mayCrash: readonly NodeId[];
   readonly mayRead: readonly NodeId[];
@@ -95,9 +95,8 @@ export interface World {
 }
 
 /**
- * One tick is one heartbeat. The range of the election timeout allows a single value, so it
- * cannot adapt. Appends are short, so that several messages are needed where a real cluster needs
- * one.
+ * Raft settings for small models. A heartbeat is sent on every tick. The election timeout range is so narrow that the
+ * timeout cannot adapt. Appends carry few entries, so that even a short log needs several messages.
  */
 export const smallSettings: Settings = {
   ...defaultSettings,
@@ -121,7 +120,7 @@ const noBudgets: Budgets = {
   changes: 0,
 };
 
-/** The fields that a world must set; the others have defaults. */
+/** The options that define a cluster model. `worldOf` fills in defaults for the optional fields. */
 export type WorldOptions = Partial<
   Omit<World, 'name' | 'aim' | 'nodes' | 'voters' | 'budgets' | 'settings'>
 > & {

@@ -10,12 +10,12 @@ function timeout(node: NodeId): PreludeStep {
   return { kind: 'act', node, action: { kind: 'timeout' } };
 }
 
-/** Elects this node. Its first messages as leader are in flight. */
+/** Returns setup steps that elect `node`, and leave its first messages as leader undelivered. */
 function elected(node: NodeId, among: readonly NodeId[]): readonly PreludeStep[] {
   return [timeout(node), { kind: 'settle', among, only: votes }];
 }
 
-/** Elects this node, and delivers all its messages. */
+/** Returns setup steps that elect `node`, and deliver all messages between the nodes in `among`. */
 function settled(node: NodeId, among: readonly NodeId[]): readonly PreludeStep[] {
   return [
     ...elected(node, among),
@@ -27,8 +27,8 @@ function settled(node: NodeId, among: readonly NodeId[]): readonly PreludeStep[]
 }
 
 /**
- * Figure 8 (c) with three nodes: c was leader of term 3, and no other node knows of it. Node a
- * was elected in term 4, and is about to send its entry of term 2.
+ * Figure 8 (c) of the Raft paper, with three nodes. Node c led term 3, but did not replicate its entry. Node a has won
+ * term 4, and is about to replicate its entry from term 2.
  */
 const figure8 = {
   ids: abc,

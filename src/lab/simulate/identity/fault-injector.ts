@@ -1,5 +1,5 @@
 /**
- * Injects faults into the machines of a cluster.
+ * Injects faults into the hosts of a simulated cluster.
  *
  * In a normal run, a majority keeps its data, and a disk is rolled back only to a copy that the other members can
  * recognise as stale. In a reckless run, any fault can hit any node, and writes may be lost.
@@ -33,16 +33,16 @@ export type FaultKind = (typeof faultKinds)[number];
 
 interface Copy {
   readonly disk: SimulatedDisk;
-  /** An upper bound of the log position that the copy holds. */
+  /** An upper bound on the last log position in this copy of the disk. */
   readonly holdings: Position;
   readonly generation: number;
 }
 
-/** A data loss on one machine, and the condition under which the machine has recovered. */
+/** Records that a host has lost its data, and what must happen before it counts as recovered. */
 interface Loss {
   /** The node's original directory, if an operator will restore it. */
   readonly original: SimulatedDisk | null;
-  /** The machine has recovered when it is a voter of this generation or a later one. */
+  /** The host has recovered once it is a voter with at least this generation. Each rejoin increments the generation. */
   readonly generation: number;
 }
 
@@ -193,7 +193,7 @@ export class FaultInjector {
   }
 
   #mayLoseData(machine: Machine, copy: Copy | null): boolean {
-    // The approval of a repair request may be in flight.
+    // Do not destroy data while any node reports corruption, because approval to discard its files may be in flight.
     const isAnyDamaged = this.#site.some(({ process, node }) => process?.guard.damageOf(node));
     if (machine.hasForgotten || isAnyDamaged) return false;
     const isBootstrapped = this.#site.some((it) => it.process?.guard.cluster ?? savedCluster(it));
@@ -213,7 +213,10 @@ export class FaultInjector {
     );
   }
 
-  /** Any run may corrupt any number of nodes, because the approval protocol alone must keep a majority intact. */
+  /**
+   * Makes a node detect corruption and request a repair. The injector does not limit how many nodes are corrupted,
+   * because the repair approval protocol must itself ensure that a majority keeps its data.
+   */
   #corrupt(machine: Machine): void {
     const { log } = this.#world;
     const { process } = machine;
@@ -252,7 +255,10 @@ export class FaultInjector {
     }
   }
 
-  /** Starts a clone at another address. In a reckless run, the member's address may be redirected to the clone. */
+  /**
+   * Starts a second node from a copy of a member's disk, at another address. In a reckless run (one without limits on
+   * faults), traffic for the member may be redirected to this clone.
+   */
   #clone(machine: Machine): void {
     const { hosts, log } = this.#world;
     if (machine.hasForgotten || savedCluster(machine) === null) return;
@@ -288,7 +294,7 @@ export class FaultInjector {
   }
 }
 
-/** The cluster record that the machine has synced, and that therefore survives any crash. */
+/** Returns the cluster identity record that the host has synced to disk, and that therefore survives any crash. */
 export function savedCluster({ disk }: Machine): ClusterRecord | null {
   const copy = disk.copy();
   copy.crash(nothingSurvives);

@@ -1,4 +1,4 @@
-/** A process of the simulation: a replica with its guard and file store. */
+/** A node process in the identity simulation: a replica with its identity guard and file store. */
 
 import { Guard, type Standing } from '../../../identity/index.ts';
 import type { StateMachine } from '../../../machine/machine.ts';
@@ -68,7 +68,7 @@ export class Process {
   /** Null until the store is loaded. */
   replica: Replica<string, null, string> | null = null;
   core: RaftView | null = null;
-  /** Replaces the scrub in the simulation. */
+  /** Stands in for the scrub, which verifies the checksums of a real node's files. */
   checkFiles: () => Promise<void> = async () => {};
 
   constructor(options: ProcessOptions) {

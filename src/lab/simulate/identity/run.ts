@@ -1,8 +1,8 @@
 /**
  * One run of `raftwright simulate --identity`: a cluster bootstraps next to another cluster with the same node names,
- * and serves writes while faults are injected. In every run, two histories must never mix. Unless the run is reckless
- * (see fault-injector.ts), no acknowledged write may be lost, no intact member may be treated as having lost data, and
- * every machine must end up as a voter.
+ * and serves writes while faults are injected. No node may ever combine writes from two diverged logs. Unless the run
+ * is reckless (has no limits on faults; see fault-injector.ts), no acknowledged write may be lost, no intact member may
+ * be treated as having lost data, and every host must end up as a voter.
  */
 
 import {
@@ -51,11 +51,11 @@ class Run {
   readonly #otherCluster: readonly Machine[];
   readonly #faults: FaultInjector;
   readonly #trace: string[] = [];
-  /** For each write that was applied, how many came before it, and the last of them. */
+  /** The position of each applied write: the number of earlier writes, and its immediate predecessor. */
   readonly #positions = new Map<string, string>();
-  /** The acknowledged writes of each site. */
+  /** The acknowledged writes of each cluster, keyed by the cluster's address map. */
   readonly #acknowledged = new Map<ReadonlyMap<string, string>, string[]>();
-  /** The machines that have answered a read since this was last cleared. */
+  /** The hosts that have served a read as voters since the latest call of `#untilServing`. */
   readonly #serving = new Set<Machine>();
   #violation: IdentityResult['violation'] = null;
   #writes = 0;
@@ -83,7 +83,7 @@ class Run {
           this.#fail('an intact member is not treated as having lost data', reason.slice(2));
       },
       onHalted: ({ address }, reason) => {
-        // The core may find out by itself that a leader lacks committed entries.
+        // A reckless run may lose committed entries, and the Raft core halts if it detects that the leader lacks them.
         if (this.#isReckless) this.#log(`  ${address} halts: ${reason.split('\n')[0]}`);
         else this.#fail('no node stops by itself', `${address}: ${reason}`);
       },
@@ -146,8 +146,8 @@ class Run {
   }
 
   /**
-   * Acts as an operator. Wiping an initial member during bootstrap may leave the others in a cluster that has no quorum
-   * and has accepted no write.
+   * Wipes and restarts the nodes that are stuck after a failed bootstrap, as an operator would. If an initial member
+   * loses its disk during bootstrap, the others may be left in a cluster that has no quorum and has accepted no write.
    */
   #repairFailedBootstrap(): void {
     if (!this.#trace.some((line) => line.endsWith('an empty disk'))) return;
@@ -165,7 +165,7 @@ class Run {
     }
   }
 
-  /** Returns whether all these machines have served as voters within the time, or a rule is broken. */
+  /** Waits until every given host has served a read as a voter, or a violation is found. Returns false on timeout. */
   async #untilServing(machines: readonly Machine[], ms: number): Promise<boolean> {
     const endMs = this.#clock.now() + ms;
     const isOver = (): boolean =>
@@ -210,7 +210,7 @@ class Run {
     return writes;
   }
 
-  /** If each write has one predecessor everywhere, no machine has parts of two histories. */
+  /** Checks that a write has the same predecessor on every node, which proves that no node mixes two diverged logs. */
   #checkPosition({ address }: Machine, write: string, earlier: readonly string[]): void {
     const place = `${earlier.length} writes that end with ${earlier.at(-1) ?? 'none'}`;
     const known = this.#positions.get(write) ?? place;

@@ -26,11 +26,11 @@ export class Machine {
   /** The addresses of the cluster's members, by node name. */
   addresses: ReadonlyMap<string, string>;
   readonly #world: World;
-  /** The initial members of its cluster. */
+  /** The names of the cluster's initial members. */
   first: readonly string[];
   disk: SimulatedDisk;
   process: Process | null = null;
-  /** Whether its directory may lack votes or entries that the member has acknowledged. */
+  /** Whether this host's data directory may have lost votes or entries that the node had acknowledged. */
   hasForgotten = false;
   mayRejoin = false;
 
@@ -91,7 +91,7 @@ export class Machine {
   }
 }
 
-/** All sites use the same names for their nodes. */
+/** Creates the hosts of one cluster. Every cluster names its nodes n1, n2 and so on; only the addresses differ. */
 export function createSite(world: World, site: string, count: number): Machine[] {
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const addresses = new Map(names.map((node) => [node, `${site}/${node}`]));

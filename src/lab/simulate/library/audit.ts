@@ -1,18 +1,18 @@
-/** Checks each command that any machine of one cluster applies. */
+/** Checks that all nodes of a cluster apply each command at the same position, with the same state machine version. */
 
 import type { State } from './machine.ts';
 import type { World } from './world.ts';
 
 export class Audit {
-  /** The highest number of commands that any machine has applied. All of them are committed. */
+  /** The highest number of commands that any node has applied, and thus a lower bound on the number committed. */
   committedCount = 0;
   /** The log index of each acknowledged command, and its position among all commands. */
   readonly acknowledged: { readonly id: number; readonly index: number; readonly count: number }[] =
     [];
   readonly #world: World;
-  /** By command ID: where and how it was first applied. */
+  /** The position and state machine version with which each command was first applied, keyed by command ID. */
   readonly #applied = new Map<number, string>();
-  /** By command ID: the version that all members ran when it was sent. */
+  /** The lowest state machine version in the cluster when each command was sent, keyed by command ID. */
   readonly #minVersions = new Map<number, number>();
   /** The number of commands in the snapshot with which the cluster began. */
   #restoredCount = Number.POSITIVE_INFINITY;
@@ -21,7 +21,7 @@ export class Audit {
     this.#world = world;
   }
 
-  /** Whether this cluster contains the command that its predecessor applied at position `count`. */
+  /** Whether this restored cluster contains command `id`, which the original cluster applied at position `count`. */
   includes(id: number, count: number): boolean {
     return count <= this.#restoredCount || this.#applied.has(id);
   }

@@ -5,7 +5,7 @@ import type { Defect } from './machine.ts';
 import { crash, replace } from './operations.ts';
 import type { Server } from './server.ts';
 
-/** Runs with a longer interval take no snapshots. */
+/** The largest snapshot interval, in entries, that a run reaches. With a longer interval, it takes no snapshots. */
 const maxReachedSnapshotEntries = 100;
 
 const explains = ({ node }: Server, text: RegExp): boolean => text.test(node?.explain() ?? '');
@@ -15,14 +15,15 @@ function setDefect(cluster: Cluster, defect: Defect | null): Promise<void> {
   return cluster.retry(`the defect is ${defect}`, (node) => node.command(send()));
 }
 
-/** All nodes must report a defect while it lasts, and not afterwards. */
+/** Enables a snapshot bug in the state machine, and checks that all nodes report it until it is disabled again. */
 async function withDefect(cluster: Cluster, defect: Defect, text: RegExp): Promise<void> {
   const { world, servers } = cluster;
   await setDefect(cluster, defect);
   const hasWarned = (server: Server): boolean =>
     explains(server, text) && [...server.warnings.values()].some((message) => text.test(message));
   await world.until('warned', `all report ${text}`, () => servers.every(hasWarned));
-  // A machine that kept this state would be rejected at its start, because it cannot be encoded.
+  // Skip the crash if the state machine keeps its state across restarts. It would fail the startup check, because the
+  // defective state cannot be encoded.
   if (!world.plan.keepsState && world.rng.chance(0.5)) await crash(cluster);
   await cluster.start();
   await setDefect(cluster, null);
@@ -38,12 +39,12 @@ export function undefinedField(cluster: Cluster): Promise<void> {
 }
 
 export async function largeState(cluster: Cluster): Promise<void> {
-  // Frequent snapshots of such a state would make the run slow.
+  // Skip runs that take frequent snapshots, which would be slow with a 4 MiB state.
   if (cluster.world.plan.snapshotEntries <= maxReachedSnapshotEntries) return;
   await withDefect(cluster, 'largeState', /larger than 4 MiB/);
 }
 
-/** Snapshots fail until a node stops at the limit of its log. Then the program is fixed. */
+/** Makes snapshots fail until a node reaches its log size limit and stops, then restarts all nodes with a fix. */
 export async function snapshotLimit(cluster: Cluster): Promise<void> {
   const { world, servers, clients } = cluster;
   if (world.plan.snapshotEntries > maxReachedSnapshotEntries) return;
@@ -75,7 +76,8 @@ export async function snapshotLimit(cluster: Cluster): Promise<void> {
 export async function wrongState(cluster: Cluster): Promise<void> {
   const { world, servers } = cluster;
   const { committedCount } = cluster.audit;
-  // A lagging node gets the leader's snapshot, which would undo the change, or spread it to a majority.
+  // Wait until no node lags. A snapshot sent to a lagging node could overwrite the corrupted state, or spread it to a
+  // majority.
   await world.until('live', 'all nodes apply a new command', () =>
     servers.every(({ process }) => (process?.holder.state.count ?? 0) > committedCount),
   );

@@ -1,4 +1,4 @@
-/** The servers of one simulated cluster. A restore creates another one, at the same addresses. */
+/** The servers of one simulated cluster. Restoring from a backup creates a new `Cluster` at the same addresses. */
 
 import { Audit } from './audit.ts';
 import type { Clients } from './clients.ts';
@@ -14,7 +14,7 @@ export class Cluster implements ClusterConfig {
   /** Each node's address is its name. */
   readonly addresses: Map<string, string>;
   servers: readonly Server[];
-  /** The lowest machine version of all servers. An upgrade raises it when the last one is ready. */
+  /** The lowest state machine version of any server. It increases when a rolling upgrade has finished. */
   version: number;
 
   constructor(
@@ -34,7 +34,7 @@ export class Cluster implements ClusterConfig {
     this.servers = nodes.map((id) => new Server(this, id, version));
   }
 
-  /** Most programs send their first requests without waiting for `ready`. */
+  /** Usually sends requests as soon as a node has started, because most programs do not wait for `ready`. */
   onStarted(node: SimulatedNode): void {
     for (const f of ['write', 'read'] as const) {
       if (this.world.rng.chance(0.7)) void this.clients.send(f, node, this);

@@ -1,4 +1,4 @@
-/** Steps that end a cluster, and continue with a new one, as the manual describes. */
+/** Disaster recovery steps: each destroys the cluster, and restores a new one from a backup or a surviving node. */
 
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -29,7 +29,7 @@ export async function loseQuorum(old: Cluster): Promise<Cluster> {
   const { world } = old;
   const survivor = world.rng.pick(old.servers);
   const appliedCount = survivor.process?.holder.state.count ?? 0;
-  // A follower may apply a command before its own sync has ended.
+  // Wait until the applied commands are on disk, because a follower may apply a command before its fsync completes.
   await world.clock.advance(1000);
   if (world.rng.chance(0.5)) world.hosts.partition([survivor.id]);
   await world.sleepUpTo(2000);
@@ -52,7 +52,7 @@ export async function loseQuorum(old: Cluster): Promise<Cluster> {
 }
 
 /**
- * Copies the files to new servers, and starts those in random order.
+ * Copies the backup files to the servers of a new cluster, and starts the servers in random order.
  *
  * @param minCount the number of commands that the files must contain
  */

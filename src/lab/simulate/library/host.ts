@@ -1,11 +1,11 @@
-/** The host of one simulated process. */
+/** A simulated `Host`, which provides the file system, wall clock and random IDs of one process. */
 
 import type { Host } from '../../../library/host.ts';
 import { mountDisk } from '../../ground/disk/mounted-disk.ts';
 import type { Volume } from '../store/volume.ts';
 import type { World } from './world.ts';
 
-/** Small enough for a run to reach the limit of the log. */
+/** A low minimum snapshot interval, so that a short run can reach the log size limit that is derived from it. */
 const minSnapshotInterval = { snapshotEntries: 100, snapshotBytes: 0 };
 
 /** The wall clock runs this much faster, so that a node never reaches its daily limit of automatic repairs. */
@@ -31,7 +31,7 @@ export function simulatedHost(
     rename: (from, to) => act(() => volume.rename(from, to)),
     remove: (path) => act(() => volume.remove(path)),
     isFolder: (path) => act(() => volume.namesIn(path).length > 0),
-    // Survivors are stopped before they are read.
+    // No process holds the directory lock, because the simulation stops a node before restoring from its files.
     holderOf: async () => null,
     async openFile(path) {
       const file = volume.file(path);

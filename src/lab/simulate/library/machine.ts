@@ -1,10 +1,10 @@
-/** The user's machine in the simulation: registers, with fields that expose a wrong replay. */
+/** The application state machine of the simulation: registers, plus counters that reveal incorrect log replay. */
 
 import { deserialize, serialize } from 'node:v8';
 import { bytesFormat, type Formats, type StateMachine } from '../../../library/index.ts';
 import type { Plan } from './plan.ts';
 
-/** A defect that a command puts into the snapshots of all nodes. */
+/** A snapshot bug that the `setDefect` command enables on all nodes. */
 export type Defect = 'undefinedField' | 'largeState';
 
 export type Action =
@@ -24,14 +24,17 @@ export interface Result {
 export interface State {
   registers: { [key: string]: number };
   count: number;
-  /** The sum of all command IDs. Only the library's comparison checks it, so a test can falsify it. */
+  /**
+   * The sum of all command IDs. Only the library's state comparison between nodes checks this field, so the simulation
+   * corrupts it to test that comparison.
+   */
   checksum: number;
   lastId: number;
   lastVersion: number;
   defect: Defect | null;
 }
 
-/** Holds a machine's state, which may outlive the machine. */
+/** Holds the state outside the state machine instance, so that the state can survive a restart. */
 export interface StateHolder {
   state: State;
 }
@@ -42,12 +45,12 @@ export const initialState = (): StateHolder => ({
 
 export interface MachineOptions extends Pick<Plan, 'format' | 'reorders'> {
   readonly holder: StateHolder;
-  /** Whether the program has been fixed to keep defects out of its snapshots. */
+  /** Simulates a deployed bug fix: if true, `snapshot` ignores `state.defect`. */
   readonly isFixed: boolean;
   readonly onApply: (id: number, version: number, before: State) => void;
 }
 
-/** Makes a state too large for comparisons. */
+/** The padding that makes a snapshot too large for the library's state comparison between nodes. */
 const paddingBytes = 4 * 1024 * 1024;
 
 export class Registers implements StateMachine<Command, string, Result, unknown> {
@@ -87,7 +90,7 @@ export class Registers implements StateMachine<Command, string, Result, unknown>
     return format === 'parts' ? serialize(snapshot) : snapshot;
   }
 
-  /** Used only with the format `parts`. */
+  /** Yields the snapshot in two chunks. Used only when the snapshot format is `parts`. */
   *snapshotParts(): Iterable<unknown> {
     const bytes = this.snapshot() as Uint8Array;
     yield bytes.subarray(0, 20);

@@ -1,4 +1,4 @@
-/** Faults and routine operations. Each begins with all servers ready. */
+/** Simulation steps for faults and routine maintenance. All servers are ready when a step begins. */
 
 import type { Cluster } from './cluster.ts';
 import { dataDirectory, Server } from './server.ts';
@@ -27,7 +27,7 @@ async function stop({ world }: Cluster, server: Server): Promise<void> {
   await world.until('live', `${server.id} has stopped`, () => server.process === null);
 }
 
-/** A server restarts during the partition, so it may meet a deposed leader. */
+/** Isolates a minority. One server restarts during the partition, so that it may connect to a deposed leader. */
 export async function partition(cluster: Cluster): Promise<void> {
   const { world, servers } = cluster;
   const minority = cluster.shuffled().slice(0, servers.length >> 1);
@@ -69,7 +69,7 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   cluster.version = old + 1;
 }
 
-/** A server loses its directory, but not its machine's file, and rejoins. */
+/** Deletes a server's data directory, so that it must rejoin. Any state that the application saved itself is kept. */
 export async function wipe({ world, servers }: Cluster): Promise<void> {
   const server = world.rng.pick(servers);
   server.crash();

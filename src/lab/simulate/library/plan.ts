@@ -2,7 +2,7 @@
 
 import type { Rng } from '../store/rng.ts';
 
-/** The functions of operations.ts, disasters.ts and bugs.ts. */
+/** The steps that a run can take. Each names a function in operations.ts, disasters.ts or bugs.ts. */
 export const stepNames = [
   'crash',
   'restart',
@@ -25,13 +25,13 @@ export interface Plan {
   readonly nodeCount: number;
   /** Whether one initial member starts long after the others. */
   readonly hasLateNode: boolean;
-  /** The first machine version; 0 for none. */
+  /** The initial state machine version, or 0 for an unversioned state machine. */
   readonly version: number;
   /** The format of snapshots: see machine.ts. */
   readonly format: 'json' | 'v8' | 'nonce' | 'parts';
-  /** Whether `restore` changes the order of the keys, which is correct. */
+  /** Whether restoring a snapshot reorders the state's keys. This is legal, and must not be reported as divergence. */
   readonly reorders: boolean;
-  /** Whether the machine keeps its state across restarts, as in a file, which is a bug. */
+  /** Whether the state machine has the bug of keeping its state across restarts, as if it saved it to its own file. */
   readonly keepsState: boolean;
   readonly snapshotEntries: number;
   /** The mean delay of a packet, and the mean time of a sync. */

@@ -24,7 +24,7 @@ const steps = { ...operations, ...disasters, ...bugs };
 const requestMs = 70;
 
 /**
- * @param overrides replace parts of the plan that the seed draws
+ * @param overrides replace fields of the plan that is generated from the seed
  * @param startNode the implementation to test
  */
 export async function simulateLibrary(
@@ -68,7 +68,7 @@ async function runSteps(world: World, clients: Clients): Promise<void> {
     cluster = (await steps[name](cluster)) ?? cluster;
     await cluster.start();
   }
-  // Leaves time for a last comparison.
+  // Give the nodes time to compare their states once more.
   await world.clock.advance(7000);
   for (const server of cluster.servers) {
     const write = () => clients.command({ kind: 'write', key: 'last', value: 0 });

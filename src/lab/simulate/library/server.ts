@@ -38,7 +38,7 @@ export interface Process {
   readonly clock: NodeClock;
   readonly network: HostNetwork;
   readonly registry: Registry;
-  /** The state of the machine that the node uses. */
+  /** The state of the node's live state machine instance. */
   readonly holder: StateHolder;
   /** Null until `startNode` has resolved. */
   node: SimulatedNode | null;
@@ -51,14 +51,14 @@ export class Server {
   /** The last message of each process warning, by code. */
   readonly warnings: Map<string, string> = new Map();
   process: Process | null = null;
-  /** The machine version for the next start. */
+  /** The state machine version that the server runs after its next start. */
   version: number;
-  /** See `MachineOptions`. */
+  /** Whether the server runs a fixed state machine, without the injected snapshot bugs. */
   isFixed = false;
-  /** Matches the reasons for which the node may stop now, or null. */
+  /** Matches the errors with which the node is currently allowed to stop. Null if no failure is expected. */
   expectedFailure: RegExp | null = null;
   readonly #cluster: ClusterConfig;
-  /** The state of a machine that keeps it across restarts. */
+  /** State that survives restarts, as if the application saved it to a file. Used when `plan.keepsState` is set. */
   readonly #file = initialState();
 
   constructor(cluster: ClusterConfig, id: string, version: number) {
@@ -81,7 +81,7 @@ export class Server {
     return this.process.registry.healthChecks('readyz').every(({ check }) => check().ok);
   }
 
-  /** Does nothing if a process runs. */
+  /** Starts the server's process, unless it is already running. */
   start(): void {
     if (this.process !== null) return;
     const { world, addresses } = this.#cluster;
@@ -123,7 +123,7 @@ export class Server {
     this.volume.kill(isPowerCut);
   }
 
-  /** Resolves like `RaftNode.stopped`. */
+  /** Runs the node until it stops. Resolves with the failure reason, or with null after a requested stop. */
   async #run(process: Process): Promise<string | null> {
     const { world, audit } = this.#cluster;
     const { committedCount } = audit;
@@ -178,7 +178,8 @@ export class Server {
         new Registers({
           ...plan,
           isFixed,
-          // The node uses the first instance, and the others for checks.
+          // The first state machine instance holds the live state. The library creates further instances for its
+          // checks.
           holder: instances++ === 0 || plan.keepsState ? holder : initialState(),
           onApply: (...applied) => audit.noteApplied(id, ...applied),
         }),

@@ -25,7 +25,7 @@ export interface FaultEvent {
     | 'relief'
     | 'changeMembership'
     | 'transferLeadership';
-  /** The affected nodes; for a partition, those that do not hear some other node. */
+  /** The affected nodes. For a partition, these are the nodes that cannot receive from at least one peer. */
   readonly nodes: readonly string[];
   /** The members of `nodes` that a partition separates from every majority. */
   readonly isolated?: readonly string[];
@@ -55,7 +55,7 @@ export class FaultInjector<Command, B extends AnyBody> {
     this.#names = options.nodes.map(({ name }) => name);
   }
 
-  /** @param faultyMs the time until `end` is called */
+  /** Starts injecting faults. `faultyMs` is the length of the fault phase, after which the caller must call `end`. */
   start(faultyMs: number): void {
     const { faults } = this.#options;
     if (faults.capacity) this.#alternateOverloads(faultyMs);
@@ -91,7 +91,7 @@ export class FaultInjector<Command, B extends AnyBody> {
     node.start(1 + faults.clockSpread * (2 * nextFraction(random) - 1));
   }
 
-  /** Whether a disk may be corrupted now: the other nodes must be able to continue without its node. */
+  /** Whether a node's disk may be corrupted now. The cluster must be able to survive losing that node permanently. */
   #mayRot(): boolean {
     const { clock, faults, nodes } = this.#options;
     const isRestart = clock.now() > 0 && !this.#isOver;

@@ -17,23 +17,23 @@ export interface Faults extends FileFaults {
   readonly loss: number;
   /** The chance that a message arrives twice. */
   readonly duplication: number;
-  /** 1: messages may be reordered. */
+  /** Set to 1 to let the network reorder messages. */
   readonly reordering: 0 | 1;
   /** The chance that a message is delayed by `spikeMs` more. */
   readonly spikes: number;
-  /** See `spikes`. */
+  /** The extra delay of a message that is hit by a latency spike. */
   readonly spikeMs: number;
   /** The mean interval at which a partition starts, changes or heals. */
   readonly partitionEveryMs: number;
-  /** A random node crashes, possibly in the middle of a step. */
+  /** The mean interval between crashes of a random node. A node may crash in the middle of a step. */
   readonly crashEveryMs: number;
   /** The probability that a crash affects all nodes at once. */
   readonly massCrash: number;
   /** The mean time for which a crashed node stays down. */
   readonly downMs: number;
-  /** A random node is paused, for `pauseMs` on average. */
+  /** The mean interval between pauses of a random node. */
   readonly pauseEveryMs: number;
-  /** See `pauseEveryMs`. */
+  /** The mean duration of a node's pause. */
   readonly pauseMs: number;
   /**
    * Bit rot: the probability that a starting node finds its disk corrupted, and is lost permanently. This happens to at
@@ -41,31 +41,31 @@ export interface Faults extends FileFaults {
    * bit of a file is flipped, and the node is lost only if that prevents it from loading its data.
    */
   readonly rot: number;
-  /** At each start, a node's clock gets a rate between 1 - this and 1 + this. */
+  /** The maximum clock drift. Each time a node starts, its clock gets a random rate within 1 ± `clockSpread`. */
   readonly clockSpread: number;
-  /** An operator requests a change of voters and learners. */
+  /** The mean interval between membership change requests. */
   readonly membershipEveryMs: number;
-  /** An operator requests a leadership transfer. */
+  /** The mean interval between leadership transfer requests. */
   readonly transferEveryMs: number;
   /** Nodes react to events only after this delay, so that more events are handled together. */
   readonly deferMs: number;
-  /** 1: messages are serialized to text, as between real processes. */
+  /** Set to 1 to serialize messages to text, as between real processes. */
   readonly textWire: 0 | 1;
   /**
    * The throughput of the network between servers, in messages per second. Excess messages are queued. The limit
    * remains after the fault phase. 0 or absent: no limit, and no overloads.
    */
   readonly capacity?: number;
-  /** The duration of each overload, and of the gap between overloads. The last one ends with the fault phase. */
+  /** The duration of each network overload, and of the gaps between them. The fault phase ends with an overload. */
   readonly overloadMs?: number;
-  /** The capacity during an overload. */
+  /** The network's throughput during an overload, in messages per second. */
   readonly overloadCapacity?: number;
   /**
-   * The length of a stall after the cluster has settled. A network of limited capacity then delivers nothing, and
-   * queues all messages. 0 or absent: no stall.
+   * The duration of a network stall that is injected after the cluster has recovered. During the stall, all messages
+   * are queued and none is delivered. Requires `capacity`. 0 or absent means no stall.
    */
   readonly stallMs?: number;
-  /** The capacity after the stall. 0 or absent: same as `capacity`. */
+  /** The network's throughput after a stall, in messages per second. If 0 or absent, `capacity` applies. */
   readonly capacityAfterStall?: number;
 }
 
@@ -123,7 +123,7 @@ export function drawFaults(random: Random, electionMs: number): Omit<Faults, key
   /** A random number up to `max`, biased towards 0, and exactly 0 in half of the runs. */
   const upTo = (max: number, isOn = chance(0.5)): number =>
     isOn ? round(max * (chance(0.2) ? 1 : small())) : 0;
-  /** A mean time between events, from several election timeouts down to a fraction of one. */
+  /** Chooses the mean interval of a fault, from 0.3 to about 12 election timeouts, or 0 if the fault is disabled. */
   const every = (isOn = chance(0.5)): number =>
     isOn ? round(electionMs * (0.3 + 12 * small())) : 0;
   const spread = nextInteger(random, 0, 3);
@@ -161,8 +161,8 @@ export function drawFaults(random: Random, electionMs: number): Omit<Faults, key
 type OwnFileFaults = Omit<FileFaults, 'diskMs' | 'diskFailure' | 'lostWrites'>;
 
 /**
- * Draws whether nodes have file stores, and their faults. A separate random stream keeps the
- * other draws of a seed unchanged.
+ * Chooses at random whether nodes use the file store, and which file faults occur. The caller passes a separate random
+ * stream, so that these choices do not affect the seed's other parameters.
  */
 export function drawFileFaults(random: Random): OwnFileFaults {
   const chance = (probability: number): boolean => nextFraction(random) < probability;
@@ -178,7 +178,7 @@ export function drawFileFaults(random: Random): OwnFileFaults {
   };
 }
 
-/** Draws overloads, which happen only if the capacity is limited. */
+/** Chooses the duration and severity of network overloads. They take effect only if `capacity` is set. */
 export function drawOverloads(random: Random): Partial<Faults> {
   return {
     overloadMs: round(1000 + 6000 * nextFraction(random)),
@@ -186,12 +186,12 @@ export function drawOverloads(random: Random): Partial<Faults> {
   };
 }
 
-/** Rounds before the run, so that a number copied by hand gives exactly the same run. */
+/** Rounds a parameter to two significant digits, so that copying its printed value reproduces the run exactly. */
 function round(value: number): number {
   return Number(value.toPrecision(2));
 }
 
-/** The disturbances of the network, or null when there are none. */
+/** Extracts the settings for message loss, duplication, reordering and spikes. Returns null if all are disabled. */
 export function disturbanceOf(faults: Faults): Disturbance | null {
   const { loss, duplication, reordering, spikes, spikeMs } = faults;
   if (loss + duplication + reordering + spikes === 0) return null;

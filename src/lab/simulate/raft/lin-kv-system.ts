@@ -1,4 +1,4 @@
-/** `bin/lin-kv`, simulated: the node, its Maelstrom glue included, and Maelstrom's workload. */
+/** Runs the `bin/lin-kv` node in the simulator, with its Maelstrom protocol layer and Maelstrom's lin-kv workload. */
 
 import { parseJson, stringifyJson } from '../../../machine/json.ts';
 import type { KeyValueMachine } from '../../../machine/key-value.ts';
@@ -17,7 +17,7 @@ import { ObservedMachine } from './observed-machine.ts';
 import { type Plan, settingsOf } from './plan.ts';
 import type { Clients, HistoryVerdict, NodeContext, NodeProcess, System } from './system.ts';
 
-/** The client that initializes the nodes. Its answers are ignored. */
+/** The client that sends `init` to the nodes. Replies to it are dropped. */
 const initializer = 'c0';
 
 export const linKvSystem: System<LoggedCommand, Operation, Completion, Body> = {
@@ -27,7 +27,7 @@ export const linKvSystem: System<LoggedCommand, Operation, Completion, Body> = {
   // Commands have no unique ID, because clients often send identical ones.
   nameOf: () => null,
   copy: (body) => parseJson(stringifyJson(body)) as unknown as Body,
-  // See Transport: one copy could be refused while the other takes effect.
+  // Some messages must not be duplicated: one copy could be rejected while the other takes effect. See `Transport`.
   mayDuplicate: mayArriveTwice,
 };
 

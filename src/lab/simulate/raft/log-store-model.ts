@@ -1,5 +1,5 @@
 /**
- * A model of the required contents of a log store after a crash: a prefix of its writes that includes every
+ * A reference model of what a log store must contain after a crash: a prefix of its writes that includes every
  * acknowledged write. The last write of the prefix may be partial.
  */
 
@@ -54,7 +54,7 @@ export class LogStoreModel<Command> {
     return write;
   }
 
-  /** Returns a function to call when the snapshot is acknowledged. */
+  /** Records the start of a snapshot save. Returns a function to call when the store acknowledges the save. */
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array): () => void {
     const save = { snapshot: { meta, data }, isAcknowledged: false };
     this.#saves.push(save);
@@ -63,7 +63,7 @@ export class LogStoreModel<Command> {
     };
   }
 
-  /** Entries up to this index are covered by a snapshot, and may be missing. */
+  /** Records a log compaction: the store may now omit entries up to `index`, because a snapshot covers them. */
   compact(index: LogIndex): void {
     this.#acknowledged.compact(index);
   }
@@ -72,7 +72,8 @@ export class LogStoreModel<Command> {
   find(loaded: StoredState<Command>): Finding<Command> {
     const state = this.#acknowledged.copy();
     const parts: StoreWrite<Command>[] = [];
-    // If no prefix matches, the mismatch with the shortest one is the most useful to report.
+    // Try each prefix of the unacknowledged writes. If none matches the loaded data, report the mismatch with the empty
+    // prefix, which is the most useful.
     const first = this.#problemWith(state, loaded);
     let problem = first;
     for (const part of this.#pending.flatMap(partsOf)) {
@@ -85,7 +86,7 @@ export class LogStoreModel<Command> {
     return { kind: 'wrong', problem: first };
   }
 
-  /** Continues with the loaded data, which the store must keep from now on. */
+  /** Resets the model to the data that the store loaded after a restart. The store must not lose that data later. */
   restart(loaded: StoredState<Command>, parts: readonly StoreWrite<Command>[]): void {
     for (const part of parts) this.#acknowledged.write(part);
     this.#acknowledged.restart();
@@ -114,7 +115,10 @@ export class LogStoreModel<Command> {
   }
 }
 
-/** Entries that the snapshot covers may be missing, as long as there is no gap. */
+/**
+ * Describes how the loaded entries differ from the expected ones, or returns null. Entries up to the snapshot index
+ * `covered` may be missing, provided that the log has no gap.
+ */
 function problemOfEntries<Command>(
   loaded: readonly Entry<Command>[],
   wanted: readonly Entry<Command>[],

@@ -14,7 +14,7 @@ export class MachineComparison {
   readonly #nameOf: (command: unknown) => unknown;
   /** The IDs of the commands that were applied. */
   readonly #names = new Set<unknown>();
-  /** The outcome of each command at the first machine that applied it. The n-th command is at n - 1. */
+  /** Each command and its result on the first node that applied it, in the order of application. */
   readonly #applied: Applied[] = [];
 
   /** @param nameOf returns a unique ID of a command, or null if commands have none */
@@ -49,7 +49,10 @@ export class MachineComparison {
     }
   }
 
-  /** All machines apply the same commands, so only the first to reach a command is checked for duplicates. */
+  /**
+   * Checks that a command has not been applied before. Checking the first node that applies it is enough, because all
+   * other nodes are compared with that node.
+   */
   #expectNew(node: string, ordinal: number, command: unknown): void {
     const name = this.#nameOf(command);
     if (name === null) return;

@@ -39,7 +39,7 @@ export interface MachineSystemOptions<Command, Query, Result, Snapshot> {
   readonly sizeOf?: (command: Command) => number;
 }
 
-/** The assumed size of a result. */
+/** The size that is assumed for each command result in the session cache. */
 const resultBytes = 100;
 
 type Peer<C, R> = ReplicaMessage<NumberedCommand<C>, R>;
@@ -63,7 +63,7 @@ export function machineSystem<C, Q, R, S>(
     createClients: (plan) => createClients(options, plan),
     nameOf: (command) => (command as NumberedCommand<C>).operation,
     copy: (body) => structuredClone(body),
-    // See Transport: one copy could be refused while the other takes effect.
+    // Forwarded requests are not duplicated: one copy could be rejected while the other takes effect. See `Transport`.
     mayDuplicate: (body) => body.type === 'peer' && body.message.kind !== 'forwardRequest',
   };
 }
@@ -195,7 +195,7 @@ function protocol<C, Q, R>(): Protocol<
   };
 }
 
-/** Plain values only; bytes cannot be frozen. */
+/** Recursively freezes a value, except for typed arrays, which cannot be frozen. */
 function deepFreeze<T>(value: T): T {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
   for (const member of Object.values(value)) deepFreeze(member);

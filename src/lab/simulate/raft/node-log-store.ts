@@ -5,7 +5,7 @@ import type { SimulatedDiskFaults } from '../../ground/disk/simulated-disk.ts';
 
 /** The faults of file stores and of their disks. */
 export interface FileFaults extends SimulatedDiskFaults {
-  /** 1: nodes use file stores. */
+  /** Set to 1 to run the production file store on a simulated disk, instead of a simplified log store. */
   readonly files: 0 | 1;
   /**
    * The probability that a crash kills only the process, so that unsynced data in the page cache survives.

@@ -1,13 +1,12 @@
 /**
- * A state machine that reports each command that it applies. It numbers the commands in its
- * state, also across snapshots, so that the state machines of different nodes can be compared
- * command by command.
+ * Wraps a state machine to report each command that it applies. Commands are numbered by a counter that is saved in
+ * snapshots, so that different nodes can be compared command by command.
  */
 
 import type { StateMachine } from '../../../machine/machine.ts';
 import { snapshotPartsAfter } from '../../../machine/snapshot-parts.ts';
 
-/** Called for each applied command with its number, from 1. */
+/** Called for each applied command. `ordinal` is its position among all applied commands, starting at 1. */
 export type OnApplied = (ordinal: number, command: unknown, result: unknown) => void;
 
 const headerBytes = 8;

@@ -85,7 +85,7 @@ export class OperationRecord<C, Q, R>
     operation.ending = ending;
   }
 
-  /** @param committed the whole log, from index 1 */
+  /** Checks the recorded client operations against `committed`, the complete log from index 1. */
   check(committed: readonly LogEntry[]): HistoryVerdict {
     try {
       const effective = effectiveCommands<NumberedCommand<C>>(committed, this.#limits);
@@ -100,7 +100,7 @@ export class OperationRecord<C, Q, R>
     }
   }
 
-  /** The index of each command, by the number of its operation. */
+  /** Maps each operation number to the log index at which its command takes effect, and checks the client's outcome. */
   #placeCommands(effective: readonly EffectiveCommand<NumberedCommand<C>>[]): Map<number, number> {
     const places = new Map<number, number>();
     for (const { index, command } of effective) {
@@ -119,7 +119,7 @@ export class OperationRecord<C, Q, R>
         throw new Contradiction('what was refused never takes effect', detail);
       }
       if (ending.outcome?.kind !== 'done') continue;
-      // A client that retried may have got the index of the repeated entry.
+      // The acknowledged index may be higher than the effective one, because a retry appends a duplicate entry.
       if (place === undefined || ending.outcome.index < place) {
         const detail =
           `operation ${number} was acknowledged at index ${ending.outcome.index}, ` +
@@ -148,7 +148,7 @@ export class OperationRecord<C, Q, R>
   ): void {
     const machine = this.#createMachine();
     const bounds = this.#bounds(queries, places);
-    // The lower bounds rise from query to query, so one pass over the log finds all candidates.
+    // The queries are sorted by their lowest allowed index, so one pass over the log finds the indexes that match each.
     const open = new Set<number>();
     let next = 0;
     let done = 0;
@@ -179,8 +179,8 @@ export class OperationRecord<C, Q, R>
   }
 
   /**
-   * The log indexes that real time allows for each query: after all operations that ended before its
-   * invocation, and before all that were invoked after its end.
+   * Returns the range of log indexes at which each query may be linearized: after every command that completed before
+   * the query was invoked, and before every command that was invoked after the query completed.
    */
   #bounds(
     queries: readonly Query<C, Q, R>[],
@@ -200,7 +200,7 @@ export class OperationRecord<C, Q, R>
       }
       return from;
     });
-    // Backwards: queries by completion, commands by invocation.
+    // Compute the upper bounds by going back in time, through queries by completion and commands by invocation.
     const ceilings = new Map<number, number>();
     let to = Number.POSITIVE_INFINITY;
     let last = commands.length - 1;
@@ -216,7 +216,7 @@ export class OperationRecord<C, Q, R>
     }));
   }
 
-  /** An operation that ended before another one was invoked must come before it. */
+  /** Checks real-time order: an operation that completed before another was invoked must precede it in the log. */
   #checkRealTime(places: ReadonlyMap<number, number>, queries: readonly Query<C, Q, R>[]): void {
     const byNumber = new Map(queries.map((query) => [query.number, query]));
     const ok = [...this.#operations.values()].filter(({ ending }) => ending?.type === 'ok');
@@ -224,7 +224,7 @@ export class OperationRecord<C, Q, R>
     const chosen = new Map<number, number>();
     let floor = 0;
     let next = 0;
-    // Invocations are in order, so a completion counts for all later invocations.
+    // Visit operations in invocation order. `floor` is the highest log index of any operation completed by then.
     for (const recorded of this.#operations.values()) {
       for (
         ;

@@ -14,7 +14,7 @@ interface Parts {
   readonly nodes: readonly { readonly view: RaftView | null }[];
 }
 
-/** See Recovery. */
+/** The part of `Recovery` that the overload check uses. */
 interface Recovering {
   readonly isServing: boolean;
   readonly isOver: boolean;
@@ -29,19 +29,25 @@ const maxBacklogMs = 5000;
 /** A cluster is calm (idle) when it has sent only heartbeats and their responses for this long. */
 const calmMs = 2000;
 
-/** Allows time for the responses to a backlog, and for one failed and one successful election on the slowest clock. */
+/**
+ * The time limit for recovering from an overload. It allows for responding to the queued messages, and for one failed
+ * and one successful election on the slowest clock.
+ */
 export function recoveryLimitMs({ settings, tickMs, faults }: Plan): number {
   return 3000 + (2 * settings.electionTimeoutTicks.max * tickMs) / (1 - faults.clockSpread);
 }
 
 export class OverloadCheck {
-  /** Ends the run even if liveness is not checked, because a message storm would exhaust memory. */
+  /**
+   * Whether this check has failed. That ends the run even if liveness checks are disabled, because a message storm
+   * would exhaust memory.
+   */
   hasFailed = false;
   isCalm = false;
   readonly #plan: Plan;
   readonly #parts: Parts;
   readonly #onBroken: OnBroken;
-  /** The time limit for recovering, and then again for becoming calm. */
+  /** The time that the cluster has to serve clients again. It then has the same time to become idle. */
   readonly #limitMs: number;
   #recovery: Recovering | null = null;
   #recoveringMs = 0;
@@ -61,7 +67,7 @@ export class OverloadCheck {
   /** Starts the recovery deadline. Called when the faults end. */
   expect(recovery: Recovering): void {
     this.#recovery = recovery;
-    // No cluster can recover before the network has carried the backlog.
+    // Extend the deadline by the time that the network needs to deliver the queued messages.
     this.#recoveringMs = -this.#backlogMs;
   }
 
@@ -82,7 +88,7 @@ export class OverloadCheck {
   }
 
   #expectRecovery(recovery: Recovering, backlogMs: number): void {
-    // A healthy cluster has short backlogs too, because it sends to all nodes at once.
+    // Tolerate a short backlog, which also occurs whenever a healthy leader broadcasts a message.
     this.#hasRecovered = recovery.isServing && backlogMs <= pollIntervalMs;
     if (this.#hasRecovered || this.#isSendingSnapshot()) return;
     this.#recoveringMs += pollIntervalMs;
@@ -93,7 +99,10 @@ export class OverloadCheck {
     this.#fail('a cluster recovers from an overload within seconds', detail);
   }
 
-  /** A snapshot's transfer does not count as recovery time, because chunks of ten bytes can make it very long. */
+  /**
+   * Whether a leader is sending a snapshot. The recovery timer pauses meanwhile, because some runs use 10-byte chunks,
+   * which make the transfer very slow.
+   */
   #isSendingSnapshot(): boolean {
     return this.#parts.nodes.some(
       ({ view }) =>

@@ -5,7 +5,7 @@ import { scenarioSettings } from '../scenario/world.ts';
 import { type Faults, noFaults } from './faults.ts';
 import { drawPlan, maxNodes, type Plan, type PlanChanges } from './plan.ts';
 
-/** A change that cannot be parsed; the message says what is wrong. */
+/** Thrown for a plan override that cannot be parsed. */
 export class BadChange extends Error {
   override readonly name: string = 'BadChange';
 }
@@ -84,17 +84,17 @@ const faultRanges: { readonly [name in keyof Faults]-?: Range } = {
 /** Settings that may be 0. */
 const mayBeZero: readonly string[] = ['priority', 'trailingEntries'];
 
-/** Sets all faults or all settings at once. Later changes still apply. */
+/** Overrides that replace all faults or all settings with a preset. Later overrides apply on top of the preset. */
 const bases: { readonly [text: string]: PlanChanges } = {
   'faults=none': { faults: noFaults },
   'settings=default': { settings: defaultSettings },
-  // The settings of scenarios, so that a failure can be replayed as a short scenario.
+  // The short timeouts that scenario scripts use, so that a failure can be replayed as a short script.
   'settings=short': { settings: scenarioSettings },
 };
 
 /**
- * `NAME=VALUE`, where NAME is a numeric field of the plan, `settings.NAME` or `faults.NAME`; or
- * `faults=none`, `settings=default`, `settings=short`.
+ * Parses a plan override of the form `NAME=VALUE`, where NAME is a numeric field of the plan, `settings.NAME` or
+ * `faults.NAME`. Also accepts the presets `faults=none`, `settings=default` and `settings=short`.
  *
  * @throws BadChange
  */
@@ -168,8 +168,8 @@ function parseNumber(text: string, value: string, { atLeast, atMost, isWhole }: 
 }
 
 /**
- * Rejects values with which a run would never end, or would pass trivially because nothing happens. Only probabilities
- * have an upper limit here.
+ * Rejects plan parameters with which a run would never end, or would pass trivially because nothing happens. Checks the
+ * minimum of every parameter, and the maximum only of probabilities.
  *
  * @throws TypeError
  */
@@ -187,12 +187,12 @@ export function checkNumbers(plan: Plan): void {
   check('faults.', plan.faults, faultRanges);
 }
 
-/** The shortest list of changes that turns the plan of the seed into this plan. */
+/** Returns the shortest list of `--set` overrides that reproduces this plan from its seed. */
 export function listChanges(plan: Plan): readonly string[] {
   const { seed, nodes } = plan;
-  // Saved plans may lack the newer faults.
+  // A plan that was saved by an older version may lack fault parameters that were added later.
   const faults = { ...noFaults, ...plan.faults };
-  // Whether leases are drawn depends on the faults, and several numbers depend on the size.
+  // Generate the baseline with the same faults and cluster size, because lease reads and other values depend on them.
   const drawn = drawPlan(seed, { nodes, faults });
   return [
     ...(nodes === drawPlan(seed).nodes ? [] : [`nodes=${nodes}`]),
@@ -209,7 +209,7 @@ export function listChanges(plan: Plan): readonly string[] {
   ];
 }
 
-/** The command that repeats a plan's run. */
+/** Returns the `raftwright simulate` command line that reproduces this plan. */
 export function describePlan(plan: Plan): string {
   const changes = listChanges(plan).map((change) => ` --set ${change}`);
   return `raftwright simulate --seed ${plan.seed}${changes.join('')}`;

@@ -25,28 +25,28 @@ export interface Plan extends SessionLimits {
   readonly seed: number;
   /** The number of servers. */
   readonly nodes: number;
-  /** The number of clients of each node for each kind of operation; see LinKvWorkload. */
+  /** The number of clients per node and kind of operation. See `LinKvWorkload`. */
   readonly clientsPerNode: number;
   /** Operations per second, all clients together. */
   readonly rate: number;
   /** The duration of the fault phase. Afterwards, the cluster must recover. */
   readonly faultyMs: number;
-  /** The length of a tick by a node's clock. */
+  /** The duration of a Raft tick, measured on the node's own clock. */
   readonly tickMs: number;
   /** A node responds to each request within this time. */
   readonly requestTimeoutMs: number;
   /** How long a client waits for a response. May be shorter or longer than `requestTimeoutMs`. */
   readonly clientTimeoutMs: number;
-  /** The number of nodes with a priority. The first node has the highest. */
+  /** The number of nodes that have a raised leadership priority. The first node has the highest priority. */
   readonly preferredNodes: number;
   /**
-   * 0 disables relaying around broken links in lin-kv nodes, so that their cores are exposed to every partition. Half
-   * of the seeds choose 0. Other simulated nodes never relay.
+   * Set to 0 to stop lin-kv nodes from relaying messages around broken links, so that every partition affects Raft
+   * directly. Half of all seeds choose 0. Nodes with a user-supplied state machine never relay.
    */
   readonly relaying?: number;
-  /** The settings of the cores. Each core has its own priority: `settingsOf`. */
+  /** The Raft settings of all nodes. `settingsOf` adds each node's leadership priority. */
   readonly settings: Settings;
-  /** The faults, for the first `faultyMs`. */
+  /** The faults to inject during the first `faultyMs` of the run. */
   readonly faults: Faults;
 }
 
@@ -55,7 +55,7 @@ export function nodesOf({ nodes }: Plan): string[] {
   return Array.from({ length: nodes }, (_, position) => interned(`n${position + 1}`));
 }
 
-/** The settings of one core. */
+/** Returns the Raft settings of the node at `position`, including its leadership priority. */
 export function settingsOf({ settings, preferredNodes }: Plan, position: number): Settings {
   return { ...settings, priority: settings.priority + Math.max(0, preferredNodes - position) };
 }
@@ -66,10 +66,10 @@ export function latencyOf({ faults }: Plan): Latency {
   return { meanMs: faults.latencyMs, distribution };
 }
 
-/** Roughly how many deferred steps a request needs when there are no faults. */
+/** The approximate number of `deferMs` delays that one request incurs when there are no faults. */
 const stepsOfRequest = 20;
 
-/** The additional steps for each earlier entry, if a follower receives one entry at a time. */
+/** The additional `deferMs` delays for each entry ahead of a request, if entries are replicated one at a time. */
 const stepsOfEntry = 7;
 
 /**
@@ -126,8 +126,8 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   const allFaults = Object.assign(faults, fileFaults, overloads, stall, givenFaults);
   const limits = drawLimits(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
   const leaseReads = wantsLeases && mayTrustClocks(allFaults);
-  // Nodes still defer their work after the faults have ended, so a shorter timeout could never be met. In that phase,
-  // all nodes receive a request at the same time.
+  // The request timeout must allow for the processing delay `deferMs`, which still applies during recovery. In that
+  // phase, all nodes receive a request at once, so a request may have to wait for one entry per node.
   const isOneByOne = settings.maxInflightAppends === 1 || settings.maxInflightBytes === 1;
   const steps = stepsOfRequest + (isOneByOne ? nodes * stepsOfEntry : 0);
   const isCongested = size !== null || Boolean(allFaults.capacity);
@@ -157,27 +157,31 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   };
 }
 
-/** Draws the overloads, and the size of a large cluster (null for a small one), from a separate random stream. */
+/**
+ * Chooses the network overloads and whether the cluster is large, using a separate random stream. `size` is null for a
+ * small cluster.
+ */
 function drawSizeAndOverloads(
   seed: number,
   givenNodes: number | undefined,
 ): { readonly size: number | null; readonly overloads: Partial<Faults> } {
   const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x61000be2);
   const sample = nextFraction(random);
-  // A third of the large clusters have the largest size.
+  // Clamping gives about a third of the large clusters exactly `maxNodes` nodes.
   const drawn = Math.min(maxNodes, nextInteger(random, smallClusterSize + 1, maxNodes + 8));
   const size = givenNodes ?? (sample < largeShare ? drawn : 0);
   const isLarge = size > smallClusterSize;
   const overloads = drawOverloads(random);
-  // Without batching, an entry costs 48 messages among 25 nodes, which needs the capacity of Maelstrom's network.
+  // Large clusters get the throughput of Maelstrom's network, because one unbatched entry takes 48 messages on 25
+  // nodes.
   if (isLarge) return { size, overloads: { ...overloads, capacity: 4000 } };
   const capacity = sample < limitedShare ? 100 * nextInteger(random, 20, 41) : 0;
   return { size: null, overloads: { ...overloads, capacity } };
 }
 
 /**
- * Draws the stall of a limited network, from a separate random stream. The capacity after the stall is 1.5 to 3 times
- * the heartbeat traffic: one request and one response per follower every `heartbeatTicks`.
+ * Chooses the length of the network stall and the capacity after it, using a separate random stream. That capacity is
+ * 1.5 to 3 times the heartbeat traffic, which is one request and one response per follower every `heartbeatTicks`.
  */
 function drawStall(
   seed: number,
@@ -194,8 +198,8 @@ function drawStall(
 }
 
 /**
- * A large cluster sends only about a dozen batches per second. With one or two entries in each, it could not serve a
- * client of each node in time, even without faults. So it keeps the default batch limits.
+ * Scales the settings for a large cluster, and restores the default batch limits. Such a cluster sends only about a
+ * dozen batches per second, so with one or two entries per batch, requests would time out even without faults.
  */
 function forSize(settings: Settings, nodes: number): Settings {
   if (nodes <= smallClusterSize) return settings;
@@ -206,8 +210,8 @@ function forSize(settings: Settings, nodes: number): Settings {
 }
 
 /**
- * Draws limits that runs would seldom reach otherwise (on sessions, on their results, and on the
- * bytes between two snapshots), and priorities. They use a separate random stream.
+ * Chooses leadership priorities, and sometimes lowers limits that a short run would otherwise not reach: the number of
+ * sessions, the size of their result cache, and the log bytes between snapshots.
  */
 function drawLimits(
   random: Random,
@@ -236,7 +240,7 @@ function mayTrustClocks({ clockSpread }: Faults): boolean {
   return clockSpread <= 0.05;
 }
 
-/** Draws settings close to their limits: batches and windows of one, small snapshots. */
+/** Chooses random Raft settings that favour edge cases, such as single-entry batches and tiny snapshot chunks. */
 function drawSettings(random: Random, isCoarse: boolean): Settings {
   const chance = (probability: number): boolean => nextFraction(random) < probability;
   const oneOf = (...values: readonly number[]): number =>
@@ -271,7 +275,7 @@ function drawSettings(random: Random, isCoarse: boolean): Settings {
   };
 }
 
-/** @throws TypeError when a change is misspelt, or has the wrong type */
+/** @throws TypeError if a plan override has an unknown name or a value of the wrong type */
 function checkChanges(changes: PlanChanges, like: Plan): void {
   const { settings, faults } = changes;
   checkOptionalsOf<PlanChanges>('plan', changes, kindsLike(like));

@@ -1,6 +1,6 @@
 /**
- * A clock for code that uses promises. After each timer, it lets the reactions of settled
- * promises run before anything else happens.
+ * A clock for code that uses promises. Whenever a timer fires, it notifies the simulator, which then runs pending
+ * promise callbacks before the next event.
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';

@@ -23,7 +23,7 @@ export interface RecoveryOptions<Command, Operation, Completion extends Ending, 
 
 type RecoveryFailure = Pick<Violation, 'net' | 'rule' | 'detail'>;
 
-/** Requests after the faults are numbered from here. */
+/** The first process number of the clients that probe each node after the faults have ended. */
 const firstProbe = 1_000_000;
 
 export class Recovery<Command, Operation, Completion extends Ending, B extends AnyBody> {
@@ -35,12 +35,12 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
     this.#options = options;
   }
 
-  /** The nodes with an intact disk. Replacing the others is not part of this check. */
+  /** The nodes that must recover. Nodes that were lost to disk corruption are excluded, and are not replaced. */
   get #nodes(): readonly SimulatedNode<Command, B>[] {
     return this.#options.nodes.filter(({ isLost }) => !isLost);
   }
 
-  /** @param load resolves when every request of the load has ended */
+  /** Starts probing the nodes. `load` resolves when all requests from the fault phase have completed. */
   start(load: Promise<void>): void {
     void load.then(() => {
       this.#isLoadOver = true;
@@ -49,7 +49,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
     this.#nodes.forEach(({ name }, position) => void this.#probe(name, position));
   }
 
-  /** Whether every node has served a client, for which it needs a leader. */
+  /** Whether every node has successfully answered a client request since the faults ended. */
   get isServing(): boolean {
     return this.#served.size === this.#nodes.length;
   }
@@ -58,7 +58,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
     return this.#isLoadOver && this.isServing && this.#hasConverged();
   }
 
-  /** Acts as an operator: makes every node a voter again, except the lost ones. */
+  /** Makes every node a voter again, as an operator would, except for nodes that were lost to disk corruption. */
   #restoreMembership(): void {
     const voters = this.#nodes.map(({ name }) => asNodeId(name));
     for (const node of this.#nodes) {
@@ -72,7 +72,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
     return voters.length === this.#nodes.length && outgoing.length === 0;
   }
 
-  /** One client for each node, which retries until it is served. */
+  /** Sends requests to one node until a request succeeds. */
   async #probe(node: string, position: number): Promise<void> {
     const { clock, network, clients, clientTimeoutMs, onCompletion } = this.#options;
     const { protocol, history } = clients;
@@ -93,7 +93,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
     this.#served.add(node);
   }
 
-  /** Whether every node has all entries, and no request is open. */
+  /** Whether all nodes are voters, have applied the log up to the same commit index, and have no pending requests. */
   #hasConverged(): boolean {
     const nodes = this.#nodes;
     const commitIndex = nodes[0]?.view?.commitIndex;
@@ -106,7 +106,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
     );
   }
 
-  /** The conditions that were not met. */
+  /** Returns a violation for each recovery condition that the cluster does not meet. */
   failures(): RecoveryFailure[] {
     const nodes = this.#nodes;
     const failures: RecoveryFailure[] = [];

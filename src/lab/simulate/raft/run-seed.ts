@@ -1,11 +1,11 @@
-/** Runs one seed of `bin/lin-kv`. The result is plain data that threads can exchange. */
+/** Simulates `bin/lin-kv` with one seed. The result is plain data, so that a worker thread can return it. */
 
 import { drawPlan, type PlanChanges } from './plan.ts';
 import { runPlan } from './simulate.ts';
 import type { SimulationOptions, SimulationResult } from './simulation.ts';
 import type { OnEvent } from './trace.ts';
 
-/** Options of a simulation that threads can exchange. */
+/** The simulation options that can be sent to a worker thread. */
 export type SeedOptions = Pick<SimulationOptions, 'hasSpecification' | 'nets'>;
 
 export interface SeedTask {

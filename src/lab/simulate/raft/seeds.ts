@@ -15,7 +15,7 @@ export interface SeedsOptions<Result> {
   readonly interrupt?: AbortSignal;
 }
 
-/** One kind of simulation. Its tasks and results pass between threads. */
+/** Describes how to run one kind of simulation. Tasks and results must be cloneable, for use with worker threads. */
 export interface Simulator<Task, Result> {
   readonly taskOf: (seed: number) => Task;
   readonly run: (task: Task) => Promise<Result>;
@@ -24,7 +24,7 @@ export interface Simulator<Task, Result> {
   readonly isFailure: (result: Result) => boolean;
 }
 
-/** Resolves when all seeds are done, or enough have failed. Rejects on an error of the simulator itself. */
+/** Runs a range of seeds, stopping early after `maxFailures` failures. Rejects if the simulator itself throws. */
 export async function runSeeds<Task, Result>(
   { from, to, jobs, maxFailures, onResult, interrupt }: SeedsOptions<Result>,
   simulator: Simulator<Task, Result>,

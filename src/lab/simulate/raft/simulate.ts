@@ -34,7 +34,7 @@ export interface SimulateOptions<Command, Query, Result, Snapshot> extends Simul
    * overrides the named faults, and leaves the others to the seed.
    */
   readonly faults?: 'none' | Partial<Faults>;
-  /** Other parts of the plan that would be drawn from the seed: size, time, load, settings. */
+  /** Overrides other parameters that the seed would choose, such as cluster size, duration, load and Raft settings. */
   readonly plan?: Omit<PlanChanges, 'faults'>;
 }
 
@@ -106,7 +106,7 @@ function planOf({
   checkOptionalsOf<PlanChanges>('plan', plan, kindsLike(drawPlan(seed)));
   if (faults !== 'none') checkOptionsOf('faults', faults, kindsLike(noFaults));
   const given = faults === 'none' ? noFaults : faults;
-  // A complete plan may have been saved before newer faults existed. Those faults must stay disabled.
+  // If the caller passes a complete saved plan, disable any faults that were added after it was saved.
   const isWhole = 'faults' in plan && plan.faults === faults;
   const drawn = drawPlan(seed, { ...plan, faults: isWhole ? { ...noFaults, ...given } : given });
   checkNumbers(drawn);

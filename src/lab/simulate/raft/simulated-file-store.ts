@@ -29,11 +29,11 @@ export interface SimulatedFileStoreOptions<Command> {
   readonly witness: DiskObserver<Command>;
   readonly format: FileStoreOptions<Command>['format'];
   readonly faults: FileFaults;
-  /** Called when the store is wrong, or fails without an injected fault. */
+  /** Called when the store violates its contract, or fails although no fault was injected. */
   readonly onBroken: (rule: string, detail: string) => void;
   /** Called when the disk fails during loading, so that the node does not start. */
   readonly onFailedStart: () => void;
-  /** Called when promises may have been settled. */
+  /** Notifies the simulator that promise callbacks may be pending, and must run before the next event. */
   readonly onTurn: () => void;
 }
 
@@ -96,7 +96,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     throw error;
   }
 
-  /** Checks the loaded data. Writes that were not acknowledged may be there. */
+  /** Checks that the loaded data includes every acknowledged write. It may also include unacknowledged writes. */
   #checkLoaded(loaded: StoredState<Command>): void {
     const { witness, onBroken } = this.#options;
     const found = this.#model.find(loaded);

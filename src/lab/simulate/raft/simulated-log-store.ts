@@ -18,7 +18,7 @@ import type { Clock } from '../../../replica/index.ts';
 
 /** The faults of a disk. Times are virtual, and probabilities are from 0 to 1. */
 export interface DiskFaults {
-  /** The mean duration of a sync; 0 means none. */
+  /** The mean duration of an fsync. With 0, it completes immediately. */
   readonly diskMs: number;
   /** The chance that a write fails. All later writes then fail, too, until the node restarts. */
   readonly diskFailure: number;
@@ -33,7 +33,7 @@ export interface DiskObserver<Command> {
   onSnapshot(index: SnapshotMeta['index'], bytes: number): void;
 }
 
-/** The error of a failed write. A node that halts because of it behaves correctly. */
+/** The error message of an injected write failure. Halting with this error is not a violation. */
 export const writeFailure = 'simulated disk write failure';
 
 interface Pending<Command> {
@@ -83,7 +83,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     this.#sync();
   }
 
-  /** One sync makes all writes durable that were waiting at its start: group commit. */
+  /** Simulates group commit: one fsync covers all writes that were pending when it started. */
   #sync(): void {
     if (this.#isSyncing || this.#pending.length === 0) return;
     this.#isSyncing = true;
@@ -104,7 +104,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     this.#witness.onDurable(write);
   }
 
-  /** No waiting write is known to be durable, but some may be: see `crash`. */
+  /** Fails all pending writes. Some of them may still turn out to be durable after a crash. */
   #fail(): void {
     const incarnation = this.#incarnation;
     for (const { done } of [...this.#pending]) {
@@ -129,7 +129,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     maxBytes: number,
     done: (part: SnapshotPart | null) => void,
   ): void {
-    // The read sees the current snapshot, and only its answer is delayed: see `LogStore`.
+    // Read the chunk immediately and delay only the callback, as the `LogStore` contract requires.
     this.#medium.readSnapshot(index, offset, maxBytes, (part) => this.#soon(() => done(part)));
   }
 
@@ -150,7 +150,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     return this.#isRotten;
   }
 
-  /** The power fails. Some of the unsynced writes may have reached the medium. */
+  /** Simulates a power failure, in which a random prefix of the unsynced writes may survive. */
   crash(): void {
     this.#incarnation++;
     this.#isSyncing = false;

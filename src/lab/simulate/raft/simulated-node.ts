@@ -38,7 +38,7 @@ interface Incarnation<B extends AnyBody> {
   readonly clock: NodeClock;
   process: NodeProcess<B> | null;
   view: RaftView | null;
-  /** The number of actions until its crash. */
+  /** How many more actions (sends, disk writes or applied commands) the node performs before it crashes. */
   actionsLeft: number;
 }
 
@@ -80,17 +80,17 @@ export class SimulatedNode<Command, B extends AnyBody> {
     this.#options.store.rot();
   }
 
-  /** Whether its disk is corrupted, so that no other node may rely on it. */
+  /** Whether the node's disk has been corrupted, in which case the cluster cannot rely on this node. */
   get isRotten(): boolean {
     return this.#options.store.isRotten;
   }
 
-  /** Whether it has detected that its disk is corrupted, and will not start again. */
+  /** Whether the node has detected that its disk is corrupted, and will not start again. */
   get isLost(): boolean {
     return this.#options.store.isLost;
   }
 
-  /** @param rate the rate of its clock in this incarnation */
+  /** Starts the node, unless it is running. `rate` is the speed of its clock, where 1 is exact. */
   start(rate: number): void {
     if (this.#incarnation !== null) return;
     const { name, nodes, plan, clock, start } = this.#options;
@@ -105,7 +105,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
       name,
       nodes,
       plan,
-      // Uses the same seed as a scenario, so that the run can be converted to a script.
+      // Derive the node's seed as the scenario runner does, so that a scenario script can reproduce this run.
       seed: 100 * plan.seed + 1 + 1000 * this.#incarnationCount++,
       clock: incarnation.clock,
       store: this.#storeOf(incarnation),
@@ -182,8 +182,8 @@ export class SimulatedNode<Command, B extends AnyBody> {
   }
 
   /**
-   * Forwards events to the listener, except those of earlier incarnations. (A halted replica takes no
-   * steps.)
+   * Creates an observer that drops events once this incarnation has crashed. Step events need no such filter, because a
+   * stopped replica takes no steps.
    */
   #observerOf(incarnation: Incarnation<B>): Observer {
     const observer = this.#options.listener.observer(this.name);
@@ -216,7 +216,7 @@ class OpenRequests {
     if (request.body.msg_id !== undefined) this.#open.push(request);
   }
 
-  /** Returns false when the answered request is not open. */
+  /** Removes the request that this reply answers. Returns false if no such request is pending. */
   answered({ dest, body: { in_reply_to: id } }: NetworkMessage<AnyBody>): boolean {
     if (id === undefined) return true;
     const at = this.#open.findIndex(({ src, body }) => src === dest && body.msg_id === id);

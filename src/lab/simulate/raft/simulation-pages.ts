@@ -13,7 +13,7 @@ import { describePlan } from './plan-changes.ts';
 import type { SimulationResult } from './simulation.ts';
 import { simulationHeader } from './trace.ts';
 
-/** The diagram gets only the last events, because a run ends where a rule breaks. */
+/** The number of most recent events to keep for the diagram. A violation is always at the end of a run. */
 const maxEvents = 400_000;
 
 /** Accumulates the trace events of a run. */
@@ -44,7 +44,7 @@ export class SimulationListener {
     this.#events = this.#events.slice(maxEvents);
   }
 
-  /** @param result the result of the finished run */
+  /** Builds the data for the report from the collected events and the run's result. */
   record(result: SimulationResult): RunRecord {
     const plan = this.#plan;
     const nodes = nodesOf(plan);

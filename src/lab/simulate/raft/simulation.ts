@@ -70,7 +70,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   readonly #trace: RunTrace | null;
   readonly #nets: readonly Net[];
   #violation: Violation | null = null;
-  /** Promises may have been settled, so their reactions run before the next event. */
+  /** Whether promise callbacks may be pending. If so, they must run before the next simulated event. */
   #isTurnDue = true;
   #steps = 0;
   #messages = 0;
@@ -358,7 +358,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     };
   }
 
-  /** A failing disk must halt its node. The disk is then repaired and the node restarted. */
+  /** Handles a halted node. After an injected write failure, it is restarted. An unexpected halt is a violation. */
   #halted(name: string, reason: string): void {
     const node = this.#nodes.find((it) => it.name === name);
     if (reason === writeFailure) return this.#clock.defer(() => node?.crash());

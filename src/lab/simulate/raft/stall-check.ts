@@ -30,7 +30,7 @@ export class StallCheck {
   constructor(plan: Plan, parts: Parts, onBroken: OnBroken) {
     this.#parts = parts;
     const { clock, network, describeNodes } = parts;
-    // Nodes may use the whole capacity during the stall, and each of these messages has an answer.
+    // Allow twice the stall's length, because nodes may send at full capacity during it, and each message has a reply.
     // The deadline ignores the actual backlog, so that flooding the network does not extend it.
     const deadlineMs = clock.now() + 2 * (plan.faults.stallMs ?? 0) + recoveryLimitMs(plan);
     let lastUnhealthyMs = clock.now();
@@ -52,7 +52,7 @@ export class StallCheck {
     const isLed = nodes.every(
       ({ view }) => view?.termLeader === leader.id && view.commitIndex >= termStart,
     );
-    // A healthy leader sends to all nodes at once, and they all answer.
+    // Allow two queued messages per node, which a single broadcast and its responses can cause.
     return isLed && network.congestion <= 2 * nodes.length;
   }
 }

@@ -44,7 +44,7 @@ export interface ReplicaControl {
 
 /** A running node. */
 export interface NodeProcess<B extends AnyBody> {
-  /** Null while it is starting. */
+  /** The node's replica, or null while the node is starting. */
   readonly replica: ReplicaControl | null;
   /** The state machine's complete state, for comparison with other nodes. */
   machineState(): string;
@@ -62,9 +62,9 @@ export interface Clients<Operation, Completion extends Ending, B extends AnyBody
   readonly workload: Workload<Operation, Completion>;
   readonly protocol: Protocol<Operation, Completion, B>;
   readonly history: Recorder<Operation, Completion>;
-  /** An operation that a healthy cluster answers ok. */
+  /** Returns an operation that must succeed on a healthy cluster, for checking recovery. */
   probe(): Operation;
-  /** Called once at the end, with the committed log. */
+  /** Checks the client history at the end of the run, given the committed log. */
   check(committed: readonly LogEntry[]): HistoryVerdict;
 }
 
@@ -73,9 +73,9 @@ export interface System<Command, Operation, Completion extends Ending, B extends
   /** The format of commands in files. */
   readonly commandFormat: CommandFormat<Command>;
   createClients(plan: Plan, nodes: readonly string[]): Clients<Operation, Completion, B>;
-  /** A value that identifies a command of the state machine; null when there is none. */
+  /** Returns the unique ID of a state machine command, or null if commands have no IDs. */
   nameOf(command: unknown): unknown;
-  /** A copy of a message after serialization to text. */
+  /** Copies a message by serializing and parsing it, as a real network would. */
   copy(body: B): B;
   /** Whether the network may deliver a message twice; see Transport. */
   mayDuplicate(body: B): boolean;

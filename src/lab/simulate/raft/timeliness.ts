@@ -9,10 +9,10 @@ import type { Input, Message, RaftView, Settings } from '../../../raft/index.ts'
 import type { OnBroken } from '../../check/invariants/cluster-invariants.ts';
 
 interface Observation {
-  /** The node's tick at which it last had a reason not to campaign. */
+  /** The last tick at which the node had a valid reason to reset its election timer. */
   waitingSince: number;
   leaderSince: number;
-  /** The tick at which each other node was last heard in this leader's term. */
+  /** For a leader, the tick at which it last heard from each peer in its term. */
   readonly heard: Map<string, number>;
   term: number;
   votedFor: string | null;
@@ -22,12 +22,15 @@ interface Observation {
 
 export class Timeliness {
   readonly #limitTicks: number;
-  /** A leader probes a peer that was silent for `quietTicks`, and then waits for two election timeouts. */
+  /**
+   * The longest time that a leader may stay in office without hearing from a quorum. It probes a peer after
+   * `quietTicks` of silence, and then waits for two election timeouts.
+   */
   readonly #silenceTicks: number;
   readonly #onBroken: OnBroken;
   readonly #observations = new Map<string, Observation>();
 
-  /** @param settings the cores' settings. No timer runs longer than the maximum election timeout */
+  /** Derives the time limits from the Raft settings. No election timer may exceed the maximum election timeout. */
   constructor({ electionTimeoutTicks, quietTicks }: Settings, onBroken: OnBroken) {
     const { min, max } = electionTimeoutTicks;
     this.#limitTicks = max + 1;
@@ -35,7 +38,7 @@ export class Timeliness {
     this.#onBroken = onBroken;
   }
 
-  /** A node starts. */
+  /** Begins tracking a node that has just started. */
   loaded(node: string, { ticks, currentTerm, votedFor, role }: RaftView): void {
     this.#observations.set(node, {
       waitingSince: ticks,
@@ -67,7 +70,7 @@ export class Timeliness {
     if (isYielded) observation.waitingSince = view.ticks;
     if (term !== view.currentTerm) return;
     if (view.role.kind === 'leader') observation.heard.set(from, view.ticks);
-    // A candidate that has not received its vote asks again, and gets the same vote again.
+    // Granting the same vote again, in response to a retransmitted request, also resets the election timer.
     const isGranted = kind === 'voteRequest' && from === view.votedFor;
     if (isGranted || from === view.termLeader) observation.waitingSince = view.ticks;
   }

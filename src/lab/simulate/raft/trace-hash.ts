@@ -10,7 +10,7 @@ export class TraceHash {
   #a = 0x2545f491;
   #b = 0x6c078965;
 
-  /** Only the lower 32 bits of a whole number count. */
+  /** Adds the low 32 bits of an integer to the hash. */
   add(value: number): void {
     this.#a = mix(this.#a, value, 0xcc9e2d51);
     this.#b = mix(this.#b, value ^ 0x5bd1e995, 0x1b873593);
@@ -21,7 +21,7 @@ export class TraceHash {
     for (let at = 0; at < text.length; at++) this.add(text.charCodeAt(at));
   }
 
-  /** Any plain value. Numbers with fractions are hashed as text. */
+  /** Adds any plain value to the hash, recursively. Non-integer numbers are hashed as strings. */
   addValue(value: unknown): void {
     if (typeof value === 'number' && Number.isInteger(value)) this.add(value);
     else if (typeof value !== 'object' || value === null) this.addText(String(value));

@@ -128,7 +128,7 @@ export class RunTrace {
     }
   }
 
-  /** Paused nodes are resumed, and the network is healed. */
+  /** Records the end of all active pauses and partitions, when the fault phase ends. */
   faultsEnd(): void {
     this.#heal();
     for (const node of this.#paused) this.#fault('pause', 'end', [node]);

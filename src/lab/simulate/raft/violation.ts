@@ -10,7 +10,7 @@ export type Net =
   | 'linearizability'
   /** State machines differ after the same commands. */
   | 'machine'
-  /** A node has halted itself, as when its machine throws, or sent a message that no node may send. */
+  /** A node halted unexpectedly, for example because its state machine threw, or it sent an invalid message. */
   | 'node'
   /** The cluster did not recover after the faults. */
   | 'liveness';

@@ -1,6 +1,6 @@
 /**
- * Applies the simulator's checks to a scenario: the state and disk of every node, after every step.
- * It is off when the script forges messages, or starts with logs that no run could produce.
+ * Runs the simulator's invariant checks on every node's state and disk after each step of a scenario. The checks are
+ * disabled if the script forges messages, or presets logs or terms.
  */
 
 import type { StoreWrite } from '../../../persistence/log-store.ts';
@@ -47,7 +47,7 @@ export class ScenarioChecker {
       // The detail repeats the node and the rule; remove them.
       const rest = detail.replace(`${node}: ${rule}`, '').trim();
       this.#report({ by, rule, node, detail: rest });
-      // Later violations may only be consequences of this one.
+      // Abort the command at the first violation, because later violations may only be its consequences.
       throw new Error(rule);
     };
     this.#invariants = new ClusterInvariants(nodes, noted('invariants'));
@@ -88,7 +88,7 @@ export class ScenarioChecker {
     this.#report({ by: 'safety', rule: how, node: '', detail: '' });
   }
 
-  /** Runs code of a core, and records an exception as a violation: a failed invariant, or another bug. */
+  /** Runs a call into a node's Raft core, and records any exception as a violation before rethrowing it. */
   watch<T>(node: string, act: () => T): T {
     try {
       return act();

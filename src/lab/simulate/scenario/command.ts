@@ -1,4 +1,4 @@
-/** The commands of scenarios: entries of a table, each with its documentation. */
+/** The types and argument helpers for the commands of the scenario language. */
 
 import type { ScenarioNode } from './node.ts';
 import { ensure } from './script-error.ts';

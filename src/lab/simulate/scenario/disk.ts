@@ -35,7 +35,7 @@ export class Disk extends DrivenDisk<Command> {
     this.snapshot = snapshot;
   }
 
-  /** Whether new work of this kind is done without delay. */
+  /** Whether a new disk operation of this kind completes immediately in the current mode. */
   isInstant(work: DiskWork): boolean {
     if (work !== 'persist') return this.mode === 'instant' || this.mode === 'failing';
     return (this.mode === 'instant' || this.mode === 'slowSnapshots') && this.pending.length === 0;
@@ -45,7 +45,7 @@ export class Disk extends DrivenDisk<Command> {
     for (const part of partsOf(write)) this.#writePart(part);
   }
 
-  /** Loses the pending writes, except their first `kept` parts. */
+  /** Discards the pending writes, except for their first `kept` parts, such as the hard state or single entries. */
   crash(kept: number): void {
     const parts = this.pending.splice(0).flatMap((write) => partsOf(write));
     ensure(kept <= parts.length, `only ${parts.length} parts are being written`);

@@ -14,7 +14,7 @@ function drawRole({ role, leader, haltReason }: RaftStatus): string {
   return role === 'follower' && leader !== null ? `follower of ${leader}` : role;
 }
 
-/** One line for the node, and for a leader one line for each follower. */
+/** Formats a node's status as one line, followed by one line per follower if the node is the leader. */
 export function drawStatus(node: ScenarioNode): readonly string[] {
   if (!node.isUp) return [`${node.id} down`];
   const { status } = node;
@@ -36,8 +36,8 @@ export function drawStatus(node: ScenarioNode): readonly string[] {
 }
 
 /**
- * Terms by index, with `|` after the last committed entry and parentheses around entries that are
- * not durable.
+ * Formats a node's log as the term of each entry, with `|` after the last committed entry and parentheses around
+ * entries that are not durable.
  */
 function cellsOf(node: ScenarioNode): string[] {
   const { commitIndex, durableIndex, firstIndex } = node.status;
@@ -54,7 +54,7 @@ function cellsOnDisk({ disk }: ScenarioNode): string[] {
   return [...new Array<string>(compacted).fill('.'), ...disk.entries.map(({ term }) => `${term}`)];
 }
 
-/** The logs, one below the other. */
+/** Draws the nodes' logs as a table, with one row per node and one column per index. */
 export function drawLogs(nodes: readonly ScenarioNode[]): readonly string[] {
   const rows = nodes.map((node) => ({
     head: node.id as string,

@@ -1,6 +1,6 @@
 /**
- * Drives a core by hand, according to its contract. Scenarios, exploration and the tests of the core
- * share it. Unlike a replica, it has no clock: its owner decides when the disk finishes its work.
+ * Executes the effects of a Raft core for scenarios, the model checker and the core's tests. Unlike a replica, this
+ * driver has no clock: the caller decides when each disk operation completes.
  */
 
 import { StoredContents } from '../../../persistence/stored-contents.ts';
@@ -17,7 +17,7 @@ export class DrivenDisk<Command> extends StoredContents<Command> {
   readonly saving: StoredSnapshot[] = [];
   readonly reading: Extract<Effect<Command>, { kind: 'readSnapshot' }>[] = [];
 
-  /** Drops all unfinished work. */
+  /** Discards all pending disk operations, as a restart does. */
   override restart(): void {
     super.restart();
     this.pending.length = 0;
@@ -31,7 +31,7 @@ export type DiskWork = 'persist' | 'takeSnapshot' | 'readSnapshot';
 /** The core's `step` and `drain`, and its disk, network and state machine. */
 export interface DriverOptions<Command> extends Pick<Raft<Command>, 'step' | 'drain'> {
   readonly disk: DrivenDisk<Command>;
-  /** Whether the disk does this work at once. Otherwise it waits for `sync`, `save` or `read`. */
+  /** Whether this kind of disk operation completes immediately, or waits for a call to `sync`, `save` or `read`. */
   isInstant(work: DiskWork): boolean;
   send(message: Message<Command>): void;
   /** Called with every effect except `send`, before the driver executes it. Apply and restore state here. */
@@ -106,7 +106,7 @@ export class Driver<Command> {
     step({ kind: isFailing ? 'snapshotFailed' : 'snapshotTaken', index: taken.meta.index });
   }
 
-  /** Reads the chunk at this position of `reading`, or reports that its snapshot is gone. */
+  /** Completes the pending snapshot read at `position`. With `isLost`, reports that the snapshot no longer exists. */
   read(position = 0, isLost = false): void {
     const { disk, step } = this.#options;
     const [wanted] = disk.reading.splice(position, 1);

@@ -4,7 +4,7 @@ import type { Effect, Message, NodeId, PersistEffect } from '../../../raft/index
 import type { Command } from './notation.ts';
 
 export type EventData =
-  /** A message was sent. Not printed when its arrival is in the same trace. */
+  /** A message was sent. The trace omits this event if the same command also delivers the message. */
   | { readonly kind: 'sent'; readonly message: Message<Command> }
   /** A message has arrived; the events it caused are nested inside. */
   | { readonly kind: 'delivered'; readonly message: Message<Command> }
@@ -25,7 +25,7 @@ export type EventData =
   | { readonly kind: 'synced'; readonly node: NodeId; readonly write: PersistEffect<Command> }
   /** Any other effect of the core. */
   | { readonly kind: 'effect'; readonly node: NodeId; readonly effect: Effect<Command> }
-  /** One of several ticks of a command; its events are nested inside. */
+  /** One tick of a command that runs several ticks. The events that the tick caused are nested inside it. */
   | { readonly kind: 'tick'; readonly number: number }
   /** A change that the script made to the cluster, as text. */
   | { readonly kind: 'note'; readonly topic: string; readonly text: string };
@@ -55,7 +55,7 @@ export class Journal {
     this.record({ kind: 'note', topic, text });
   }
 
-  /** Records an event, and all events during `act` inside it. */
+  /** Records an event and runs `act`. Events recorded during `act` become children of that event. */
   enclose(what: EventData, act: () => void): void {
     const outside = this.#events;
     const inside: Event[] = [];
@@ -74,12 +74,12 @@ export class Journal {
     return this.#events.splice(0);
   }
 
-  /** Hides the events since the last call from the trace. */
+  /** Excludes all events recorded since the last `take` from the printed trace. */
   leaveOut(): void {
     this.#leftOut.push(...this.take());
   }
 
-  /** Returns the hidden events since the last call. */
+  /** Removes and returns the events that `leaveOut` has excluded from the trace. */
   takeLeftOut(): readonly Event[] {
     return this.#leftOut.splice(0);
   }

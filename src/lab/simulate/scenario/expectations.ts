@@ -1,6 +1,6 @@
 /**
- * The expectations of scenarios. Each one returns the actual value as text, and holds when it
- * equals the script's text word for word.
+ * Implements the `expect` command of scenarios. Each expectation formats the actual value as text, and passes if that
+ * text equals the expected text in the script.
  */
 
 import { takeNode, takeNodes } from './command.ts';
@@ -33,7 +33,7 @@ type NodeFact = (node: ScenarioNode) => string;
 const terms = (entries: readonly { readonly term: number }[]): string =>
   entries.map(({ term }) => `${term}`).join(' ');
 
-/** `expect n1 FACT VALUE...` */
+/** The most common node properties that a script can check, as in `expect n1 term 2`. */
 const usualFacts: { readonly [name: string]: NodeFact } = {
   term: (node) => `${node.status.currentTerm}`,
   vote: (node) => node.status.votedFor ?? 'nobody',
@@ -61,7 +61,7 @@ const otherFacts: { readonly [name: string]: NodeFact } = {
 
 const facts: { readonly [name: string]: NodeFact } = { ...usualFacts, ...otherFacts };
 
-/** `expect n1 WORD` */
+/** Returns the node's role, `halted` or `down`, for expectations such as `expect n1 leader`. */
 function roleOf(node: ScenarioNode): string {
   if (!node.isUp) return 'down';
   return node.status.haltReason === null ? node.status.role : 'halted';
@@ -136,7 +136,7 @@ function leadersOf(world: World): string {
   return leaders.map(({ id }) => id).join(' ') || 'none';
 }
 
-/** `expect WORD ...`, where the word is not a node. */
+/** The expectations that start with a keyword instead of a node name, such as `expect leaders n1`. */
 export const expectations: { readonly [name: string]: Expectation } = {
   leaders: {
     usage: 'leaders NODE...|none',
@@ -205,7 +205,7 @@ export const nodeExpectations: readonly string[] = [
 ];
 
 /**
- * One finding for each named node, or one about the cluster.
+ * Evaluates an `expect` command. Returns the expected and actual value for each named node, or for the cluster.
  *
  * @throws ScriptError when the script asks about something unknown
  */

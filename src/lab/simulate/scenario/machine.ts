@@ -1,14 +1,13 @@
 /**
- * The state machine of a scenario. It remembers every command. Its snapshot is the list of
- * commands as text, one byte per letter; or, if the script sets another size, a number that
- * identifies the list.
+ * The state machine of a scenario, which records every command. Its snapshot is the comma-separated list of commands.
+ * If the script sets the snapshot size, the snapshot is instead a reference to that list, padded to the size.
  */
 
 import type { Entry } from '../../../raft/index.ts';
 import type { Command } from './notation.ts';
 import { ensure } from './script-error.ts';
 
-/** The state that a machine got from a snapshot; index 0 without one. */
+/** The index and commands that a state machine restored from a snapshot. The index is 0 if there was no snapshot. */
 export interface Restored {
   readonly index: number;
   readonly commands: readonly Command[];
@@ -22,11 +21,11 @@ export function encodeCommands(commands: readonly Command[]): Uint8Array {
   return new TextEncoder().encode(commands.join(','));
 }
 
-/** The contents of snapshots whose size does not match their commands. */
+/** Encodes and decodes snapshots. If a script sets a snapshot's size, its commands are kept here, under an ID. */
 export class SnapshotContents {
   readonly #contents: (readonly Command[])[] = [];
 
-  /** @param bytes the length; null for the natural length of the commands */
+  /** Encodes commands as a snapshot. `bytes` sets the snapshot's size; with null, the commands determine the size. */
   encode(commands: readonly Command[], bytes: number | null): Uint8Array {
     if (bytes === null) return encodeCommands(commands);
     const name = `@${this.#contents.push(commands)}`;

@@ -10,7 +10,7 @@ import { ScriptError } from './script-error.ts';
 const shownMessages = 50;
 
 export class MessagesInFlight {
-  /** In the order of sending. */
+  /** The undelivered messages, in the order in which they were sent. */
   #inFlight: Message<Command>[] = [];
   /** All messages that were ever sent, for counting. */
   readonly sent: Message<Command>[] = [];
@@ -49,7 +49,7 @@ export class MessagesInFlight {
     );
   }
 
-  /** The messages that are not held. */
+  /** Returns the in-flight messages that no `hold` command is holding back. */
   findFree(): Message<Command>[] {
     return this.#inFlight.filter(
       (message) => !this.#held.some((pattern) => matches(pattern, message)),

@@ -34,12 +34,12 @@ type Values = { readonly [name: string]: unknown };
 /** Default values of a forged message, taken from its receiver. */
 export interface Defaults {
   readonly term: number;
-  /** The current round of a leader; 0 for others. */
+  /** The receiver's current heartbeat round if it is the leader, and otherwise 0. */
   readonly round: number;
   readonly preVoteRound: number;
 }
 
-/** One or more fields of a message, as one or more words. */
+/** Describes how one or more message fields are printed and parsed. */
 interface Field {
   readonly usage: string;
   print(values: Values): string;
@@ -62,7 +62,7 @@ const term: Field = numberField('term', 'term', (defaults) => defaults.term);
 const nextTerm: Field = numberField('term', 'term', (defaults) => defaults.term + 1);
 const round: Field = numberField('round', 'round', (defaults) => defaults.round);
 
-/** Each incarnation starts its pre-vote rounds at a different number. Traces show the offset from that number. */
+/** The round of a pre-vote. Each incarnation of a node starts at a different number, so traces show the offset. */
 const preVoteRound: Field = {
   usage: 'round=N',
   print: (values) => `round=${Number(values['round']) % sequencesPerIncarnation}`,
@@ -179,7 +179,7 @@ const snapshot: Field = {
   },
 };
 
-/** The content of snapshots is text here, one byte per letter. */
+/** The data of a snapshot chunk, printed as text, because scenario snapshots are plain text. */
 const data: Field = {
   usage: 'data=TEXT [last]',
   print: (values) => {
@@ -250,7 +250,7 @@ export function formatMessage(message: Message<Command>): string {
   return `${message.kind} ${formatMessageFields(message)}`.trimEnd();
 }
 
-/** Parses a message that a peer could have sent. It must pass the core's own parser. */
+/** Parses the forged message of a `receive` command, and validates it with the Raft core's message parser. */
 export function parseForged(
   kind: string,
   from: string,

@@ -28,7 +28,7 @@ import { ensure } from './script-error.ts';
 
 type EffectOf<K extends Effect<Command>['kind']> = Extract<Effect<Command>, { kind: K }>;
 
-/** A cluster that takes this many steps of one kind within one command is in an endless loop. */
+/** The maximum number of ticks, deliveries or drains in one command, beyond which an infinite loop is reported. */
 export const maxLoopIterations = 10_000;
 
 /** The shared parts of the scenario that a node uses. */
@@ -120,7 +120,7 @@ export class ScenarioNode {
     return this.#settings;
   }
 
-  /** The state of the state machine at its start, from a snapshot. */
+  /** The snapshot from which the state machine was last restored. */
   get restored(): Restored {
     return this.#machine.restored;
   }
@@ -130,7 +130,7 @@ export class ScenarioNode {
     return this.#machine.applied;
   }
 
-  /** All commands in its state. */
+  /** All commands in the node's state machine, whether restored from a snapshot or applied since. */
   get commands(): readonly Command[] {
     return this.#machine.commands;
   }
@@ -157,7 +157,7 @@ export class ScenarioNode {
     return this.raft.status();
   }
 
-  /** Whether it would ignore a vote request because it hears from a leader. (roles.ts) */
+  /** Whether the node would ignore a vote request because it has recently heard from a leader. (roles.ts) */
   get hearsLeader(): boolean {
     const { role, electionTicks, ticks, leaderHeardTicks } = this.raft.save();
     const { leaseReads, electionTimeoutTicks } = this.#settings;
@@ -167,13 +167,13 @@ export class ScenarioNode {
     );
   }
 
-  /** Whether it has just started a pre-vote, and so has priority over other nodes. */
+  /** Whether the node has only just started a pre-vote, and so takes precedence over competing pre-candidates. */
   get hasPreVotePriority(): boolean {
     const { role, electionElapsedTicks, electionTicks } = this.raft.save();
     return role.kind === 'preCandidate' && electionElapsedTicks < electionTicks / 2;
   }
 
-  /** The settings, log, snapshot, term and vote that the node starts with. */
+  /** Sets the node's initial settings, log, snapshot, term and vote. Must be called before its first input. */
   prepare(given: InitialState): void {
     ensure(
       !this.#hasRun,
@@ -235,7 +235,7 @@ export class ScenarioNode {
     }
   }
 
-  /** Returns false when there are no effects. */
+  /** Executes the core's pending effects. Returns false if there were none. */
   #drainEffects(): boolean {
     if (!this.#driver.drainOnce()) return false;
     const isFailed = this.#disk.mode === 'failing' && this.#disk.pending.length > 0;
@@ -286,7 +286,7 @@ export class ScenarioNode {
     }
   }
 
-  /** Sets the size of its next snapshot. */
+  /** Sets the size of the node's next snapshot. */
   setSnapshotSize(bytes: number): void {
     this.#machine.snapshotBytes = bytes;
   }

@@ -34,7 +34,7 @@ export function parsePosition(text: string): { readonly index: number; readonly 
   return { index: parseCount(index, 'index'), term: parseCount(term, 'term') };
 }
 
-/** An entry without a command in the script. */
+/** Creates an entry for which the script gives no command. Its position, such as `4@2`, serves as the command. */
 export function plainEntry(index: number, term: number): Entry<Command> {
   return commandEntry(index, term, formatPosition(index, term));
 }
@@ -61,7 +61,7 @@ export function parseMembership(text: string): Membership {
   return { voters: nodes(voters), outgoing: nodes(outgoing), learners: nodes(learners) };
 }
 
-/** `3:{n1,n2}`: the membership that the entry at index 3 has set. */
+/** Formats a membership with the index of its log entry, as in `3:{n1,n2}`. */
 export function formatMembershipAt({ index, membership }: MembershipAt): string {
   return `${index}:${formatMembership(membership)}`;
 }
@@ -105,8 +105,8 @@ function isPlainOfTerm(entry: Entry<Command> | undefined, term: number): boolean
 }
 
 /**
- * Entries after `prevIndex`: each a term (`3`), a position (`4@3`) or a range (`4..6@3`),
- * optionally with a colon and a command, a membership or `noop`.
+ * Parses the entries that follow `prevIndex`. Each is a term (`3`), a position (`4@3`) or a range (`4..6@3`),
+ * optionally followed by a colon and a command, a membership or `noop`.
  */
 export function parseEntries(text: string, prevIndex: number): Entry<Command>[] {
   const entries: Entry<Command>[] = [];

@@ -26,7 +26,7 @@ export const forgedTraceField = 'lawless';
 export class ScenarioRecorder {
   readonly events: TraceEvent[] = [];
   readonly #nodes = new Set<string>();
-  /** Nodes that have started, but whose initial state may still be set. */
+  /** The `start` event of each new node, held back because the script may still change the node's initial state. */
   readonly #starting = new Map<string, Traced>();
   readonly #idle = new Set<string>();
   readonly #ids = new WeakMap<Message<Command>, number>();
@@ -49,12 +49,12 @@ export class ScenarioRecorder {
     };
   }
 
-  /** A new cluster replaces the old one, if any. */
+  /** Records that the script has created a cluster, replacing any earlier one. */
   created(): void {
     this.#clusters++;
   }
 
-  /** The script does something that no node or network can do. */
+  /** Marks the trace as forged: the script has injected a message or state that a real cluster might not produce. */
   forged(): void {
     this.#isForged = true;
   }
@@ -105,7 +105,7 @@ export class ScenarioRecorder {
         this.#idOf(what.message);
         return;
       case 'delivered': {
-        // A forged message has no sender event.
+        // A forged message was never sent, so `#idOf` emits its `send` event now.
         const id = this.#idOf(what.message);
         this.#timeMs++;
         return this.#emit({ kind: 'receive', id });
@@ -120,7 +120,7 @@ export class ScenarioRecorder {
     }
   }
 
-  /** @param links each as `n1>n2` */
+  /** Records the currently cut links, each given as `n1>n2`, and emits partition events if they have changed. */
   linksAre(links: readonly string[]): void {
     const text = links.join(' ');
     if (text === this.#cut) return;

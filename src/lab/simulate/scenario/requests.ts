@@ -35,7 +35,7 @@ export class Requests {
     return request;
   }
 
-  /** Returns the name if it is free, otherwise the name with a number. */
+  /** Returns an unused request name: `name` itself, or `name` with a numeric suffix. */
   freeName(name: string): string {
     const isTaken = (candidate: string) => this.#all.some((it) => it.name === candidate);
     let free = name;

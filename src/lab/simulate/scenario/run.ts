@@ -56,7 +56,7 @@ export interface Outcome {
 
 /** The result of a command. */
 export interface StepResult {
-  /** The lines below the command. */
+  /** The trace lines to print below the command. */
   readonly trace: readonly string[];
   /** All events, including those that the trace hides. */
   readonly events: readonly Event[];
@@ -149,7 +149,7 @@ export function playScenario(
   return { text: rendered, failures, expectations, breach };
 }
 
-/** @throws ScriptError also when a rule is broken. */
+/** Like `playScenario`, but also throws a `ScriptError` for an unexpected invariant violation. */
 export function runScenario(scenario: Scenario): Outcome {
   const outcome = playScenario(scenario);
   const { breach } = outcome;
@@ -180,7 +180,7 @@ export function performStep(state: ScenarioState, step: Step): readonly string[]
     words.end();
     return lines;
   } catch (error) {
-    // An error after a broken rule is not the script's fault.
+    // If an invariant was violated, the exception is a consequence of that violation, and not a script error.
     if (state.world.checker.breach !== null) return undefined;
     if (!(error instanceof ScriptError)) throw error;
     throw new ScriptError(`${error.message}\n  usage: ${command.usage}`, { cause: error });

@@ -22,7 +22,7 @@ export class Safety {
   readonly #leaderOfTerm = new Map<number, string>();
   readonly #committed: Entry<Command>[] = [];
   readonly #seen = new Map<string, Seen>();
-  /** Forged messages may break the rules. */
+  /** Disables the check. Set when the script forges a message, because forged messages can violate safety. */
   isOff = false;
 
   /** Returns a description of a safety violation, or null. Must not be called again after a violation. */
@@ -50,7 +50,7 @@ export class Safety {
     this.#seen.set(id, { ...counts, restored });
   }
 
-  /** A snapshot must match the committed commands, as far as they are known. */
+  /** Checks that a restored snapshot contains exactly the committed commands. Skipped if not all of them are known. */
   *#checkRestored(id: string, { index, commands }: CheckedNode['restored']): Generator<string> {
     const known = this.#committed.slice(0, index).filter((entry) => entry !== undefined);
     if (known.length < index) return;

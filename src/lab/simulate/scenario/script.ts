@@ -10,7 +10,7 @@
 
 import { ScriptError } from './script-error.ts';
 
-/** A function of the core that implements the rule. */
+/** A reference to a function in the Raft core that implements the rule that a scenario demonstrates. */
 export interface CodeReference {
   /** The path in the repository. */
   readonly file: string;
@@ -20,13 +20,13 @@ export interface CodeReference {
 export interface Step {
   /** The line number in the file, starting at 1. */
   readonly line: number;
-  /** Starts with `quiet`, which prints no trace. */
+  /** Whether the command has the prefix `quiet`, which suppresses its trace. */
   readonly isQuiet: boolean;
   readonly command: string;
   readonly words: readonly string[];
 }
 
-/** A line that is not part of a trace, with its command if it has one. */
+/** A command, comment or blank line of a script. `step` is null unless the line is a command. */
 export interface ScriptLine {
   readonly text: string;
   readonly step: Step | null;
@@ -104,7 +104,7 @@ function placeOf(path: string): { readonly topic: string; readonly name: string 
   return { topic: end < 0 ? '.' : path.slice(0, end), name };
 }
 
-/** The named comments at the top. A comment with more indentation continues the one above. */
+/** Parses the `# name: value` comments at the top of a scenario. An indented comment continues the previous value. */
 function parseHeader(path: string, rows: readonly string[]): Map<string, string[]> {
   const header = new Map<string, string[]>();
   let open: string[] | null = null;
@@ -170,7 +170,7 @@ export function parseLine(text: string, line: number): ScriptLine {
   return { text, step: { line, isQuiet, command: name, words: rest } };
 }
 
-/** `n1,n2,n3` */
+/** Matches a comma-separated list of node names, such as `n1,n2,n3`. */
 const nodesPattern = /^[a-z]+\d+(,[a-z]+\d+)+$/i;
 
 /** The text of the file with these traces below its commands. */

@@ -48,7 +48,7 @@ const effects: {
 
 /** An effect of a core, in one line. */
 export function printEffect(node: string, effect: Effect<Command>, requests: Requests): string {
-  // The table pairs each printer with its kind; the compiler cannot follow a lookup.
+  // The cast is needed because TypeScript cannot infer that the printer for `effect.kind` accepts `effect`.
   const print = effects[effect.kind] as EffectPrinter<Effect<Command>> | undefined;
   if (print !== undefined) return print(node, effect, requests);
   return `${node} ${effect.kind} ${formatFields(effect, ['kind'])}`.trimEnd();
@@ -120,7 +120,7 @@ function printEvent(
   }
 }
 
-/** The word for an event in the commands `hide` and `show`. */
+/** Returns the topic name by which the `hide` and `show` commands select this event. */
 function topicOf(data: EventData): string {
   switch (data.kind) {
     case 'sent':
@@ -180,7 +180,7 @@ function joinSends(events: readonly Event[]): readonly Joined[] {
 }
 
 /**
- * Prints a message that arrives within the same command only once, at its arrival.
+ * Formats a command's events as trace lines. A message that is both sent and delivered is printed only on delivery.
  *
  * @param hidden topics to leave out; events nested inside them are printed
  */

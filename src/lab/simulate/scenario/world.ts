@@ -46,7 +46,7 @@ export class World {
   checker: ScenarioChecker = new ScenarioChecker([]);
   settings: Settings = scenarioSettings;
   #nodes: readonly ScenarioNode[] = [];
-  /** Messages sent before this point are not counted. */
+  /** The position in `network.sent` at which `expect count` starts counting. Set by the `mark` command. */
   countFrom = 0;
 
   constructor(recorder: ScenarioRecorder | null = null) {
@@ -113,7 +113,7 @@ export class World {
     this.deliverCopy(message);
   }
 
-  /** Delivers a copy, as a real network would. */
+  /** Delivers a deep copy of the message, so that sender and receiver share no objects, as on a real network. */
   deliverCopy(message: Message<Command>): void {
     const { from, to } = message;
     const receiver = this.nodes.find(({ id }) => id === to);
@@ -131,7 +131,7 @@ export class World {
     this.journal.record({ kind: 'lost', message, why });
   }
 
-  /** Delivers messages until none that `isSelected` accepts is in flight, except held ones. */
+  /** Delivers the messages that match `isSelected`, including new ones, until only those blocked by `hold` remain. */
   settle(isSelected: (message: Message<Command>) => boolean = () => true): void {
     let delivered = 0;
     for (;;) {

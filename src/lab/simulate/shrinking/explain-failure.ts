@@ -18,14 +18,14 @@ export interface FailureReport {
   /** The smallest plan that still fails, and the result of its run. */
   readonly plan: Plan;
   readonly result: SimulationResult;
-  /** The command that repeats this run, if `raftwright simulate` runs the same system. */
+  /** The `raftwright simulate` command that reproduces this run. It does not apply to a user-supplied state machine. */
   readonly command: string;
   /**
    * The run as a scenario (test/scenarios/README.md) that breaks the same rule. Null when the
    * error is not in the cores, but in the replicas or state machines.
    */
   readonly script: string | null;
-  /** The script with its trace, or else the last events of the run. */
+  /** The scenario script with its trace or, if there is no script, the last events of the run. */
   readonly trace: string;
   /** The number of simulation runs that shrinking needed. */
   readonly runs: number;

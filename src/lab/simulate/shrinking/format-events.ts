@@ -3,12 +3,12 @@
 import type { TraceEvent } from '../raft/trace.ts';
 import { linesOf } from './trace-formatter.ts';
 
-/** The longest repeated group of lines, such as a request and its refusal. */
+/** The size of the line groups whose repetitions are collapsed, such as a request followed by its rejection. */
 const alternatingLines = 2;
 
 /**
- * The last events, without ticks and finished disk writes. Repeated groups are shown only once,
- * for their last occurrence.
+ * Formats the last events of a run, omitting ticks and completed disk writes. If a pair of lines repeats, only its last
+ * occurrence is shown.
  */
 export function formatEvents(events: readonly TraceEvent[], count: number): string {
   const lines: string[] = [];

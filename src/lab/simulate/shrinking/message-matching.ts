@@ -4,12 +4,12 @@ import type { Entry, Message } from '../../../raft/index.ts';
 import { formatMessage, formatMessageFields } from '../scenario/messages.ts';
 import { type Command, formatPosition } from '../scenario/notation.ts';
 
-/** The message as text without the clients' commands, because index and term identify an entry. */
+/** Returns a string that identifies a message. It omits commands, because index and term already identify an entry. */
 export function messageKey(message: Message<unknown>): string {
   return `${message.from} ${message.to} ${formatMessage(withoutContent(message))}`;
 }
 
-/** A message as it would be in a scenario, with commands named after their positions. */
+/** Converts a message to its scenario form: each command is replaced by `index@term`, and snapshot data is removed. */
 export function withoutContent(message: Message<unknown>): Message<Command> {
   switch (message.kind) {
     case 'appendRequest':

@@ -41,7 +41,9 @@ interface NodeState {
   /** The time of the oldest input whose effects have not been drained. */
   sinceMs: number | null;
   isDiskSlow: boolean;
-  /** The numbers of write parts that this incarnation has submitted to the disk, and that are durable. */
+  /**
+   * How many write parts (such as single entries) the node has submitted since it started, and how many are durable.
+   */
   partsSubmitted: number;
   partsDurable: number;
   state: StateSummary | null;
@@ -63,7 +65,7 @@ class RunConverter {
   readonly #events: readonly TraceEvent[];
   readonly #writer: ScriptWriter;
   readonly #nodes: readonly NodeState[];
-  /** The indexes of the deliveries whose message is delivered again later. */
+  /** The event indexes of the deliveries whose message the network has duplicated, and delivers again later. */
   readonly #deliveredAgain: ReadonlySet<number>;
 
   constructor(plan: Plan, events: readonly TraceEvent[]) {
@@ -141,7 +143,7 @@ class RunConverter {
 
   #start(node: NodeState, state: StateSummary): void {
     this.#restart(node);
-    // A replica that has never seen a term waits a little less for its first leader.
+    // A replica in term 0 starts with its election timer partly elapsed, so the script must add those ticks.
     const { min } = this.#plan.settings.electionTimeoutTicks;
     node.ticks = state.term === 0 ? Math.floor((2 * min) / 3) : 0;
     node.partsSubmitted = 0;
@@ -157,17 +159,20 @@ class RunConverter {
   #take(node: NodeState, taken: PendingInput): void {
     if (!this.#needsScriptLine(node, taken.input)) return;
     if (this.#isDrainedBy(node, taken.timeMs)) this.#write(node, 'each');
-    // A replica may give its core a new input while it executes effects.
+    // Compare states only once time has advanced, because executing effects may give the core more inputs at once.
     if (node.sinceMs === null && taken.timeMs > node.stateMs) this.#compare(node);
     node.sinceMs ??= taken.timeMs;
     node.open.push(taken);
-    // Messages that waited for the disk are sent at once, and may arrive before the next drain.
+    // Emit a `persisted` input immediately, because the messages that it releases may arrive before the next drain.
     if (taken.input.kind !== 'persisted') return;
     const isAlone = node.open.length === 1 && !node.isBatching && this.#isAlone(node.name, taken);
     this.#write(node, isAlone ? 'each' : 'later');
   }
 
-  /** Whether the pending inputs must have been drained by `nowMs`. A drain without effects leaves no event. */
+  /**
+   * Whether the effects of the node's pending inputs were drained by `nowMs`. This is inferred from the time, because a
+   * drain without effects leaves no trace event.
+   */
   #isDrainedBy({ sinceMs }: NodeState, nowMs: number): boolean {
     return sinceMs !== null && nowMs > sinceMs + this.#plan.faults.deferMs + 1e-6;
   }
@@ -219,7 +224,7 @@ class RunConverter {
       node.isDiskSlow = isSlow;
     }
     if (!effects.some(isElectionWin)) return this.#write(node, 'together');
-    // A new leader's first append includes the proposals that it gets in reaction to its election.
+    // Keep the batch open, because a new leader's first append includes the proposals that its election triggers.
     this.#write(node, 'later');
     this.#writer.write(`drain-once ${node.name}`);
   }
@@ -235,7 +240,7 @@ class RunConverter {
     }
   }
 
-  /** Whether any disk operation that is requested from this event on is still pending when time advances. */
+  /** Whether the node starts a disk operation at the instant of event `from` that does not complete in that instant. */
   #hasPendingDiskWork(name: string, from: number): boolean {
     const undone = new Set<string>();
     const timeMs = this.#events[from]?.timeMs;
@@ -292,7 +297,7 @@ class RunConverter {
     const { pending } = writer.node(name).disk;
     const waiting = (): number => pending.reduce((sum, write) => sum + partsOf(write).length, 0);
     let kept = Math.min(waiting(), waiting() - (node.partsSubmitted - node.partsDurable));
-    // A completed write may have released the messages that waited for it.
+    // Emit `sync` for writes that became durable before the crash, because they may have released waiting messages.
     for (let [write] = pending; write !== undefined && kept > 0; [write] = pending) {
       const parts = partsOf(write).length;
       if (write.messages.length === 0 || parts > kept) break;
@@ -338,7 +343,7 @@ function noteDone(undone: Set<string>, input: Input<unknown>): void {
   if (input.kind === 'snapshotRead') undone.delete(`part for ${input.peer}`);
 }
 
-/** Deliveries after which the same message arrives once more, without having been sent again. */
+/** Returns the event indexes of the deliveries whose message arrives again later, because the network duplicated it. */
 function findDeliveredAgain(events: readonly TraceEvent[]): ReadonlySet<number> {
   const again = new Set<number>();
   const flying = new Map<string, number>();

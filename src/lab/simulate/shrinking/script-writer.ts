@@ -1,6 +1,6 @@
 /**
- * Writes a script line by line. It runs each line at once in its own cluster, because it must
- * know the messages in flight there to select the next one to deliver.
+ * Builds a scenario script line by line. Each line is executed immediately on a scenario cluster, because writing a
+ * `deliver` command requires knowing which messages are in flight.
  */
 
 import type { Input, Message } from '../../../raft/index.ts';
@@ -42,7 +42,7 @@ export class ScriptWriter {
     return this.#state.world.node(name);
   }
 
-  /** Runs a line and keeps it. A line that fails is left out. */
+  /** Executes a line and appends it to the script. If it fails, records a divergence instead. */
   write(line: string): void {
     if (this.breach !== null) return;
     const { step } = parseLine(line, this.lines.length + 1);
@@ -107,7 +107,7 @@ export class ScriptWriter {
     }
   }
 
-  /** Returns `c1`, `c2` and so on, because the content of commands does not matter to the cores. */
+  /** Generates the next request name, such as `c1` or `c2`. The original command is irrelevant to the Raft core. */
   #name(letter: string): string {
     const count = (this.#counts.get(letter) ?? 0) + 1;
     this.#counts.set(letter, count);
@@ -136,7 +136,7 @@ export class ScriptWriter {
   }
 }
 
-/** Includes only settings that differ from a scenario's defaults. */
+/** Returns the script's `cluster` command, listing only the settings that differ from the scenario defaults. */
 function clusterLine({ seed, nodes, settings }: Plan): string {
   const names = Array.from({ length: nodes }, (_, position) => `n${position + 1}`);
   const unusual = Object.entries(settings).filter(

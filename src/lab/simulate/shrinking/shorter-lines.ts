@@ -1,9 +1,9 @@
-/** Proposes fewer or shorter lines for a script, with the same or a similar meaning. */
+/** Generates candidate simplifications of a scenario script, by shortening or merging its lines. */
 
 /** Returns candidate scripts, each with a different replacement for the line at `at`. */
 type Shortening = (lines: readonly string[], at: number) => readonly (readonly string[])[];
 
-/** In the order in which they are tried. */
+/** The script simplifications, in the order in which the shrinker tries them. */
 export const shortenings: readonly Shortening[] = [
   eachLine(withoutFields),
   eachLine(withoutKeptParts),
@@ -22,7 +22,7 @@ function eachLine(shorter: (line: string) => readonly string[]): Shortening {
     shorter(lines[at] ?? '').map((line) => [...lines.slice(0, at), line, ...lines.slice(at + 1)]);
 }
 
-/** `deliver first KIND from A to B FIELDS`: tries it without the fields, or without `first`. */
+/** Simplifies a `deliver` or `duplicate` line by removing its field filters, with and without `first`. */
 function withoutFields(line: string): readonly string[] {
   const [, command, , rest] =
     /^(deliver|duplicate) (first )?(\w+ from \w+ to \w+)/.exec(line) ?? [];
@@ -34,7 +34,7 @@ function withoutKeptParts(line: string): readonly string[] {
   return crash === undefined ? [] : [crash];
 }
 
-/** Removes a node or a setting, or changes the seed. */
+/** Simplifies the `cluster` line by removing one argument: a node, a setting or the seed. */
 function smallerCluster(lines: readonly string[], at: number): readonly (readonly string[])[] {
   if (at > 0) return [];
   const [cluster = '', ...rest] = lines;
@@ -45,10 +45,10 @@ function smallerCluster(lines: readonly string[], at: number): readonly (readonl
     .map((word) => [words.filter((other) => other !== word).join(' '), ...rest]);
 }
 
-/** The maximum number of lines that an election shortcut replaces, unless they begin the script. */
+/** The maximum number of lines that one `elect` or `win` command replaces, except at the start of the script. */
 const electionLines = 10;
 
-/** Replaces lines that end with an election by a single line. */
+/** Replaces a sequence of lines that ends in an election with a single `elect` or `win` command. */
 function elections(lines: readonly string[], at: number): readonly (readonly string[])[] {
   const [, to] = /^(?:sync|deliver voteResponse.* to|settle) (\w+)/.exec(lines[at] ?? '') ?? [];
   if (to === undefined) return [];
@@ -65,13 +65,13 @@ function elections(lines: readonly string[], at: number): readonly (readonly str
   return scripts;
 }
 
-/** ` by NODE` for each other node. */
+/** Returns the possible ` by NODE` suffixes of an election command, one for each node other than the candidate. */
 function votersOf([cluster = '']: readonly string[], candidate: string): readonly string[] {
   const [, ...words] = cluster.split(' ');
   return words.flatMap((word) => (word === candidate || word.includes('=') ? [] : [` by ${word}`]));
 }
 
-/** Joins ticks of a node when nothing happens to it in between. */
+/** Merges a `tick` line with the next `tick` line for the same node. */
 function joinTicks(lines: readonly string[], at: number): readonly (readonly string[])[] {
   const [, node, count] = /^tick (\w+) (\d+)$/.exec(lines[at] ?? '') ?? [];
   if (node === undefined) return [];
@@ -85,7 +85,7 @@ function joinTicks(lines: readonly string[], at: number): readonly (readonly str
   return [at, next - 1].map((place) => without.toSpliced(place, 0, joined));
 }
 
-/** Replaces ticks by the timeout that they lead to. */
+/** Replaces a line of several ticks with a `timeout` or `heartbeat` command. */
 function timeouts(line: string): readonly string[] {
   const [, node, count] = /^tick (\w+) (\d+)$/.exec(line) ?? [];
   return node === undefined || Number(count) < 2 ? [] : [`timeout ${node}`, `heartbeat ${node}`];
@@ -104,7 +104,7 @@ function withoutCommandSize(line: string): readonly string[] {
   return propose === undefined ? [] : [propose];
 }
 
-/** Changes the membership to fewer voters and learners. */
+/** Simplifies a `change` line by removing one member, or all learners. */
 function smallerChange(line: string): readonly string[] {
   const [, start, members] = /^(change \w+ to) (.*)$/.exec(line) ?? [];
   if (start === undefined || members === undefined) return [];
@@ -114,7 +114,7 @@ function smallerChange(line: string): readonly string[] {
     .concat(words.includes('learners') ? `${start} ${members.split(' learners ')[0]}` : []);
 }
 
-/** Replaces several deliveries in a row by delivering everything. */
+/** Replaces consecutive `deliver` lines with one `settle` command. */
 function settling(lines: readonly string[], at: number): readonly (readonly string[])[] {
   if (!lines[at]?.startsWith('deliver ')) return [];
   let end = at;

@@ -2,8 +2,8 @@
  * Shrinks a failing run one parameter at a time: fewer nodes, fewer faults, default settings, fewer clients, less time.
  * The remaining parameters are those that the failure needs.
  *
- * A plan and its seed determine a run, so each smaller plan is simply run. Even a small change gives a different run,
- * in which the same seed may no longer fail. So each plan is tried with several seeds, and with more if none fails.
+ * Each smaller plan is tested by running it. Even a small change produces a different run, in which the original seed
+ * may no longer fail, so each plan is tried with several seeds, and with more seeds if none of them fails.
  */
 
 import { defaultSessionLimits } from '../../../machine/sessions.ts';
@@ -32,18 +32,20 @@ export interface ShrinkOptions {
 export interface Shrunk {
   readonly plan: Plan;
   readonly result: SimulationResult;
-  /** How many runs it took. */
+  /** The number of simulation runs that shrinking needed. */
   readonly runs: number;
 }
 
-/** A run with fewer steps than this gives a short enough script. */
+/** Shrinking stops trying additional seeds once the failing run has fewer steps than this. */
 const fewSteps = 400;
 
 /** Returns smaller variants of a plan, the largest reduction first. */
 type Simplification = (plan: Plan) => readonly Plan[];
 
 /**
- * @param failure a result with a violation
+ * Searches for the smallest plan that still fails with the same violation.
+ *
+ * @param failure the result of the failing run
  * @param run has to give the same result for the same plan
  */
 export async function shrinkPlan(
@@ -77,7 +79,7 @@ export async function shrinkPlan(
       for (const plan of simplify(best.plan)) {
         if (!(await attempt(plan, seeds))) continue;
         isSmaller = true;
-        // Later events do not matter, and would cost time in every other run.
+        // End the fault phase right after the violation, which speeds up all later attempts.
         const cut = cutToViolation(best);
         if (cut !== null) await attempt(cut, 1);
         break;
@@ -85,7 +87,7 @@ export async function shrinkPlan(
     }
     if (isSmaller) continue;
     if (best.counts.steps < fewSteps) break;
-    // A rare failure needs more seeds.
+    // No smaller plan failed. The failure may be rare, so try each plan with more seeds.
     seeds *= 4;
   }
   return { plan: best.plan, result: best, runs };
@@ -146,7 +148,7 @@ const faultGroups: readonly (readonly (keyof Faults)[])[] = [
   ['stallMs', 'capacityAfterStall'],
 ];
 
-/** Candidates in order: without any faults, without one group, without one fault. */
+/** Returns reduced fault sets to try: first no faults, then each group of faults removed, then each single fault. */
 function withoutFaults(faults: Faults): Faults[] {
   const isOn = (name: keyof Faults): boolean => faults[name] !== noFaults[name];
   const off = (names: readonly (keyof Faults)[]): Faults => ({
@@ -159,7 +161,7 @@ function withoutFaults(faults: Faults): Faults[] {
   return [noFaults, ...groups.map(off), ...names.map((name) => off([name]))];
 }
 
-/** Candidates in order: default priorities and session limits, then one default at a time. */
+/** Returns plans that reset the priorities and session limits to their defaults: first all at once, then one by one. */
 function withDefaultLimits(plan: Plan): Plan[] {
   const usual = { ...defaultSessionLimits, preferredNodes: 0 };
   const names = (Object.keys(usual) as (keyof typeof usual)[]).filter(
@@ -169,10 +171,10 @@ function withDefaultLimits(plan: Plan): Plan[] {
   return [{ ...plan, ...usual }, ...names.map((name) => ({ ...plan, [name]: usual[name] }))];
 }
 
-/** Candidates in order: the scenario settings with a matching tick, all defaults, then one default at a time. */
+/** Returns plans with simpler Raft settings: first the scenario settings, then all defaults, then one at a time. */
 function withDefaultSettings(plan: Plan): Plan[] {
   const { settings } = plan;
-  // With the timeouts of a small cluster, a large one would fail for that reason alone.
+  // Scale the timeouts to the cluster size, because a large cluster would fail merely from timeouts that are too short.
   const short = settingsForSize(scenarioSettings, plan.nodes);
   const isShort = settings.electionTimeoutTicks.min === short.electionTimeoutTicks.min;
   const base = isShort ? short : settingsForSize(defaultSettings, plan.nodes);

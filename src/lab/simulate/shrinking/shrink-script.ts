@@ -76,7 +76,7 @@ class ScriptShrinker implements ShrunkScript {
       this.#removeBlocks();
       this.#shorten();
     }
-    // A membership change may refer to nodes outside the cluster. In that case, node names are kept.
+    // Renaming nodes can fail if a membership change names a node outside the cluster. Then rename only the requests.
     if (!this.#rename(true)) this.#rename(false);
   }
 
@@ -155,7 +155,7 @@ class ScriptShrinker implements ShrunkScript {
   }
 }
 
-/** The groups that a line belongs to. For example, `read n1 r1` belongs to `read` and to `n1`. */
+/** Returns the keys under which a line can be removed with similar lines: `read n1 r1` has the keys `read` and `n1`. */
 function groupsOf(line: string): readonly string[] {
   const [command = '', kind = ''] = line.split(' ');
   const [link = ''] = /\bfrom \w+ to \w+/.exec(line) ?? [];
@@ -170,7 +170,7 @@ function isSameViolation(a: ScenarioViolation, b: ScenarioViolation): boolean {
   return nameOf(a) === nameOf(b);
 }
 
-/** The size of a script, ordered by lines, then words, then ticks. */
+/** Scores a script's size for comparison. The line count matters most, then the word count, then the tick count. */
 function weightOf(lines: readonly string[]): number {
   let weight = 0;
   for (const line of lines) {

@@ -118,7 +118,7 @@ export interface TraceFormatterOptions {
   /** Include ticks, disk reports and everything else that `linesOf` leaves out. */
   readonly isAll: boolean;
   /**
-   * The trace has network events; without them, messages are described from the effects of cores.
+   * Whether the trace contains network events. If not, sent messages are taken from the nodes' `send` effects.
    */
   readonly hasNetwork: boolean;
 }
@@ -139,7 +139,7 @@ export class TraceFormatter {
       const lines = this.#format(event);
       return this.#options.isAll ? lines : lines.map(shortened);
     } catch {
-      // An event that no core can produce is printed as it is.
+      // Fall back to the raw encoding for a malformed event.
       return [`${event.kind} ${encodeEvent(event)}`];
     }
   }

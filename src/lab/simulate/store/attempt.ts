@@ -20,7 +20,7 @@ export function rootAt(
   return connection.isOpen ? new Client(context, connection, caller, what) : null;
 }
 
-/** Runs an attempt once. Returns false if it fails, or the member is not serving clients. */
+/** Runs `attempt` once, on a new root connection to the member. Returns false if it fails or cannot connect. */
 export async function attemptAt(
   context: RunContext,
   machine: Machine,

@@ -105,8 +105,8 @@ export class Audit {
   }
 
   /**
-   * Starts the initial member that was held back. First checks that write size estimates and the recovery from a full
-   * disk also work at the lower feature level.
+   * Starts the initial member whose absence has kept the cluster at a low feature level. Before that, checks that write
+   * size estimates and recovery from a full disk also work at the low level.
    */
   async #startHeldMember(): Promise<void> {
     const { machines } = this.#cluster;
@@ -136,7 +136,7 @@ export class Audit {
       );
   }
 
-  /** Deletes the keys of lock owners until no lock request is waiting. The first request in a queue must return. */
+  /** Releases held locks, by deleting their owners' keys, until every waiting lock request has returned. */
   async #releaseLocks(): Promise<void> {
     const { world } = this.#context;
     const { locks } = this.#workload;
@@ -154,7 +154,7 @@ export class Audit {
 
   async #waitFor(isOver: () => boolean, what: () => string): Promise<void> {
     const { world, modelHistory: ledger, plan } = this.#context;
-    // A member may need the whole log, and the audit makes many calls one after the other.
+    // The timeout allows for sending the whole log to a member, and for many sequential RPCs.
     const timeoutMs =
       40_000 + 4 * aftermathMs(plan.network) + 2 * transferMs(plan.network, ledger.loggedBytes);
     if (await world.until(isOver, timeoutMs)) return;
@@ -166,7 +166,7 @@ export class Audit {
     world.fail('the cluster recovers after the faults', what());
   }
 
-  /** Repeats an attempt at a member, until it succeeds. */
+  /** Retries a sequence of requests on one member until it succeeds. Fails the run on timeout. */
   async #retryAt(machine: Machine, what: string, attempt: Attempt): Promise<void> {
     const { world } = this.#context;
     let isDone = false;
@@ -184,7 +184,7 @@ export class Audit {
     cancel();
   }
 
-  /** All members must heal and clear their alarms without an operator. */
+  /** Waits until all corrupted members have repaired themselves and cleared their alarms, without an operator. */
   async #awaitHealing(): Promise<void> {
     const { world } = this.#context;
     const { machines } = this.#cluster;
@@ -211,7 +211,7 @@ export class Audit {
     const { machines, spare } = this.#cluster;
     if (passingFaults.length === 0) return;
     const needsLearner = passingFaults.some((it) => 'target' in it && it.target === 'learner');
-    // A step may have added the spare member without receiving the response.
+    // Check the membership first: an earlier MemberAdd for the spare may have succeeded although its response was lost.
     await this.#retryAt(machines[0] as Machine, 'adding the spare member', async (root) => {
       const { voters, learners } = root.connection.offer.member.replica.status().membership;
       const isAdded = voters.length + learners.length > founders;
@@ -229,7 +229,10 @@ export class Audit {
     await this.#checkMembers();
   }
 
-  /** If a majority is corrupted, only safety is required, before and after a restart. Liveness is not. */
+  /**
+   * Checks that a cluster with a corrupted majority returns no wrong response, before and after a restart. The cluster
+   * does not have to make progress.
+   */
   async #checkCorruptMajority(): Promise<void> {
     const { world } = this.#context;
     const { machines } = this.#cluster;
@@ -298,8 +301,8 @@ export class Audit {
   }
 
   /**
-   * Makes the cached counts of one member wrong. Its ranges must still report `more` correctly, and deletions must
-   * still work.
+   * Sets one member's cached key counts to 0, and checks that range responses still have the correct `more` flag and
+   * that deletions still work.
    */
   async #corruptKeyCounts(): Promise<void> {
     const machine = this.#rng.pick(this.#cluster.machines);
@@ -312,7 +315,7 @@ export class Audit {
     await this.#retryAt(machine, 'the key count check', async (root) => {
       const { revision } = this.#context.modelHistory.model.state;
       const list = range(rangeRequest.create({ ...all, limit: 1 }));
-      // A command that reads a given revision is applied in steps, whatever the counts say.
+      // Reading at an explicit revision forces the transaction to be applied incrementally, regardless of the counts.
       const requestRange = rangeRequest.create({ key: 'a', revision });
       const operations = [{ requestRange }, { requestDeleteRange: { ...all, prevKv: false } }];
       const write = transaction(
@@ -329,12 +332,12 @@ export class Audit {
     counts.view = view;
   }
 
-  /** Another program fills a disk completely. The member must still restart, read, delete and compact. */
+  /** Fills a member's disk completely, and checks that the member can still restart, read, delete and compact. */
   async #testFullDisk(): Promise<void> {
     const { world } = this.#context;
     if (this.#rng.chance(0.5)) return;
     const machine = this.#rng.pick(this.#cluster.machines);
-    // The reserve grows at the next check of the disk.
+    // Wait for the member's next disk space check, at which it replenishes its reserved emergency space.
     await world.until(() => false, 2000);
     const release = this.#cluster.fillDisk(machine, false);
     machine.kill(false);
@@ -364,14 +367,14 @@ export class Audit {
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
         if (!/space/.test(error?.message ?? '')) return error === undefined;
         if (plan.capacities === null) world.fail('an operator can clear NOSPACE', machine.name);
-        // Disk space is freed in steps. The space of tiny values needs one more compaction.
+        // Compact again before retrying. Disk space is freed gradually, and tiny values need an additional compaction.
         await root.write(compaction(ledger.model.state.revision, false));
         return false;
       });
     }
   }
 
-  /** After a compaction at the newest revision, the maps of each member must have nothing but its last puts. */
+  /** Checks that compacting at the latest revision removes all obsolete entries from each member's storage engine. */
   async #checkNoGarbage(): Promise<void> {
     const { world, modelHistory: ledger } = this.#context;
     for (const machine of this.#cluster.machines) {

@@ -23,7 +23,7 @@ const unresolvableNames = ['gone1', 'gone2', 'gone3'];
 /** How long glibc waits for a name server, in milliseconds. */
 const dnsTimeoutMs = 10_000;
 
-/** The interval of the stubs' I/O, and the time limit for I/O that the fault must not delay, in milliseconds. */
+/** How often background I/O is issued during a fault. Unaffected I/O must also complete within this time. */
 const roundMs = 1000;
 
 /** A thread pool with one queue. */
@@ -53,17 +53,17 @@ class Pool {
   }
 }
 
-/** The threads of one process. */
+/** A model of the libuv thread pool of one member process. */
 export class Threads {
   readonly budget: BackgroundIo;
   readonly #pool = new Pool(4);
-  /** libuv gives lookups half of its threads. */
+  /** Limits DNS lookups to half of the thread pool, as libuv does. */
   readonly #forLookups = new Pool(2);
   readonly #lookups: Lookups;
   readonly #clock: Clock;
   readonly #fault: () => BackgroundIoFault | null;
 
-  /** @param onDelay called with the work that an unrelated fault has delayed */
+  /** @param onDelay called with the name of an I/O operation that the fault should not have delayed, but did */
   constructor(
     clock: Clock,
     fault: () => BackgroundIoFault | null,
@@ -99,7 +99,7 @@ export class Threads {
     this.#pool.whenFree(write);
   }
 
-  /** Without a fault, a lookup takes no time. */
+  /** Calls `connect` after a simulated DNS lookup, which completes immediately unless a fault is active. */
   afterLookup(name: string, connect: () => void): void {
     if (this.#fault() === null) connect();
     else void this.#find(name).then(connect);

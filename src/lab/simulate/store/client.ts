@@ -26,17 +26,17 @@ export type Reply<Response> =
 /** The data needed to check a completed RPC. */
 export interface CompletedCall<Response> {
   readonly reply: Reply<Response>;
-  /** The states that a linearizable response may reflect. */
+  /** The model states from the start to the end of the RPC. A linearizable response must match one of them. */
   readonly since: readonly State[];
   /** The writes that were applied during the call. */
   readonly logged: readonly HistoryEntry[];
-  /** The states that the member may have had. */
+  /** The model states that the member, which may lag behind the cluster, could have had during the RPC. */
   readonly local: readonly State[];
-  /** Whether the call took so long that the member may have stopped waiting for its database size to be measured. */
+  /** Whether the member's wait for its database size measurement may have timed out or failed during the RPC. */
   readonly hasWaited: boolean;
 }
 
-/** The states that a linearizable response may reflect, given its header revision. Empty after an error. */
+/** Returns the model states during the RPC whose revision matches the response header. Empty if the RPC failed. */
 export const statesRead = ({ reply, since }: CompletedCall<Answer>): State[] =>
   since.filter(({ revision }) => revision === reply.answer?.header?.revision);
 
@@ -62,7 +62,7 @@ export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
 const needsSpace = ({ takesSpace, changes, revokes }: Refusable): boolean =>
   Boolean(takesSpace || changes) || revokes !== undefined;
 
-/** Matches a prefix, because the error for a deletion has advice appended. */
+/** Whether an error is NOSPACE. Only the prefix is compared, because advice may be appended to the message. */
 export const isNoSpace = ({ message }: CallError): boolean =>
   message.startsWith(apiError('noSpace').message);
 
@@ -146,7 +146,8 @@ export class Client {
   }
 
   /**
-   * Checks that the header revision is within the range of these states. One lease expiry may span several revisions.
+   * Checks that the response header's revision lies between those of the first and last given state. It need not equal
+   * any state's revision, because one lease expiry command can create several revisions.
    */
   checkHeader(
     { method, text }: Pick<Operation, 'method' | 'text'>,
@@ -193,7 +194,7 @@ export class Client {
     const { world, modelHistory: ledger, plan } = this.context;
     const { process: life, offer } = this.connection;
     const tag = ledger.expect(write, this.caller?.user ?? null);
-    // A member accepts puts while it measures its database size.
+    // A member does not enforce the quota while it is still measuring its database size.
     const { measurements } = life.counts;
     const wasMeasured = offer.machine.keyspace.sizes.isMeasured;
     const isExcused = (): boolean =>
@@ -240,7 +241,7 @@ export class Client {
     const { world, plan, space } = this.context;
     if (error === undefined) return false;
     if (isNoSpace(error)) return this.#isRefusedForSpace(operation, local, hasWaited);
-    // The tag and etcd's own overhead count too.
+    // Allow 30 bytes for the simulator's request tag and etcd's overhead, which count towards the size limit.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
     if (isError(error, 'tooManyRequests') && hasWaited && plan.capacities && needsSpace(operation))
@@ -280,7 +281,7 @@ export class Client {
     const checked = states.filter(({ users }) => users.isEnabled);
     if (checked.length === 0) return false;
     if (caller === null) return isError(error, 'userEmpty');
-    // A member forgets its tokens when it starts.
+    // Any auth token may be rejected as invalid, because a member loses its tokens when it restarts.
     if (isError(error, 'invalidToken')) return caller.token !== undefined;
     const { model } = this.context.modelHistory;
     const isDenied = (state: State): boolean => !operation.isPermitted(model, state, caller.user);

@@ -1,4 +1,4 @@
-/** The machines of a run, and the faults injected into them. */
+/** The hosts of a simulated store cluster, and the faults that can be injected into them. */
 
 import { ownLevel } from '../../../store/server/config/version.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
@@ -21,7 +21,7 @@ const nameAt = (address: string): string => address.replace(/^tcp:\/\/|(\.new)*:
 export class Cluster {
   /** The machines that should be running. */
   readonly machines: Machine[];
-  /** The spare machine runs only when a client has added it. */
+  /** An extra host, which is started only after a client has added it to the cluster. */
   readonly spare: Machine;
   readonly activeFaults: ActiveFaults;
   readonly elections: Elections;
@@ -39,7 +39,7 @@ export class Cluster {
     this.#plan = plan;
     this.activeFaults = new ActiveFaults(world.clock, aftermathMs(plan.network));
     this.elections = new Elections(world, this.activeFaults);
-    // With the tiny thresholds of other seeds, members drop large messages on purpose.
+    // Check for retransmissions only in slow-network runs. In other runs, tiny limits make members drop large messages.
     const copies = hasNetwork(plan) ? new RetransmissionCheck(world) : null;
     this.#hosts = new Hosts(world.clock, rng.random, plan.latencyMs, {
       linkOf: (from, to) =>
@@ -85,7 +85,7 @@ export class Cluster {
     }
   }
 
-  /** Null during an election. */
+  /** The current leader, or null during an election. */
   get leader(): Machine | null {
     return this.elections.leader;
   }
@@ -105,7 +105,7 @@ export class Cluster {
     return victims === 'none' || 2 * (lacking.length + 1) < founders;
   }
 
-  /** Whether the running voters outside `some` form a majority. */
+  /** Whether the cluster would still have a quorum of running voters without the members in `some`. */
   isMinority(some: readonly Machine[]): boolean {
     const voters = [...new Set([...this.machines, this.spare])].filter(({ isVoter }) => isVoter);
     const others = this.machines.filter((it) => it.isVoter && !it.isHeld && !some.includes(it));
@@ -134,7 +134,7 @@ export class Cluster {
     }
   }
 
-  /** Kills a member for a while, unless it is down. */
+  /** Kills a running member, and restarts it after a random delay. */
   interrupt(machine: Machine, rng: Rng): void {
     if (machine.process === null) return;
     machine.kill(rng.chance(0.4));
@@ -145,7 +145,7 @@ export class Cluster {
     rng.pick(this.machines).stop();
   }
 
-  /** Gives a stopped member a new peer URL. All members have it in their flags from their next start. */
+  /** Changes a stopped member's peer URL, and updates the flags with which each member will next start. */
   move(machine: Machine, peerUrl: string): void {
     this.#world.log(`${machine.name} moves to ${peerUrl}`);
     for (const each of [...this.machines, this.spare])
@@ -168,7 +168,7 @@ export class Cluster {
     this.#afterAWhile(rng, this.cutOff(rng.pick(this.machines)));
   }
 
-  /** Returns a function that ends the partition. */
+  /** Isolates a member from all others. Returns a function that heals the partition. */
   cutOff({ name, address }: Machine): () => void {
     const endFault = this.activeFaults.begin(name);
     this.#world.log(`${name} is cut off`);
@@ -215,7 +215,9 @@ export class Cluster {
     };
   }
 
-  /** Wipes one initial member's directory, at most once per run, and only if there are at least three. */
+  /**
+   * Deletes a random initial member's data directory. Happens at most once per run, and needs three initial members.
+   */
   wipe(rng: Rng): void {
     const founders = this.machines.filter((machine) => machine !== this.spare);
     const isHealthy = this.machines.every(
@@ -233,7 +235,7 @@ export class Cluster {
     this.spare.start();
   }
 
-  /** Makes a member forget its database size, as after a snapshot from a release that stores none. */
+  /** Makes a member measure its database size again, as it must after loading a snapshot from an older release. */
   forgetSize(rng: Rng): void {
     const { name, process: life } = rng.pick(this.machines);
     const machine = life?.offer?.machine;

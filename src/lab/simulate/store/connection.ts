@@ -1,4 +1,6 @@
-/** A client's connection to a member. It replaces the socket and HTTP/2, and calls the member's methods. */
+/**
+ * A simulated client connection, which calls a member's gRPC handlers directly instead of using a socket and HTTP/2.
+ */
 
 import type { LongReply, MessageReceiver, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes } from '../../../rpc/grpc/status.ts';
@@ -16,7 +18,7 @@ export interface CallError {
 /** A client's credentials. */
 export interface Credentials {
   readonly user: string;
-  /** Without a token, the client presents a certificate. */
+  /** The user's auth token. If absent, the client authenticates with a certificate. */
   readonly token?: string | undefined;
 }
 
@@ -48,7 +50,7 @@ export class Connection implements ClientSocket {
   readonly #account: Account | null;
   readonly #calls = new Set<Call>();
   readonly #bytesPerMs: number;
-  /** When the client will have read all that was sent. */
+  /** The time at which the client will have finished reading all data that the member has sent so far. */
   #readAtMs = 0;
   #stalledUntilMs = 0;
   #onClose: () => void = () => {};

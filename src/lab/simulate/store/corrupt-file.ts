@@ -11,13 +11,15 @@ import type { Volume } from './volume.ts';
 export interface FileCorruption {
   /** The description in the trace of a run. */
   readonly text: string;
-  /** Whether live data is certainly still corrupted. Otherwise, the fault may have hit only unused bytes. */
+  /**
+   * Whether data that the member needs is known to be still corrupted. False if only unused bytes may have been hit.
+   */
   readonly isCertain: () => boolean;
 }
 
 const contentsOf = (file: SimulatedFile): Uint8Array => file.read(0, file.durableLength);
 
-/** A file's name without its number, so that, for example, all segments are of one kind. */
+/** Returns a file's name without its leading number, so that, for example, all WAL segments have the kind `.wal`. */
 const kindOf = (path: string): string => basename(path).replace(/^\d+/, '');
 
 /**
@@ -30,12 +32,12 @@ export function corruptFile(volume: Volume, rng: Rng, sparesJson: boolean): File
     .flatMap((folder) => volume.namesIn(folder).map((name) => join(folder, name)))
     .filter((path) => volume.file(path)?.durableLength && !(sparesJson && path.includes('.json')));
   const kinds = new Set(paths.map(kindOf));
-  // The member rewrites small files from memory. Only the other files need a repair, so they get twice the weight.
+  // Choose data files twice as often, because they need a full repair, whereas small files are rewritten from memory.
   const kind = rng.pick([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);
   const path = rng.pick(paths.filter((each) => kindOf(each) === kind));
   const file = path === undefined ? undefined : volume.file(path);
   if (file === undefined) return null;
-  // A segment ends with unused zeros.
+  // Find the end of the data, because a preallocated WAL segment ends with unused zeros.
   const usedBytes = contentsOf(file).findLastIndex((byte) => byte !== 0) + 1;
   const at = rng.below(usedBytes > 0 && rng.chance(0.9) ? usedBytes : file.durableLength);
   const way = rng.pick(['flip', 'flip', 'cut', 'remove']);
@@ -50,7 +52,7 @@ export function corruptFile(volume: Volume, rng: Rng, sparesJson: boolean): File
   const [right] = file.read(at, 1);
   file.flip(8 * at + rng.below(8));
   const [wrong] = file.read(at, 1);
-  // An unsynced write may overwrite the flipped bit.
+  // The corruption is uncertain if the file has unsynced writes, because they may overwrite the flipped bit.
   const wasNeeded =
     wrong !== right &&
     at < usedBytes &&

@@ -13,7 +13,7 @@ export class Corruption {
   readonly #context: RunContext;
   readonly #cluster: Cluster;
   readonly #rng: Rng;
-  /** For each corrupted member, the function that ends its entry in `ActiveFaults`. */
+  /** For each corrupted member, the function that marks its fault as ended in `ActiveFaults`. */
   readonly #endings = new Map<Machine, () => void>();
   #last: Machine | null = null;
 
@@ -28,7 +28,7 @@ export class Corruption {
     world.clock.every(pollIntervalMs, () => this.#poll());
   }
 
-  /** Whether a step skips the wait for earlier repairs, and so may hit a member that is corrupted or being repaired. */
+  /** Decides whether to inject the next corruption without waiting for earlier repairs to finish. */
   skipsWait(rng: Rng): boolean {
     return this.#context.plan.victims === 'any' && rng.chance(0.3);
   }
@@ -52,8 +52,9 @@ export class Corruption {
       const { health, process: life, volume } = machine;
       const isStopped = life === null || rng.chance(0.3);
       if (isStopped) this.#cluster.interrupt(machine, rng);
-      // A member needs an operator if it loses several JSON files, or one before it has joined. A single member without
-      // cluster.json looks like a member of release 0.2.0, and gets a new identity.
+      // Skip the JSON identity files where automatic repair is impossible. A member needs an operator if it loses
+      // several of them, or any before it has joined. A single-member cluster without cluster.json is mistaken for a
+      // directory of release 0.2.0, and gets a new identity.
       const sparesJson = !health.isHealthy || this.#cluster.machines.length === 1;
       if (sparesJson) world.excuse('sparedJson');
       const done = corruptFile(volume, rng, sparesJson);
@@ -70,7 +71,8 @@ export class Corruption {
   #majority(rng: Rng): Machine[] {
     const { machines } = this.#cluster;
     const first = rng.below(machines.length);
-    // A member that has never had data would bootstrap a new cluster with the other corrupted members.
+    // Wait until all members have joined. Otherwise an empty member could bootstrap a new cluster with the corrupted
+    // ones.
     if (this.#last === null && !machines.every(({ health }) => health.isHealthy)) return [];
     return [...machines, ...machines].slice(first, first + Math.floor(machines.length / 2) + 1);
   }

@@ -1,6 +1,6 @@
 /**
- * Checks that no election is unnecessary. A new term is allowed only if a fault affects the last leader, or half of the
- * voters. A slow link does not count as a fault.
+ * Detects unnecessary elections. A new term is justified only if a fault affects the current leader, or at least half
+ * of the voters. A slow link does not count as a fault.
  */
 
 import type { RoleChange } from '../../../raft/index.ts';
@@ -27,7 +27,7 @@ export class Elections {
     this.#activeFaults = activeFaults;
   }
 
-  /** @param machines the machines that should be running */
+  /** Records a member's role change, and checks that any new term is justified. `machines` are all cluster members. */
   follow(machine: Machine, { role, term, leader }: RoleChange, machines: readonly Machine[]): void {
     if (term > this.term) {
       if (this.leader !== null) this.#check(this.leader, machine, term, machines);

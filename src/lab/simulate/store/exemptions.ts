@@ -4,7 +4,7 @@
  */
 
 export const exemptions = {
-  // Responses.
+  // Exemptions from the checks of client responses.
   unavailable: 'a call ends as UNAVAILABLE, so it may or may not take effect',
   overloaded: 'a request is rejected because of a memory limit or too many requests',
   troubled: 'a request or task fails on a member that is stopping, or whose disk is failing',
@@ -14,12 +14,12 @@ export const exemptions = {
   ownLease: 'a lock request loses the lease that its member granted implicitly',
   largeRevision: "a watch is cancelled at a revision that exceeds the member's size limit",
   lostHistory: 'a watch is cancelled because the member no longer retains its history',
-  // Links.
+  // Exemptions from the checks of network traffic and elections.
   refusedCommand: 'a command is forwarded again after it was rejected',
   shortDetour: 'a small message is resent over a relay route',
   newDetour: 'the liveness test allows time to relay around a slow or lossy link of the leader',
   unheardWinner: 'a member campaigns before it has heard from the successor of a faulty leader',
-  // Disk failures and corruption.
+  // Exemptions for disk failures and corruption.
   failedWrite: 'a member exits after EIO from a write or a sync',
   failedRead: 'startup fails after EIO from a read',
   unreadableLeaders: 'several leaders stop in turn, because reads fail on all disks',
@@ -27,7 +27,7 @@ export const exemptions = {
   sparedJson: 'JSON files are not corrupted on a member that is alone, new or already corrupted',
   unknownDirectory: 'an operator empties the corrupted directory of a new or wiped member',
   absentMember: 'an operator starts an added member, because a repair needs a higher feature level',
-  // Disk space.
+  // Exemptions from the disk space checks.
   ignoredMessage: 'a message is sent again to a member that had no disk space for it',
   fullLeader: 'a leader with little space causes an election',
   hastyCopies:

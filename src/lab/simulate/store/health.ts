@@ -9,13 +9,13 @@ const maxRepairsPerDay = 3;
 export class Health {
   /** False until the member has joined, and after corruption or data loss until it is a voter or learner again. */
   isHealthy = false;
-  /** Whether the member has been healthy at some time since it got its directory. */
+  /** Whether the member has ever joined the cluster with its current data directory. */
   hasJoined = false;
   /** When the member first reported corruption since it was last intact. */
   reportedMs: number | null = null;
   readonly #name: string;
   readonly #world: World;
-  /** Injected faults whose files have been neither quarantined nor verified by a scrub. */
+  /** Injected corruptions that may still be present, because neither a repair nor a clean scrub has followed them. */
   #corruptions: (FileCorruption & { readonly atMs: number })[] = [];
   /** How many scrubs have found all files intact since the last injected fault. */
   #scrubs = 0;
@@ -41,7 +41,7 @@ export class Health {
     return recent.length >= maxRepairsPerDay;
   }
 
-  /** Returns an injected fault that any file check since `sinceMs` must have detected. */
+  /** Returns a corruption that was injected by `sinceMs`, and that any later file verification must detect. */
   certainCorruption(sinceMs: number): FileCorruption | undefined {
     return this.#corruptions.find(({ atMs, isCertain }) => atMs <= sinceMs && isCertain());
   }
@@ -53,7 +53,7 @@ export class Health {
     this.isHealthy = false;
   }
 
-  /** Records that a key was changed at this member only. A scrub cannot detect that. */
+  /** Records that a key was changed on this member only. File checksums cannot detect such a divergence. */
   noteDivergence(): void {
     this.#world.log(`a key of ${this.#name} is corrupted`);
     this.#hasDiverged = true;
@@ -74,7 +74,10 @@ export class Health {
     this.reportedMs = null;
   }
 
-  /** Records a clean scrub. The first does not count, because it may have begun before the corruption. */
+  /**
+   * Records a scrub (a checksum scan of all files) that found no corruption. The first scrub after a corruption is
+   * ignored, because it may have started earlier.
+   */
   noteScrub(): void {
     if (++this.#scrubs < 2) return;
     const missed = this.certainCorruption(this.#world.clock.now());
@@ -90,7 +93,8 @@ export class Health {
   }
 
   /**
-   * Runs and tracks the quarantine of corrupted files. If the process dies first, the directory is left incomplete.
+   * Runs `quarantine`, which moves the member's corrupted files aside, and records the repair. The member counts as
+   * corrupted until that completes, because a crash would leave its directory incomplete.
    */
   async follow<Result>(quarantine: () => Promise<Result>): Promise<Result> {
     const world = this.#world;

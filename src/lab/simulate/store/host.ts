@@ -1,4 +1,4 @@
-/** The host of one incarnation of a member, on virtual time. */
+/** The simulated environment of one member process: its clock, event loop, disk and network. */
 
 import { dirname } from 'node:path';
 import { addressText } from '../../../common/socket-address.ts';
@@ -23,10 +23,10 @@ export interface HostOptions {
   readonly clock: Clock;
   readonly threads: Threads;
   readonly rng: Rng;
-  /** False once the faults have ended. */
+  /** Whether to simulate a busy event loop, with long turns. False once the fault phase has ended. */
   readonly isBusy: () => boolean;
   readonly timeOfDayMs: () => number;
-  /** Wraps the quarantine of the member's files. Must call its argument. */
+  /** Wraps the step that moves corrupted files aside, so that the simulator can track it. Must call `quarantine`. */
   readonly followHealing: (quarantine: () => Promise<string>) => Promise<string>;
 }
 
@@ -43,14 +43,15 @@ export function simulatedHost({
 }: HostOptions): Host {
   const later = <Value>(value: Value): Promise<Value> =>
     new Promise((resolve) => void clock.after(rng.below(50), () => resolve(value)));
-  // Computation takes no virtual time, so long tasks would never yield. Each read of this clock therefore advances it.
+  // Each read of the event loop's clock advances it. Otherwise computation would take no virtual time, and long tasks
+  // would never yield.
   const clockReadMs = rng.pick([0.05, 0.5, 5, 5]);
   // A busy member has long event loop turns, so its background work interleaves with more commands.
   const busyTurnMs = clockReadMs === 5 ? rng.pick([0.1, 2, 5]) : 0.1;
   const turnMs = (): number => (isBusy() ? busyTurnMs : 0.1);
   let workedMs = 0;
   const mount: Mount = { volume, clock, rng, turnMs, threads };
-  // A crash can come between any two file operations.
+  // Each file operation waits for an event loop turn, so that a crash can happen between any two of them.
   const turn = (): Promise<void> => new Promise((resolve) => void clock.after(turnMs(), resolve));
   const folders: Folders = {
     namesIn: async (folder) => volume.read(volume.namesIn(folder), folder),

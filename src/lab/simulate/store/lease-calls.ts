@@ -9,7 +9,7 @@ import { show } from './world.ts';
 /** A guarantee to a client that a lease lasts until `untilMs`. */
 interface LeaseGuarantee {
   readonly id: bigint;
-  /** The index of the history entry from which the guarantee holds. */
+  /** The index in the model history at which the guarantee begins. */
   readonly moment: number;
   readonly untilMs: number;
 }
@@ -45,7 +45,7 @@ export class LeaseCalls {
     // Find the history entry of the last grant of this ID.
     const has = this.#context.modelHistory.entries.map(({ state }) => state.leases.has(answer.ID));
     const moment = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
-    // A later grant of the same id may have a shorter TTL.
+    // Record no guarantee if the lease ID has since been granted again with a different TTL, which may be shorter.
     if (this.#context.modelHistory.entries[moment]?.state.leases.get(answer.ID) !== answer.TTL)
       return;
     this.#addGuarantee({ id: answer.ID, moment, untilMs: startMs + 1000 * answer.TTL });
@@ -66,14 +66,14 @@ export class LeaseCalls {
       if (client.isRefusedEarly(operation, ended)) return;
       const ttl = reply.answer?.TTL;
       const wasGone = since.some(({ leases }) => !leases.has(id));
-      // A lease that is already expiring cannot be renewed.
+      // A renewal may fail for an existing lease that is about to expire, but not while an earlier TTL still covers it.
       const isAssured = this.#guarantees.some(
         (each) =>
           each.id === id &&
           this.#lasts(id, each.moment, ledger.now) &&
           each.untilMs > world.clock.now(),
       );
-      // Until its renewal is in the log, a long lease gets a shorter TTL.
+      // A long lease may be renewed with a reduced TTL, if the renewal is not yet committed to the log.
       const minLongTtl = Math.floor(client.connection.process.thresholds.longLeaseMs / 1000);
       const isGranted = ({ leases }: State): boolean =>
         ttl === minLongTtl ? (leases.get(id) ?? 0) >= ttl : leases.get(id) === ttl;
@@ -87,7 +87,8 @@ export class LeaseCalls {
   }
 
   /**
-   * Handles a lease that ended during its renewal. Unless the ID was granted again, the renewal's TTL still applies.
+   * Handles a lease that ended while a successful renewal was in flight. It must not have expired before the renewed
+   * TTL ran out. The check is skipped if the same lease ID was granted again.
    */
   #checkLateRenewal(id: bigint, moment: number, untilMs: number, since: readonly State[]): void {
     const has = since.map(({ leases }) => leases.has(id));

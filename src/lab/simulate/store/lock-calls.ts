@@ -13,14 +13,14 @@ import { type Answer, deletion, type Operation, transaction } from './operations
 import type { Rng } from './rng.ts';
 import { show } from './world.ts';
 
-/** A call, with the key requests that determine which permissions it needs. */
+/** A lock or election RPC. `needs` lists the equivalent KV operations, which determine the required permissions. */
 interface Call<Response extends Answer>
   extends Pick<Operation<Response>, 'method' | 'request' | 'response' | 'timeoutMs'> {
   readonly fields: object;
   readonly needs: readonly Partial<kv.RequestOp>[];
 }
 
-/** A request for a lock or for leadership. Without a lease, the member grants one. */
+/** A Lock or Campaign request. If it has no lease, the member grants one implicitly. */
 export type LockRequest = api.CampaignRequest;
 
 const rule = 'locks and elections match the model';
@@ -39,14 +39,14 @@ const writing = (key: string, lease = 0n): Partial<kv.RequestOp> => ({
   requestPut: kv.putRequest.create({ key, lease }),
 });
 
-/** Finds the named write at the revision in the response header. */
+/** Finds the model history entry of the write that this RPC made, by its name and the response header's revision. */
 const ownWrite = (
   { reply, logged }: CompletedCall<Answer>,
   name: string,
 ): HistoryEntry | undefined =>
   logged.find((it) => it.name === name && it.state.revision === reply.answer?.header?.revision);
 
-/** A call that starts before authentication is enabled has no user, and fails at its next read or write. */
+/** Whether the RPC failed for lack of a user because authentication was enabled while it was running. */
 const isOvertaken = ({ reply: { error }, local }: CompletedCall<Answer>): boolean =>
   error !== undefined &&
   isError(error, 'userEmpty') &&
@@ -71,7 +71,7 @@ const isSamePair = (actual: kv.KeyValue | undefined, pair: Pair | undefined): bo
 
 export class LockCalls {
   readonly #context: RunContext;
-  /** The calls without a deadline that have no answer yet. */
+  /** The pending Lock and Campaign requests that have no deadline. */
   readonly #waiting = new Set<LockRequest>();
 
   constructor(context: RunContext) {
@@ -82,7 +82,7 @@ export class LockCalls {
     return this.#waiting.size > 0;
   }
 
-  /** Deletes the key of each owner, unless a call still waits to learn that it is the owner. */
+  /** Releases each lock by deleting its owner's key, unless the owner's own request has not returned yet. */
   async release(root: Client): Promise<boolean> {
     for (const name of lockNames) {
       const { key } = this.#ownerOf(name, this.#context.modelHistory.model.state) ?? {};
@@ -134,7 +134,7 @@ export class LockCalls {
     );
   }
 
-  /** Campaigns, proclaims, and usually resigns. */
+  /** Campaigns in an election. After winning, proclaims up to two values, and usually resigns. */
   async lead(
     client: Client,
     lockRequest: LockRequest,
@@ -237,7 +237,11 @@ export class LockCalls {
       .send(api.leaderRequest.encode({ name }), true);
   }
 
-  /** @param wonKey returns the key in the response if the response is correct, and otherwise null */
+  /**
+   * Sends a Lock or Campaign request, and checks the response.
+   *
+   * @param wonKey returns the owner's key if the response is correct, and otherwise null
+   */
   async #acquire<Response extends Answer>(
     client: Client,
     lockRequest: LockRequest,
@@ -248,7 +252,7 @@ export class LockCalls {
     const { world, modelHistory: ledger, plan } = this.#context;
     const { name, lease } = lockRequest;
     const own = keyOf(lockRequest);
-    // Without a majority, nobody could release the lock.
+    // Always set a deadline in runs that corrupt a majority, because the lock might never be released.
     const hasNoDeadline = lease !== 0n && plan.victims !== 'majority' && rng.chance(0.7);
     if (hasNoDeadline) this.#waiting.add(lockRequest);
     const timeoutMs = hasNoDeadline ? Number.POSITIVE_INFINITY : rng.between(1, 3000);
@@ -320,7 +324,7 @@ export class LockCalls {
     return ownerOf(this.#context.modelHistory.model, name, revision);
   }
 
-  /** Null if the key of this leader was deleted, even if it was created again. */
+  /** Returns the election leader's key-value pair in the given state, or null if it was deleted or recreated. */
   #pairOf({ key, rev }: api.LeaderKey, { revision }: State): Pair | null {
     const pair = this.#context.modelHistory.model.timeline.pairAt(key, revision);
     return pair?.createRevision === rev ? pair : null;

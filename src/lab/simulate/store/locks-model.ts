@@ -1,4 +1,4 @@
-/** The model of locks and elections: the owner of a name is the oldest key with that name as its prefix. */
+/** The reference model of locks and elections: a lock belongs to the oldest key under the prefix `<lock name>/`. */
 
 import * as kv from '../../../store/api/kv.ts';
 import { leaseRequest } from '../../../store/api/lease.ts';
@@ -7,7 +7,9 @@ import type { Pair } from '../../check/store/timeline.ts';
 import type { Model } from './model.ts';
 import { deletion, revocation, transaction, type Write } from './operations.ts';
 
-/** Lock keys share prefixes with the other keys, so other requests delete and watch them too. */
+/**
+ * The lock names. They share prefixes with ordinary keys, so that random deletions and watches also cover lock keys.
+ */
 export const lockNames: readonly string[] = ['a/lock', 'c/lock'];
 
 export const ownerOf = ({ timeline }: Model, name: string, revision: number): Pair | undefined =>
@@ -16,7 +18,7 @@ export const ownerOf = ({ timeline }: Model, name: string, revision: number): Pa
     .filter(({ key }) => key.startsWith(`${name}/`))
     .sort((one, other) => one.createRevision - other.createRevision)[0];
 
-/** The name of a write in the log. */
+/** Returns the name that identifies a lock or election write in the model history. */
 export const lockWriteName = (verb: 'put' | 'resign' | 'unlock', key: string): string =>
   `${verb} ${key}`;
 
@@ -37,7 +39,7 @@ export function lockWriteIn(command: Uint8Array): Write | null {
       return named(transaction(request), verb, request.compare[0]?.key ?? '');
     }
     case commandKinds.leaseRevoke:
-      // The member has granted this lease for a client that supplied none.
+      // The member is revoking a lease that it granted implicitly, for a lock request that had none.
       return revocation(leaseRequest.decode(command, 1).ID);
     default:
       return null;

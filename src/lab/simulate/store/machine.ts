@@ -1,4 +1,6 @@
-/** The machine of a member: its directory, and the process that runs on it. The process runs the code of `serve`. */
+/**
+ * The simulated host of one store member: its data directory, and a process that runs the code of `raftwright serve`.
+ */
 
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
@@ -36,7 +38,7 @@ export interface MachineOptions {
   readonly thresholds: DrawnThresholds;
   /** Called with the effects that the replica is about to carry out. */
   readonly onEffects: (effects: readonly Effect<unknown>[]) => void;
-  /** Gets the identity of the cluster that has admitted the member. */
+  /** Called with the cluster's ID when the cluster accepts this member. */
   readonly onAdmitted?: (cluster: string) => void;
 }
 
@@ -46,20 +48,20 @@ export interface MemberProcess {
   readonly clock: NodeClock;
   readonly thresholds: Thresholds;
   running: Incarnations | null;
-  /** Null until the member's parts have started. */
+  /** The running member, or null until its components have started. */
   member: FrontendContext['member'] | null;
-  /** Null unless the member accepts calls. */
+  /** The services that the member offers to clients, or null while it does not accept RPCs. */
   offer: FrontendContext | null;
   /** Whether the member has joined its cluster. */
   isReady: boolean;
   isStopping: boolean;
   /** Whether the member has logged that it cannot start for lack of space. */
   awaitsSpace: boolean;
-  /** The functions that close its clients' connections. */
+  /** One function for each client connection, which closes that connection. */
   readonly closers: Set<() => void>;
-  /** Whether a disk error or the member's shutdown explains a failure. */
+  /** Whether the member has had a disk error or is shutting down, in which case failed requests are expected. */
   readonly isFaulty: () => boolean;
-  /** Counts installed snapshots, and the modes that exemptions depend on. */
+  /** Counts events, such as snapshot installations, after which some checks must be relaxed. */
   readonly counts: Record<'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies', number>;
 }
 
@@ -75,7 +77,7 @@ export class Machine {
   readonly #rng: Rng;
   readonly volume: Volume;
   readonly thresholds: Thresholds;
-  /** More flags for the member's next starts. */
+  /** Additional command-line flags for this member, used from its next start on. */
   ownFlags: readonly string[] = [];
   process: MemberProcess | null = null;
   readonly health: Health;
@@ -86,13 +88,13 @@ export class Machine {
   onNoSpace: () => void = () => {};
   sideFault: BackgroundIoFault | null = null;
   isBusy = true;
-  /** True keeps the member from starting. */
+  /** While true, `start` does nothing, so the member stays down. */
   isHeld = false;
   /** When the member last dropped a message for lack of disk space. */
   ignoredMs: number = Number.NEGATIVE_INFINITY;
-  /** How often the member has stopped leading in order to wait for its disk. */
+  /** How often the member has given up leadership to wait for its disk to recover. */
   haltsAsLeader = 0;
-  /** A member counts as faulty in `ActiveFaults` until it has joined its cluster. */
+  /** Marks the member's downtime as ended in `ActiveFaults`. Called once the member has joined its cluster. */
   #endFault: () => void;
 
   constructor(options: MachineOptions) {
@@ -313,7 +315,7 @@ export class Machine {
       );
   }
 
-  /** The operator's remedy for a new member that is corrupted before the cluster knows its directory. */
+  /** Wipes and restarts a member, as an operator must if it is corrupted before it has first joined the cluster. */
   #startAfresh(process: MemberProcess): void {
     if (this.process !== process) return;
     this.#options.world.log(`an operator moves the directory of ${this.name} away`);
@@ -326,7 +328,7 @@ export class Machine {
     const { world } = this.#options;
     if (this.process !== process) return;
     if (failure !== null) this.#checkFailure(process, failure);
-    // After a failed sync, the page cache may have data that the disk lacks, until the machine restarts.
+    // After a failure, reboot the host, because a failed fsync can leave data in the page cache that is not on disk.
     this.kill(failure !== null);
     this.volume.repair();
     world.clock.after(restartMs, () => this.start());
@@ -343,7 +345,7 @@ export class Machine {
     else world.fail('a running member exits only after a failed write', `${name}: ${failure}`);
   }
 
-  /** Stops the member as SIGTERM does. The machine then restarts it. */
+  /** Stops the member gracefully, as SIGTERM does. It is restarted automatically after it has exited. */
   stop(): void {
     const { name, process } = this;
     if (!process?.isReady) return;

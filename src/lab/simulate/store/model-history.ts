@@ -71,7 +71,7 @@ export class ModelHistory {
     return this.entries.length - 1;
   }
 
-  /** Notes a write that is about to be sent, and returns its tag. */
+  /** Registers a write that a client is about to send. Returns the tag that identifies the write in the log. */
   expect(write: Write, user: string | null): number {
     return this.#sent.push({ write, user, isRefused: false, isApplied: false });
   }
@@ -80,7 +80,7 @@ export class ModelHistory {
     (this.#sent[tag - 1] as Sent).isRefused = true;
   }
 
-  /** Records the identity of the cluster that has admitted a member. */
+  /** Records the ID of the cluster that a member has joined, and checks that all members join the same cluster. */
   noteCluster(cluster: string): void {
     this.#cluster ??= cluster;
     if (cluster !== this.#cluster) this.#world.fail('no second cluster is bootstrapped', cluster);
@@ -165,7 +165,7 @@ export class ModelHistory {
     return [`write ${tag}`, write];
   }
 
-  /** @throws Refused */
+  /** @throws Refused if authentication is enabled, and the user is missing, has a stale token or lacks permission */
   #checkPermissions(write: Write, identity: UserCommand['identity'] | null): void {
     const { state } = this.model;
     if (!state.users.isEnabled) return;

@@ -1,6 +1,6 @@
 /**
- * The reference model of the store: keys, leases, compaction and the size. It shares no code with the keyspace. Ranges
- * and transactions reuse the model of `test -w store`.
+ * The reference model of the store: keys, leases, compaction and the database size. It shares no code with the real
+ * keyspace. For ranges and transactions, it reuses the model of `raftwright test -w store`.
  */
 
 import type { ApiErrorName } from '../../../store/api/errors.ts';
@@ -9,7 +9,7 @@ import { transact } from '../../check/store/model.ts';
 import { type Pair, type StoreEvent, Timeline, type Write } from '../../check/store/timeline.ts';
 import { noUsers, type Users } from './users-model.ts';
 
-/** A request that must be answered with this error. */
+/** Thrown by the model when the store must reject a request. `refusal` names the expected error. */
 export class Refused extends Error {
   readonly refusal: ApiErrorName;
 
@@ -19,7 +19,7 @@ export class Refused extends Error {
   }
 }
 
-/** The store between two writes. Its keys are in the timeline, at its revision. */
+/** The model's state between two writes. Its key-value pairs are found in `Model.timeline`, at `revision`. */
 export interface State {
   readonly revision: number;
   readonly compactRevision: number;
@@ -28,11 +28,11 @@ export interface State {
   /** The newest term in which a leader has logged a lease expiry command. */
   readonly leaseTerm: number;
   readonly users: Users;
-  /** The size of all pairs that are not compacted. */
+  /** The total size of all key-value versions that have not been compacted. */
   readonly pairsBytes: number;
 }
 
-/** The size that the quota counts: see docs/store/limits.md#the-quota. */
+/** The database size that counts against the quota. See docs/store/limits.md#the-quota. */
 export const sizeOf = ({ pairsBytes, leases }: State): number => pairsBytes + 24 * leases.size;
 
 const bytesOf = ({ key, value }: Write): number =>
@@ -67,12 +67,12 @@ export class Model {
     return outcome;
   }
 
-  /** @throws Refused */
+  /** @throws Refused if the put refers to a lease that does not exist */
   checkLease({ lease }: PutRequest): void {
     if (lease !== 0n && !this.state.leases.has(lease)) throw new Refused('leaseNotFound');
   }
 
-  /** @throws Refused */
+  /** Applies a transaction, and returns its response. @throws Refused if the store must reject it */
   transact(request: TxnRequest): TxnResponse {
     const { response, writes } = this.evaluate(request, this.state);
     this.#commit(writes);
@@ -91,7 +91,7 @@ export class Model {
     this.state = { ...this.state, revision, pairsBytes };
   }
 
-  /** @throws Refused */
+  /** Compacts the history. @throws Refused if the revision is already compacted, or in the future */
   compact(revision: number): void {
     if (revision <= this.state.compactRevision) throw new Refused('compacted');
     if (revision > this.state.revision) throw new Refused('futureRevision');
@@ -101,13 +101,13 @@ export class Model {
     this.state = { ...this.state, compactRevision: revision, pairsBytes };
   }
 
-  /** @throws Refused */
+  /** Grants a lease. @throws Refused if the lease ID is in use */
   grant(id: bigint, ttl: number): void {
     if (this.state.leases.has(id)) throw new Refused('leaseExists');
     this.state = { ...this.state, leases: new Map(this.state.leases).set(id, ttl) };
   }
 
-  /** @throws Refused */
+  /** Revokes a lease, and deletes its keys. @throws Refused if the lease does not exist */
   revoke(id: bigint): void {
     const leases = new Map(this.state.leases);
     if (!leases.delete(id)) throw new Refused('leaseNotFound');
@@ -153,8 +153,8 @@ export function faultsOf(request: TxnRequest): ApiErrorName[] {
 }
 
 /**
- * Whether a branch puts a key that it also puts or deletes elsewhere. etcd overlooks a range with an open end, and the
- * deletions of a nested transaction that follows the nested put.
+ * Whether a transaction branch puts a key that it also puts or deletes elsewhere. Like etcd, this ignores open-ended
+ * deletions, and does not compare a nested transaction's puts with the deletions of a later nested transaction.
  */
 function writesTwice(branch: readonly RequestOp[]): boolean {
   return branch.some((operation, at) => {

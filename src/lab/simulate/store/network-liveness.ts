@@ -23,7 +23,7 @@ import { plainCall } from './other-calls.ts';
 import { Rng } from './rng.ts';
 import { SteadyClients } from './steady-clients.ts';
 
-/** How many large values a follower misses. */
+/** The number of large values that are written while a follower is down. */
 const missedValues = 3;
 
 /**
@@ -65,8 +65,8 @@ export class NetworkLivenessTest {
   }
 
   /**
-   * Restarts all members with a high `--snapshot-count`, so that only large values trigger snapshots. Frequent
-   * snapshots would replace each one that is being sent.
+   * Restarts all members with a high `--snapshot-count`, so that only large values trigger snapshots. Otherwise each
+   * snapshot would be superseded before its transfer had finished.
    */
   async #restart(): Promise<void> {
     const { world } = this.#context;
@@ -81,7 +81,7 @@ export class NetworkLivenessTest {
     await world.sleep(aftermathMs(this.#network));
   }
 
-  /** @param loadMs how long calls may wait for large values */
+  /** Runs `task` while clients use these members. `loadMs` is extra time for requests queued behind large values. */
   async #withClients(
     machines: readonly Machine[],
     loadMs: number,
@@ -97,7 +97,7 @@ export class NetworkLivenessTest {
     await Promise.all(clients.map((each) => each.stop()));
   }
 
-  /** A follower is down while clients put large values, and then catches up. */
+  /** Stops a follower, writes large values, and checks that the follower catches up after its restart. */
   async #missValues(): Promise<void> {
     const { world, modelHistory: ledger, plan } = this.#context;
     const { machines, leader } = this.#cluster;
@@ -105,12 +105,12 @@ export class NetworkLivenessTest {
     const others = machines.filter((machine) => machine !== follower);
     const hadBytes = ledger.loggedBytes;
     follower.kill(false);
-    // A value goes to the leader, and from there to the followers.
+    // Allow for two transfers of each value: one to the leader, and one from the leader to the followers.
     const links = others.map(({ name }) => linkName(name, leader?.name ?? name));
     const aroundMs = Math.max(...links.map((link) => relaySetupMs(this.#network, link)));
     if (aroundMs > 0) world.excuse('newDetour');
     const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes) + aroundMs;
-    // A small put may wait for one value, and then share its batch with the next.
+    // Double the allowance, because a small put may wait for one large value, and then be batched with the next.
     await this.#withClients(others, 2 * loadMs, async (clients) => {
       for (let count = 0; count < missedValues; count++) {
         const value = this.#rng.bytes(plan.largeValueBytes).toString('latin1');
@@ -121,7 +121,7 @@ export class NetworkLivenessTest {
     await this.#withClients(others, 0, () => this.#catchUp(follower, hadBytes));
   }
 
-  /** Starts a member. @param hadBytes how much of the log it has */
+  /** Starts a member that has `hadBytes` of the log, and checks the time and traffic that it needs to catch up. */
   async #catchUp(machine: Machine, hadBytes: number): Promise<void> {
     const { world, modelHistory: ledger } = this.#context;
     const [startMs, bytesBefore] = [world.clock.now(), this.#cluster.bytesTo(machine)];
@@ -139,7 +139,10 @@ export class NetworkLivenessTest {
     world.reach(`a member catches up in time by ${hasSnapshot ? 'a snapshot' : 'entries'}`);
   }
 
-  /** Allows time to connect, be admitted, read and publish the address, plus a response for each snapshot chunk. */
+  /**
+   * The time limit for a member to catch up. It covers connecting and joining, the initial read, publishing the
+   * member's address, transferring `bytes`, and one response per snapshot chunk.
+   */
   #catchUpMs(bytes: number): number {
     const { snapshotChunkBytes } = this.#cluster.leader?.process?.thresholds ?? {};
     const parts = Math.ceil(bytes / (snapshotChunkBytes ?? bytes));
@@ -149,21 +152,21 @@ export class NetworkLivenessTest {
     );
   }
 
-  /** A learner is added and promoted. Then it is stopped and removed. */
+  /** Adds a learner, promotes it, stops it and removes it, checking that each change finishes in time. */
   async #changeMembers(): Promise<void> {
     const { machines, spare } = this.#cluster;
     await this.#withClients([...machines], 0, async (clients) => {
       const change = (method: string, request: Uint8Array): Promise<unknown> => {
         const at = this.#rng.pick(clients);
         const call = at.root.call(plainCall(`Cluster/${method}`, request, api.memberListResponse));
-        // The member list changes, and then the membership in two steps.
+        // Allow for three commits: the member list update, and the two steps of joint consensus.
         return at.expectSuccess(method, 2 * responseLimitMs(this.#network), call);
       };
       const peerURLs = [peerUrlOf(spare.name)];
       await change('MemberAdd', api.memberAddRequest.encode({ peerURLs, isLearner: true }));
       machines.push(spare);
       await this.#catchUp(spare, 0);
-      // A member promotes only a learner that it is connected with.
+      // Wait until all members have connected to the learner, because a member rejects the promotion until then.
       await this.#context.world.sleep(responseLimitMs(this.#network));
       const request = api.memberUpdateRequest.encode({ ID: spare.process?.offer?.member.id ?? 0n });
       await change('MemberPromote', request);
@@ -174,7 +177,7 @@ export class NetworkLivenessTest {
     this.#context.world.reach('a member is added, promoted and removed in time');
   }
 
-  /** The leader is cut off, and a client of another member repeats its put until it succeeds. */
+  /** Isolates the leader, and checks that a retried put on another member succeeds within the failover time limit. */
   async #loseLeader(): Promise<void> {
     const { world } = this.#context;
     const { machines, leader } = this.#cluster;

@@ -13,9 +13,9 @@ import {
 import type { Rng } from './rng.ts';
 
 export interface Network {
-  /** The links by names such as `n1-n3`. A link that is not listed is perfect. */
+  /** The links, keyed by names such as `n1-n3`. An unlisted link has no delay, loss or bandwidth limit. */
   readonly links: ReadonlyMap<string, Link>;
-  /** The value of `--election-timeout`, or 0 for no timer flags. */
+  /** The value of `--election-timeout`, or 0 to leave both that flag and `--heartbeat-interval` unset. */
   readonly electionMs: number;
 }
 
@@ -23,7 +23,7 @@ export const perfectNetwork: Network = { links: new Map(), electionMs: 0 };
 
 export const linkName = (one: string, other: string): string => [one, other].sort().join('-');
 
-/** All links are alike, or one member is remote, or each link is different. */
+/** Generates one of three topologies: identical links, one remote member, or different properties for each link. */
 export function drawNetwork(rng: Rng, names: readonly string[]): Network {
   const drawLink = (): Link => ({
     roundTripMs: rng.pick([0, 0, 30, 100, 280, 600]),
@@ -74,16 +74,16 @@ export const responseLimitMs = (network: Network): number =>
 export const transferMs = (network: Network, bytes: number): number =>
   worst(network, (link) => sendingMs(link, 1.2 * bytes));
 
-/** A lost packet, or the first large value on a low-bandwidth link, can make link probing choose a relay route. */
+/** Whether members may decide to relay around this link, after a lost packet or a slow transfer of a large value. */
 const mayBeAvoided = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
 
-/** For this long, a new relay route around the link carries no large messages. */
+/** The time that a new relay route around the named link needs before it carries large messages. */
 export const relaySetupMs = ({ links }: Network, name: string): number =>
   mayBeAvoided(links.get(name) ?? perfectLink) ? timeoutsToConnect * slowLinkTimeoutMs : 0;
 
 /**
- * The time limit for the first write after a leader is lost. etcd waits for up to twice its election timeout. Without
- * the flag, members wait longer after slow transfers of large values.
+ * The time limit for the first write after the leader is lost. As in etcd, members wait for up to two election
+ * timeouts. If `--election-timeout` is not set, the timeout adapts, and grows after slow transfers of large values.
  */
 export const failoverMs = (network: Network): number =>
   2 * Math.max(network.electionMs, network.links.size > 0 ? slowLinkTimeoutMs : 0) +
@@ -94,6 +94,6 @@ export const outageMs = (network: Network): number =>
   5 * Math.max(1000, network.electionMs, network.links.size > 0 ? slowLinkTimeoutMs : 0) +
   3 * responseLimitMs(network);
 
-/** For this long after its end, a fault may still break connections and cause elections. */
+/** How long after a fault has ended it may still break connections and cause elections. */
 export const aftermathMs = (network: Network): number =>
   silenceMs + maxRetryMs + failoverMs(network);

@@ -24,9 +24,9 @@ export interface Operation<Response extends Answer = Answer> {
     encode(response: Partial<Response>): Uint8Array;
     decode(bytes: Uint8Array): Response;
   };
-  /** Converts the messages of a stream into fragments of a single response. */
+  /** For a server-streaming RPC, converts the messages into fragments that concatenate to a single response. */
   readonly join?: (messages: readonly Buffer[]) => readonly Uint8Array[];
-  /** Default: longer than a member's request timeout. */
+  /** The RPC's deadline. The default is longer than a member's own request timeout. */
   readonly timeoutMs?: number;
   /** The validation errors of the request, which do not depend on the state. */
   readonly faults?: readonly ApiErrorName[];
@@ -35,23 +35,29 @@ export interface Operation<Response extends Answer = Answer> {
 
 export interface Read<Response extends Answer = Answer> extends Operation<Response> {
   readonly isSerializable: boolean;
-  /** @throws Refused */
+  /** Returns the expected response in the given model state. @throws Refused if an error is expected */
   answer(model: Model, state: State): Partial<Response>;
 }
 
 export interface Write<Response extends Answer = Answer> extends Operation<Response> {
-  /** Whether the quota may refuse the write. */
+  /** Whether the write is rejected when the database exceeds its quota. */
   readonly takesSpace?: boolean;
-  /** The keys that the write changes, or the lease that it revokes. A full disk may reject either, unlike the quota. */
+  /**
+   * The write's key changes, or (`revokes`) the lease that it revokes. Even writes that are exempt from the quota may
+   * be rejected when a disk is full.
+   */
   readonly changes?: kv.TxnRequest;
   readonly revokes?: bigint;
-  /** Identifies the write in the log, if the member encodes the request again. Other requests carry a tag. */
+  /** Identifies the write in the log if the member re-encodes the request, which drops the simulator's `tagField`. */
   readonly name?: string;
-  /** @throws Refused */
+  /** Applies the write to the model, and returns the expected response. @throws Refused if an error is expected */
   apply(model: Model): Partial<Response>;
 }
 
-/** A field number that no real request uses. The tag reaches the log, because requests are stored there verbatim. */
+/**
+ * An extra protobuf field that identifies a simulated request. No real request uses its field number, and it appears in
+ * the log because requests are stored there verbatim.
+ */
 export const tagField: MessageType<{ readonly tag: number }> = new MessageType({ tag: int(999) });
 
 const byRoot: Operation['isPermitted'] = (_, state, user) => isRoot(state.users, user);
@@ -72,7 +78,7 @@ const comparisonsIn = ({ compare, success, failure }: kv.TxnRequest): kv.Compare
   ),
 ];
 
-/** The checks that all key requests share, because each is equivalent to a transaction. */
+/** Returns the validation errors and the permission check of a KV request, given as the equivalent transaction. */
 function asTransaction(request: kv.TxnRequest): Pick<Operation, 'faults' | 'isPermitted'> {
   const isPermitted: Operation['isPermitted'] = (model, state, user) => {
     const needs = comparisonsIn(request).map((keys): Need => ({ ...keys, isWrite: false }));
@@ -132,7 +138,7 @@ export function put(requestPut: kv.PutRequest): Write<kv.PutResponse> {
     takesSpace: true,
     changes: request,
     apply(model) {
-      // Outside a transaction, etcd looks for the lease first.
+      // For a plain put, etcd reports a missing lease before a missing key.
       model.checkLease(requestPut);
       return model.transact(request).responses[0]?.responsePut ?? {};
     },
@@ -150,7 +156,7 @@ export function deletion(requestDeleteRange: kv.DeleteRangeRequest): Write<kv.De
   };
 }
 
-/** @param request has a put or a deletion in some branch */
+/** A Txn RPC that writes: `request` must contain a put or a deletion in at least one branch. */
 export const transaction = (request: kv.TxnRequest): Write<kv.TxnResponse> => ({
   ...callOf('KV/Txn', kv.txnRequest, request),
   ...asTransaction(request),
@@ -170,12 +176,12 @@ export const compaction = (revision: number, physical: boolean): Write => ({
   },
 });
 
-/** @param id 0 lets the member choose */
+/** A LeaseGrant RPC. If `id` is 0, the member chooses the lease ID. */
 export const grant = (id: bigint, ttl: number): Write<Answer & { ID: bigint; TTL: number }> => ({
   ...callOf('Lease/LeaseGrant', leaseGrantRequest, { ID: id, TTL: ttl }),
   response: leaseGrantResponse,
   takesSpace: true,
-  // The name omits a short TTL, because the minimum TTL depends on the network.
+  // A short TTL cannot identify the write, because the member may raise it to a minimum that depends on the network.
   name: ttl > 60 ? `a lease of ${ttl} s` : 'a short lease',
   isPermitted: () => true,
   apply(model) {

@@ -51,7 +51,7 @@ export async function askHash(client: Client, method: 'Hash' | 'HashKV'): Promis
   client.context.world.fail('each response header has the correct revision', detail);
 }
 
-/** @param alarm the alarm type, or 0 for all types */
+/** Whether the cluster has no active alarm of the given type. Type 0 matches all alarms. */
 export async function hasNoAlarm(client: Client, alarm = 0): Promise<boolean> {
   const listing = plainCall(
     'Maintenance/Alarm',
@@ -97,7 +97,7 @@ export function streamedRange(request: kv.RangeRequest): Read<kv.RangeResponse> 
   };
 }
 
-/** Resolves to a token, unless the login fails. */
+/** Authenticates as the given user. Resolves to the auth token, or to undefined if authentication fails. */
 export async function logIn(client: Client, name: string): Promise<string | undefined> {
   const request = authenticateRequest.encode({ name, password });
   const operation = plainCall('Auth/Authenticate', request, authenticateResponse);

@@ -1,6 +1,6 @@
 /**
- * The plan of a run, drawn from its seed in advance. Each step has a seed of its own, so a plan with fewer steps is
- * still valid, and its steps behave much the same.
+ * The plan of a store simulation, generated from a seed before the run starts. Each step has its own seed, so the
+ * shrinker can remove steps without greatly changing what the others do.
  */
 
 import { ownLevel } from '../../../store/server/config/version.ts';
@@ -54,7 +54,7 @@ export type StepKind =
   | 'overload'
   | SideKind;
 
-/** Additional kinds of steps, which half of the runs mix in. */
+/** Steps for locks, elections and maintenance RPCs, which half of all runs add to their regular steps. */
 export const sideKinds = [
   'lock',
   'lock',
@@ -83,15 +83,18 @@ export interface Plan {
   readonly seed: number;
   /** The number of initial members. */
   readonly initialMembers: number;
-  /** The feature level during the steps. If it is not the highest, the last initial member starts only in the audit. */
+  /**
+   * The cluster's feature level during the workload. To keep it below the highest level, the last initial member stays
+   * down until the final checks.
+   */
   readonly firstLevel: number;
-  /** The thresholds of each initial member, and of one more member that may be added. */
+  /** The internal limits, such as cache and batch sizes, of each initial member and of one member that may be added. */
   readonly thresholds: readonly DrawnThresholds[];
   /** The flags that all members get. */
   readonly flags: readonly string[];
   readonly quotaBytes: number;
   readonly maxRequestBytes: number;
-  /** Whether the periodic hash check is on. If so, the audit corrupts one member, which the check must detect. */
+  /** Whether the periodic hash check is enabled. If so, the run ends with a corruption that the check must detect. */
   readonly comparesHashes: boolean;
   readonly victims: Victims;
   readonly hasUsers: boolean;
@@ -99,60 +102,60 @@ export interface Plan {
   readonly keyCount: number;
   /** The chance that a key or a value is very long. */
   readonly longChance: number;
-  /** The mean latency that is added to each packet, on top of its link's. */
+  /** The mean latency that is added to each packet, in addition to the latency of its link. */
   readonly latencyMs: number;
   readonly network: Network;
   /** The size of the values in the network liveness test, or 0 if the run has no such test. */
   readonly largeValueBytes: number;
   readonly diskMs: number;
-  /** The size of each member's disk in bytes, or null if no run can fill them. */
+  /** The capacity of each member's disk in bytes, or null if the disks are effectively unlimited. */
   readonly capacities: readonly number[] | null;
   /** The longest time between the starts of the initial members. */
   readonly spreadMs: number;
   readonly steps: readonly Step[];
-  /** Whether the audit lets a follower with a stalled watch miss a compaction. */
+  /** Whether the final checks include a follower that misses a compaction while one of its watches is stalled. */
   readonly strandsWatches: boolean;
-  /** How many writes the audit compares with their estimated size. */
+  /** The number of writes whose actual disk usage the final checks compare with the member's estimate. */
   readonly sizeCheckedWrites: number;
-  /** Transient faults run one at a time, after the steps. */
+  /** The transient faults to inject, one at a time, after the workload has ended. */
   readonly transientFaults: readonly TransientFault[];
 }
 
-/** The parts of a plan to keep. */
+/** The parts of a generated plan to keep when shrinking a failure. */
 export interface Selection {
   /** The numbers of the steps to run. Default: all. */
   readonly steps?: readonly number[];
-  /** The thresholds that keep their drawn values. Default: all. */
+  /** The thresholds that keep their random values, while the others revert to their defaults. Default: all. */
   readonly thresholds?: readonly ThresholdName[];
-  /** The names of the links that stay as drawn. Other links are perfect. Default: all. */
+  /** The names of the links that keep their random delay, bandwidth and loss. Other links are ideal. Default: all. */
   readonly links?: readonly string[];
 }
 
-/** Whether the plan's seed has drawn a network, even if a selection has left out all links. */
+/** Whether this is a slow-network run. That stays true even if shrinking has removed all slow links. */
 export const hasNetwork = ({ largeValueBytes }: Plan): boolean => largeValueBytes > 0;
 
 /** The name of the member at a position. */
 export const nameOf = (at: number): string => `n${at + 1}`;
 
-/** One seed in this many draws a network. Such a run takes longer, and its thresholds reach fewer modes. */
+/** Every Nth seed simulates a slow network. Such runs take longer, and cover fewer rare code paths. */
 const networkEvery = 5;
 
-/** One seed in this many corrupts files. */
+/** Every Nth seed corrupts files. */
 const corruptionEvery = 3;
 
-/** One seed in this many has small disks, unless it draws a network. */
+/** Every Nth seed uses small disks, unless it simulates a slow network. */
 const smallDisksEvery = 4;
 
-/** One seed in this many compacts when its quota or a disk is nearly full. */
+/** Every Nth seed uses `--auto-compaction-mode=space`, which compacts when the quota or a disk is nearly full. */
 const spaceModeEvery = 17;
 
-/** All disk space guarantees hold for a disk of this many times `leastFileBytes`: 256 MiB with the default. */
+/** The smallest fully supported disk size, as a multiple of `leastFileBytes`. With the default, that is 256 MiB. */
 export const promisedFiles = 4096;
 
-/** The smallest disk with all guarantees, at the scale of a simulation. A larger one would take too long to fill. */
+/** The smallest fully supported disk size, scaled down so that a simulation can fill the disk quickly. */
 const promisedBytes = promisedFiles * 1000;
 
-/** Draws thresholds for a small disk, in the proportions that the defaults have to 256 MiB. */
+/** Chooses a minimum file size and reserved space that relate to the scaled-down disk as the defaults do to 256 MiB. */
 function drawScale(rng: Rng): DrawnThresholds {
   const leastFileBytes = rng.between(500, promisedBytes / promisedFiles);
   return { leastFileBytes, reserveBytes: 1024 * leastFileBytes };
@@ -181,10 +184,10 @@ export function drawPlan(seed: number): Plan {
   const maxRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : drawnRequestBytes;
   const comparesHashes = rng.chance(0.4);
   const hasUsers = rng.chance(0.2);
-  // An absent initial member and a corrupted member together might not be a minority.
+  // Delay an initial member only in runs without corruption, because both faults together could cost the quorum.
   const isLate = initialMembers >= 3 && victims === 'none' && rng.chance(hasSmallDisks ? 0.5 : 0.2);
   const largeValueBytes = isSlow ? rng.pick([100_000, 300_000, 900_000]) : 0;
-  // With such a short log, a follower that misses large values needs a snapshot.
+  // Sometimes limit the log to one large value, so that a follower that misses several needs a snapshot.
   const shortLog = isSlow && rng.chance(0.5) ? { logBytes: largeValueBytes } : {};
   const ownSeed = rng.seed();
   const thresholds = drawThresholds(rng, initialMembers + 1, {
@@ -245,26 +248,32 @@ export function drawPlan(seed: number): Plan {
   };
 }
 
-/** In half of the runs, all disks are alike. */
+/** Chooses the capacity of each member's disk. In half of all runs, the capacities are equal. */
 function drawCapacities(rng: Rng, count: number, isPromised: boolean): number[] {
   const draw = (): number =>
     isPromised ? rng.between(promisedBytes, 1.3 * promisedBytes) : rng.between(150_000, 1_000_000);
   return rng.chance(0.5) ? rng.some(count, draw) : Array(count).fill(draw());
 }
 
-/** Makes scrubs fast, because a run waits for two of them after each corruption that hits only unused bytes. */
+/**
+ * Chooses settings for frequent, fast scrubs (checksum scans). If a corruption hits only unused bytes, the run must
+ * wait for two clean scrubs before it treats the member as intact.
+ */
 const drawQuickScrub = (rng: Rng): DrawnThresholds => ({
   scrubPauseMs: rng.between(300, 3000),
   scrubBytesPerSecond: rng.between(2_000_000, 10_000_000),
 });
 
 interface StepsOptions extends Record<'hasUsers' | 'needsMember', boolean> {
-  /** How many steps are of the kinds `corrupt` and `flood`. */
+  /** The number of steps that corrupt a file. `floods` is the number of steps that write until a disk is full. */
   readonly corruptions: number;
   readonly floods: number;
 }
 
-/** Each run leaves some kinds out and has much more of others, as in swarm testing (Groce et al., 2012). */
+/**
+ * Generates the steps of a run. Each run omits some kinds of steps and favours others, as in swarm testing (Groce et
+ * al., 2012).
+ */
 function drawSteps(
   rng: Rng,
   { hasUsers, needsMember, corruptions, floods }: StepsOptions,
@@ -288,7 +297,7 @@ function drawSteps(
   scatter('flood', floods);
   let atMs = 0;
   const steps = Array.from({ length }, (_, at) => {
-    // Steps at the same moment share batches.
+    // Give some steps the same time as the previous one, so that their requests are batched together.
     if (rng.chance(0.6)) atMs += rng.between(1, longestGapMs);
     const kind = fixed.get(at) ?? rng.pick(weightedKinds);
     return { atMs, kind, seed: rng.seed() };

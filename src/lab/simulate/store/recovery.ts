@@ -26,7 +26,7 @@ const rules = {
   replacement: 'a rolling replacement keeps the majority',
 } as const;
 
-/** A health condition that counts events clears 60 s after the last one, or 150 s in the case of elections. */
+/** How long a member keeps reporting a health problem after the last event that caused it. */
 const lingeringMs = (key: string): number => (key === 'elections' ? 150_000 : 60_000);
 
 export class Recovery {
@@ -45,7 +45,7 @@ export class Recovery {
   async try(fault: TransientFault): Promise<void> {
     const { world } = this.#context;
     await this.#awaitReadiness();
-    // Wait, so that an earlier fault cannot excuse an election.
+    // Wait until earlier faults no longer count as active, so that they cannot justify an election during this test.
     if (await world.until(() => false, this.#aftermathMs)) return;
     world.log(`a transient fault begins: ${show(fault)}`);
     if (fault.kind === 'a rolling replacement') await this.#replaceAll(fault);
@@ -79,7 +79,8 @@ export class Recovery {
     for (const end of endings) end();
     await this.#awaitReadiness();
     const [terms, leaders] = [elections.term - term, elections.won - won];
-    // A restart and failing reads each justify one new leader. On slow disks, that election may take many terms.
+    // Allow one new leader for a restart, and one for failing reads. Count leaders instead of terms in those cases,
+    // because an election on slow disks may take many terms.
     const halts = machines.reduce((sum, { haltsAsLeader }) => sum + haltsAsLeader, 0);
     const forReads = kind === 'failing reads' ? Math.max(1, halts) : 0;
     if (forReads > 1) world.excuse('unreadableLeaders');
@@ -115,7 +116,7 @@ export class Recovery {
     return machines.filter((machine) => roleOf(machine) === target).slice(-1);
   }
 
-  /** The other members, if they have a majority. */
+  /** Returns the members that the fault does not affect if they form a quorum, and otherwise an empty list. */
   #survivors(victims: readonly Machine[]): readonly Machine[] {
     const { machines } = this.#cluster;
     const others = machines.filter((machine) => !victims.includes(machine));
@@ -159,7 +160,7 @@ export class Recovery {
     const rule = rules.replacement;
     for (const left = [...cluster.machines]; left.length > 0 && world.violation === null; ) {
       const [machine] = left.splice(rng.below(left.length), 1) as [Machine];
-      // Only a majority can admit a member without data.
+      // Wipe the disk only if the other members form a quorum, which a member without data needs in order to rejoin.
       const isWiped = !keepsDisks && this.#survivors([machine]).length > 0;
       const peerUrl = machine.peerUrl.replace(/:\d+$/, '.new$&');
       if (!keepsAddresses && !isWiped) await this.#announce(machine, peerUrl);
@@ -184,8 +185,8 @@ export class Recovery {
   }
 
   /**
-   * Calls MemberUpdate, which docs/store/members.md requires first: a member that moves with its data looks like a
-   * clone.
+   * Announces a member's new peer URL with MemberUpdate before the member moves, as docs/store/members.md requires.
+   * Otherwise, the cluster would mistake the moved member for a clone.
    */
   async #announce(machine: Machine, peerUrl: string): Promise<void> {
     const ID = machine.process?.member?.id ?? 0n;
@@ -223,7 +224,7 @@ export class Recovery {
     }
   }
 
-  /** Waits until `problem` returns false. Allows time for a member to be readmitted and to receive all data. */
+  /** Waits until `problem` returns false, or fails the run. The timeout lets a member rejoin and receive all data. */
   async #waitFor(rule: string, problem: () => string | false): Promise<void> {
     const { world, plan, modelHistory: ledger } = this.#context;
     const limitMs = 6 * this.#aftermathMs + 2 * transferMs(plan.network, ledger.loggedBytes);

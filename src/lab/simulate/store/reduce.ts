@@ -1,4 +1,4 @@
-/** Shrinks a failing run to few steps, few non-default thresholds and few slow links. */
+/** Shrinks a failing run by removing as many steps, non-default thresholds and slow links as possible. */
 
 import { deltaDebug } from '../../../common/delta-debug.ts';
 import { drawPlan, type Selection } from './plan.ts';
@@ -14,7 +14,7 @@ export interface Reduced {
 const maxRuns = 600;
 
 /**
- * Any change also changes the timing of a run, so the result is small, but not necessarily minimal.
+ * Shrinks a failing run by delta debugging. The result may not be minimal, because each removal changes the timing.
  *
  * @param failed a failing run of the complete plan. The shrunk run violates the same rule
  */

@@ -32,7 +32,7 @@ export class Requests {
     return `${prefix}${String(number).padStart(4, '0')}`;
   }
 
-  /** A key number. A few are drawn often, so that their keys get many versions. */
+  /** Picks a random key number. Four hot keys are picked often, so that they accumulate many versions. */
   #number(): number {
     const { keyCount } = this.#plan;
     return this.#rng.chance(0.3)
@@ -76,7 +76,7 @@ export class Requests {
     ]);
   }
 
-  /** A revision, usually one that can be read. */
+  /** Picks a random revision. It is usually readable, but sometimes compacted or in the future. */
   revision(): number {
     const rng = this.#rng;
     const { revision, compactRevision } = this.#model.state;
@@ -98,7 +98,7 @@ export class Requests {
     return ids.length > 0 && this.#rng.chance(0.95) ? this.#rng.pick(ids) : this.leaseId();
   }
 
-  /** Draws from few ids, so that the same id is granted again. */
+  /** Picks a lease ID from a small set, so that IDs are often reused. */
   leaseId(): bigint {
     return this.#rng.pick([1n, 2n, 3n, 255n, 256n, -1n, 2n ** 63n - 1n]);
   }
@@ -140,7 +140,7 @@ export class Requests {
     return { ...this.keys(), prevKv: this.#rng.chance(0.25) };
   }
 
-  /** Puts many neighbouring keys. */
+  /** Generates a transaction that puts many adjacent keys. */
   fill(): kv.TxnRequest {
     const rng = this.#rng;
     const { keyCount } = this.#plan;
@@ -158,7 +158,7 @@ export class Requests {
     return kv.txnRequest.create({ success });
   }
 
-  /** Puts values that cannot be compressed. */
+  /** Generates a transaction that puts an incompressible value at each of the given keys. */
   putAll(keys: readonly string[], valueBytes: number, lease: bigint): kv.TxnRequest {
     const success = keys.map((key) => {
       const value = this.#rng.bytes(valueBytes).toString('latin1');
@@ -184,7 +184,10 @@ export class Requests {
     return { compare, success: branch(), failure: branch() };
   }
 
-  /** Touches one key several times in a branch. etcd allows an open-ended deletion to cover a key that is also put. */
+  /**
+   * Generates a transaction branch that reads, deletes and puts the same key. The deletions are open-ended, because
+   * etcd does not reject those as duplicate keys.
+   */
   #sameKeyAgain(): Partial<kv.RequestOp>[] {
     const rng = this.#rng;
     const key = [this.key(), this.key(), this.key()].sort()[2] as string;
@@ -203,7 +206,7 @@ export class Requests {
   #comparison(): kv.Compare {
     const rng = this.#rng;
     const keys = rng.chance(0.5) ? { key: this.key(), rangeEnd: '' } : this.keys();
-    // A comparison with an existing pair holds for some keys of a range, and not for others.
+    // Compare with an existing key-value pair, so that the comparison holds for some keys in the range but not all.
     const pair = rng.pick(within(this.#model.timeline.stateAt(this.#model.state.revision), keys));
     const target = rng.below(5);
     const wanted = [
@@ -221,7 +224,7 @@ export class Requests {
     });
   }
 
-  /** Watches of one stream. Some differ in one option only, to catch a member that confuses them. */
+  /** Generates the watches of one stream. Some differ in only one option, to detect a member that mixes them up. */
   watches(): WatchCreateRequest[] {
     const rng = this.#rng;
     const options = (): Partial<WatchCreateRequest> => ({

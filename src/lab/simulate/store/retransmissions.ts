@@ -9,29 +9,31 @@ import type { World } from './world.ts';
 /** Smaller payloads are ignored, because resending one takes less than 0.1 s on the slowest link. */
 const largeBytes = 10_000;
 
-/** How long a leader may keep sending entries after a follower has dropped one. The follower rejects those too. */
+/** For this long after a follower has dropped an entry, it may also reject later entries, which must then be resent. */
 const gapMs = 5000;
 
 export class RetransmissionCheck {
   readonly #world: World;
   /** For each connection, the large payloads that it has carried, and when. */
   readonly #carried = new WeakMap<object, Map<string, number>>();
-  /** The forwarded commands that were refused, and have not been sent since. */
+  /** The forwarded commands that were rejected, and may therefore be sent once more. */
   readonly #refused = new Set<string>();
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  /** @param ignoredMs when the receiver last dropped a message for lack of disk space */
+  /**
+   * Checks a sent message for repeated payloads. `ignoredMs` is when its receiver last dropped one for lack of space.
+   */
   follow({ connection, from, to, message }: Sent, ignoredMs: number): void {
     const packet = decodePacket(message);
-    // A relayed message may be lost on a later connection.
+    // Skip link probes, and relayed messages before their last hop, which may be lost on a later hop and be resent.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
     const { type, outcome, id } = packet.payload;
     if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
       this.#refused.add(`forwarded command ${id} of ${to}`);
-    // A new relay route drops large messages. The small ones that follow are then rejected, and sent again.
+    // Small relayed messages may be resent: a new relay route drops large messages, so the receiver rejects later ones.
     const isSmallRelayed = packet.kind === 'relayed' && message.length <= largeMessageBytes;
     const origin = packet.kind === 'relayed' ? packet.origin : from;
     const carried = this.#carried.get(connection) ?? new Map<string, number>();

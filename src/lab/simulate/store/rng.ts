@@ -38,7 +38,7 @@ export class Rng {
 
   bytes(length: number): Buffer {
     const bytes = Buffer.allocUnsafe(length);
-    // One draw for each byte would slow down the filling of disks.
+    // Use a cheap inline generator, because calling the main one for each byte would make filling a disk slow.
     for (let at = 0, state = this.seed(); at < length; at++) {
       state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
       bytes[at] = state >>> 24;

@@ -39,14 +39,14 @@ export interface StoreResult {
   readonly violation: Violation | null;
   /** The trace of the run, one line for each event. */
   readonly trace: readonly string[];
-  /** How often each mode was reached. */
+  /** How often the run reached each coverage point (a rare code path). */
   readonly reached: ReadonlyMap<Reached, number>;
-  /** How often each exemption was used. */
+  /** How often a check was waived, for each exemption in exemptions.ts. */
   readonly excused: ReadonlyMap<Exemption, number>;
   readonly revisions: number;
 }
 
-/** The maximum time to wait for a `flood` step to finish. */
+/** The maximum time to wait for a `flood` step, which writes until a disk is full. */
 const floodMs = 15_000;
 
 /** Runs one seed. Only one simulation may run at a time in a thread. */
@@ -84,7 +84,7 @@ async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promis
   await new Audit(context, cluster, workload).run();
 }
 
-/** Raises the feature level as the leader would if the absent initial member had once run an earlier release. */
+/** Raises the cluster's feature level to an intermediate value, as if the absent member ran an older release. */
 function raiseLevel({ leader }: Cluster, level: number): void {
   const member = leader?.process?.member;
   const rise = JSON.stringify({ level, members: member?.replica.status().membership.voters });
@@ -92,7 +92,10 @@ function raiseLevel({ leader }: Cluster, level: number): void {
   member?.command(commandKinds.level, Buffer.from(rise), call, () => {});
 }
 
-/** A `corrupt` step may wait for an earlier repair, and a `flood` for an earlier flood. That delays all later steps. */
+/**
+ * Runs the plan's steps at their scheduled times. A `corrupt` step may first wait for an earlier repair, and a `flood`
+ * step for an earlier flood, which delays all later steps.
+ */
 async function takeSteps(
   { world, plan }: RunContext,
   workload: Workload,

@@ -30,7 +30,7 @@ export class SessionsModel {
     return logged.command;
   }
 
-  /** A node keeps two sessions. */
+  /** Opens a session for a node, and closes all of that node's other sessions except the most recently used one. */
   #open(node: string): void {
     const own = [...this.#sessions].filter(([, session]) => session.node === node);
     for (const [id] of own.slice(0, -1)) this.#sessions.delete(id);

@@ -11,8 +11,8 @@ import type { Client } from './client.ts';
 import { authStatus, type Write } from './operations.ts';
 
 /**
- * Garbage collection is paused for this long before the write, and for as long after it starts. It reserves its own
- * space, so its writes must not be counted.
+ * How long the store's garbage collector is paused before and after the measured write starts. The collector reserves
+ * its own disk space, so its writes must not be counted.
  */
 const pauseMs = 100;
 

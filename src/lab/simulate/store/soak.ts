@@ -3,7 +3,7 @@
 import { runSeeds, type SeedsOptions } from '../raft/seeds.ts';
 import { type StoreResult, simulateStore } from './run.ts';
 
-/** The result omits the trace, which only a single run prints. */
+/** Runs one seed of the store simulation, and drops the trace, which is not printed when many seeds are run. */
 export const runStoreSeed = async (seed: number): Promise<StoreResult> => ({
   ...(await simulateStore(seed)),
   trace: [],

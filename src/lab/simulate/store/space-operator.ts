@@ -14,8 +14,8 @@ import { allKeys } from './workload.ts';
 const operatorDelayMs = 3000;
 
 /**
- * Starts the operator. A member that lags for lack of space must catch up once the keys are deleted. Disks are enlarged
- * only in the documented cases.
+ * Starts a simulated operator, who deletes keys when a member reports a lack of disk space. The member must then catch
+ * up. The operator enlarges a disk only in the cases in which the manual requires it.
  */
 export function startSpaceOperator(context: RunContext, cluster: Cluster): void {
   const { world } = context;
@@ -80,7 +80,10 @@ export async function clearWithLeases(root: Client): Promise<boolean> {
   return (await clear(root)) && model.state.leases.size === 0;
 }
 
-/** The compacted revision keeps its tombstones. After the put, the next compaction can drop them. */
+/**
+ * Deletes all keys and leases, then puts one key and compacts. The put is needed because a compaction keeps the
+ * tombstones of the revision at which it compacts.
+ */
 export async function clearAndPut(root: Client): Promise<boolean> {
   const isCleared = await clearWithLeases(root);
   const { error } = await root.write(put(putRequest.create({ key: 'relief' })));

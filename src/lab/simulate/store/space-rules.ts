@@ -1,4 +1,4 @@
-/** The rules for disk space. They check the files on the volumes, not a member's own measurements. */
+/** Checks how members handle low disk space, based on the actual file sizes and not on the members' own estimates. */
 
 import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
 import { within } from '../../check/store/model.ts';
@@ -14,13 +14,13 @@ const pollIntervalMs = 50;
 /** A member may reject a write based on a free-space report up to this old. */
 const maxReportAgeMs = 6000;
 
-/** A change writes each key up to six times, and may copy its value. */
+/** An upper bound on the bytes needed to change these key-value pairs: six copies of each key, and one of its value. */
 const copyBytesOf = (pairs: readonly Pair[]): number =>
   pairs.reduce((sum, { key, value }) => sum + 6 * (key.length + 50) + value.length, 0);
 
 export type Refusable = Pick<Write, 'request' | 'takesSpace' | 'changes' | 'revokes'>;
 
-/** An upper bound of the space that a write needs in a state. A put also reserves space for revoking all leases. */
+/** An upper bound on the disk space that a write needs. For a put, this includes the space to revoke all leases. */
 function neededBytes(write: Refusable, { timeline }: Model, { revision }: State): number {
   const pairs = timeline.stateAt(revision);
   const leased = pairs.filter(({ lease }) => (write.takesSpace ? lease : lease === write.revokes));
@@ -47,7 +47,8 @@ export function spareBytes({ volume, process: life, thresholds }: Machine): numb
 }
 
 /**
- * The mean size of an SSTable's manifest entry, or 0 unless a key there exceeds the limit in docs/store/disk-space.md.
+ * Returns the mean manifest size per SSTable if any SSTable's boundary key is longer than 1/1000 of the disk (the limit
+ * in docs/store/disk-space.md), and otherwise 0.
  */
 function longBoundsBytes({ volume }: Machine): number {
   try {
@@ -65,7 +66,7 @@ export class SpaceRules {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #model: Model;
-  /** The recent values of `spareBytes`. */
+  /** Recent samples of each member's available disk space (`spareBytes`). */
   readonly #samples = new Map<Machine, number[]>();
   /** When each member last dropped messages while the leader's SSTables did not fit on its disk. */
   readonly #behindMs = new Map<Machine, number>();
@@ -131,13 +132,15 @@ export class SpaceRules {
     );
   }
 
-  /** Checks a write that timed out waiting for space. Without a fault, it needs the same justification as a refusal. */
+  /** Checks that a write timed out waiting for disk space only if space was really short, or a fault was active. */
   checkLongWait(name: string, write: Refusable, states: readonly State[]): void {
     const { machines, activeFaults: troubles } = this.#cluster;
     if (!machines.some((it) => troubles.has(it.name))) this.checkRejection(name, write, states);
   }
 
-  /** Checks a member that has used up its reserve and cannot write. */
+  /**
+   * Called when a member cannot write because even its reserved space is used up. Fails the run unless that is exempt.
+   */
   #checkWait(machine: Machine): void {
     const world = this.#world;
     const { name, volume } = machine;

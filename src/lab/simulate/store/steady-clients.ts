@@ -1,4 +1,4 @@
-/** Clients of a cluster without faults. Each of their calls must succeed within a limit. */
+/** Clients that keep using a healthy cluster. Each of their RPCs must succeed within a time limit. */
 
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
 import { watchCreateRequest } from '../../../store/api/watch.ts';
@@ -11,7 +11,7 @@ import { put, range } from './operations.ts';
 import { WatchStream } from './watch-stream.ts';
 import { allKeys, asRoot } from './workload.ts';
 
-/** How often a client begins a round of calls. */
+/** The interval at which a client repeats its put, watch check and read. */
 const roundMs = 1000;
 
 /** The clients at one member. */
@@ -41,7 +41,9 @@ export class SteadyClients {
   }
 
   /**
-   * Requires a call to succeed in time, and returns its response. @param loadMs extra time for large values ahead of it
+   * Returns an RPC's response, and fails the run if the RPC fails or exceeds the time limit.
+   *
+   * @param loadMs extra time allowed for large values that are queued ahead of the request
    */
   async expectSuccess<Response>(
     what: string,
@@ -55,20 +57,20 @@ export class SteadyClients {
     return answer;
   }
 
-  /** Resolves to the revision of the put. */
+  /** Puts a key within the time limit, and resolves to the resulting revision. */
   async put(key: string, value: string, loadMs: number): Promise<number> {
     const call = this.root.write(put(putRequest.create({ key, value })));
     return (await this.expectSuccess('a put', loadMs, call))?.header?.revision ?? 0;
   }
 
-  /** Resolves when the watch has the event of a revision. */
+  /** Waits until the watch has received the event of the given revision, and fails the run if that takes too long. */
   awaitEvent(revision: number, loadMs: number): Promise<void> {
     const { world } = this.#context;
     const seen = world.when(() => this.#watch.hasSeen(revision));
     return world.within(`an event at ${this.#name}`, this.#responseLimitMs + loadMs, seen);
   }
 
-  /** Puts, reads and watches until `stop`. A leader's reads never wait for large values. */
+  /** Repeats a put, a watch check and a read until `stop`. Reads on the leader get no extra time for large values. */
   keepWorking(loadMs: number, isLeader: boolean): void {
     const key = `small/${this.#name}`;
     const read = range(rangeRequest.create({ key }));
@@ -79,13 +81,13 @@ export class SteadyClients {
   }
 
   /**
-   * Resolves when a lease is granted, and renews it until `stop`. Renewals never wait for large values. Each renewal
-   * completes before the previous TTL runs out, so `LeaseCalls` fails the run if the lease expires.
+   * Grants a lease, and keeps renewing it in the background until `stop`. Renewals get no extra time for large values.
+   * Each renewal completes before the previous TTL runs out, so `LeaseCalls` fails the run if the lease expires.
    */
   async keepLease(leases: LeaseCalls, id: bigint, isLong: boolean): Promise<void> {
     const ttl = Math.max(2, Math.ceil((2 * this.#responseLimitMs) / 1000));
     await this.expectSuccess('a grant', 0, leases.grant(this.root, id, isLong ? 600 : ttl));
-    // The renewal of a long lease waits for the log, but for a second or two round trips at most.
+    // Allow extra time for renewing a long lease, which waits up to a second or two round trips for a log commit.
     const loggingMs = isLong ? 1000 + this.#responseLimitMs : 0;
     // etcd's clients renew after a third of the TTL.
     this.#repeat((1000 * ttl) / 3, () =>

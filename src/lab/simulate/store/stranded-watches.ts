@@ -11,12 +11,14 @@ import { WatchStream } from './watch-stream.ts';
 
 const key = 'stranded';
 
-/** How soon a watch must have its events, or have ended, once its member has caught up. */
+/** After the follower has caught up, its active watch must receive all events or be cancelled within this time. */
 const limitMs = 3000;
 
 /**
- * @param clients the first two have connections of their own to the follower
- * @param cutOff returns a function that ends the follower's partition
+ * Checks that a stalled watch does not block another watch on the same follower.
+ *
+ * @param clients `stalled` and `reader` have separate connections to the follower, and `writer` uses the leader
+ * @param cutOff isolates the follower, and returns a function that heals the partition
  */
 export async function strandWatches(
   [stalled, reader, writer]: readonly [Client, Client, Client],
@@ -36,7 +38,7 @@ export async function strandWatches(
   await writeAndCompact(reader);
   const reconnect = cutOff();
   await writeAndCompact(writer);
-  // The connections break, and lose what they have not delivered. After 3 s, the follower would end its watches.
+  // Wait until the peer connections break and drop their data, but less than the 3 s after which watches are cancelled.
   await world.sleep(2000);
   reconnect();
   const { error } = await reader.read(range(rangeRequest.create({ key })));

@@ -1,4 +1,4 @@
-/** Randomizes the thresholds of a member, as FoundationDB's simulator randomizes its knobs. */
+/** Randomizes a member's thresholds (internal limits such as cache and batch sizes), like FoundationDB's knobs. */
 
 import type { ThresholdName, Thresholds } from '../../../store/tuning/thresholds.ts';
 import { Rng } from './rng.ts';
@@ -7,7 +7,7 @@ export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 
 type Range = readonly [min: number, max: number];
 
-/** Null marks a threshold that is not drawn, because only sockets, flags and backups use it. */
+/** The range of each threshold. Null means that it is not randomized, as only sockets, flags or backups use it. */
 const ranges: { readonly [name in ThresholdName]: Range | null } = {
   budgetBytes: null,
   peerBytes: null,
@@ -66,7 +66,7 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   groupWatches: [1, 4],
   groupEvents: [1, 50],
   keptHistoryMs: [100, 30_000],
-  // A renewal must be answered within half of this time.
+  // This cannot be much shorter, because a lease renewal must be answered within half of this time.
   longLeaseMs: [2000, 3500],
   expiredLeases: [1, 3],
   askedLeases: [1, 3],
@@ -82,10 +82,10 @@ export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as Thre
 /** The thresholds that must be equal on all members of a cluster. */
 const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
 
-/** These are drawn from a generator of their own, so that they do not change the plans of recorded seeds. */
+/** Thresholds that use a separate random generator, so that they do not change the plans of existing test seeds. */
 const overloadNames: readonly ThresholdName[] = ['applyDelayMs', 'longReads', 'liveEvents'];
 
-/** With the defaults of these thresholds, a run would spend its time filling megabytes with zeros. */
+/** Thresholds that are always scaled down, because with their defaults a run would mostly be zero-filling megabytes. */
 export const alwaysDrawn: readonly ThresholdName[] = [
   'segmentBytes',
   'memtableBytes',
@@ -93,7 +93,7 @@ export const alwaysDrawn: readonly ThresholdName[] = [
   'leastFileBytes',
 ];
 
-/** A seed that draws a network keeps these defaults, because the rules for networks depend on them. */
+/** Thresholds that keep their defaults in slow-network runs, because the checks of those runs rely on the defaults. */
 const keptForNetworks: readonly ThresholdName[] = [
   // Small memory pools would reject large values and leases.
   'callsBytes',
@@ -101,18 +101,18 @@ const keptForNetworks: readonly ThresholdName[] = [
   'answersBytes',
   'revisionBytes',
   'leasesBytes',
-  // Small values cause retransmissions: a follower drops entries that do not fit, and forwards a command again if its
-  // result was not sent.
+  // Lowering these limits would cause retransmissions: a follower drops entries that do not fit in its log, and
+  // forwards a command again if the result was too large to be sent.
   'logBytes',
   'sentResultBytes',
-  // Each snapshot chunk takes a round trip.
+  // Small snapshot chunks would be too slow, because each chunk takes a round trip.
   'snapshotChunkBytes',
-  // The random ranges are too short for high-latency links.
+  // The randomized values of these two timeouts would be too short for high-latency links.
   'applyDelayMs',
   'longLeaseMs',
 ];
 
-/** The thresholds of each member of a cluster. Those that are left out keep their defaults. */
+/** Chooses random thresholds for each member. Thresholds that are absent from the result keep their defaults. */
 export function drawThresholds(
   rng: Rng,
   memberCount: number,
@@ -122,7 +122,7 @@ export function drawThresholds(
   }: { hasNetwork?: boolean; hasSmallDisks?: boolean } = {},
 ): readonly DrawnThresholds[] {
   const draw = (rng: Rng, names: readonly ThresholdName[]): DrawnThresholds => {
-    // The defaults are made for larger disks.
+    // With small disks, randomize every threshold, because the defaults assume much larger disks.
     const share = hasSmallDisks ? 1 : rng.pick([0.3, 0.7, 1]);
     const chosen = names
       .filter((name) => !hasNetwork || !keptForNetworks.includes(name))

@@ -1,4 +1,4 @@
-/** Transient faults. recovery.ts tests a cluster with them. */
+/** Defines the temporary faults, such as a slow or full disk, from which recovery.ts expects a cluster to recover. */
 
 import type { BackgroundIoFault } from './background-io-faults.ts';
 import type { Machine } from './machine.ts';

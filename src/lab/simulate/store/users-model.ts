@@ -5,9 +5,9 @@ import type { ApiErrorName } from '../../../store/api/errors.ts';
 
 export interface Users {
   readonly isEnabled: boolean;
-  /** The number of changes, as `AuthStatus` reports it. */
+  /** The auth revision that `AuthStatus` reports, which increases with each change to users or roles. */
   readonly revision: number;
-  /** The roles of each user, and the revision that has set the password. */
+  /** Each user's roles, and the auth revision at which the user's password was last set. */
   readonly users: ReadonlyMap<
     string,
     { readonly roles: readonly string[]; readonly since: number }
@@ -25,7 +25,7 @@ export interface UsersChange {
   readonly permission: PermissionMessage;
 }
 
-/** The users after a change, or why it is refused. */
+/** Applies an Auth request to the model. Returns the new users and roles, or the name of the expected error. */
 export function changeUsers(before: Users, change: UsersChange): Users | ApiErrorName {
   const { method, user: name, role, permission } = change;
   const [users, roles] = [new Map(before.users), new Map(before.roles)];
@@ -103,7 +103,10 @@ const beyond = '\u0100';
 const endOf = (key: string, rangeEnd: string): string =>
   rangeEnd === '\0' ? beyond : rangeEnd || `${key}\0`;
 
-/** A range is permitted if permissions cover its first key, and every key in it at which a permission ends. */
+/**
+ * Whether the user may access a key range. It is enough to check the range's first key and each point at which a
+ * permission ends, because a gap in the permissions can start only there.
+ */
 export function isAllowed(state: Users, name: string, { key, rangeEnd, isWrite }: Need): boolean {
   if (isRoot(state, name)) return true;
   const granted = (state.users.get(name)?.roles ?? [])

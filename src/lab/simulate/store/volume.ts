@@ -1,6 +1,6 @@
 /**
- * The file system of a machine, which outlives its processes. Each folder is a simulated disk of its own, so that a
- * sync of one makes nothing durable in another. All share one capacity.
+ * The file system of a simulated host, which survives process restarts. Each directory is a separate `SimulatedDisk`,
+ * so that syncing one directory does not make another durable. All directories share the volume's capacity.
  */
 
 import { basename, dirname, join } from 'node:path';
@@ -14,14 +14,14 @@ import { SimulatedDisk, type SimulatedDiskOptions } from '../../ground/disk/simu
 import { SimulatedFile } from '../../ground/disk/simulated-file.ts';
 import { NodeClock } from '../../ground/time/node-clock.ts';
 
-/** The capacity of a disk that no run can fill. */
+/** The default capacity, which is so large that no simulation can fill it. */
 const hugeBytes = 2 ** 41;
 
 const isWithin = (path: string, folder: string): boolean => `${path}/`.startsWith(`${folder}/`);
 
 export class Volume {
   readonly dataDir: string;
-  /** Syncs and the reads of tables wait while this clock is paused. */
+  /** The disk's clock. Pausing it freezes all fsyncs and SSTable reads. */
   readonly clock: NodeClock;
   /** The chance that a read fails. */
   readFailure = 0;
@@ -30,19 +30,19 @@ export class Volume {
   /** Whether a write or a sync has failed since the process started. Lack of space does not count. */
   hasFailedWrite = false;
   capacityBytes: number = hugeBytes;
-  /** Whether the volume is below the size for which docs/store/disk-space.md gives all guarantees. */
+  /** Whether the volume is smaller than the minimum supported size in docs/store/disk-space.md. */
   isTiny = false;
   /** When the volume last returned ENOSPC although it reported free space. */
   unexpectedEnospcMs: number = Number.NEGATIVE_INFINITY;
-  /** Until when another program has filled the volume. */
+  /** The time at which a simulated other program stopped filling the volume. Infinity while it still does. */
   filledUntilMs: number = Number.NEGATIVE_INFINITY;
-  /** Whether the other program uses up a quota, which the file system does not report. */
+  /** Whether `fill` simulates an exhausted disk quota, so that writes fail although free space is reported. */
   #isHidden = false;
   readonly #now: () => number;
   #options: SimulatedDiskOptions;
   /**
-   * While another program fills the disk: the bytes left for the member's files, or 'nothing' if it takes all freed
-   * space.
+   * The space that `fill` leaves for the member's files, or null if the disk is not being filled. With 'nothing', the
+   * other program also takes any space that the member frees.
    */
   #left: number | 'nothing' | null = null;
   /** The folders by path. */
@@ -84,7 +84,7 @@ export class Volume {
   get freeBytes(): number {
     const limitBytes = this.#left ?? this.capacityBytes;
     if (limitBytes === 'nothing') return 0;
-    // Counting would slow down each write.
+    // On an unlimited volume, skip adding up the file sizes, which would slow down every write.
     return limitBytes === hugeBytes ? hugeBytes : Math.max(0, limitBytes - this.usedBytes);
   }
 
@@ -92,7 +92,7 @@ export class Volume {
     return this.#isHidden ? this.capacityBytes - this.usedBytes : this.freeBytes;
   }
 
-  /** The free bytes and the reserve. */
+  /** The free space, plus the space that the member has reserved for emergencies. */
   get writableBytes(): number {
     return (
       this.freeBytes + (this.#folders.get(join(this.dataDir, reserveDirectory))?.usedBytes ?? 0)
@@ -151,7 +151,7 @@ export class Volume {
     return () => void this.failReads(0);
   }
 
-  /** @param diskMs the mean time of a sync */
+  /** Sets the mean fsync duration to `diskMs`. Returns a function that restores the previous value. */
   slowDown(diskMs: number): () => void {
     const { faults } = this.#options;
     this.#options = { ...this.#options, faults: { ...faults, diskMs } };
@@ -160,7 +160,7 @@ export class Volume {
   }
 
   freeze(): () => void {
-    // A sync that takes no time would not wait for the paused clock.
+    // Give fsyncs a nonzero duration, because instant ones would not be blocked by pausing the clock.
     const speedUp = this.slowDown(1);
     this.clock.pause();
     return () => {
@@ -169,7 +169,7 @@ export class Volume {
     };
   }
 
-  /** Creates the folder if it is missing. */
+  /** Returns the simulated disk that holds a directory, creating the directory if necessary. */
   folder(path: string): SimulatedDisk {
     const disk = this.#folders.get(path) ?? new SimulatedDisk(this.#options);
     this.#folders.set(path, disk);
@@ -191,9 +191,10 @@ export class Volume {
     return [...this.#folders.keys()].filter((path) => isWithin(path, folder));
   }
 
-  // The next three operations are durable at once. A crash that undoes one of them is like a crash before it.
+  // `replace`, `rename` and `remove` are durable immediately. This loses no coverage, because a crash that undoes such
+  // an operation is equivalent to a crash just before it.
 
-  /** @throws Error when the disk is full or fails */
+  /** Atomically replaces a file's contents. @throws Error if the disk is full or the write fails */
   replace(path: string, data: Uint8Array): void {
     const file = new SimulatedFile();
     const { failure } = this.folder(dirname(path)).admit(file, data.length, 0);
@@ -229,15 +230,15 @@ export class Volume {
     this.hasFailedRead = false;
     this.hasFailedWrite = false;
     for (const disk of this.#folders.values()) {
-      // A file system reuses blocks only once their release is durable. Otherwise deleted files could reappear and not
-      // fit.
+      // Make deletions durable first, or deleted files could reappear and exceed the capacity. A real file system also
+      // reuses blocks only after their release is durable.
       if (this.isLimited) disk.syncNames(disk.nameChanges);
       if (isPowerCut) disk.crash();
       else disk.kill();
     }
   }
 
-  /** Ends the failures of writes and syncs. */
+  /** Stops injecting write and fsync failures. */
   repair(): void {
     for (const disk of this.#folders.values()) disk.faults = this.#options.faults;
   }

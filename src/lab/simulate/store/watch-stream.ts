@@ -1,4 +1,6 @@
-/** A client's stream of watches. The checker of `test -w store` compares their events with those of the model. */
+/**
+ * A client's Watch stream. Its events are compared with the model's, using the checker of `raftwright test -w store`.
+ */
 
 import { codes } from '../../../rpc/grpc/status.ts';
 import {
@@ -41,7 +43,7 @@ const watching = { method: 'Watch/Watch', text: 'Watch' };
 export class WatchStream {
   readonly client: Client;
   readonly #call: Sender;
-  /** The requests that have no answer yet, the oldest first. */
+  /** The watch creation requests that the member has not answered yet, oldest first. */
   readonly #pendingRequests: WatchCreateRequest[];
   readonly #watches = new Map<number, Watch>();
   readonly #firstMoment: number;
@@ -64,12 +66,12 @@ export class WatchStream {
   /** Whether each watch is known to have all events up to a revision. */
   hasAllUntil(revision: number): boolean {
     const watches = [...this.#watches.values()];
-    // A member sends no progress notification while one watch of the stream begins in the future.
+    // Do not wait if any watch starts at a future revision, because the stream then gets no progress notifications.
     if (!this.isOpen || watches.some(({ from }) => from > revision + 1)) return true;
     return this.#pendingRequests.length === 0 && watches.every(({ until }) => until >= revision);
   }
 
-  /** Whether each watch has got the events of a revision, or later ones. */
+  /** Whether every watch on this stream has received an event at or after the given revision. */
   hasSeen(revision: number): boolean {
     const isThere = ({ seen }: Watch): boolean => (seen.at(-1)?.revision ?? 0) >= revision;
     return this.#pendingRequests.length === 0 && [...this.#watches.values()].every(isThere);
@@ -97,7 +99,7 @@ export class WatchStream {
   #receive(response: WatchResponse): void {
     const { created, canceled, events, compactRevision } = response;
     const [id, revision] = [Number(response.watchId), response.header?.revision ?? 0];
-    // Events may come from an earlier state. As in etcd, the end of a watch that was compacted has no revision.
+    // An event message may carry an old revision in its header. As in etcd, a cancellation due to compaction has none.
     const states = this.client.statesFrom(created || canceled ? this.#firstMoment : 0);
     if (compactRevision === 0) this.client.checkHeader(watching, response, states);
     if (created) return this.#begin(id, revision, response);
@@ -173,7 +175,7 @@ export class WatchStream {
     };
   }
 
-  /** @param until the revision of a progress notification, up to which the watch must have all events */
+  /** Compares a watch's events with the model. If `until` is given, no event up to that revision may be missing. */
   #check(watch: Watch, until?: number): void {
     const { events, timeline } = this.client.context.modelHistory.model;
     const { name, request, from, seen } = watch;

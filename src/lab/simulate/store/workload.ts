@@ -29,7 +29,7 @@ import type { Reached } from './world.ts';
 const userNames = ['root', 'ann', 'bob'];
 const roleNames = ['root', 'ann', 'bob', 'shared'];
 
-/** The modes that mark the start of background work. */
+/** The coverage points that indicate that a member has started background work. */
 const backgroundModes: readonly Reached[] = [
   'tables are purged',
   'a command waits between steps',
@@ -58,11 +58,11 @@ export class Workload {
   readonly leases: LeaseCalls;
   readonly locks: LockCalls;
   streams: WatchStream[] = [];
-  /** How many steps are filling the disks. */
+  /** The number of running `flood` steps, which write until a disk is full. */
   floods = 0;
   readonly #context: RunContext;
   readonly #cluster: Cluster;
-  /** The open connections to each process. Some of their clients read slowly. */
+  /** The open client connections to each member process. The first connection of each reads slowly. */
   readonly #connections = new WeakMap<MemberProcess, Connection[]>();
   readonly #tokens = new Map<string, string>();
   #isSpareAsked = false;
@@ -222,7 +222,7 @@ export class Workload {
     }
   }
 
-  /** Grants a lease. Some clients renew it just as it expires. Others renew early, and then transfer leadership. */
+  /** Grants a lease. Then it may renew the lease just as it expires, or renew it early and transfer leadership. */
   async #grant(stepContext: StepContext): Promise<void> {
     const { rng, requests, client, root } = stepContext;
     const { world } = this.#context;
@@ -233,7 +233,7 @@ export class Workload {
     const renew = (): void => void (client.connection.isOpen && this.leases.renew(client, id));
     if (!rng.chance(0.4)) return void world.clock.after(1000 * ttl + rng.below(250), renew);
     if (ttl < 3) return;
-    // The leader does not log this renewal of a long lease, because it comes soon after the grant.
+    // Renew so soon after the grant that the leader does not write the renewal to the log, then change the leader.
     world.clock.after(900, renew);
     world.clock.after(1000, () => {
       if (root.connection.isOpen && !world.isWorkloadOver) void this.#moveLeader(stepContext);
@@ -301,7 +301,7 @@ export class Workload {
 async function keepWriting({ rng, requests, root }: StepContext): Promise<void> {
   for (let left = rng.between(5, 30); left > 0 && root.connection.isOpen; left--) {
     const { error } = await root.write(operations.put(requests.put()));
-    // Without a majority, each call takes seconds, and the audit waits for the last.
+    // Give up after the workload phase: without a quorum, each put takes seconds, which would delay the final checks.
     if (error && root.context.world.isWorkloadOver) return;
   }
 }
@@ -328,7 +328,7 @@ async function flood(stepContext: StepContext, capacityBytes: number): Promise<v
   let count = 0;
   const write = async (): Promise<void> => {
     while (count < 4000 && root.connection.isOpen && !world.isWorkloadOver) {
-      // Small pairs alone would take long to fill a disk.
+      // Switch to large values after 1000 keys, because small ones would take too long to fill a disk.
       const pairBytes = count < 1000 ? drawnBytes : maxBytes;
       const perWrite = Math.max(1, Math.min(100, Math.floor(maxBytes / (pairBytes + 40))));
       const keys = rng.some(
@@ -345,7 +345,7 @@ async function flood(stepContext: StepContext, capacityBytes: number): Promise<v
   if (rng.chance(0.5) && !world.isWorkloadOver) await clearAndWrite(stepContext);
 }
 
-/** Frees most of the space while puts go on. */
+/** Deletes all keys or a random range, and then compacts, usually with concurrent puts. */
 async function clearAndWrite(stepContext: StepContext): Promise<unknown> {
   const { rng, requests, root } = stepContext;
   await root.write(

@@ -71,7 +71,7 @@ export class World {
   readonly trace: string[] = [];
   /** How often each mode (a coverage point for a rare code path) was reached. */
   readonly reached: Map<Reached, number> = new Map();
-  /** How often each exemption was used. */
+  /** How often a check was waived, for each exemption in exemptions.ts. */
   readonly excused: Map<Exemption, number> = new Map();
   /** The first rule that was broken. */
   violation: Violation | null = null;
@@ -79,7 +79,7 @@ export class World {
   isWorkloadOver = false;
 
   #firstDayMs = Date.UTC(2026, 0);
-  /** The action to run when each mode is next reached. */
+  /** For each coverage point, an action to run the next time it is reached. */
   readonly #onReach = new Map<Reached, () => void>();
 
   /** The wall-clock time, in milliseconds since the Unix epoch. */
@@ -93,7 +93,9 @@ export class World {
     this.#firstDayMs += dayMs;
   }
 
-  /** Calls `action` right after a mode is next reached. Replaces an earlier action for that mode. */
+  /**
+   * Schedules `action` for the next time a coverage point is reached, replacing any action already scheduled for it.
+   */
   onNextReach(mode: Reached, action: () => void): void {
     this.#onReach.set(mode, action);
   }
@@ -120,7 +122,7 @@ export class World {
     this.clock.after(0, action);
   }
 
-  /** Counts the use of an exemption. */
+  /** Records that a check was waived under the given exemption. Returns true, for use in conditions. */
   excuse(exemption: Exemption): true {
     this.excused.set(exemption, (this.excused.get(exemption) ?? 0) + 1);
     return true;
@@ -145,12 +147,12 @@ export class World {
     }
   }
 
-  /** Resolves when `until` has let this much time pass. */
+  /** Resolves after `ms` of virtual time. It does not advance the clock, so a call to `until` must be running. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => void this.clock.after(ms, resolve));
   }
 
-  /** Resolves soon after a condition holds. */
+  /** Polls a condition every 10 ms of virtual time, and resolves once it holds. */
   async when(isMet: () => boolean): Promise<void> {
     while (!isMet()) await this.sleep(10);
   }
@@ -168,8 +170,8 @@ export class World {
 }
 
 /**
- * Resolves when all settled promises have run their reactions. It does not return to the event loop, so no real timer,
- * file or garbage collection can have an effect on a run.
+ * Resolves when all pending promise callbacks have run. It does not return to the event loop, so real timers, file I/O
+ * and garbage collection cannot affect a run.
  */
 const reactions = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
 

@@ -9,7 +9,7 @@ import { ensure } from '../script-error.ts';
 import type { Words } from '../words.ts';
 import type { World } from '../world.ts';
 
-/** `first` and `last` select one of the messages, in the order of sending. */
+/** Parses a message pattern and returns the matching in-flight messages, or only the `first` or `last` one sent. */
 function takeMessages(world: World, words: Words): readonly Message<Command>[] {
   const isFirst = words.skip('first');
   const isLast = !isFirst && words.skip('last');
@@ -39,7 +39,7 @@ function between(
   );
 }
 
-/** `NODE NODE...` means both directions, `from NODE to NODE...` one direction. */
+/** Parses a list of links: `NODE NODE...` selects both directions, and `from NODE to NODE...` only one. */
 function takeLinks(world: World, words: Words): [string, string][] {
   const isOneWay = words.skip('from');
   const from = takeNode(world, words).id;

@@ -1,8 +1,8 @@
 /**
  * Shortcuts that make a node candidate or leader. They print only the outcome.
  *
- * Time passes for the other voters until they no longer hear from a leader. Their own campaign
- * messages are dropped, and so are messages to nodes that are not among the given voters.
+ * Each command ticks the chosen voters until their contact with the current leader expires. It drops the vote requests
+ * that those voters send meanwhile, and the candidate's vote requests to all other nodes.
  */
 
 import type { Message } from '../../../../raft/index.ts';
@@ -52,7 +52,7 @@ function dropMessages(world: World, isSelected: MessageTest): void {
   for (const message of world.network.flying.filter(isSelected)) world.network.remove(message);
 }
 
-/** Delivers these kinds of messages between the node and its voters, and drops the rest of them. */
+/** Delivers the candidate's messages of the given kinds to and from the chosen voters. Drops those for other nodes. */
 function deliverKinds(world: World, campaign: Campaign, kinds: readonly string[]): void {
   const { node, isAmongThem } = campaign;
   const isSelected: MessageTest = ({ kind, from, to }) =>
@@ -61,7 +61,7 @@ function deliverKinds(world: World, campaign: Campaign, kinds: readonly string[]
   dropMessages(world, isSelected);
 }
 
-/** A pre-candidate in probe mode asks one voter at a time. Ticks it until it asks a voter that responds. */
+/** Ticks a pre-candidate that is probing (asking one voter at a time) until it reaches a voter that responds. */
 function finishProbing(world: World, campaign: Campaign): void {
   const { node } = campaign;
   const { memberships, settings } = node.raft.view;
@@ -75,7 +75,7 @@ function finishProbing(world: World, campaign: Campaign): void {
   }
 }
 
-/** A node with an old term learns the new one from refusals, and tries again. */
+/** The maximum number of campaigns per command. A node with a stale term must retry after learning the current term. */
 const maxAttempts = 5;
 
 function becomeCandidate(world: World, campaign: Campaign): void {

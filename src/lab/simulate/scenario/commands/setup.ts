@@ -16,7 +16,7 @@ function parseValue(name: string, value: string): unknown {
   return range;
 }
 
-/** `priority=3`, `electionTimeoutTicks=10..20`, `leaseReads=true`: any setting of the core. */
+/** Parses Raft settings such as `priority=3`, `electionTimeoutTicks=10..20` and `leaseReads=true`. */
 function parseSettings(words: readonly string[], base: Settings): Settings {
   const settings: { [name: string]: unknown } = { ...base };
   for (const word of words) {

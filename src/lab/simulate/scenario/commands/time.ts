@@ -26,7 +26,7 @@ export function timeOut(node: ScenarioNode): void {
   ensure(false, `${node.id} does not time out`);
 }
 
-/** @param fault the error when the condition never holds */
+/** Ticks the node until `holds` returns true. If that never happens, throws an error with the text `fault`. */
 export function tickUntil(node: ScenarioNode, holds: () => boolean, fault: string): void {
   for (let ticks = 0; !holds(); ticks++) {
     ensure(ticks < maxLoopIterations, `${node.id} ${fault}`);
@@ -34,7 +34,7 @@ export function tickUntil(node: ScenarioNode, holds: () => boolean, fault: strin
   }
 }
 
-/** Ticks a leader until it sends to all other nodes. */
+/** Ticks a leader until it broadcasts a heartbeat or steps down. */
 function tickUntilHeartbeat(node: ScenarioNode): void {
   const before = roundOf(node);
   tickUntil(

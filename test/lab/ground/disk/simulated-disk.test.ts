@@ -60,7 +60,7 @@ test('a simulated disk keeps synced data across a crash, and loses unsynced data
   assert.equal(await textOf(disk, 'log'), 'abc');
 });
 
-test('data is durable once persist completes, and may be durable earlier', async () => {
+test('data on a simulated disk is durable once persist() completes, and may be durable earlier', async () => {
   const { disk, clock } = create({ diskMs: 10 });
   const mounted = mountDisk(disk);
   const opened = mounted.open('log');
@@ -77,7 +77,7 @@ test('data is durable once persist completes, and may be durable earlier', async
   assert.equal(await textOf(disk, 'log'), 'abc');
 });
 
-test('a crash during a write may keep a prefix of any length', async () => {
+test('after a crash during a write, a simulated disk may hold any prefix of the written data', async () => {
   for (let count = 0; count <= 5; count++) {
     const { disk } = create();
     const file = await durableFile(mountDisk(disk), 'log', '.....');
@@ -88,7 +88,7 @@ test('a crash during a write may keep a prefix of any length', async () => {
   }
 });
 
-test('a crash may keep any subset of unsynced sectors, each in one of its versions', async () => {
+test('after a crash, each unsynced sector of a simulated disk may independently hold old or new data', async () => {
   const { disk } = create();
   const file = await durableFile(mountDisk(disk), 'log', '.'.repeat(1536));
   await file.write(bytes('a'.repeat(1536)), 0);
@@ -186,7 +186,7 @@ test('a full disk fails a write after storing part or none of it, but allows ove
   assert.deepEqual([...texts].sort(), ['abcd', 'abcde', 'abcdef']);
 });
 
-test('a failed write may be partially applied', async () => {
+test('a failed write to a simulated disk may still store part of its data', async () => {
   const texts = new Set<string | null>();
   for (let seed = 1; seed <= 40; seed++) {
     const { disk } = create({}, seed);
@@ -233,7 +233,7 @@ test('a successful directory sync does not make the changes of an earlier failed
   assert.equal(found.size, 2);
 });
 
-test('bit rot flips one bit, and only in an eligible file', async () => {
+test('simulated bit rot flips exactly one bit, in a file that the filter accepts', async () => {
   const { disk } = create();
   const mounted = mountDisk(disk);
   await durableFile(mounted, 'log', 'abcd');
@@ -300,7 +300,7 @@ test('a copy of a simulated disk has the same contents, and is independent of th
   assert.equal(await textOf(disk, 'wal'), 'abcdef');
 });
 
-test('unsynced data survives a process kill', async () => {
+test('unsynced data on a simulated disk survives when only the process is killed', async () => {
   const { disk } = create();
   const mounted = mountDisk(disk);
   const file = await durableFile(mounted, 'log', 'abc');

@@ -48,7 +48,7 @@ test('the latest leader is isolated until another node is elected, however long 
   assert.deepEqual(actions, ['n1 | n0 n2', 'heal', 'start next', 'cancel next']);
 });
 
-test('nodes that report no roles still get the faults that follow the leader isolation', async () => {
+test('leader isolation is skipped, and the other faults start, if nodes do not report their roles', async () => {
   const { clock, actions } = start(null);
   await clock.advance(60_000);
   assert.deepEqual(actions, ['start next']);

@@ -82,7 +82,7 @@ const turns: [kind: FaultKind, begin: FaultEvent['f'], end: FaultEvent['f']][] =
 ];
 
 for (const [kind, begin, end] of turns) {
-  test(`the nemesis alternates ${begin} and ${end}, with random delays around the interval`, async () => {
+  test(`the nemesis alternates ${begin} and ${end} events, one fault interval apart on average`, async () => {
     const { events } = await run([kind]);
     events.forEach(({ f }, position) => {
       assert.equal(f, position % 2 === 0 ? begin : end);
@@ -111,7 +111,7 @@ test('the schedule of each fault kind is independent of the other kinds', async 
       events.filter(({ f }) => f === begin || f === end).map(({ f, atMs }) => `${f} ${atMs}`);
     const own = timesOf(alone.events);
     const withOthers = timesOf(together.events);
-    // A node that is down cannot be paused: such a pause is left out, but none is added or moved.
+    // Enabling kills may remove pauses, because a killed node cannot be paused, but must not add or move any.
     assert.ok(withOthers.every((event) => own.includes(event)));
     assert.ok(withOthers.length > 0.8 * own.length, `${withOthers.length} of ${own.length}`);
   }
@@ -129,7 +129,7 @@ test('faults target one node, a minority, a majority or all, and eventually hit 
   }
 });
 
-test('a fault targets at least one node, and a majority target is a majority, in any cluster size', () => {
+test('in any cluster size, a fault hits at least one node, and the "majority" target hits more than half', () => {
   for (const [size, minority, majority] of [
     [1, 1, 1],
     [2, 1, 2],
@@ -145,7 +145,7 @@ test('a fault targets at least one node, and a majority target is a majority, in
   }
 });
 
-test('kills and pauses overlap, and a killed node is no longer paused', async () => {
+test('kill and pause faults can overlap, and killing a paused node ends its pause', async () => {
   const { events } = await run(['kill', 'pause']);
   const down = new Set<string>();
   const paused = new Set<string>();

@@ -38,7 +38,7 @@ test('partition shapes split clusters of three to nine nodes into groups of the 
   }
 });
 
-test('in a majorities ring, each node receives from a different majority', () => {
+test('in a majorities-ring partition, each node receives messages from a different majority', () => {
   for (const size of [3, 5, 7, 9]) {
     const nodes = names(size);
     for (let seed = 0; seed < 20; seed++) {
@@ -76,7 +76,7 @@ test('the partitioned nodes differ between seeds, and repeat for the same seed',
   assert.equal(draw(7), draw(7));
 });
 
-test('a partition is described in a few words', () => {
+test('describeGrudge summarizes a partition by its groups, or by which nodes can reach each other', () => {
   const nodes = names(3);
   const cut = new Map([
     ['n0', new Set(['n1', 'n2'])],

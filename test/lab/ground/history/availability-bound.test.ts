@@ -56,7 +56,7 @@ function judge({
 const attainability = (told: Told): string[] => judge(told).map((each) => each.attainability);
 const bound = (told: Told): AvailabilityBound => availabilityBound(judge(told));
 
-/** For each receiver the senders that it does not hear. */
+/** Creates a partition event from the senders that each receiver is cut off from. */
 function cut(deaf: { readonly [receiver: string]: readonly string[] }): FaultEvent {
   const grudge: Grudge = new Map(
     Object.entries(deaf).map(([receiver, senders]) => [receiver, new Set(senders)]),
@@ -72,7 +72,7 @@ const resume = (...nodes: string[]): FaultEvent => ({ f: 'resume', nodes });
 /** The only working links are n0 → n1, n1 → n2 and n2 → n0. */
 const oneWayRing = cut({ n0: ['n1'], n1: ['n2'], n2: ['n0'] });
 
-test('availability bound: all requests are attainable without faults', () => {
+test('without faults, the availability analysis counts every request as answerable', () => {
   assert.deepEqual(
     attainability({
       faults: [],
@@ -86,7 +86,7 @@ test('availability bound: all requests are attainable without faults', () => {
   );
 });
 
-test('availability bound: the nodes of a one-way ring reach each other by relaying', () => {
+test('requests in a one-way ring partition count as answerable, because nodes could relay messages', () => {
   const writes = [
     [10, 0],
     [10, 1],
@@ -99,7 +99,7 @@ test('availability bound: the nodes of a one-way ring reach each other by relayi
   ]);
 });
 
-test('availability bound: a request in a ring needs time for two round trips of three hops', () => {
+test('a request in a one-way ring counts as answerable only with time for two three-hop round trips', () => {
   const ringFor = (ms: number): string[] =>
     attainability({
       latencyMs: 20,
@@ -114,7 +114,7 @@ test('availability bound: a request in a ring needs time for two round trips of 
   assert.deepEqual(ringFor(120), ['attainable']);
 });
 
-test('availability bound: only the node that cannot send or cannot receive is unavailable', () => {
+test('if one node cannot send or cannot receive, only requests to that node count as unanswerable', () => {
   const writes = [
     [10, 0],
     [10, 1],
@@ -128,12 +128,12 @@ test('availability bound: only the node that cannot send or cannot receive is un
   assert.deepEqual(attainability({ faults: mute, writes }), others);
 });
 
-test('availability bound: a node may receive through one peer and send through another', () => {
+test('a request counts as answerable if its node can receive via one peer and send via another', () => {
   const faults = [[0, cut({ n0: ['n1'], n2: ['n0'] })]] as const;
   assert.deepEqual(attainability({ faults, writes: [[10, 0]] }), ['attainable']);
 });
 
-test('availability bound: relaying does not help the minority of a five-node cluster', () => {
+test('requests to the minority side of a five-node partition count as unanswerable, even with relaying', () => {
   const faults = [
     [0, cut({ n0: ['n2', 'n3', 'n4'], n1: ['n2', 'n3', 'n4'], n2: ['n0', 'n1'] })],
   ] as const;
@@ -150,7 +150,7 @@ test('availability bound: relaying does not help the minority of a five-node clu
   );
 });
 
-test('availability bound: requests are unattainable while a majority is down', () => {
+test('requests count as unanswerable while a majority of the nodes is down', () => {
   const faults = [
     [100, kill('n1', 'n2')],
     [1500, start('n1', 'n2')],
@@ -170,7 +170,7 @@ test('availability bound: requests are unattainable while a majority is down', (
   );
 });
 
-test('availability bound: a request that depends on a restarting node is uncertain', () => {
+test('a request counts as neither answerable nor unanswerable if its quorum needs a restarting node', () => {
   const faults = [
     [100, kill('n1', 'n2')],
     [1150, start('n1', 'n2')],
@@ -179,7 +179,7 @@ test('availability bound: a request that depends on a restarting node is uncerta
   assert.deepEqual(attainability({ faults, writes: [[200, 0]] }), ['uncertain']);
 });
 
-test('availability bound: a request is lost if its node is killed or down', () => {
+test('the availability analysis treats a request as lost if its node is killed or down', () => {
   const faults = [
     [100, kill('n0')],
     [200, start('n0')],
@@ -193,7 +193,7 @@ test('availability bound: a request is lost if its node is killed or down', () =
   assert.deepEqual(told(300), ['attainable']);
 });
 
-test('availability bound: requests stay attainable in a pause shorter than the client timeout', () => {
+test('requests count as answerable during a pause that is shorter than the client timeout', () => {
   const faults = [
     [100, pause('n0')],
     [900, resume('n0')],
@@ -210,7 +210,7 @@ test('availability bound: requests stay attainable in a pause shorter than the c
   );
 });
 
-test('availability bound: requests to a node paused beyond the client timeout are unattainable', () => {
+test('requests count as unanswerable if their node is paused for longer than the client timeout', () => {
   const faults = [
     [100, pause('n0')],
     [1900, resume('n0')],
@@ -227,7 +227,7 @@ test('availability bound: requests to a node paused beyond the client timeout ar
   );
 });
 
-test('availability bound: a partition must heal two round trips before the deadline', () => {
+test('a blocked request counts as answerable only if the partition heals two round trips before its deadline', () => {
   const healedAt = (ms: number): string[] =>
     attainability({
       latencyMs: 20,
@@ -242,7 +242,7 @@ test('availability bound: a partition must heal two round trips before the deadl
   assert.deepEqual(healedAt(1011), ['unattainable']);
 });
 
-test('availability bound: a request is not attainable if no majority stays connected long enough', () => {
+test('a request does not count as answerable if no majority stays connected for long enough', () => {
   const faults: [number, FaultEvent][] = [];
   for (let ms = 0; ms < 2000; ms += 80) {
     faults.push([ms, cut({ n0: ['n1'], n1: ['n0'] })], [ms + 40, cut({ n0: ['n2'], n2: ['n0'] })]);
@@ -251,7 +251,7 @@ test('availability bound: a request is not attainable if no majority stays conne
   assert.deepEqual(attainability({ latencyMs: 10, faults, writes: [[0, 0]] }), ['attainable']);
 });
 
-test('availability bound: a single node is its own majority', () => {
+test('the availability analysis treats the node of a single-node cluster as a majority', () => {
   const faults = [[500, pause('n0')]] as const;
   const writes = [
     [10, 0],
@@ -273,13 +273,13 @@ const answers: [what: string, isAnswer: boolean, completion: Completion][] = [
 ];
 
 for (const [what, isAnswer, completion] of answers) {
-  test(`availability bound: ${what} counts as ${isAnswer ? 'answered' : 'unanswered'}`, () => {
+  test(`the availability analysis counts ${what} as ${isAnswer ? 'answered' : 'unanswered'}`, () => {
     const { attainable, attained } = bound({ faults: [], writes: [[0, 0, [5, completion]]] });
     assert.deepEqual([attainable, attained], [1, isAnswer ? 1 : 0]);
   });
 }
 
-test('availability bound: the totals count answered requests, both attainable and unattainable', () => {
+test('availabilityBound totals answerable and unanswerable requests, and groups missed ones into bursts', () => {
   const faults = [
     [100, cut({ n0: ['n1', 'n2'] })],
     [1500, healed],
@@ -313,7 +313,7 @@ test('availability bound: the totals count answered requests, both attainable an
   assert.equal(bound({ faults: [], writes: [] }).attainedShare, 1);
 });
 
-test('availability bound: partitions do not affect a node that may answer locally', () => {
+test('requests to a partitioned node count as answerable if the workload needs no quorum', () => {
   const faults: Told['faults'] = [
     [0, cut({ n0: ['n1', 'n2'] })],
     [0, { f: 'pause', target: 'one', nodes: ['n1'] }],
@@ -331,7 +331,7 @@ test('availability bound: partitions do not affect a node that may answer locall
   assert.deepEqual(attainability(told), Array(4).fill('unattainable'), 'a majority is not there');
 });
 
-test('availability bound: partitions make no request unattainable if some may be answered locally', () => {
+test('requests to a partitioned node do not count as unanswerable if only some requests need a quorum', () => {
   const told: Told = {
     faults: [[0, cut({ n0: ['n1', 'n2'], n1: ['n0'], n2: ['n0'] })]],
     writes: [
@@ -344,9 +344,9 @@ test('availability bound: partitions make no request unattainable if some may be
   assert.deepEqual(attainability(told), ['unattainable', 'attainable']);
 });
 
-test('availability bound: any number of clients is assigned to nodes round-robin', () => {
+test('the availability analysis maps clients to nodes round-robin, for any number of clients', () => {
   const history = new History();
-  // Client 4 of five is bound to n1, and continues as process 9.
+  // With five clients, processes 4 and 9 are the same client, which sends its requests to n1.
   for (const process of [4, 9]) {
     history.invoke(process, process, write);
     history.complete(process + 1, process, write, timedOut);

@@ -50,7 +50,7 @@ test('run statistics include counts, latency quantiles, availability and message
   assert.equal(statistics.messages.serverMessagesPerOperation, 2);
 });
 
-test('a missing key or failed precondition counts as answered, by error code or name', () => {
+test('key-does-not-exist and precondition-failed errors count as answers, whether given by code or name', () => {
   const isAnswered = (error: Json): boolean | undefined => {
     const history = new History();
     history.invoke(1, 0, write);

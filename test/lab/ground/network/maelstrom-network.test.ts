@@ -99,7 +99,7 @@ test('partitions are checked when a message is dequeued, before its latency elap
   ]);
 });
 
-test('a partition has a direction, and clients are never cut off', async () => {
+test('a simulated partition can block a single direction, and never blocks client messages', async () => {
   const { clock, network, send, deliveries } = start();
   network.partition(new Map([['n1', new Set(['n0', 'n2'])]]));
   send('n0', 'n1', 'not heard');
@@ -162,7 +162,7 @@ test('messages in flight to a killed node do not reach its next incarnation befo
   );
   network.redeliver(kept);
   await clock.advance(0);
-  // The message that was next to arrive, and all beyond ten, are lost.
+  // The message that was already dequeued is lost, as are those beyond the buffer limit of ten.
   assert.deepEqual(
     deliveries.slice(1).map(({ type }) => type),
     Array.from({ length: 10 }, (_, number) => `m${number + 1}`),
@@ -170,7 +170,7 @@ test('messages in flight to a killed node do not reach its next incarnation befo
   assert.equal(events.filter((event) => event === 'lose').length, 3);
 });
 
-test('a partition also blocks the messages kept for a restarted node', async () => {
+test('a partition also blocks the messages that were buffered while their receiver was down', async () => {
   const { clock, network, send, deliveries } = start();
   network.takeDown('n1');
   send('n0', 'n1', 'cut off');
@@ -203,7 +203,7 @@ test('messages are dropped when the receiver cannot accept more', async () => {
   assert.deepEqual(events, ['send', 'receive', 'send', 'lose']);
 });
 
-test('messages between servers wait for a limited capacity, and those of clients do not', async () => {
+test('the network throughput limit delays messages between servers, but not client messages', async () => {
   const { clock, network, send, deliveries } = start();
   network.limit(10);
   send('n0', 'n1', 'first');

@@ -34,11 +34,11 @@ test('a write on a simulated link arrives after half a round trip plus its trans
   assert.deepEqual(arrivals(link, [[125_000, 125]]), [[1300, 1301]]);
 });
 
-test('a short write waits for two packets of another stream at most', () => {
+test('on a shared link, a short write is delayed by at most two packets of another stream', () => {
   assert.deepEqual(arrivals({ bitsPerSecond: 1e6 }, [[125_000], [125]]), [[1001], [24]]);
 });
 
-test('two streams share the bandwidth', () => {
+test('two streams on a simulated link share its bandwidth', () => {
   const [[one = 0] = [], other] = arrivals({ bitsPerSecond: 1e6 }, [[125_000], [250_000]]);
   assert.ok(Math.abs(one - 2000) < 20, `${one}`);
   assert.deepEqual(other, [3000]);
@@ -51,7 +51,7 @@ test('a lost packet blocks its stream until the TCP retransmission timeout', () 
   assert.deepEqual([...new Set(times)], [50, 350]);
 });
 
-test('a packet loss within a long write costs one round trip', () => {
+test('losing a packet in the middle of a long write delays the write by one round trip', () => {
   const link = { roundTripMs: 100, bitsPerSecond: 1e12, loss: 0.02 };
   assert.deepEqual(arrivals(link, [[300 * packetBytes]]), [[150]]);
 });

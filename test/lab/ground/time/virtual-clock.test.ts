@@ -73,7 +73,7 @@ test("a node's clock runs at its own rate", () => {
   assert.equal(fast.now(), 90);
 });
 
-test('a paused node clock runs overdue timers on resume, and each interval only once', () => {
+test('when a paused node clock resumes, overdue timers fire, and each repeating timer fires only once', () => {
   const clock = new VirtualClock();
   const paused = nodeClock(clock);
   const seen: string[] = [];

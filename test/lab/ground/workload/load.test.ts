@@ -34,7 +34,7 @@ async function startsEachSecond(conditions: Conditions): Promise<number[]> {
   const { rate, concurrency, answerMs, startMs = 0, beforeStartMs } = conditions;
   const virtual = new VirtualClock();
   let startingMs = 0;
-  // Node.js rounds up to whole milliseconds, and calls late.
+  // Imitate Node.js timers, which round delays up to whole milliseconds and fire late.
   const clock: Clock = {
     now: () => virtual.now() + startingMs,
     after: (ms, action) => virtual.after(Math.ceil(ms) + 1, action),
@@ -88,12 +88,12 @@ async function startsEachSecond(conditions: Conditions): Promise<number[]> {
   return starts.slice(0, 3);
 }
 
-test('the load sustains a rate above the timer resolution', async () => {
+test('the load generator sustains its rate when requests are due more often than timers can fire', async () => {
   const starts = await startsEachSecond({ rate: 4000, concurrency: 100, answerMs: 5 });
   for (const count of starts) assert.ok(count > 3800 && count < 4200, `${starts} a second`);
 });
 
-test('the load compensates for the time spent starting operations', async () => {
+test('the load generator sustains its rate even if starting an operation takes time', async () => {
   const starts = await startsEachSecond({
     rate: 4000,
     concurrency: 100,
@@ -103,7 +103,7 @@ test('the load compensates for the time spent starting operations', async () => 
   for (const count of starts) assert.ok(count > 3800 && count < 4200, `${starts} a second`);
 });
 
-test('the load runs beforeStart hooks one at a time', async () => {
+test('the load generator runs beforeStart hooks one at a time', async () => {
   const starts = await startsEachSecond({
     rate: 4000,
     concurrency: 100,
@@ -115,7 +115,7 @@ test('the load runs beforeStart hooks one at a time', async () => {
   for (const count of await startsEachSecond(slow)) assert.ok(count > 80 && count < 120);
 });
 
-test('a slow system receives fewer requests, with no burst afterwards', async () => {
+test('the load generator sends fewer requests to a slow system, and does not catch up in a burst', async () => {
   const starts = await startsEachSecond({ rate: 4000, concurrency: 10, answerMs: 100 });
   for (const count of starts) assert.ok(count > 95 && count <= 110, `${starts} a second`);
 });
@@ -218,11 +218,11 @@ function lateNode(replacesClients: boolean) {
   return { clock, answers, clients, write: () => load.askAll(() => [write]) };
 }
 
-test('an answer to a client that has given up and left fails with ReceiverGone', async () => {
+test('replying to a client that has timed out and been replaced throws ReceiverGone', async () => {
   const { clock, answers, clients, write } = lateNode(true);
   void write();
   await clock.advance(1200);
-  // The client leaves only at its next request.
+  // The timed-out client is closed and replaced only when its next request is due.
   answers[0]?.();
   void write();
   assert.deepEqual(clients, ['c1', 'c2']);
@@ -238,7 +238,7 @@ test('an answer to a client that has given up and left fails with ReceiverGone',
   answers[1]?.();
 });
 
-test('clients that are not replaced ignore late answers', async () => {
+test('without replacesClients, a client ignores a reply that arrives after its timeout', async () => {
   const { clock, answers, clients, write } = lateNode(false);
   void write();
   await clock.advance(1200);

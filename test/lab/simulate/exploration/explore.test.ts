@@ -1,4 +1,4 @@
-/** Compares the explorer with a simple one that has neither compact states nor symmetry. */
+/** Compares the model checker with a naive search that uses neither compact state storage nor symmetry reduction. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Each invariant of the explorer detects a state that violates it. */
+/** Tests that each invariant check of the model checker detects a state that violates it. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -64,13 +64,13 @@ function breaks(rule: string, history: Partial<History>, broken: Change): void {
 
 const committedEntry = { entry: [1, 0] as const, inTerm: 1 };
 
-test('the explorer reports two leaders in one term as an election safety violation', () => {
+test('the model checker reports two leaders in one term as an election safety violation', () => {
   const leader = node('a', [1], { role: 'leader', diskVote: a ?? null });
   const history = { leaders: [{ term: 1, leader: asNodeId('b') }] };
   breaks('election safety', history, change([leader, node('b', [1])]));
 });
 
-test('the explorer rejects a leader without the votes of a majority', () => {
+test('the model checker rejects a leader without the votes of a majority', () => {
   const leader = node('a', [1], { role: 'leader', diskVote: a ?? null });
   const voter = node('b', [], { term: 1, diskVote: a ?? null });
   breaks(
@@ -81,18 +81,18 @@ test('the explorer rejects a leader without the votes of a majority', () => {
   assert.equal(advance(emptyHistory, change([leader, voter, node('c', [])])).leaders.length, 1);
 });
 
-test('the explorer rejects logs that have the same term at an index but differ before it', () => {
+test('the model checker rejects logs that have the same term at an index but differ before it', () => {
   breaks('log matching', {}, change([node('a', [1, 2, 3]), node('b', [1, 1, 3])]));
 });
 
-test('the explorer rejects a committed entry that is not on the disks of a majority', () => {
+test('the model checker rejects a committed entry that is not on the disks of a majority', () => {
   const leader = node('a', [1], { commitIndex: 1 });
   breaks('committed entries are durable on a quorum', {}, change([leader, node('b', [])]));
   const { committed } = advance(emptyHistory, change([leader, node('b', [1])]));
   assert.deepEqual(committed, [committedEntry]);
 });
 
-test('the explorer rejects two different committed entries at one index', () => {
+test('the model checker rejects two different committed entries at one index', () => {
   const other = node('a', [2], { commitIndex: 1 });
   breaks('state-machine safety', { committed: [committedEntry] }, change([other]));
 });
@@ -106,12 +106,12 @@ test('a leader of a later term that lacks a committed entry breaks leader comple
   breaks('leader completeness', history, change([leader]));
 });
 
-test('the explorer rejects an active membership that is not the last one in the log', () => {
+test('the model checker rejects an active membership that is not the last one in the log', () => {
   const astray = node('a', [1], { membership: membershipOf(['a']) });
   breaks('the membership in effect is the last in the log', {}, change([astray]));
 });
 
-test('the explorer rejects a read index that is stale or not committed', () => {
+test('the model checker rejects a read index that is stale or not committed', () => {
   const reads = [{ request: 101, node: asNodeId('a'), floor: 1 }];
   const history = { committed: [committedEntry], reads };
   const answered = (index: number): Change =>
@@ -121,7 +121,7 @@ test('the explorer rejects a read index that is stale or not committed', () => {
   assert.deepEqual(advance({ ...emptyHistory, ...history }, answered(1)).reads, []);
 });
 
-test('the explorer reports the commit of a proposal that was definitely rejected', () => {
+test('the model checker reports the commit of a proposal that was definitely rejected', () => {
   const leader = node('a', [1], { commitIndex: 1 });
   const key: EntryKey = [1, 7];
   const log = { base: 0, keys: [key], codes: [JSON.stringify(key)] };
@@ -132,7 +132,7 @@ test('the explorer reports the commit of a proposal that was definitely rejected
   breaks('a rejected proposal is never committed', { refused: [7] }, change(nodes));
 });
 
-test('the explorer rejects a vote that is not persisted, and a second vote in one term', () => {
+test('the model checker rejects a vote that is not persisted, and a second vote in one term', () => {
   const granted = message<VoteResponse>({
     kind: 'voteResponse',
     from: 'a',

@@ -42,7 +42,7 @@ const newRows: string[] = [];
 
 for (const world of worlds) {
   const expected = documented().get(world.name);
-  // A bug in the core can make the state space far larger than expected.
+  // Limit the search, because a bug in the Raft core can make the state space far larger than expected.
   const maxStates = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? largest);
   const register = deepUnless((expected?.states ?? 0) <= largest);
   register(`exploration finds no violation in model ${world.name}: ${world.aim}`, () => {

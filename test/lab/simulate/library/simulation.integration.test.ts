@@ -1,4 +1,4 @@
-/** The simulation of `startNode`: every step passes, and its checks notice a broken node. */
+/** Tests the `startNode` simulation: a correct node passes every kind of step, and a broken node is detected. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -32,7 +32,7 @@ test('raftwright simulate --library finds no violation in random plans', async (
   assert.deepEqual([failures, runs, status], [[], count, 0]);
 });
 
-test('a seed of the library simulation repeats exactly', async () => {
+test('the library simulation produces the same run for the same seed', async () => {
   assert.deepEqual(await simulateLibrary(9), await simulateLibrary(9));
 });
 

@@ -99,7 +99,7 @@ test('the simulator detects a disk that loses the term', async () => {
 deepTest('the simulator detects a disk that ignores log truncation', async () => {
   const { net } = await findViolation(
     withWrites((write) => ({ ...write, truncateFrom: null })),
-    // Without deposed leaders nothing is truncated.
+    // Logs are truncated only after a leader is deposed, so the faults must cause leader changes.
     { faults: { partitionEveryMs: 300, latencyMs: 20 } },
   );
   assert.ok(['invariants', 'node'].includes(net), net);

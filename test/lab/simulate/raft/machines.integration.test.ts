@@ -1,4 +1,4 @@
-/** Simulations of a user's own state machine find its errors. */
+/** Tests that the simulator finds bugs in a user-supplied state machine. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -150,7 +150,7 @@ test('simulate detects a state machine that throws, and reports its error', asyn
   const fault = await findViolation(() => new ThrowingBank(), 3);
   assert.equal(fault?.net, 'node');
   assert.match(fault?.detail ?? '', /no account holds so much/);
-  // A run that only compares machines ends with a result, too.
+  // With only the state machine comparison enabled, the run still finishes, and reports no violation.
   const plan = { faultyMs: 3000 };
   const machine = () => new ThrowingBank();
   const result = await simulate({

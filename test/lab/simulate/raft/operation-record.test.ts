@@ -113,7 +113,7 @@ test('the history check rejects a command that takes effect twice', () => {
   assert.equal(check([1, 1], [{ ask: 1, add: 1 }]), 'a command takes effect once');
 });
 
-test('the history check ignores a deduplicated retry, but accepts its index in the response', () => {
+test('the history check applies a retried command once, but accepts the log index of the retry in its response', () => {
   const log = [addition(1, 1), addition(2, 2), addition(1, 1)];
   const ask = [
     { ask: 1, add: 1 },
@@ -133,7 +133,7 @@ test('the history check ignores a command with an unknown session or an outdated
   assert.equal(check([addition(2, 2, 2), addition(1, 1)], [...gone, { ask: 2, add: 2 }]), 'valid');
 });
 
-test('the history check requires acknowledged commands in the log, and rejected ones not in it', () => {
+test('the history check requires that acknowledged commands are in the log, and rejected commands are not', () => {
   const ask = { ask: 1, add: 1 };
   assert.equal(
     check([], [ask, { answer: 1, result: 1, index: 1 }]),

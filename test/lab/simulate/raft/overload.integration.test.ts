@@ -61,7 +61,7 @@ function repeating(times: (event: { readonly delayMs: number } | 'tick') => numb
 /** Nodes that answer each late message with ten more. */
 const impatient = repeating((event) => (event !== 'tick' && event.delayMs > 100 ? 10 : 0));
 
-test('some seeds have overloads, and few have large clusters of up to 25 nodes', () => {
+test('some simulation seeds generate network overloads, and a few generate clusters of up to 25 nodes', () => {
   const plans = Array.from({ length: 1000 }, (_, at) => drawPlan(at + 1));
   const limited = plans.filter(({ faults }) => faults.capacity !== 0);
   const large = plans.filter(({ nodes }) => nodes > 7);
@@ -71,7 +71,7 @@ test('some seeds have overloads, and few have large clusters of up to 25 nodes',
   assert.equal(Math.max(...large.map(({ nodes }) => nodes)), 25);
 });
 
-test('25 nodes recover from an overload, with lin-kv and with another machine', async () => {
+test('25 nodes recover from a network overload, both with lin-kv and with a custom state machine', async () => {
   const faults = { ...overloads, capacity: 4000 };
   const options = { seed: 1, faults, plan: { nodes: 25, faultyMs: 3000 } };
   assert.equal((await simulate(options)).violation?.rule, undefined);
@@ -80,7 +80,7 @@ test('25 nodes recover from an overload, with lin-kv and with another machine', 
   assert.equal((await simulate({ ...options, machine, workload })).violation?.rule, undefined);
 });
 
-test('overloads alternate with normal periods, and the last one ends with the fault phase', async () => {
+test('network overloads alternate with normal periods, and the fault phase ends with an overload', async () => {
   const seen: string[] = [];
   await runPlan(planWith({ ...overloads, overloadMs: 1200 }), {
     onEvent(event) {
@@ -91,7 +91,7 @@ test('overloads alternate with normal periods, and the last one ends with the fa
   assert.deepEqual(seen, [...expected, '3000 overload end']);
 });
 
-test('nodes that send extra messages when delayed fail the simulation only under overload', async () => {
+test('nodes that answer late messages with extra traffic fail the simulation only under overload', async () => {
   assert.equal((await run(impatient, planWith({ ...overloads, overloadMs: 0 }))).violation, null);
   const { violation } = await run(impatient, planWith(overloads));
   assert.equal(violation?.rule, 'delay causes no storm of messages');
@@ -103,7 +103,7 @@ test('a message storm ends the simulation even if liveness is not checked', asyn
   assert.ok(counts.messages < 20_000, `${counts.messages}`);
 });
 
-test('shrinking a message storm keeps the overload in the plan', async () => {
+test('shrinking a run that fails with a message storm keeps the network overload that causes it', async () => {
   const failure = await run(impatient, planWith({ ...overloads, loss: 0.01 }));
   const { plan } = await shrinkPlan(failure, (smaller) => run(impatient, smaller), { maxRuns: 15 });
   assert.deepEqual(plan.faults, overloads);
@@ -138,7 +138,7 @@ test('25 nodes recover from a stall of 8 s on a network of 250 messages a second
   assert.equal((await simulate({ seed: 1, faults, plan })).violation?.rule, undefined);
 });
 
-test('nodes that resend only after long delays survive an overload, but not a network stall', async () => {
+test('nodes that add traffic only after long delays pass the overload check, but fail the stall check', async () => {
   const stubborn = repeating((event) => (event !== 'tick' && event.delayMs > 2000 ? 2 : 0));
   const stall = { ...overloads, stallMs: 8000, capacityAfterStall: 120 };
   assert.equal((await run(linKvSystem, planWith(stall))).violation, null);

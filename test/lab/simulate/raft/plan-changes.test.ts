@@ -1,4 +1,4 @@
-/** Changes of plans as text: valid ones, errors, and commands that repeat a plan. */
+/** Tests the parsing of `--set` plan overrides, and the command lines that reproduce a plan. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

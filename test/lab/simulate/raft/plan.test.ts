@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawPlan } from '../../../../src/lab/simulate/raft/plan.ts';
 
-test('generated timeouts are long enough for nodes that defer their work', () => {
+test('generated request timeouts allow for the simulated processing delay (deferMs)', () => {
   // Regression: with the first seed, a client timed out after 50 ms, but its request took 70 ms.
   for (const seed of [4_411_314, ...Array.from({ length: 5000 }, (_, position) => position)]) {
     const { requestTimeoutMs, clientTimeoutMs, faults } = drawPlan(seed);

@@ -1,4 +1,4 @@
-/** Each state machine of raftwright in clusters with faults, compared with a simple model. */
+/** Runs each built-in state machine in a simulated cluster with faults, and compares it with a simple model. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** A few seeds. `make soak SEEDS=1..100000` runs many; SIMULATION_SEEDS=17..17 repeats one here. */
+/** Simulates a few seeds. Set SIMULATION_SEEDS=17..17 to choose them, or use `make soak SEEDS=1..100000` for many. */
 
 import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
@@ -35,7 +35,7 @@ test(`simulation seeds ${from} to ${to} find no violation`, async () => {
   assert.ok(sum('ok') > 100 * results.length, `${sum('ok')} operations ok`);
 });
 
-deepTest('a seed gives the same run in any thread', async () => {
+deepTest('a simulation seed produces the same run regardless of which thread runs it', async () => {
   const hashes = async (jobs: number): Promise<string[]> => {
     const results: SeedResult[] = [];
     await soak({

@@ -15,7 +15,7 @@ function assertValid(result: SimulationResult): void {
   assert.equal(result.verdict, 'valid');
 }
 
-test('the same seed gives the same run, event by event', async () => {
+test('simulating the same seed twice produces the same sequence of events', async () => {
   for (const seed of [3, 11, 12]) {
     const runs = await Promise.all(
       [1, 2].map(async () => {

@@ -90,7 +90,7 @@ test('SimulatedFileStore reports unacknowledged writes that survive a crash as d
   assert.ok(kept.has(0) && kept.has(3) && kept.size > 2, `${[...kept]}`);
 });
 
-test('a simulated disk failure during loading fails that start, but not the next', async () => {
+test('SimulatedFileStore fails to start if the disk fails during loading, and succeeds on the next start', async () => {
   const { store, load, events } = create({ diskFailure: 1 });
   assert.equal(await load(), null);
   assert.deepEqual(events, ['did not start']);

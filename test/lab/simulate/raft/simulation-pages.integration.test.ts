@@ -32,7 +32,7 @@ test("collecting report data does not change a simulation, and the report's coun
   assert.equal(run.checked?.verdict, 'valid');
   assert.equal(run.statistics.faults.kills, result.counts.crashes);
   const leaders = [...run.roles.values()].flat().filter(({ role }) => role === 'leader');
-  // One leader can have several spans in its term, so count the terms.
+  // Count distinct terms, because the report may split one leader's term into several time spans.
   assert.equal(new Set(leaders.map(({ term }) => term)).size, result.counts.elections);
   for (const spans of run.roles.values()) {
     for (const [at, { fromMs, toMs }] of spans.entries()) {
@@ -51,7 +51,7 @@ test('a valid simulation writes a report whose operations link to its diagram', 
   assert.match(html, /href="diagram\.html#ms=[\d.]+&amp;operation=\d+"/);
 });
 
-test('a non-linearizable history writes a counterexample page, which a later valid run removes', async () => {
+test('a non-linearizable simulation writes a counterexample page, and a later passing run deletes it', async () => {
   let isAltered = false;
   const reads = new Set<number>();
   const { run } = await listenTo(5, (event) => {

@@ -62,7 +62,7 @@ test('a specification violation stops a scenario at the line that causes it', as
   });
 });
 
-test('"expect broken" accepts only the named rule, directly after its violation', async () => {
+test('"expect broken RULE" passes only if the preceding scenario command violated that rule', async () => {
   const whole = election.split('\n').slice(0, 5).join('\n');
   const run = (...more: readonly string[]) =>
     playScenario(parseScript('it', [whole, ...more].join('\n')));

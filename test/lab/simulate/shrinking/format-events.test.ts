@@ -1,4 +1,4 @@
-/** The last events of a run that cannot be converted to a scenario, without repetitions. */
+/** Tests how the last events of a failing run are printed when it cannot be converted to a scenario. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

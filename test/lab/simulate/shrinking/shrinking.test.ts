@@ -19,7 +19,7 @@ import { withSendBeforePersist } from './broken-core.ts';
 
 const limits = { maxRuns: 60, seedsPerPlan: 2, maxScriptLines: 20_000 };
 
-test('a bug in the core shrinks to a small plan, and a command and short script that reproduce it', async () => {
+test('a run that fails from a Raft bug shrinks to a small plan and a short script that reproduce the bug', async () => {
   await withSendBeforePersist(async () => {
     const plan = drawPlan(3, { faultyMs: 2000 });
     const failure = await runPlan(plan);
@@ -48,7 +48,7 @@ test('a bug in the core shrinks to a small plan, and a command and short script 
   assert.equal(fine.violation, null, 'the injected bug is removed again');
 });
 
-test('a script shrunk from a buggy core passes with the correct core', async () => {
+test('a script that reproduces an injected Raft bug passes once the bug is removed', async () => {
   const script = await withSendBeforePersist(async () => {
     return (await explainFailure(drawPlan(3, { faultyMs: 2000 }), runPlan, limits)).script ?? '';
   });
@@ -56,7 +56,7 @@ test('a script shrunk from a buggy core passes with the correct core', async () 
   assert.deepEqual([breach, failures], [null, []]);
 });
 
-test('shrinking is deterministic, and keeps to its limits', async () => {
+test('shrinking a failing simulation is deterministic, and respects its work limits', async () => {
   await withSendBeforePersist(async () => {
     let runs = 0;
     const counted: RunPlan = (...args) => {
@@ -103,7 +103,7 @@ const runCounter: RunPlan = ({ seed, faults, ...plan }, options) =>
   });
 
 deepTest(
-  'a bug in a state machine shrinks to a small plan and its last events, without a script',
+  'a failure caused by a state machine bug is reported with a small plan and its last events, but no script',
   async () => {
     const settings = { snapshotEntries: 6, trailingEntries: 0 };
     const plan = drawPlan(4, {

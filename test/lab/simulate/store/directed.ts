@@ -1,4 +1,4 @@
-/** Directed plans: fixed plans that each lead to one situation, independent of the plans that seeds generate. */
+/** Builds directed plans: fixed simulation plans that each provoke one situation, without relying on a lucky seed. */
 
 import { perfectNetwork } from '../../../../src/lab/simulate/store/network.ts';
 import type { Plan, StepKind } from '../../../../src/lab/simulate/store/plan.ts';
@@ -26,7 +26,7 @@ const smallFiles: DrawnThresholds = {
   leastFileBytes: 1000,
 };
 
-/** @param variant decides the timing, and the details of each step */
+/** Builds a plan from the overrides. `variant` seeds the timing and the random details of each step. */
 export function directedPlan(overrides: PlanOverrides, variant = 1): Plan {
   const {
     steps = [],
@@ -64,7 +64,7 @@ export function directedPlan(overrides: PlanOverrides, variant = 1): Plan {
   };
 }
 
-/** The first rule that a variant of a plan breaks, with its detail, or "nothing". */
+/** Runs variants of a plan until one fails. Returns the violated rule and its detail, or "nothing" if all pass. */
 export async function firstViolation(overrides: PlanOverrides, variants = 100): Promise<string> {
   for (let variant = 1; variant <= variants; variant++) {
     const { violation } = await simulatePlan(directedPlan(overrides, variant));

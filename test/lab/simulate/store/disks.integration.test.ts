@@ -9,7 +9,7 @@ import { firstViolation, healing, type PlanOverrides, repeat } from './directed.
 const twoOfThree: PlanOverrides = { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') };
 const approvalRule = /^a repair needs the approval of an intact majority/;
 
-test('the store simulator detects a repair that is approved without verifying files', async (t) => {
+test('the store simulator detects members that approve a repair without verifying their own files', async (t) => {
   t.mock.method(Scrub.prototype, 'checkNow', async () => {});
   // A long pause keeps the periodic scrub from finding the corruption first.
   assert.match(
@@ -18,7 +18,7 @@ test('the store simulator detects a repair that is approved without verifying fi
   );
 });
 
-test('the store simulator detects a repair without approval', async (t) => {
+test('the store simulator detects a member that repairs itself without approval from a majority', async (t) => {
   const petition: Guard['petition'] = function (this: Guard, onConsent) {
     if (this.cluster !== null) onConsent({ damage: 'some damage', cluster: this.cluster });
   };
@@ -26,7 +26,7 @@ test('the store simulator detects a repair without approval', async (t) => {
   assert.match(await firstViolation(twoOfThree), approvalRule);
 });
 
-test('the store simulator detects a scrub that skips files', async (t) => {
+test('the store simulator detects a background checksum scrub that skips files', async (t) => {
   const { begin } = Scrub.prototype;
   t.mock.method(Scrub.prototype, 'begin', function (this: Scrub) {
     begin.call(this, []);

@@ -8,7 +8,7 @@ import { Locks } from '../../../../src/store/server/locks/locks.ts';
 import { type Watch, WatchHub } from '../../../../src/store/server/watches/watch-hub.ts';
 import { firstViolation, repeat } from './directed.ts';
 
-/** The first rule that three members break, if all steps are of these kinds. */
+/** Simulates three members with only these kinds of steps, and returns the first violation. */
 const brokenWith = (...kinds: readonly StepKind[]): Promise<string> =>
   firstViolation({ steps: repeat(40, ...kinds) });
 

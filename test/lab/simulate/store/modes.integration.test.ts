@@ -13,7 +13,7 @@ import {
   repeat,
 } from './directed.ts';
 
-/** If the last test misses a mode, add a plan that leads to it. */
+/** Rare coverage points, each with a plan that reaches it. Add an entry if the random seeds below miss a point. */
 const rareModes: readonly (readonly [readonly Reached[], PlanOverrides])[] = [
   [
     ['a member is out of service'],
@@ -107,7 +107,7 @@ const rareModes: readonly (readonly [readonly Reached[], PlanOverrides])[] = [
     {
       initialMembers: 1,
       capacities: [200_000],
-      // Values that can be compressed are much larger in a result than in a table.
+      // Use long compressible values, which take much more space in a command's result than in an SSTable.
       longChance: 0.3,
       keyCount: 6,
       flags: ['--snapshot-count=1'],
@@ -156,7 +156,7 @@ const rareModes: readonly (readonly [readonly Reached[], PlanOverrides])[] = [
 ];
 
 for (const [modes, direction] of rareModes)
-  test(`a directed store simulation covers: ${modes.join('; ')}`, async () => {
+  test(`a fixed store simulation plan reaches these coverage points: ${modes.join('; ')}`, async () => {
     let missed = modes;
     for (let variant = 1; missed.length > 0 && variant <= 30; variant++) {
       const { violation, reached } = await simulatePlan(directedPlan(direction, variant));
@@ -168,7 +168,7 @@ for (const [modes, direction] of rareModes)
 
 test('the first store simulation seeds match the model, and reach all common coverage points', async () => {
   let missed = allModes.filter((mode) => !rareModes.some(([modes]) => modes.includes(mode)));
-  // A longer search would look like a hang.
+  // Give up after 120 seeds, so that an unreachable coverage point fails the test instead of appearing to hang.
   for (let seed = 1; seed <= 20 || (missed.length > 0 && seed <= 120); seed++) {
     const { violation, reached } = await simulateStore(seed);
     assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);

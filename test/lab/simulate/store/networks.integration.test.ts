@@ -82,7 +82,7 @@ test('the store simulator detects a follower catch-up that sends too many bytes'
   assert.match(await firstViolation(planWith({}, 100_000)), /^catching up sends little more than/);
 });
 
-test('store simulation seeds cover 3 and 5 members, timer flags, a remote member and the worst links', () => {
+test('slow-network seeds cover 3 and 5 members, custom election timeouts, a remote member and worst-case links', () => {
   const plans = Array.from({ length: 200 }, (_, at) => drawPlan(at + 1));
   const slow = plans.filter(({ network }) => network.links.size > 0);
   const links = slow.flatMap(({ network }) => [...network.links.values()]);
@@ -101,7 +101,7 @@ test('a failing store simulation shrinks to the slow links that the failure need
   const { open } = Wire.prototype;
   const until = t.mock.method(World.prototype, 'until');
   const defective: typeof open = function (this: Wire, ...rest) {
-    // A member might catch an exception, and then break another rule.
+    // Report the violation directly, because a member might catch a thrown error and then violate a different rule.
     const world = until.mock.calls.at(-1)?.this as World;
     if (this.link !== perfectLink) world.fail('a rule', 'a defect');
     return open.apply(this, rest);

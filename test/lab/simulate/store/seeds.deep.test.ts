@@ -1,4 +1,4 @@
-/** More seeds than modes.integration.test.ts has. The command spreads them over all CPUs. */
+/** Runs the store simulation on more seeds than modes.integration.test.ts, using the CLI to run them in parallel. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -21,7 +21,7 @@ test('every response matches the model in store simulation seed 1', async () => 
   assert.equal((await simulateStore(1)).violation, null);
 });
 
-/** Runs variants of a plan until one has needed an operator. Its audit has then found all members intact. */
+/** Runs variants of a plan until one uses the given exemption, and asserts that none has a violation. */
 async function needs(exemption: Exemption, direction: PlanOverrides): Promise<void> {
   for (let variant = 1; variant <= 100; variant++) {
     const { violation, excused } = await simulatePlan(directedPlan(direction, variant));
@@ -32,14 +32,14 @@ async function needs(exemption: Exemption, direction: PlanOverrides): Promise<vo
 }
 
 integrationTest(
-  'a member with diverged keys repairs itself once an absent member has started',
+  'a member whose keys have diverged repairs itself once all added members have started',
   () =>
     needs('absentMember', {
       ...healing,
       victims: 'any',
       comparesHashes: true,
       flags: ['--rejoin', '--corrupt-check-time=500ms'],
-      // The kill loses the answer, so the added member is not started.
+      // The kill drops the MemberAdd response, so the workload never starts the added member.
       steps: ['addMember', 'kill'],
       gapMs: 10,
     }),
@@ -73,7 +73,7 @@ integrationTest('a store simulation seed gives the same trace in another process
   }
 });
 
-test('simulated members get different thresholds, except for the cluster-wide ones', () => {
+test('each simulated member gets its own random size limits, except for limits that must match cluster-wide', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const [one, other] = drawThresholds(new Rng(seed), 2);
     assert.notDeepEqual(one, other);
@@ -98,7 +98,7 @@ test('the store simulator detects a size accounting bug, and shrinks the run to 
 });
 
 integrationTest(
-  'simulate --store runs seeds in threads, and reports coverage and exemption counts',
+  'simulate --store runs seeds in worker threads, and counts coverage points and waived checks',
   async () => {
     const { status, stdout, stderr } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
     const { runs, failures, modes, exemptions: used } = JSON.parse(stdout);

@@ -10,7 +10,7 @@ import { filling, firstViolation, oneSmaller, type PlanOverrides, repeat } from 
 
 const alone: PlanOverrides = { ...filling, initialMembers: 1 };
 
-test('the store simulator detects a member that admits writes until its disk is full', async (t) => {
+test('the store simulator detects a member that keeps accepting writes until its disk is full', async (t) => {
   t.mock.method(SpaceReports.prototype, 'ask', () => verdicts.pass);
   assert.match(await firstViolation(alone, 5), /^a member does not fill its disk/);
 });
@@ -45,17 +45,17 @@ test('the store simulator detects NOSPACE on a disk with enough free space', asy
   assert.match(await firstViolation(alone, 5), /^NOSPACE is returned only when space is short/);
 });
 
-test('the store simulator detects one full member that blocks the puts of the majority', async (t) => {
+test('the store simulator detects puts being rejected when only one member has a full disk', async (t) => {
   const ofAll: SpaceReports['ofQuorum'] = function (this: SpaceReports, valueIn) {
     return Math.min(...Array.from(this.known.values(), valueIn));
   };
   t.mock.method(SpaceReports.prototype, 'ofQuorum', ofAll);
-  // A start counts as a fault for some seconds.
+  // Delay the flood, because members count as faulty for a few seconds after starting, which would excuse NOSPACE.
   const direction: PlanOverrides = { ...oneSmaller, steps: ['put', 'flood'], gapMs: 6000 };
   assert.match(await firstViolation(direction, 5), /^a faulty minority never blocks the majority/);
 });
 
-test('the store simulator detects a size estimate that omits the copies made at a low feature level', async (t) => {
+test('the store simulator detects a write size estimate that ignores the data copied at feature level 0', async (t) => {
   const direction: PlanOverrides = {
     firstLevel: 0,
     steps: repeat(5, 'fill'),

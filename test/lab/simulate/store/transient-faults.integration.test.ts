@@ -16,7 +16,7 @@ import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { firstViolation, type PlanOverrides, repeat } from './directed.ts';
 
-/** The first rule that three members with some keys break, in several timings. */
+/** Injects the fault into a three-member cluster, with several timings, and returns the first violation. */
 function brokenWith(fault: TransientFault, timings = isDeep ? 10 : 1): Promise<string> {
   const direction: PlanOverrides = {
     thresholds: { memtableBytes: 4000, cacheBytes: 0 },
@@ -67,7 +67,7 @@ test('the store simulator detects a rejoining member that reports ready before i
   assert.match(await brokenWith(fault, 30), /^a rolling replacement keeps the majority/);
 });
 
-test('the store simulator detects a health condition that is not cleared after its fault ends', async (t) => {
+test('the store simulator detects a health problem that is still reported after its cause has ended', async (t) => {
   const { set } = Problems.prototype;
   const neverEnding: typeof set = function (this: Problems, key, problem) {
     if (problem !== null) set.call(this, key, problem);

@@ -1,4 +1,4 @@
-/** The rule for watches at a member that installs a snapshot. */
+/** Tests that watches keep making progress on a member that installs a snapshot. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ test('a stalled watch does not block other watches after a snapshot is installed
   assert.equal(await firstViolation(stranding, 3), 'nothing');
 });
 
-test('the store simulator detects retained watch history that survives a snapshot install', async (t) => {
+test('the store simulator detects outdated watch history that is kept after a snapshot is installed', async (t) => {
   const { dropBefore } = KeptHistory.prototype;
   t.mock.method(KeptHistory.prototype, 'dropBefore', function (this: KeptHistory, first: number) {
     if (Number.isFinite(first)) dropBefore.call(this, first);

@@ -1,10 +1,13 @@
-/** Prefix sums over a counter's adds, so that the sum up to any event needs no full scan. */
+/** Prefix sums over a counter's add operations, to get the total at any point in the history without a full scan. */
 
 import { firstAbove } from '../../ground/collections.ts';
 import { endRank } from './calls.ts';
 import type { CounterAdd } from './counter.ts';
 
-/** The sum of some adds, and the sums of the negative and of the positive ones among them. */
+/**
+ * Totals for a set of add operations: their count, the sum of all deltas, and the sums of the negative and positive
+ * deltas.
+ */
 export interface Sums {
   readonly count: number;
   readonly sum: number;
@@ -15,16 +18,16 @@ export interface Sums {
 const emptySums: Sums = { count: 0, sum: 0, negative: 0, positive: 0 };
 
 export class AddSums {
-  /** In the order of invocations. */
+  /** All add operations, sorted by invocation time. */
   readonly #adds: readonly CounterAdd[];
   readonly #untilInvoked: readonly Sums[];
-  /** Acknowledged adds, in the order of their ends. */
+  /** The acknowledged add operations, sorted by completion time. */
   readonly #ended: readonly CounterAdd[];
   readonly #untilEnded: readonly Sums[];
-  /** Adds with an unknown outcome, in the order of invocations. */
+  /** The add operations with an unknown outcome, sorted by invocation time. */
   readonly #uncertain: readonly CounterAdd[];
 
-  /** @param adds in the order of invocations, without failed ones */
+  /** @param adds the add operations that did not fail, sorted by invocation time */
   constructor(adds: readonly CounterAdd[]) {
     this.#adds = adds;
     this.#untilInvoked = prefixSums(adds);
@@ -34,25 +37,27 @@ export class AddSums {
     this.#uncertain = adds.filter((add) => !isCertain(add));
   }
 
-  /** The sums of the adds that were invoked before this rank. */
+  /** Returns the totals of the add operations invoked before history position `rank`. */
   invokedBefore(rank: number): Sums {
     return this.#untilInvoked[this.#placeInvoked(rank)] ?? emptySums;
   }
 
-  /** The sums of the adds that were acknowledged before this rank. */
+  /** Returns the totals of the add operations acknowledged before history position `rank`. */
   endedBefore(rank: number): Sums {
     return this.#untilEnded[this.#placeEnded(rank)] ?? emptySums;
   }
 
-  /** The sums of the adds that were invoked after one rank and acknowledged before another. */
+  /**
+   * Returns the totals of the add operations invoked after history position `after` and acknowledged before `before`.
+   */
   within(after: number, before: number): Sums {
     const invoked = this.#adds.slice(this.#placeInvoked(after), this.#placeInvoked(before));
     return prefixSums(invoked.filter((add) => endRank(add) < before)).at(-1) ?? emptySums;
   }
 
   /**
-   * The adds that were invoked before one rank and not acknowledged before another; null when
-   * there are more than `max`.
+   * Returns the add operations that were invoked before history position `invokedBefore` and were still unacknowledged
+   * at position `notEndedBefore`. Returns null if there are more than `max`.
    */
   open(invokedBefore: number, notEndedBefore: number, max: number): readonly CounterAdd[] | null {
     const all = this.invokedBefore(invokedBefore).count - this.endedBefore(notEndedBefore).count;
@@ -75,7 +80,7 @@ export class AddSums {
   }
 }
 
-/** Sums of the first 0, 1, 2, … adds. */
+/** Returns an array whose element i holds the totals of the first i add operations. */
 function prefixSums(adds: readonly CounterAdd[]): Sums[] {
   const sums = [emptySums];
   let last = emptySums;

@@ -9,11 +9,11 @@ export interface Call {
   /** Whether this is a final operation: invoked after all faults have ended and a recovery period has passed. */
   readonly isFinal: boolean;
   readonly invoked: Moment;
-  /** When its client got a reply or gave up; undefined while `open`. */
+  /** When the client received a reply or timed out. Undefined if the history ends before that. */
   readonly completed: Moment | undefined;
 }
 
-/** A call with a reply. */
+/** A client operation that received a reply. */
 export interface AnsweredCall extends Call {
   readonly completed: Moment;
 }
@@ -23,7 +23,10 @@ export function isBefore(first: Call, second: Call): boolean {
   return first.outcome === 'ok' && endRank(first) < second.invoked.rank;
 }
 
-/** The rank of the completion. Infinity unless it is ok, because an indeterminate call may take effect at any time. */
+/**
+ * Returns the history position at which a successful operation completed. Returns Infinity for any other outcome,
+ * because an indeterminate operation may still take effect at any later time.
+ */
 export function endRank({ outcome, completed }: Call): number {
   return outcome === 'ok' && completed !== undefined ? completed.rank : Number.POSITIVE_INFINITY;
 }

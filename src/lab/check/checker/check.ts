@@ -15,12 +15,12 @@ import { type Finding, search } from './search.ts';
 import { type Schedule, scheduleOf } from './segments.ts';
 
 /**
- * `valid`: linearizable. `invalid`: not linearizable. `unknown`: not decided within the limit; a
- * higher limit may decide it.
+ * The outcome of a check: `valid` (linearizable), `invalid` (not linearizable), or `unknown` (the search hit its limit;
+ * a higher limit may give an answer).
  */
 export type Verdict = 'valid' | 'invalid' | 'unknown';
 
-/** The strictness of the check, and its limit. */
+/** Options for `checkHistory`: the register semantics to assume, and the search limit. */
 export interface CheckOptions extends RegisterRules {
   /**
    * The approximate maximum number of configurations (search states) to try per key. Each takes a few microseconds, and
@@ -30,8 +30,8 @@ export interface CheckOptions extends RegisterRules {
 }
 
 /**
- * Limits the search to a few seconds, which suffices for almost all histories. The exception is proving that dozens of
- * indeterminate operations are still too few to explain a history.
+ * The default search limit, which corresponds to a few seconds and suffices for almost all histories. The exception is
+ * an invalid history with dozens of indeterminate operations, whose combinations must all be ruled out.
  */
 const defaultMaxConfigurations = 4_000_000;
 
@@ -52,7 +52,7 @@ export interface CheckResult {
   readonly keys: readonly KeyResult[];
   /** The number of operations with each outcome. */
   readonly operations: Readonly<Record<Outcome, number>>;
-  /** The number of configurations tried. */
+  /** The number of search states explored, summed over all keys. */
   readonly configurations: number;
 }
 
@@ -67,7 +67,7 @@ export type KeyResult =
   | (KeyResultBase & { readonly verdict: 'invalid'; readonly counterexample: Counterexample })
   | (KeyResultBase & {
       readonly verdict: 'unknown';
-      /** The operation whose completion could be neither explained nor refuted. */
+      /** The operation that the search was trying to linearize when it hit its limit. */
       readonly stoppedAt: Operation;
     });
 
@@ -77,20 +77,20 @@ export type KeyResult =
  * completed yet may have happened, except those that fail later.)
  */
 export interface Counterexample {
-  /** The operation that cannot be explained. */
+  /** The first operation whose result fits no linearization. */
   readonly operation: Operation;
   /**
    * A valid linearization of all operations that completed before `operation`, and of any others that must have taken
    * effect.
    */
   readonly ordering: readonly Placement[];
-  /** All values that the register can have had when the operation completed, in any order. */
+  /** Every value that the register could have held when `operation` completed, across all linearizations. */
   readonly possible: readonly Contents[];
-  /** All operations, with any outcome, that overlap with the operation in time. */
+  /** The operations that overlap `operation` in time, whatever their outcome. */
   readonly concurrent: readonly Operation[];
   /**
-   * Operations that were refused, and so did not happen, but would have produced the value that
-   * the operation saw.
+   * Rejected operations that would have written the value that `operation` saw. A rejected operation must have no
+   * effect.
    */
   readonly refused: readonly Operation[];
 }
@@ -99,7 +99,7 @@ export interface Counterexample {
 export interface Placement {
   /** The linearized operation. */
   readonly operation: Operation;
-  /** The value of the register after it. */
+  /** The register's value after this operation. */
   readonly leaves: Contents;
 }
 
@@ -167,8 +167,8 @@ function counterexampleOf(
   return {
     operation,
     ordering,
-    // Includes unseen steps: the search proved that the needed step is missing even when the
-    // register has one of these values.
+    // The search skips indeterminate operations that no client observed, but the register could also hold their values,
+    // so include those. Exclude any value that would have made the failing operation valid.
     possible: withUnseen(possible, invoked)
       .filter((it) => !step.admits(it))
       .map(contentsOf),
@@ -178,8 +178,8 @@ function counterexampleOf(
 }
 
 /**
- * The possible values of the register, in order, including the results of pending steps that the
- * search did not need.
+ * Adds to `possible` the register values that unobserved indeterminate operations could have produced, and returns them
+ * sorted.
  */
 function withUnseen(possible: ReadonlySet<State>, unseen: readonly Step[]): readonly State[] {
   const states = new Set(possible);
@@ -194,7 +194,7 @@ function withUnseen(possible: ReadonlySet<State>, unseen: readonly Step[]): read
   return [...states].sort((a, b) => a - b);
 }
 
-/** The rank of an operation's completion, or Infinity if its outcome is unknown. */
+/** Returns the history position of an operation's completion, or Infinity if its outcome is unknown. */
 function endOf({ outcome, completed }: Operation): number {
   const ended = outcome === 'ok' || outcome === 'fail' ? completed?.rank : undefined;
   return ended ?? Number.POSITIVE_INFINITY;
@@ -205,7 +205,7 @@ function wasRefused({ outcome, observation }: Operation): boolean {
   return outcome === 'fail' && observation === undefined;
 }
 
-/** Whether an operation, if it happens, produces the value that another one saw. */
+/** Whether operation `it` would write the value that operation `other` observed. */
 function producesValueFor(it: Operation, other: Operation): boolean {
   if (it.f === 'read' || other.f === 'write' || other.outcome !== 'ok') return false;
   const seen = other.f === 'cas' ? other.from : other.value;

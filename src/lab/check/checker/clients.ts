@@ -1,4 +1,6 @@
-/** Identifies the processes in a history: clients are numbered, others are counted and left out. */
+/**
+ * Assigns numbers to the client processes in a history, and counts the events of other processes, such as the nemesis.
+ */
 
 import { plainWord } from './event-fields.ts';
 import { MalformedHistory } from './history.ts';
@@ -17,12 +19,15 @@ export class Clients {
   #hasNumbers = false;
   #hasKills = false;
 
-  /** Whether nodes were killed. Only a strict check finds a key that all nodes have lost. */
+  /**
+   * Whether the history records a node being killed. If all nodes then lose a key, only a strict check detects the
+   * loss.
+   */
   get hasKills(): boolean {
     return this.#hasKills;
   }
 
-  /** Records the `f` of an event that does not come from a client. */
+  /** Notes the function name (`f`) of a fault event, to detect whether nodes were killed. */
   noteFault(f: string): void {
     if (plainWord(f) === 'kill') this.#hasKills = true;
   }
@@ -32,14 +37,14 @@ export class Clients {
     return this.#others;
   }
 
-  /** The names of clients, in the order of their numbers; empty when the history has numbers. */
+  /** The client names, indexed by client number. Empty if the history identifies its clients by number. */
   get names(): readonly string[] {
     return [...this.#names.keys()];
   }
 
   /**
-   * The number of the client. Undefined for the nemesis, and for any other name that has only
-   * `info` events and no invocation.
+   * Returns the client number for an event's `process` field. Returns undefined if the process is not a client: the
+   * nemesis, or any other named process that has only `info` events.
    *
    * @param process a number, possibly in quotes, or a name; null when the event has none
    * @throws MalformedHistory when a number is not valid for a process, or only some events have

@@ -3,52 +3,49 @@
 import { initialState, type State } from './register.ts';
 import type { InFlightStep } from './segments.ts';
 
-/** A linked list of the linearized writes and cas steps, newest first. */
+/** A linked list of the write and cas operations linearized so far, newest first. */
 export interface Trail {
   readonly before: Trail | undefined;
   readonly flight: InFlightStep;
   /**
-   * Whether the step was appended after all others, or inserted before the latest write: see
-   * `explore.ts`.
+   * Whether the operation was appended to the linearization (`open`) or inserted before its latest write (`shadow`).
+   * See `explore.ts`.
    */
   readonly place: 'open' | 'shadow';
-  /** The rank of the completion at which the step was added to the order. */
+  /** The history position that the search had reached when it linearized this operation. */
   readonly rank: number;
 }
 
 /**
- * Everything about an order that the rest of the search depends on. Steps that completed before
- * the current segment are in the order, and steps that are invoked after it are not. So the sets
- * contain only steps in flight, not the whole history. Two orders with the same configuration
- * have the same future. Lowe (2017) stores such pairs of set and state so that none is tried
- * twice.
+ * A search state: everything about a partial linearization that affects how it can be extended.
+ *
+ * Completed operations are always in the linearization, and operations not yet invoked never are, so the bitsets track
+ * only in-flight operations. Two linearizations with the same configuration have the same extensions, so only one needs
+ * to be explored (Lowe 2017).
  */
 export interface Configuration {
   /** The value of the register. */
   readonly state: State;
-  /** Steps in flight that may complete, because they can have happened within their interval. */
-  readonly done: bigint;
   /**
-   * Writes and cas steps in flight that are already in the order, and so cannot have another
-   * effect.
+   * Bitset of the in-flight operations that already have a valid linearization point, and are therefore allowed to
+   * complete.
    */
+  readonly done: bigint;
+  /** Bitset of the in-flight write and cas operations that have already been applied, and cannot be applied again. */
   readonly spent: bigint;
-  /** Steps invoked before this rank can still be inserted before the latest write. */
+  /** Operations invoked before this history position can still be linearized just before the latest write. */
   readonly shadow: number;
   /**
-   * The number of pending steps that the order assumes to have happened. It only ranks orders by
-   * plausibility.
+   * The number of indeterminate operations that this linearization assumes took effect. The search prefers lower
+   * counts.
    */
   readonly cost: number;
-  /**
-   * Within a segment: whether nothing depends on the last step yet, so that it could have been
-   * omitted.
-   */
+  /** Whether no operation depends on the most recently linearized one yet, so that it could have been omitted. */
   readonly idle: boolean;
   readonly trail: Trail | undefined;
 }
 
-/** The configuration before any step. */
+/** The initial search state, in which no operation has been linearized. */
 export const initialConfiguration: Configuration = {
   state: initialState,
   done: 0n,
@@ -60,10 +57,9 @@ export const initialConfiguration: Configuration = {
 };
 
 /**
- * Whether every future of `b` is also one of `a`. For two configurations of the same segment and
- * state this holds if `a` has completed every step that `b` has, can still use every step that
- * `b` can, and can insert every step that `b` can. Then `a` can follow each step of `b` and still
- * covers `b` afterwards.
+ * Whether search state `a` dominates `b`: every extension of `b` also works for `a`, so `b` can be pruned. Both must be
+ * at the same history position with the same register value. `a` dominates if it has satisfied at least the same
+ * operations (`done`), has used up no others (`spent`), and allows at least the same insertions (`shadow`).
  */
 export function covers(a: Configuration, b: Configuration): boolean {
   return (a.done & b.done) === b.done && (a.spent & b.spent) === a.spent && a.shadow >= b.shadow;

@@ -37,10 +37,13 @@ export type CounterDisorder =
   /** The value is within the bounds, but no combination of adds has this sum. */
   | { readonly kind: 'no-sum'; readonly read: CounterRead; readonly possible: Range };
 
-/** Each read is compared with this many earlier ones. */
+/** The number of preceding reads that each read is compared with. */
 const maxCompared = 16;
 
-/** With more uncertain adds than this, only bounds are checked. */
+/**
+ * If more adds than this may or may not be visible to a read, its value is checked only against the minimum and maximum
+ * sum.
+ */
 const maxExact = 48;
 
 /** Returns the first linearizability violation found in a counter's history, or null. */
@@ -88,7 +91,7 @@ function findWrongValue(read: CounterRead, adds: AddSums): CounterDisorder | nul
   return isReachable(sums, value) ? null : { kind: 'no-sum', read, possible };
 }
 
-/** The possible change of the value from one read to a later one. */
+/** Returns the range by which the counter may have changed between two reads. */
 function changeBetween(first: CounterRead, second: CounterRead, adds: AddSums): Range {
   const asked = adds.invokedBefore(second.completed.rank);
   const over = adds.endedBefore(first.invoked.rank);

@@ -21,20 +21,23 @@ export interface CounterRead extends AnsweredCall {
 
 /** All operations on one counter. */
 export interface CounterHistory {
-  /** In the order of invocations, with any outcome. */
+  /** All add operations, whatever their outcome, sorted by invocation time. */
   readonly adds: readonly CounterAdd[];
-  /** Reads with a reply, in the order of invocations. */
+  /** The reads that received a reply, sorted by invocation time. */
   readonly reads: readonly CounterRead[];
 }
 
-/** A final read that is not a possible sum. */
+/**
+ * A read at the end of the test whose value is not the sum of the acknowledged adds plus some of the indeterminate
+ * ones.
+ */
 export interface WrongSum {
   readonly read: CounterRead;
   /** The sum of only the acknowledged adds. */
   readonly acknowledged: number;
 }
 
-/** A read that no adds invoked before its end can explain. */
+/** A read whose value is outside the range that the adds invoked before it completed could produce. */
 export interface ImpossibleValue {
   readonly read: CounterRead;
   readonly possible: Range;
@@ -46,7 +49,7 @@ export interface CounterFindings {
   readonly acknowledged: number;
   /** The number of adds with an unknown outcome. */
   readonly uncertain: number;
-  /** The possible results of final reads, in order; only bounds when they are not exact. */
+  /** The sorted ranges of values that a final read may return. If `isExact` is false, these are only outer bounds. */
   readonly acceptable: readonly Range[];
   readonly isExact: boolean;
   readonly finalReads: readonly CounterRead[];
@@ -56,7 +59,7 @@ export interface CounterFindings {
   readonly isDisputed: boolean;
 }
 
-/** Checks only the eventual guarantee; `findCounterDisorder` also checks the order in time. */
+/** Checks a counter for eventual consistency. Use `findCounterDisorder` to check linearizability. */
 export function checkCounter({ adds, reads }: CounterHistory): CounterFindings {
   const uncertain = adds.filter(({ outcome }) => outcome === 'info' || outcome === 'open');
   const acknowledged = adds
@@ -82,7 +85,10 @@ export function checkCounter({ adds, reads }: CounterHistory): CounterFindings {
   };
 }
 
-/** Checks reads that are not final; final ones have a stricter check. */
+/**
+ * Finds reads whose value the adds invoked so far could not produce. Skips the final reads, which are checked more
+ * strictly.
+ */
 function impossibleValues({ adds, reads }: CounterHistory): ImpossibleValue[] {
   const asked = adds.filter(({ outcome }) => outcome !== 'fail');
   const found: ImpossibleValue[] = [];

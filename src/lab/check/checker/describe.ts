@@ -8,7 +8,7 @@ const maxKeys = 3;
 const maxOperations = 12;
 const maxValues = 12;
 
-/** Longer values are shortened. */
+/** Values longer than this many characters are truncated in reports. */
 const maxValueCharacters = 40;
 
 /** Formats a verdict and its explanation. Line length and count are bounded, and there is no trailing newline. */
@@ -84,14 +84,16 @@ function describeCounterexample(counterexample: Counterexample): readonly Paragr
   return paragraphs;
 }
 
-/** The last operations of a list, because much older ones are rarely relevant. */
+/**
+ * Formats the most recent operations of a list as a table. Older operations are rarely relevant, and are only counted.
+ */
 function latest(operations: readonly Operation[]): Paragraph {
   const shown = table(operations.slice(-maxOperations).map(rowOf));
   const more = operations.length - shown.length;
   return more > 0 ? [...shown, `  and ${more} invoked before these`] : shown;
 }
 
-/** One sentence that explains why an operation is impossible, given the possible values. */
+/** Returns a sentence that contrasts what an operation observed with the values that the register could have held. */
 export function whyNot(operation: Operation, possible: readonly Contents[]): string {
   const shown = possible.slice(0, maxValues).map(showContents);
   const more = possible.length - shown.length;
@@ -128,7 +130,7 @@ function rowOfPlacement({ operation, leaves }: Placement): Row {
   return [...rowOf(operation), `→ ${showContents(leaves)}`];
 }
 
-/** `read 3`, `write 1 (info)`, `cas 1 to 2 (fail)`. */
+/** Formats an operation, for example `read 3`, `write 1 (info)` or `cas 1 to 2 (fail)`. */
 export function showOperation(operation: Operation): string {
   const { f, outcome, observation } = operation;
   const ending = outcome === 'ok' ? '' : ` (${observation ?? outcome})`;
@@ -157,7 +159,7 @@ function seconds(timeNs: number): string {
   return (timeNs / 1e9).toFixed(3);
 }
 
-/** The value of a register: `nothing`, or the value, shortened when it is long. */
+/** Formats a register's value, truncated if it is long. Returns `nothing` for an absent key. */
 export function showContents(contents: Contents): string {
   return contents.kind === 'absent' ? 'nothing' : showValue(contents.value);
 }

@@ -1,4 +1,4 @@
-/** Splits EDN text into events: one map after the other, or all in one vector or list. */
+/** Splits EDN text into events. The event maps may be at the top level, or inside a single vector or list. */
 
 import { type Edn, EdnError, readEdnItems } from './edn.ts';
 import { MalformedHistory } from './history.ts';
@@ -10,7 +10,11 @@ export interface EdnEvent {
   readonly line: number;
 }
 
-/** @throws MalformedHistory where the text is not valid EDN */
+/**
+ * Yields the events in EDN text, with their line numbers.
+ *
+ * @throws MalformedHistory where the text is not valid EDN
+ */
 export function* readEdnEvents(text: string): Generator<EdnEvent, void, undefined> {
   const lineOf = lineCounter(text);
   try {

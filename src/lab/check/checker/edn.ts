@@ -6,8 +6,8 @@
 import { canonicalDecimal } from './decimal.ts';
 
 /**
- * A form of EDN. The `text` of an atom is its canonical text; atoms are numbers, characters, and
- * words that are not keywords. `at` is the offset at which the form begins.
+ * A parsed EDN value ("form"). `at` is its offset in the input. An `atom` is a non-integer number, a character or a
+ * symbol, and its `text` is the canonical spelling.
  */
 export type Edn =
   | { readonly kind: 'nil'; readonly at: number }
@@ -48,7 +48,7 @@ export function readEdnItems(text: string): Generator<Edn, void, undefined> {
   return new EdnReader(text).items();
 }
 
-/** The first forms of a text, and the unparsed rest. Throws `EdnError`. */
+/** Parses the first `count` EDN forms, and returns them with the remaining input. Throws `EdnError`. */
 export function readFirstEdn(
   text: string,
   count: number,
@@ -84,14 +84,14 @@ export function canonicalEdn(form: Edn): string {
   }
 }
 
-/** Deeper nesting is refused, because it could exhaust the stack. */
+/** The maximum nesting depth. Deeper input is rejected, because it could overflow the stack. */
 const maxDepth = 200;
 
 // These patterns match runs of characters. A per-character alternation would overflow the regex stack after a few
 // million characters.
 const blankPattern = /[\s,]*(?:;[^\n]*[\s,]*)*/y;
 const stringPattern = /"([^"\\]*(?:\\[\s\S][^"\\]*)*)"/y;
-/** A backslash, any one character, and the rest of the word. */
+/** Matches an EDN character literal, such as `\a` or `\newline`. */
 const characterPattern = /\\[\s\S](?:[^\s,;"()[\]{}\\]*)/y;
 const wordPattern = /[^\s,;"()[\]{}\\@^`~]+/y;
 
@@ -256,7 +256,7 @@ class EdnReader {
     return { kind: 'tagged', tag, form: this.required(`the form of #${tag}`, at, depth + 1), at };
   }
 
-  /** `#:a{:b 1, :_/c 2}` is `{:a/b 1, :c 2}`. */
+  /** Reads a namespaced map: `#:a{:b 1, :_/c 2}` means `{:a/b 1, :c 2}`. */
   private namespacedMap(at: number, depth: number): Edn {
     const name = keywordPattern.exec(this.match(wordPattern))?.[1];
     this.match(blankPattern);
@@ -346,7 +346,7 @@ function qualified(key: Edn, namespace: string): Edn {
   return key.name.includes('/') ? key : { ...key, name: `${namespace}/${key.name}` };
 }
 
-/** The character of `u` and four hexadecimal digits, or `o` and up to three octal ones. */
+/** Decodes a numeric character escape: `u` with four hexadecimal digits, or `o` with up to three octal digits. */
 function codedCharacter(code: string): string | undefined {
   if (/^u[0-9a-fA-F]{4}$/.test(code))
     return String.fromCharCode(Number.parseInt(code.slice(1), 16));
@@ -356,7 +356,7 @@ function codedCharacter(code: string): string | undefined {
 }
 
 /**
- * In Clojure, integers, ratios, doubles and big decimals are never equal to one another, so each
+ * Parses a number. In Clojure, integers, ratios, doubles and big decimals are never equal to one another, so each
  * kind has its own canonical form.
  */
 function numberOf(word: string, at: number): Edn {

@@ -7,8 +7,8 @@ import { MalformedHistory } from './history.ts';
 export type EventFields = ReadonlyMap<string, Edn>;
 
 /**
- * The fields of an event, which may be tagged as a record. A name with a namespace is used when
- * the same name without one is missing: `#:op{:type :ok}` is `{:op/type :ok}`.
+ * Returns an event's fields by name. The event is an EDN map or a tagged record. A namespaced key such as `:op/type`
+ * counts as `:type`, unless the map also has the plain key.
  *
  * @throws MalformedHistory when the form is not an event
  */
@@ -46,7 +46,11 @@ export function wordIn(form: Edn | undefined): string | undefined {
   return form?.kind === 'atom' ? form.text : undefined;
 }
 
-/** @throws MalformedHistory when the field is missing or not one of `words` */
+/**
+ * Returns an event field that must be one of a fixed set of keywords, such as `:type`.
+ *
+ * @throws MalformedHistory when the field is missing or not one of `words`
+ */
 export function fieldWord<Word extends string>(
   fields: EventFields,
   name: string,
@@ -75,7 +79,10 @@ export function processIn(fields: EventFields, line: number): string | null {
   throw new MalformedHistory(line, `:process is ${showEdn(form)}, neither a number nor a name`);
 }
 
-/** Index and time are only for display, so an unusual value is ignored. */
+/**
+ * Returns an integer field (`:index` or `:time`), or undefined if it is not an integer. The verdict does not depend on
+ * these fields.
+ */
 export function fieldNumber(fields: EventFields, name: string): number | undefined {
   const form = fields.get(name);
   return form?.kind === 'integer' ? Number(form.text) : undefined;

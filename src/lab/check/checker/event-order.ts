@@ -12,7 +12,7 @@ export interface OrderedEvent {
   readonly process: number;
   /** Jepsen's `:index`; undefined when there is none. */
   readonly index: number | undefined;
-  /** In any unit; undefined when there is none. */
+  /** The event's timestamp in any unit, or undefined if it has none. */
   readonly time: number | undefined;
 }
 
@@ -32,7 +32,7 @@ export class EventOrder {
   #lastIndex = Number.NEGATIVE_INFINITY;
   /** The latest invocation among the completed operations. */
   #latest = never;
-  /** For each process, its last event, and `#latest` at the beginning of its last operation. */
+  /** For each client, its most recent event, and the value of `#latest` when it invoked its most recent operation. */
   readonly #clients = new Map<number, { readonly last: Moment; readonly before: Moment }>();
 
   /** @throws MalformedHistory when the event is out of order */

@@ -8,7 +8,7 @@ import { MalformedHistory } from './history.ts';
 import { isHistoryTxt, readHistoryTxt } from './history-txt.ts';
 import { type JsonEvent, readJsonEvents } from './json-events.ts';
 
-/** Events are read on demand, and again for each iteration. */
+/** A history's events and their notation. The events are parsed lazily, on each iteration. */
 export type EventSource =
   | { readonly notation: 'edn'; readonly events: Iterable<EdnEvent> }
   | { readonly notation: 'json'; readonly events: Iterable<JsonEvent> };
@@ -22,10 +22,10 @@ const others: readonly (readonly [beginning: RegExp, what: string])[] = [
 ];
 
 /**
- * A history is in EDN, as maps one after the other or in one vector; in JSON, as objects one
- * after the other or in one array; or in the columns of Jepsen's `history.txt`.
+ * Detects a history's format and returns its events. Supports EDN maps (top-level or in one vector), JSON objects
+ * (top-level or in one array), and Jepsen's `history.txt`.
  *
- * @throws MalformedHistory when the text is something else, now or when events are read
+ * @throws MalformedHistory if the input is malformed, either immediately or during iteration
  */
 export function eventsIn(whole: string): EventSource {
   // Text copied from a Markdown page may include the fences of its code block.
@@ -44,8 +44,8 @@ export function eventsIn(whole: string): EventSource {
 }
 
 /**
- * The first fenced block of a Markdown page, with unchanged line numbers; null when there is
- * none.
+ * Extracts the first fenced code block from Markdown, padded with blank lines to preserve line numbers. Returns null if
+ * there is none.
  */
 function firstBlock(page: string): string | null {
   const found = /^[ \t]*(```|~~~).*\n([\s\S]*?)^[ \t]*\1/m.exec(page);

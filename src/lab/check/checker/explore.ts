@@ -1,5 +1,8 @@
 /**
- * Searches one segment for all ways in which its completing step can have happened.
+ * Finds all ways to extend a partial linearization so that it includes the next operation to complete.
+ *
+ * A *step* is an operation, an *observation* is a read-only step, and a *pending* step has an unknown outcome. A step
+ * is *done* once it has a valid linearization point, and *spent* once its effect has been applied.
  *
  * This is Wing and Gong's search (1993) in Lowe's just-in-time form (2017), with pruning rules for registers.
  *
@@ -45,19 +48,19 @@ import type { HistorySegment, InFlightStep } from './segments.ts';
 
 const unbounded = Number.POSITIVE_INFINITY;
 
-/** The limits of the search within a segment. */
+/** Limits on how the search may use indeterminate ("pending") operations while it processes one completion event. */
 export interface SearchLimits {
-  /** The maximum number of pending steps that an order may use in one segment. */
+  /** The maximum number of indeterminate operations that may be linearized to explain one completion. */
   readonly pendingMax: number;
   /**
-   * Whether a pending step may be used repeatedly. This over-approximates: it accepts all valid orders and some invalid
-   * ones. Used steps need not be tracked, so the search is much smaller, and a failure still proves that no valid order
-   * exists.
+   * Whether an indeterminate operation may take effect more than once. This accepts all valid linearizations and some
+   * invalid ones, so a failed search still proves the history invalid. The search is much smaller, because it need not
+   * track which operations it has used.
    */
   readonly reusePending: boolean;
 }
 
-/** Counts the configurations created, against a limit. */
+/** Counts the search states explored, so that the search can stop at a limit. */
 export class SearchBudget {
   readonly limit: number;
   count = 0;
@@ -71,19 +74,19 @@ export class SearchBudget {
   }
 }
 
-/** Constraints on the cas steps that may extend a configuration. */
+/** Constraints on the cas operations that may be added to a partial linearization. */
 interface Route {
-  /** Steps must be invoked before this rank: the shadow's rank when inserting, and Infinity when appending. */
+  /** Only operations invoked before this history position may be used. Infinity when appending to the linearization. */
   readonly before: number;
-  /** Pending steps may be used only while the cost stays within this limit. */
+  /** The maximum total number of indeterminate operations that the linearization may use. */
   readonly costMax: number;
-  /** The allowed result states, except for the completing step. Undefined allows any state. */
+  /** The register values that an intermediate cas may write. Undefined allows any value. */
   readonly towards: ReadonlySet<State> | undefined;
 }
 
-/** The search of one segment, from each configuration in turn. */
+/** Processes one completion event: extends each partial linearization to include the operation that completes. */
 export class Exploration {
-  /** The configurations in which the completing step is done. */
+  /** The search states found so far in which the completing operation is linearized. */
   readonly found: Frontier = new Frontier();
   private readonly inFlight: InFlight;
   private readonly rank: number;
@@ -101,7 +104,8 @@ export class Exploration {
   }
 
   /**
-   * Adds the successors of a configuration to `found`, shortest paths first. Stops early if the budget is exhausted.
+   * Adds the successors of a search state to `found`, shortest extensions first. Stops early if `meter` reaches its
+   * limit.
    */
   from(configuration: Configuration, meter: SearchBudget): void {
     this.meter = meter;
@@ -130,7 +134,7 @@ export class Exploration {
     }
   }
 
-  /** Tries to append the completing observation or cas to the end of the order ("in the open"). */
+  /** Tries to append the completing read or cas to the linearization, after any in-flight updates that it needs. */
   private reach(start: Configuration): void {
     const { bit } = this.completes;
     const writes = this.writesTowardsGoal();
@@ -149,7 +153,10 @@ export class Exploration {
     }
   }
 
-  /** Tries to insert the completing step before the latest write ("in the shadow"), in an epoch that `write` starts. */
+  /**
+   * Tries to linearize the completing operation before the latest write, by inserting `write` and a chain of cas
+   * operations there.
+   */
   private insertInShadow(start: Configuration, write: InFlightStep): void {
     const route = {
       before: start.shadow,
@@ -158,7 +165,7 @@ export class Exploration {
     };
     const first = this.move(start, write, route.before);
     for (const it of this.chain(first, route)) {
-      // An epoch that contains only the completing write is useful, even though no step observes it.
+      // If the inserted write is itself the completing operation, keep the result even though nothing reads its value.
       const isUseless = it.idle && !(it === first && write === this.completes);
       if ((it.done & this.completes.bit) !== 0n && !isUseless) {
         this.found.add({ ...it, state: start.state });
@@ -166,7 +173,7 @@ export class Exploration {
     }
   }
 
-  /** Returns all configurations reachable by cas steps, including `start`, in breadth-first order. */
+  /** Returns `start` and all search states reachable from it by in-flight cas operations, in breadth-first order. */
   private chain(start: Configuration, route: Route): readonly Configuration[] {
     const { bit, step } = this.completes;
     const open = route.before === unbounded;
@@ -174,7 +181,8 @@ export class Exploration {
     const seen = new Frontier();
     seen.add(start);
     for (const it of reached) {
-      // When appending, stop at the completing step. Later steps are ordered just in time.
+      // When appending, stop once the completing operation is linearized. The others are linearized when they are
+      // needed.
       if (open && step.kind !== 'write' && (it.done & bit) !== 0n) continue;
       for (const group of this.inFlight.cas) {
         if (!this.admits(group, it.state)) continue;
@@ -189,7 +197,10 @@ export class Exploration {
     return reached;
   }
 
-  /** Appends a write, which starts a new epoch. All other in-flight writes can be inserted just before it. */
+  /**
+   * Appends a write to the linearization. This also satisfies all other in-flight writes, which can be placed just
+   * before it.
+   */
   private begin(before: Configuration, write: InFlightStep): Configuration {
     const { state, done, spent, cost, idle, trail } = this.move(before, write, unbounded);
     const slipped = done | this.inFlight.dueWrites;
@@ -218,8 +229,8 @@ export class Exploration {
   }
 
   /**
-   * Collapses a cycle of states when pending steps are reusable. The states of the cycle are then equivalent, so every
-   * step that one of them satisfies is marked done. So are all in-flight writes.
+   * Merges register values that are mutually reachable when indeterminate operations may be reused. Such values are
+   * equivalent, so every operation that any of them satisfies is marked done, as are all in-flight writes.
    */
   private collapseLoop(it: Configuration): Configuration {
     if (!this.effort.reusePending) return it;
@@ -246,8 +257,8 @@ export class Exploration {
   }
 
   /**
-   * The states from which the completing observation or cas can be reached by cas steps; undefined
-   * for any.
+   * Returns the register values from which in-flight cas operations can produce the value that the completing operation
+   * observed. Returns undefined if it needs no specific value.
    */
   private goal(): ReadonlySet<State> | undefined {
     const { sees } = this.completes.step;
@@ -268,7 +279,9 @@ export class Exploration {
 
 type StepLimits = Pick<Route, 'before' | 'costMax'>;
 
-/** Returns the first unused step of a group that meets the limits. */
+/**
+ * From a group of operations with the same effect, returns the first that is not yet linearized and satisfies `limits`.
+ */
 function firstUnused(
   group: Group,
   it: Configuration,
@@ -284,15 +297,18 @@ function firstUnused(
   );
 }
 
-/** Returns the cas steps of a group that are worth trying. The best choice is always among them. */
+/**
+ * From a group of cas operations with the same effect, returns the one or two to try. The others can never do better.
+ */
 function choices(group: Group, it: Configuration, limits: StepLimits): readonly InFlightStep[] {
   const first = firstUnused(group, it, limits);
   if (first === undefined) return [];
-  // When inserting, eligible steps differ only in their completion time. When appending, it may be better to save a
-  // step that could still be inserted before the latest write.
+  // Normally, use the cas that completes first. But if that cas could still be inserted before the latest write, it may
+  // be needed there. So when appending, also consider a cas that cannot be inserted.
   if (limits.before !== unbounded || first.step.invoked >= it.shadow) return [first];
   const notInsertable = firstUnused(group, it, limits, it.shadow);
   if (notInsertable === undefined) return [first];
-  // Pending steps never complete, so use the one that cannot be inserted, and save the other.
+  // Both cas operations are indeterminate, so neither has a deadline. Keep the one that can still be inserted before
+  // the latest write, and use the other.
   return isPending(first.step) ? [notInsertable] : [first, notInsertable];
 }

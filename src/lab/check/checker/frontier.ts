@@ -1,4 +1,4 @@
-/** Sets of configurations for one segment, pruned of dominated configurations (see `covers`). */
+/** Sets of search states at one point in the history, with dominated states pruned (see `covers`). */
 
 import { type Configuration, covers } from './configuration.ts';
 import type { State } from './register.ts';
@@ -12,7 +12,7 @@ const maxComparisons = 128;
 /** The number of bits of a bitset that fit into a small integer. */
 const lowBits = 30;
 
-/** A set of configurations of one segment. It drops those that it finds covered by another. */
+/** A set of search states at one point in the history. States found to be dominated by another are dropped. */
 export class Frontier {
   readonly #byState = new Map<State, StateBucket>();
 
@@ -33,7 +33,7 @@ export class Frontier {
   }
 }
 
-/** The configurations of one state. */
+/** The search states that share one register value. */
 class StateBucket {
   readonly all: Configuration[] = [];
   /**
@@ -42,7 +42,7 @@ class StateBucket {
    */
   readonly #done: number[] = [];
   readonly #spent: number[] = [];
-  /** The configurations beyond the first few, indexed by shadow, done and spent. */
+  /** An index of the search states beyond the first `maxComparisons`, used to detect exact duplicates. */
   #others: Map<number, Map<bigint, Set<bigint>>> | undefined;
 
   add(configuration: Configuration): boolean {

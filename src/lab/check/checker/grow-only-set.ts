@@ -42,11 +42,11 @@ export interface SetHistory {
 export interface LostElement {
   readonly element: string;
   readonly adds: readonly SetAdd[];
-  /** The read that was the first to have it; null when none did. */
+  /** The first read that returned the element, or null if no read did. */
   readonly firstSeen: SetRead | null;
   /** The final reads that lack the element, although they began after it was acknowledged or read. */
   readonly missingIn: readonly SetRead[];
-  /** The final reads that have it. */
+  /** The final reads that returned the element. */
   readonly presentIn: readonly SetRead[];
 }
 
@@ -91,23 +91,26 @@ export interface SetFindings {
   readonly lost: readonly LostElement[];
   /** The stale elements, highest latency first. */
   readonly stale: readonly StaleElement[];
-  /** Acknowledged elements after which no read began. */
+  /** Acknowledged elements that could not be checked, because no read started after they were added. */
   readonly neverRead: readonly string[];
   readonly unexpected: readonly UnexpectedElement[];
   readonly duplicated: readonly DuplicatedElement[];
   readonly disputed: readonly DisputedElement[];
-  /** How long each known element that was read was stale, or 0. Sorted. */
+  /**
+   * For each element that became visible, how long after its acknowledgement or first read it was still missing from
+   * reads. Sorted.
+   */
   readonly visibleAfterMs: readonly number[];
 }
 
 interface Element {
   readonly element: string;
   readonly adds: SetAdd[];
-  /** When the element was first acknowledged or read, as a rank and in nanoseconds. */
+  /** When the element was first acknowledged or read, as a history position and in nanoseconds. */
   knownRank: number;
   knownNs: number;
   firstSeen: SetRead | null;
-  /** The last read that began when it was known, and lacks it. */
+  /** The last read that missed the element although it started after the element had been acknowledged or read. */
   lastWithout: SetRead | null;
   isRead: boolean;
   unexpectedIn: SetRead | null;
@@ -128,7 +131,7 @@ export function checkGrowOnlySet({ adds, reads }: SetHistory): SetFindings {
   }
   const all = [...elements.values()];
   for (const read of reads) noteRead(all, read);
-  // An unexpected element cannot be lost.
+  // Elements that should never have been in the set are not also reported as lost.
   const expected = all.filter(({ unexpectedIn }) => unexpectedIn === null);
   return {
     attempted: new Set(adds.map(({ element }) => element)).size,
@@ -197,7 +200,7 @@ function noteRead(all: readonly Element[], read: SetRead): void {
     it.isRead = true;
     if (has.has(it.element)) continue;
     if (read.isFinal) it.missingIn.push(read);
-    // Reads come in the order of their invocations.
+    // Reads are processed in invocation order, so this ends up as the last read that missed the element.
     it.lastWithout = read;
   }
 }
@@ -240,7 +243,7 @@ function disputeOf(reads: readonly SetRead[]): (it: Element) => DisputedElement 
   };
 }
 
-/** Keeps the finding with the most duplicates for each element. */
+/** For each duplicated element, keeps only the read that contained the most copies. */
 function onePerElement(duplicated: readonly DuplicatedElement[]): DuplicatedElement[] {
   const worst = new Map<string, DuplicatedElement>();
   for (const it of duplicated) {

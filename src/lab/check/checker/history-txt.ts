@@ -10,10 +10,15 @@ import { type Edn, EdnError, readFirstEdn } from './edn.ts';
 import type { EdnEvent } from './edn-events.ts';
 import { MalformedHistory } from './history.ts';
 
-/** A value may contain U+2028, which `.` matches only with the flag `s`. */
+/**
+ * Matches an event line, with an optional logger prefix. The `s` flag lets `.` match U+2028, which a value may contain.
+ */
 const eventPattern = /^(.*\bjepsen\.[\w.]+(?::| -)\s+)?(\S+\s+:(?:invoke|ok|fail|info)\s.*)$/s;
 
-/** Whether there is an event near the beginning. A log begins with other lines. */
+/**
+ * Whether the input is in Jepsen's text format. Scans the first 100,000 characters, because a log starts with unrelated
+ * lines.
+ */
 export function isHistoryTxt(text: string): boolean {
   return text
     .slice(0, 100_000)
@@ -66,7 +71,7 @@ function keyword(name: string): Edn {
   return { kind: 'keyword', name, at: 0 };
 }
 
-/** Strings in an error are printed without quotes, so not every error is EDN. */
+/** Parses an event's error column. Jepsen prints strings there without quotes, so the column may not be valid EDN. */
 function errorOf(text: string): Edn {
   try {
     const [form] = readFirstEdn(text, 1).forms;
@@ -74,7 +79,7 @@ function errorOf(text: string): Edn {
   } catch (error) {
     if (!(error instanceof EdnError)) throw error;
   }
-  // `[:precondition-failed expected 2, had 1]`
+  // Extract the leading keyword from an error such as `[:precondition-failed expected 2, had 1]`.
   const [, name] = /^\[?:([\w-]+)/.exec(text) ?? [];
   return name === undefined ? { kind: 'string', value: text, at: 0 } : keyword(name);
 }

@@ -22,7 +22,7 @@ export type Contents =
 
 /** The position of an event in the history. */
 export interface Moment {
-  /** Rank among all events of clients, from 0. The order of ranks is the order in real time. */
+  /** The event's zero-based position among all client events, which are in real-time order. */
   readonly rank: number;
   /** Line of the file, from 1. */
   readonly line: number;
@@ -72,7 +72,7 @@ export interface CasOperation extends OperationBase {
   readonly f: 'cas';
   /** The expected value of the key. */
   readonly from: Value;
-  /** The value afterwards. */
+  /** The value to write if the comparison succeeds. */
   readonly to: Value;
 }
 
@@ -81,12 +81,12 @@ export type Operation = ReadOperation | WriteOperation | CasOperation;
 
 /** The operations on one key, in order of invocation. */
 export interface KeyHistory {
-  /** Undefined when the history is of a single register that has no key. */
+  /** The key, or undefined if the history describes a single register without a key. */
   readonly key: Value | undefined;
   readonly operations: readonly Operation[];
 }
 
-/** A history, its keys in the order in which they first appear. */
+/** A history grouped by key. Keys are listed in order of first appearance. */
 export interface History {
   readonly keys: readonly KeyHistory[];
 }

@@ -1,11 +1,11 @@
-/** The steps in flight at one time of a search: invoked, and neither completed nor expired. */
+/** Tracks the operations that are in flight at the search's current position in the history. */
 
 import { isPending, type State, type Step } from './register.ts';
 import type { InFlightStep } from './segments.ts';
 
 /**
- * Steps with the same effect: first those that complete first, then the pending ones in order of
- * invocation.
+ * In-flight operations with the same effect, sorted by completion time. Indeterminate operations come last, in
+ * invocation order.
  */
 export interface Group {
   readonly step: Step;
@@ -18,11 +18,13 @@ export class InFlight {
   private readonly pending = new Set<InFlightStep>();
   private readonly writesByGroup = new Map<number, Group>();
   private readonly casByGroup = new Map<number, Group>();
-  /** Caches the result of `settled` for each state. Cleared when a step enters or leaves. */
+  /**
+   * Caches the result of `settled` for each register value. Cleared whenever the set of in-flight operations changes.
+   */
   private readonly settledBy = new Map<State, bigint>();
   private writeBits = 0n;
 
-  /** The steps that will complete, in order of invocation. */
+  /** The in-flight operations that complete later in the history, in invocation order. */
   get completing(): Iterable<InFlightStep> {
     return this.due;
   }
@@ -31,7 +33,7 @@ export class InFlight {
     return this.pending.size > 0;
   }
 
-  /** The bits of the writes that are not pending. */
+  /** Bitset of the in-flight writes, excluding those with an unknown outcome. */
   get dueWrites(): bigint {
     return this.writeBits;
   }
@@ -53,8 +55,7 @@ export class InFlight {
     if (result === undefined) return;
     const groups = this.groupsOf(step);
     const flights = groups.get(step.group)?.flights ?? [];
-    // Steps enter in order of invocation, so this one comes after all that complete no later than
-    // it does.
+    // Keep the group sorted by completion time. Operations are added in invocation order, so ties stay in that order.
     const later = flights.findIndex((it) => it.step.completed > step.completed);
     const at = later === -1 ? flights.length : later;
     groups.set(step.group, { step, result, flights: flights.toSpliced(at, 0, flight) });
@@ -75,7 +76,10 @@ export class InFlight {
     else groups.delete(step.group);
   }
 
-  /** Returns the bitset of the steps invoked before rank `before` that `state` satisfies: see `settledAmong`. */
+  /**
+   * Returns the bitset of the operations invoked before history position `before` that can be linearized while the
+   * register holds `state`. See `settledAmong`.
+   */
   settled(state: State, before: number): bigint {
     if (before !== Number.POSITIVE_INFINITY) return settledAmong(this.due, state, before);
     let bits = this.settledBy.get(state);
@@ -87,8 +91,8 @@ export class InFlight {
   }
 
   /**
-   * Normalizes a rank to the lowest one that splits the in-flight steps in the same way, so that equivalent
-   * configurations compare as equal.
+   * Returns the lowest history position that is preceded by the same in-flight invocations as `rank`. This makes
+   * equivalent search states compare as equal.
    */
   normalizeRank(rank: number): number {
     let min = 0;
@@ -100,7 +104,9 @@ export class InFlight {
     return min;
   }
 
-  /** Returns `goals`, and all states from which in-flight cas steps can reach one of them. */
+  /**
+   * Returns the register values in `goals`, plus all values that in-flight cas operations can turn into one of them.
+   */
   leadingTo(goals: readonly State[]): ReadonlySet<State> {
     const states = new Set(goals);
     // A set that grows while it is iterated over has its new members visited too.
@@ -112,12 +118,17 @@ export class InFlight {
     return states;
   }
 
-  /** Returns the states reachable from `starts` if in-flight steps are reusable. */
+  /**
+   * Returns the register values reachable from `starts` if each in-flight operation may be applied any number of times.
+   */
   reachable(starts: Iterable<State>): ReadonlySet<State> {
     return reachable(starts, [...this.writes], [...this.cas]);
   }
 
-  /** Returns the states on a cycle through `state` that uses only pending steps, if these are reusable. */
+  /**
+   * Returns the register values that can be reached from `state`, and lead back to it, by repeating indeterminate
+   * operations.
+   */
   loop(state: State): ReadonlySet<State> {
     const writes = [...this.writes].filter(hasPending);
     const cas = [...this.cas].filter(hasPending);
@@ -148,9 +159,9 @@ function reachable(
 }
 
 /**
- * Returns the bitset of the steps invoked before rank `before` that can be linearized in `state` without changing it:
- * observations that accept the state, and writes of the same value. Excludes cas steps, which change the state, and
- * pending steps, which need not happen.
+ * Returns the bitset of the operations invoked before history position `before` that can be linearized without changing
+ * the register value `state`: read-only operations consistent with that value, and writes of it. Indeterminate
+ * operations are excluded, because they need not take effect.
  */
 export function settledAmong(
   flights: Iterable<InFlightStep>,

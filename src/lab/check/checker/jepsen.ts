@@ -31,7 +31,11 @@ export function readJepsenHistory(text: string): History {
   return requireOperations(historyOfOps(readEdnEvents(text), new Clients()));
 }
 
-/** @throws MalformedHistory if the events are not a well-formed register history */
+/**
+ * Builds a register history from EDN events.
+ *
+ * @throws MalformedHistory if the events are not a well-formed register history
+ */
 export function historyOfOps(events: Iterable<EdnEvent>, clients: Clients): History {
   const ops: Op[] = [];
   for (const event of events) {
@@ -94,7 +98,7 @@ function mayBeKeyed({ type, f, value }: Op): boolean {
   return f !== 'cas' || pairOf(rest) !== undefined;
 }
 
-/** The key and the value of an event of a history with keys. */
+/** Splits an event's `[key value]` tuple into its key and value. */
 function tupleOf({ line, type, value }: Op): readonly [Edn | undefined, Edn | undefined] {
   if (value === undefined) {
     if (type === 'invoke') throw new MalformedHistory(line, 'no :value, and so no key');

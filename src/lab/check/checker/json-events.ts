@@ -21,7 +21,9 @@ export function* readJsonEvents(text: string): Generator<JsonEvent, void, undefi
   const lineOf = lineCounter(text);
   let isInArray = false;
   let isOver = false;
-  /** Between events there is nothing but commas, and the brackets of an array around them. */
+  /**
+   * Checks that the text between two events contains only whitespace, commas, or the brackets of the enclosing array.
+   */
   const pass = (from: number, to: number): void => {
     for (const { 0: sign, index } of text.slice(from, to).matchAll(/[^\s,]/g)) {
       if (sign !== (isInArray ? ']' : '[')) {

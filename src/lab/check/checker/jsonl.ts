@@ -37,7 +37,11 @@ function* eventsOfLines(lines: Iterable<string>): Generator<JsonEvent, void, und
   }
 }
 
-/** @throws MalformedHistory if the events are not a well-formed register history */
+/**
+ * Builds a register history from JSON events.
+ *
+ * @throws MalformedHistory if the events are not a well-formed register history
+ */
 export function historyOfJson(events: Iterable<JsonEvent>, clients: Clients): History {
   const pairing = new Pairing();
   for (const { text, line } of events) {
@@ -47,7 +51,11 @@ export function historyOfJson(events: Iterable<JsonEvent>, clients: Clients): Hi
   return pairing.finishAny();
 }
 
-/** @throws MalformedHistory when the text is not a JSON object */
+/**
+ * Parses one JSON event, and returns its fields by name.
+ *
+ * @throws MalformedHistory when the text is not a JSON object
+ */
 export function membersOf(text: string, line: number): Members {
   let json: LosslessJson;
   try {
@@ -115,7 +123,7 @@ function processOf(members: Members, line: number): string | null {
   throw new MalformedHistory(line, `process is ${show(json)}, neither a number nor a name`);
 }
 
-/** Timestamps are only for display, so a non-numeric one is ignored. */
+/** Returns an event's timestamp. A non-numeric timestamp is ignored, because the verdict does not depend on it. */
 function timeOf(json: LosslessJson | undefined): number | undefined {
   return json?.kind === 'number' ? Number(json.text) : undefined;
 }

@@ -5,7 +5,7 @@
 
 import { canonicalDecimal } from './decimal.ts';
 
-/** A JSON text's value. `members` are in the order of the text. */
+/** A parsed JSON value. Numbers are kept as exact strings, and object members stay in input order. */
 export type LosslessJson =
   | { readonly kind: 'null' }
   | { readonly kind: 'boolean'; readonly value: boolean }
@@ -14,12 +14,12 @@ export type LosslessJson =
   | { readonly kind: 'array'; readonly items: readonly LosslessJson[] }
   | { readonly kind: 'object'; readonly members: ReadonlyMap<string, LosslessJson> };
 
-/** Deeper nesting is refused, before it exhausts the stack. */
+/** The maximum nesting depth. Deeper input is rejected, because it could overflow the stack. */
 const maxDepth = 200;
 
 /**
- * Matches runs of characters. A per-character alternation would overflow the regex stack after a few million
- * characters.
+ * Matches a JSON string literal. It consumes runs of characters, because a per-character alternation would overflow the
+ * regex stack after a few million characters.
  */
 const stringPattern = /"[^"\\]*(?:\\.[^"\\]*)*"/y;
 const numberPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
@@ -61,7 +61,7 @@ export function canonicalLosslessJson(json: LosslessJson): string {
   }
 }
 
-/** UTF-16 code units; `charCodeAt` has NaN for the end of a text. */
+/** The UTF-16 code units of JSON syntax. None equals NaN, which `charCodeAt` returns at the end of the input. */
 const code = {
   tab: 0x09,
   newline: 0x0a,
@@ -84,8 +84,8 @@ const code = {
 } as const;
 
 /**
- * Scans character by character, and uses regexes only for rare cases. Parsing a long history takes about as long as
- * checking it, and would dominate with a regex per token.
+ * A JSON parser that scans character by character, and uses regexes only for rare cases. With a regex per token,
+ * parsing a long history would take much longer than checking it.
  */
 class JsonReader {
   private readonly text: string;
@@ -158,7 +158,7 @@ class JsonReader {
     }
   }
 
-  /** Takes the next token if it is this punctuation. */
+  /** Consumes the next token if it is the given punctuation character, and returns whether it did. */
   private skip(punctuation: number): boolean {
     if (this.next() !== punctuation) return false;
     this.at += 1;

@@ -29,13 +29,16 @@ export interface MinimizeOptions extends RegisterRules {
 
 /** A part of a history that is not linearizable by itself. */
 export interface MinimalPart {
-  /** In order of invocation. Ids and ranks are those of the whole history. */
+  /** The remaining operations, in invocation order. They keep their IDs and positions from the full history. */
   readonly history: KeyHistory;
-  /** Why the part is not linearizable. */
+  /** Why the minimized history is not linearizable. */
   readonly counterexample: Counterexample;
   /** The number of operations removed. */
   readonly leftOut: number;
-  /** The write before which everything was left out; null when there is none. */
+  /**
+   * The write at which the minimized history starts, because it overwrites all earlier state. Null if no prefix was
+   * removed.
+   */
   readonly overwrites: Operation | null;
   /** Successful operations that the minimized history treats as indeterminate. */
   readonly loosened: ReadonlySet<Operation>;
@@ -46,7 +49,10 @@ export interface MinimalPart {
 /** Limits minimization to a few seconds. It usually takes milliseconds. */
 const defaultMaxWork = 400_000;
 
-/** The search budget per operation of a candidate. Most need one or two, so costlier candidates are skipped. */
+/**
+ * The number of search states allowed per operation when checking a candidate history. Most candidates need one or two
+ * per operation, and those that exceed this limit are skipped.
+ */
 const configurationsPerOperation = 100;
 
 /** The maximum number of writes to try as the start of the minimized history. */
@@ -103,7 +109,10 @@ class Minimizer {
     };
   }
 
-  /** The operations invoked before the impossible one completed, as they were known then. */
+  /**
+   * Truncates the history at the completion of the non-linearizable operation. Updates still in flight there become
+   * indeterminate.
+   */
   #relevantOperations(): readonly Operation[] {
     const endRank = this.#endRank;
     return this.#whole.operations.flatMap((it): Operation[] => {
@@ -122,7 +131,10 @@ class Minimizer {
     return this.#original.operation.completed?.rank ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Drops the history before the latest write for which the rest stays invalid. Returns whether it found one. */
+  /**
+   * Tries to drop everything before a successful write while keeping the history non-linearizable, starting with the
+   * latest write. Returns whether it succeeded.
+   */
   #trimPrefix(relevant: readonly Operation[]): boolean {
     const { operation } = this.#original;
     const writes = relevant.filter(
@@ -138,8 +150,8 @@ class Minimizer {
   }
 
   /**
-   * For readability, restores the last write of the value that the impossible operation saw, if that write precedes the
-   * minimized history. A write has no precondition, so the history remains invalid.
+   * Makes a stale read easier to understand by adding back the write whose value it returned, if minimization removed
+   * that write. The value is overwritten afterwards, so the history remains non-linearizable.
    */
   #showOverwritten(): void {
     const from = this.#overwrites?.invoked.rank;
@@ -160,7 +172,7 @@ class Minimizer {
     this.#tryCandidate(more);
   }
 
-  /** Leaves out operations in large pieces first, then one by one. */
+  /** Tries to remove the operations that satisfy `isRemovable`, first in large batches and finally one at a time. */
   #leaveOut(isRemovable: (it: Operation, rest: readonly Operation[]) => boolean): void {
     const spared = [this.#original.operation.id, this.#overwrites?.id];
     const isSpared = ({ id }: Operation): boolean => spared.includes(id);
@@ -177,7 +189,10 @@ class Minimizer {
     }
   }
 
-  /** Adopts a candidate if it is still not linearizable. Returns whether it did. */
+  /**
+   * Replaces the current minimized history with `operations` if they are still not linearizable. Returns whether it
+   * did.
+   */
   #tryCandidate(operations: readonly Operation[]): boolean {
     if (this.#workLeft <= 0 || operations.length === 0) return false;
     this.#workLeft -= operations.length;
@@ -201,19 +216,19 @@ function isPending({ outcome }: Operation): boolean {
   return outcome === 'info' || outcome === 'open';
 }
 
-/** The value of the register after an operation that changes it. */
+/** Returns the value that a write or cas stores, or undefined for a read. */
 function writtenValue(it: Operation): Value | undefined {
   return it.f === 'write' ? it.value : it.f === 'cas' ? it.to : undefined;
 }
 
-/** Whether an operation can have found a value that was written. */
+/** Whether the operation's result may depend on the register holding `value`. */
 function sees(it: Operation, value: Value | undefined): boolean {
   if (it.outcome === 'fail') return it.observation !== 'key-does-not-exist';
   if (it.f === 'write') return false;
   return (it.f === 'read' ? it.value : it.from) === value;
 }
 
-/** Whether another operation may have observed the value that this one writes. */
+/** Whether any other operation in `rest` may have observed the value written by `it`. */
 function isSeen(it: Operation, rest: readonly Operation[]): boolean {
   const left = writtenValue(it);
   return rest.some((other) => other !== it && sees(other, left));
@@ -248,7 +263,9 @@ function beginningWith(write: Operation, operations: readonly Operation[]): read
   });
 }
 
-/** A pending operation may have happened at any time from its invocation on, or never. */
+/**
+ * Marks a successful operation as indeterminate, so that it may take effect at any time after its invocation, or never.
+ */
 function asPending(operation: Operation): Operation {
   return operation.outcome === 'ok' ? { ...operation, outcome: 'info' } : operation;
 }

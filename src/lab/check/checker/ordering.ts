@@ -1,4 +1,4 @@
-/** Reconstructs the linearization that a configuration represents. */
+/** Reconstructs the full linearization behind a search state, for use in reports. */
 
 import type { Configuration, Trail } from './configuration.ts';
 import { settledAmong } from './inflight.ts';
@@ -8,9 +8,9 @@ import type { HistorySegment, InFlightStep } from './segments.ts';
 const unbounded = Number.POSITIVE_INFINITY;
 
 /**
- * Reconstructs the order that led to a configuration: all steps that completed in the segments, and those that the
- * configuration assumes to have happened. The search keeps only the moves that involved a choice. So this replays the
- * segments, and inserts each other step where the search marked it done.
+ * Returns the linearization that led to a search state: all operations that completed in `segments`, and the in-flight
+ * operations assumed to have taken effect. The search records only the operations whose placement was a choice. This
+ * function replays the history to fill in the others.
  */
 export function orderingOf(
   segments: readonly HistorySegment[],
@@ -30,7 +30,7 @@ export function orderingOf(
   return replay.order;
 }
 
-/** The moves of a trail, oldest first. */
+/** Converts the linked list of linearized operations to an array, oldest first. */
 function movesOf(trail: Trail | undefined): readonly Trail[] {
   const moves: Trail[] = [];
   for (let move = trail; move !== undefined; move = move.before) moves.push(move);
@@ -41,7 +41,7 @@ class Replay {
   /** The steps that the search linearized explicitly. */
   private readonly moved: ReadonlySet<InFlightStep>;
   private readonly lastRank: number;
-  /** The last epoch is the current one. Inserted epochs go directly before it: see `explore.ts`. */
+  /** The linearization so far, split into epochs that each start at a write. See `explore.ts`. */
   private readonly epochs: Step[][] = [[]];
   private inserted: Step[] = [];
   private state: State = initialState;
@@ -94,7 +94,10 @@ class Replay {
     return currentEpoch;
   }
 
-  /** Starts an epoch, and inserts the unobserved in-flight writes just before it. */
+  /**
+   * Starts the epoch of a new write. In-flight writes that nothing observed are placed just before it, where they are
+   * overwritten.
+   */
   private begin(rank: number): void {
     this.epochs.push([]);
     this.shadow = rank;
@@ -111,7 +114,7 @@ class Replay {
     return epoch;
   }
 
-  /** Appends to an epoch the waiting steps that its state satisfies. */
+  /** Appends to `epoch` the not yet placed operations that can be linearized while the register holds `state`. */
   private settle(epoch: Step[], state: State, before: number): void {
     for (const flight of this.waiting) {
       if (isPending(flight.step) || settledAmong([flight], state, before) === 0n) continue;

@@ -13,17 +13,17 @@ import {
   type Step,
 } from './register.ts';
 
-/** An order that cannot be continued. */
+/** A partial linearization that no remaining operation can extend. */
 export interface DeadEnd {
   /** The operations, in the order in which they take effect. */
   readonly order: readonly Operation[];
-  /** The value of the register at that time. */
+  /** The register's value after the operations in `order`. */
   readonly holds: Contents;
   /** The operations that could come next. Each contradicts the register's value. */
   readonly stuck: readonly Operation[];
 }
 
-/** Larger histories have too many orders to display. */
+/** The maximum history size for which orders are enumerated. Larger histories have too many orders to display. */
 const maxOperations = 10;
 
 const maxDeadEnds = 2000;
@@ -58,7 +58,7 @@ export function deadEndsOf(
     const isStuck = possible.every(isPending);
     if (!isStuck) return;
     const stuck = next.filter((step) => !isPending(step)).map(({ operation }) => operation);
-    // A pending step may never have happened, so it does not count as stuck.
+    // An indeterminate operation need not take effect, so being unable to place one is not a dead end.
     if (stuck.length === 0 || (order.length > 0 && isIdle(order))) return;
     found.push({
       order: order.map(({ operation }) => operation),
@@ -66,7 +66,7 @@ export function deadEndsOf(
       stuck,
     });
   };
-  /** Whether the last step is an unneeded pending one. The order without it is shown. */
+  /** Whether an order ends in an indeterminate operation. Such a dead end is reported only without that operation. */
   const isIdle = (order: readonly Step[]): boolean => {
     const last = order.at(-1);
     return last !== undefined && isPending(last);

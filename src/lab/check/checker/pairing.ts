@@ -15,7 +15,7 @@ import {
   type WriteOperation,
 } from './history.ts';
 
-/** The value of an event, and its two halves if it is a pair, as in a cas. */
+/** An event's value. If it is a two-element list, such as the `[from, to]` of a cas, `pair` holds the elements. */
 export interface EventValue {
   readonly value: Value;
   readonly pair: readonly [Value, Value] | undefined;
@@ -23,23 +23,23 @@ export interface EventValue {
 
 /** A parsed client event, independent of the file format. */
 export interface HistoryEvent {
-  /** Line of the file, from 1; for messages. */
+  /** The 1-based line number in the history file, used in error messages. */
   readonly line: number;
-  /** The format's own number of the event, where it has one. */
+  /** The event's index as recorded in the file (Jepsen's `:index`), if any. */
   readonly index: number | undefined;
   /** Nanoseconds since the start of the run, for display only. */
   readonly timeNs: number | undefined;
-  /** The client. */
+  /** The client's process number. */
   readonly process: number;
-  /** Whether an operation begins, or how it ends. */
+  /** The event type: an invocation, or one of the three kinds of completion. */
   readonly type: 'invoke' | 'ok' | 'fail' | 'info';
   /** The requested operation. */
   readonly f: 'read' | 'write' | 'cas';
-  /** Undefined when the event names no key. */
+  /** The key, or undefined if the event has none. */
   readonly key: Value | undefined;
-  /** Undefined when the event has no value; a null value is a value. */
+  /** The event's value, or undefined if the field is missing. An explicit null counts as a value. */
   readonly value: EventValue | undefined;
-  /** The register's value according to a failure. */
+  /** What a failed operation's error reveals about the register, for example that the key does not exist. */
   readonly observation: Observation | undefined;
 }
 
@@ -68,7 +68,7 @@ interface Running {
  * flight, and that each completion matches its invocation.
  */
 export class Pairing {
-  /** The operation each process is in the middle of. */
+  /** The in-flight operation of each client process. */
   private readonly running = new Map<number, Running>();
   private readonly keys = new Map<Value | undefined, Operation[]>();
   private readonly order = new EventOrder();
@@ -148,8 +148,8 @@ export class Pairing {
     if (f === 'read' && outcome === 'ok' && event.value === undefined) {
       throw new MalformedHistory(line, 'an ok read without a value');
     }
-    // Only an ok completion has a reliable value; otherwise some clients write null or an error there. A read's
-    // invocation need not have the result, but a write's invocation must have the value.
+    // Compare the completion's value with the invocation's only for `ok` events, because some clients put null or an
+    // error into other completions. Skip reads that were invoked without a value.
     const known = outcome === 'ok' && (f !== 'read' || (asked.value?.value ?? null) !== null);
     const agrees = event.value === undefined || event.value.value === asked.value?.value;
     if (known && !agrees) {
@@ -166,7 +166,11 @@ export class Pairing {
   }
 }
 
-/** @throws MalformedHistory if the history has no operations */
+/**
+ * Returns the history unchanged, after checking that it is not empty.
+ *
+ * @throws MalformedHistory if the history has no operations
+ */
 export function requireOperations(history: History): History {
   if (history.keys.length > 0) return history;
   throw new MalformedHistory(undefined, 'no operations');

@@ -10,13 +10,16 @@ export interface Range {
 const maxRanges = 4096;
 
 export interface ReachableSums {
-  /** Sorted, disjoint and non-adjacent. */
+  /** The possible sums, as sorted, disjoint and non-adjacent ranges. */
   readonly ranges: readonly Range[];
-  /** Whether every number in the ranges can be reached. */
+  /** Whether every number in `ranges` is a possible sum. If false, `ranges` gives only the minimum and maximum. */
   readonly isExact: boolean;
 }
 
-/** Returns the sums of `base` and any subset of `optional`. For small numbers, these soon merge into one range. */
+/**
+ * Returns all sums of `base` and a subset of `optional`. They are stored as ranges, which stay few when the numbers are
+ * small.
+ */
 export function reachableSums(base: number, optional: readonly number[]): ReachableSums {
   let ranges: readonly Range[] = [{ from: base, to: base }];
   for (const [place, number] of optional.entries()) {

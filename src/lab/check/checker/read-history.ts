@@ -27,7 +27,7 @@ export function readHistory(text: string, clients: Clients = new Clients()): His
     : historyOfOps(inEdn(source.events), clients);
 }
 
-/** Whether the events have explicit keys. The first invocation decides. */
+/** Whether the history's events have a `key` field, based on its first invocation. */
 function haveKeys(events: Iterable<JsonEvent>): boolean {
   for (const { text, line } of events) {
     const members = membersOf(text, line);

@@ -1,4 +1,4 @@
-/** Proves from nearby history alone that a segment cannot be linearized. */
+/** Proves that an operation cannot be linearized by examining only a small window of the history around it. */
 
 import { initialConfiguration } from './configuration.ts';
 import type { SearchBudget } from './explore.ts';
@@ -6,24 +6,24 @@ import { initialState, type State, type Step } from './register.ts';
 import { type HistorySegment, inFlightAt, scheduleOf } from './segments.ts';
 import { Walk } from './walk.ts';
 
-/** The assumptions and limits of a refutation. */
+/** The parameters of one attempt to prove, from a window of the history, that an operation cannot be linearized. */
 export interface Attempt {
-  /** How many segments before the invocation of the completing step to begin. */
+  /** How many completion events before the suspect operation's invocation the window starts. */
   readonly segmentsBefore: number;
-  /** See `SearchLimits`. */
+  /** Whether an indeterminate operation may take effect more than once. See `SearchLimits.reusePending`. */
   readonly reusePending: boolean;
   readonly meter: SearchBudget;
 }
 
 /**
- * Tries to prove that the history has no valid order up to and including the segment at which walks got stuck.
+ * Tries to prove that the history is not linearizable up to segment `stuck`, where the beam search failed.
  *
- * The proof starts shortly before the completing step was invoked, with the most permissive assumptions. The register
- * may hold any written value. Of the steps in flight, observations are done, writes can be inserted or still be used,
- * and a cas may happen at any later time, or never. This covers the configuration of every valid order. So if every
- * path from there fails at the segment, no valid order exists.
+ * The proof searches a window that starts shortly before the failing operation was invoked, under the most permissive
+ * assumptions: the register may hold any value written so far, in-flight reads are already satisfied, in-flight writes
+ * may or may not have been applied, and an in-flight cas may take effect at any later time, or never. Every real
+ * linearization fits these assumptions, so if this search fails, none exists.
  *
- * Returns the states that the register can hold when the step completes, or undefined if the proof fails.
+ * Returns the values that the register can hold when the operation completes, or undefined if the proof fails.
  */
 export function refute(
   segments: readonly HistorySegment[],
@@ -53,7 +53,8 @@ export function refute(
 }
 
 /**
- * Returns the steps in flight at segment `begin`, with permissive assumptions, and those invoked up to segment `end`.
+ * Returns the operations in the window from segment `begin` to segment `end`. Among those already in flight at `begin`,
+ * reads are dropped and cas operations become indeterminate.
  */
 function stepsBetween(
   segments: readonly HistorySegment[],
@@ -68,7 +69,10 @@ function stepsBetween(
   return [...before, ...arriving.map((it) => it.step)];
 }
 
-/** The possible states of the register before a segment. One state stands for all that no later step expects. */
+/**
+ * Returns the values that the register may hold at segment `begin`. Values that no operation in `next` expects are
+ * equivalent, so only one of them is returned.
+ */
 function statesBefore(
   segments: readonly HistorySegment[],
   begin: number,

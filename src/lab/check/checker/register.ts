@@ -1,10 +1,10 @@
 /**
- * The register's rules, and the operations on one key as steps under those rules.
+ * Defines the register model, and converts the operations on one key into the steps that the search works with.
  *
- * A register starts absent, unless it is given a value. A read returns what it holds; null stands
- * for absent as well, as in Jepsen's model. A write sets it. A cas that succeeded found `from` and
- * set `to`. An operation that failed did not happen, though in strict checking its error still says
- * what it found. One that never answered may happen at any time after its invocation, or never.
+ * A register is absent unless an initial value is configured. A read returns its value, or null if it is absent, as in
+ * Jepsen's model. A write sets the value. A successful cas found `from` and stored `to`. A failed operation has no
+ * effect, but strict checking verifies its error against the register's value. An operation without a response may take
+ * effect at any time after its invocation, or never.
  */
 
 import type { Contents, Operation, Value } from './history.ts';
@@ -12,7 +12,7 @@ import type { Contents, Operation, Value } from './history.ts';
 /** The value of the register, as a small integer. */
 export type State = number;
 
-/** The initial value. */
+/** The ID of the register's initial value. */
 export const initialState: State = 0;
 
 /** Options for the behaviour of registers. */
@@ -33,26 +33,29 @@ export interface RegisterRules {
 }
 
 /**
- * An operation as represented in the search. An observation requires a state that it `admits`, and leaves it unchanged.
- * A write or cas sets the state to `result`.
+ * An operation as represented in the search. An `observation` is read-only, and requires a register value for which
+ * `admits` returns true. A write or cas sets the register to `result`.
  */
 export interface Step {
   readonly operation: Operation;
   readonly kind: 'observation' | 'write' | 'cas';
   readonly admits: (state: State) => boolean;
-  /** The states that the step can observe: none for a write, and `any` for a cas that failed its precondition. */
+  /**
+   * The register values that the operation may have observed: none for a write, and `any` for a cas whose comparison
+   * failed.
+   */
   readonly sees: readonly State[] | 'any';
-  /** Undefined for an observation. */
+  /** The value that the operation writes, or undefined if it is read-only. */
   readonly result: State | undefined;
-  /** Steps of one group have the same effect; -1 for an observation. */
+  /** An ID shared by all operations with the same effect, or -1 for a read-only operation. */
   readonly group: number;
-  /** Rank of the invocation. */
+  /** The history position of the operation's invocation. */
   readonly invoked: number;
-  /** Rank of the completion; Infinity for a pending step, which need not happen at all. */
+  /** The history position of the operation's completion, or Infinity if its outcome is unknown. */
   readonly completed: number;
 }
 
-/** The operations on one key as steps, in order of invocation, and what each state stands for. */
+/** The search input for one key: its operations in invocation order, and a table from value IDs to values. */
 export interface Register {
   readonly steps: readonly Step[];
   readonly contents: readonly Contents[];
@@ -73,7 +76,7 @@ export function registerOf(operations: readonly Operation[], rules: RegisterRule
   return { steps, contents: states.contents };
 }
 
-/** The states in which a read can return a value, or a cas from that value can succeed. */
+/** The register values that an operation requires in order to produce its result. */
 type Precondition = Pick<Step, 'sees' | 'admits'>;
 
 /** A write works with any current value. */
@@ -103,7 +106,7 @@ class States {
     return state;
   }
 
-  /** The states in which a read returns this value, or a cas from it succeeds. */
+  /** Returns the precondition of a read that returned `value`, or of a successful cas that expected it. */
   sightOf(value: Value): Precondition {
     let precondition = this.sights.get(value);
     if (precondition === undefined) {
@@ -141,7 +144,8 @@ function stepOf(operation: Operation, states: States, rules: RegisterRules): Ste
     }
     case 'cas': {
       const precondition = states.sightOf(operation.from);
-      // A cas from a value to itself is read-only; from null to null it may turn absent into null.
+      // A cas that writes the value it expects is read-only. The exception is null, where the cas may create an absent
+      // key.
       if (operation.from === operation.to && operation.from !== null) {
         return outcome === 'ok' ? observationOf(operation, precondition) : undefined;
       }
@@ -152,7 +156,7 @@ function stepOf(operation: Operation, states: States, rules: RegisterRules): Ste
   }
 }
 
-/** The value that a failed operation found, if its error says so. */
+/** Converts a failed operation into a read-only step if its error reveals something about the register's value. */
 function failureOf(operation: Operation, states: States): Step | undefined {
   if (operation.f === 'write') return undefined;
   if (operation.observation === 'key-does-not-exist')

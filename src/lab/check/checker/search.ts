@@ -1,16 +1,18 @@
 /**
- * Decides whether the steps of a register are linearizable.
+ * Decides whether the operations on one register are linearizable.
  *
- * An exhaustive walk decides this, but with many steps in flight, especially pending ones, its configurations may not
- * fit in memory. Three techniques keep the cost close to that of the easy cases:
+ * An exhaustive search can run out of memory when many operations are in flight, especially indeterminate ones. Three
+ * techniques keep the cost low:
  *
- * - **Beam search first.** A walk that keeps few configurations (see `selection.ts`) and uses pending steps only when
- *   necessary can miss a linearization, but any that it finds is valid.
- * - **Local refutation.** When a walk gets stuck, the contradiction is usually local: see `refute.ts`.
- * - **Local widening.** If neither works, backtrack a little and retry with a wider beam, then narrow it again after
- *   the difficult segment. As a last resort, search exhaustively from the start.
+ * - **Beam search first.** Keep only a few search states (see `selection.ts`), and use indeterminate operations only
+ *   when necessary. This can miss a linearization, but any linearization that it finds is valid.
+ * - **Local refutation.** When the beam search fails, a small window of the history usually suffices to prove a
+ *   violation (see `refute.ts`).
+ * - **Local widening.** If that proof fails too, backtrack a little and retry with a wider beam, then narrow the beam
+ *   again. As a last resort, search exhaustively from the start.
  *
- * A history is declared invalid only by a refutation or an exhaustive walk, and valid only by finding a linearization.
+ * A history is declared invalid only by a refutation or an exhaustive search, and valid only by finding a
+ * linearization.
  */
 
 import { type Configuration, initialConfiguration } from './configuration.ts';
@@ -23,18 +25,18 @@ import { Walk, type WalkLimits } from './walk.ts';
 export type Finding =
   | { readonly kind: 'ordered'; readonly configurations: number }
   | {
-      /** The steps that completed before `segment` have a valid order, but not together with its completing step. */
+      /** The history is linearizable before `segment`, but not once the operation that completes there is included. */
       readonly kind: 'contradiction';
       readonly segment: HistorySegment;
-      /** One such order. */
+      /** A search state that holds a valid linearization of the history before `segment`. */
       readonly before: Configuration;
-      /** A superset of the states that the register can have when the step completes. */
+      /** A superset of the values that the register can hold when the failing operation completes. */
       readonly possible: ReadonlySet<State>;
       readonly configurations: number;
     }
   | {
       readonly kind: 'exhausted';
-      /** The segment that could be neither linearized nor refuted. */
+      /** The history segment that the search was processing when it hit its limit. */
       readonly segment: HistorySegment;
       readonly configurations: number;
     };
@@ -44,27 +46,29 @@ export type Finding =
  * backtracks further.
  */
 export interface Tuning {
-  /** The level at which the search becomes exhaustive, and restarts from the beginning. */
+  /** The retry level at which the beam search is replaced by an exhaustive search from the start of the history. */
   readonly levels: number;
-  /** How many configurations are kept after a segment, and the factor by which that grows at each level. */
+  /** The initial beam width, in search states. Each retry multiplies it by `widthFactor`. */
   readonly width: number;
   readonly widthFactor: number;
-  /** How many segments count as nearby, and the factor by which that grows at each level. */
+  /**
+   * How many history segments the search backtracks on its first retry. Each retry multiplies this by `vicinityFactor`.
+   */
   readonly vicinity: number;
   readonly vicinityFactor: number;
   /**
-   * The configuration budget of a refutation, and its growth factor per level. Many refutations are tried when a walk
-   * gets stuck, and they are wasted on a valid history, so each must be cheap compared to the walk.
+   * The number of search states that one `refute` call may explore. Each retry multiplies it by `refutationFactor`. It
+   * is kept small because `refute` is called many times, and always in vain if the history is valid.
    */
   readonly refutation: number;
   readonly refutationFactor: number;
-  /** The number of configurations saved per segment for backtracking. */
+  /** The number of search states saved at each history segment for backtracking. */
   readonly saved: number;
 }
 
 /**
- * Tuned empirically on histories of 20,000 operations by 10 to 50 clients with up to 1,000 pending
- * ones, and of 2,000 operations by 100 clients, nearly all of them cas of 5 values.
+ * The default search parameters, tuned on two kinds of history: 20,000 operations (up to 1,000 indeterminate) from 10
+ * to 50 clients, and 2,000 operations (nearly all cas, on 5 values) from 100 clients.
  */
 const defaultTuning: Tuning = {
   levels: 6,
@@ -77,7 +81,7 @@ const defaultTuning: Tuning = {
   saved: 8,
 };
 
-/** Searches for a valid order, and gives up after about `configurationsMax` configurations. */
+/** Searches for a linearization, and gives up after about `configurationsMax` search states. */
 export function search(
   segments: readonly HistorySegment[],
   configurationsMax: number,
@@ -99,7 +103,7 @@ class Search {
   private readonly tuning: Tuning;
   private readonly savedFrontiers: SavedFrontier[] = [];
   private level = 0;
-  /** The last segment at which a walk got stuck. */
+  /** The index of the furthest history segment at which the beam search has failed. */
   private furthest = 0;
   private walk: Walk;
 
@@ -160,7 +164,7 @@ class Search {
     return { frontier: this.walk.best(saved), complete: false };
   }
 
-  /** Tries refutations of a segment, the cheap ones first. */
+  /** Tries to prove that the history is not linearizable at segment `stuck`, using increasingly large windows. */
   private refuteNearby(stuck: number): ReadonlySet<State> | undefined {
     const { refutation, refutationFactor, vicinity } = this.tuning;
     for (const reusePending of [true, false]) {
@@ -175,7 +179,7 @@ class Search {
     return undefined;
   }
 
-  /** Backtracks, and retries a segment at the next level. */
+  /** Backtracks from segment `stuck`, and resumes the search with a wider beam. */
   private retry(stuck: number): void {
     const back = Math.max(0, stuck - Math.ceil(this.vicinity));
     this.level += 1;

@@ -1,40 +1,43 @@
 /**
- * Cuts the steps of a register into segments: one for each completion, the only events that can
- * contradict an order.
+ * Splits a register's history into segments that each end with one completion event. Only a completion can invalidate a
+ * partial linearization.
  */
 
 import { addToGroup } from '../../ground/collections.ts';
 import { isPending, type State, type Step } from './register.ts';
 
-/** A step, with its bit in the bitsets of in-flight steps. */
+/** An operation, and the bit that represents it in the search's bitsets while it is in flight. */
 export interface InFlightStep {
   readonly step: Step;
-  /** One bit. Steps that are never in flight together may share a bit. */
+  /** A single-bit mask. Operations that are never in flight at the same time may share a bit. */
   readonly bit: bigint;
 }
 
-/** One completion, and what has happened since the one before. */
+/** One completion event, and the invocations since the previous completion. */
 export interface HistorySegment {
-  /** Rank of the completion. */
+  /** The history position of the completion event. */
   readonly rank: number;
-  /** Steps invoked since the segment before, in order. */
+  /** The operations invoked since the previous completion, in invocation order. */
   readonly arrivals: readonly InFlightStep[];
   readonly completes: InFlightStep;
-  /** Pending steps whose effect is invisible after this segment. */
+  /**
+   * Indeterminate operations that the search can drop after this segment, because no later operation observes their
+   * value.
+   */
   readonly expired: readonly InFlightStep[];
 }
 
-/** The segments of a register, in order. */
+/** A register's history, split into one segment per completion event. */
 export interface Schedule {
   readonly segments: readonly HistorySegment[];
   /**
-   * Pending steps whose effect cannot have been observed. Any linearization stays valid without them, so the search
+   * Indeterminate operations whose effect no client observed. Any linearization stays valid without them, so the search
    * skips them.
    */
   readonly unseen: readonly Step[];
 }
 
-/** Cuts steps, in order of invocation, into segments. */
+/** Splits a register's history into one segment per completion event. `steps` must be in invocation order. */
 export function scheduleOf(steps: readonly Step[]): Schedule {
   const lastObservationOf = lastObservations(steps);
   const bits = new BitAllocator();
@@ -67,7 +70,7 @@ export function scheduleOf(steps: readonly Step[]): Schedule {
   return { segments, unseen };
 }
 
-/** The steps in flight before a segment, in order of invocation. */
+/** Returns the operations in flight at the start of segment `at`, in invocation order. */
 export function inFlightAt(
   segments: readonly HistorySegment[],
   at: number,
@@ -87,8 +90,8 @@ function eventsOf(steps: readonly Step[]): readonly { step: Step; rank: number }
 }
 
 /**
- * Returns a function that gives an upper bound on the last rank at which a step's effect can be observed, or -1 if it
- * never can. The observer is a completed step, either directly or through a chain of pending cas steps.
+ * Returns a function that maps an update to the last history position at which its value may be observed, or -1 if it
+ * never is. A completed operation may observe the value directly, or through a chain of indeterminate cas operations.
  */
 function lastObservations(steps: readonly Step[]): (step: Step) => number {
   const sights = new Map<State, number>();

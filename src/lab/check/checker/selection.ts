@@ -1,4 +1,4 @@
-/** Selects the configurations to keep when there are too many. */
+/** Selects the search states that the beam search keeps. */
 
 import type { Configuration } from './configuration.ts';
 import type { State } from './register.ts';
@@ -8,13 +8,13 @@ import type { InFlightStep } from './segments.ts';
 const horizon = 32;
 
 /**
- * Picks the configurations that are most likely to pass the next segments. This is a heuristic: a wrong choice gets the
- * walk stuck.
+ * Picks the `count` search states most likely to lead to a linearization. This is a heuristic, and a wrong choice makes
+ * the search backtrack. It prefers:
  *
- * - **Least cost first.** An order that has used few pending steps has more of them left.
- * - **Least urgent first.** All completion times are known. A configuration that still lacks steps that complete soon
- *   has few ways to reach them. So the sooner a step completes, the higher its weight.
- * - **Diverse states.** Configurations of the same state tend to get stuck together, so the states take turns.
+ * - states that have used few indeterminate operations, because they have more of them left;
+ * - states that have already linearized the operations that complete soonest, because there are few chances left to
+ *   place those operations;
+ * - a mix of register values, because states with the same value tend to fail together.
  */
 export function mostPromising(
   configurations: readonly Configuration[],

@@ -16,7 +16,7 @@ import type { SetAdd, SetHistory, SetRead } from './grow-only-set.ts';
 
 /** A linearizability violation of a grow-only set. */
 export type SetDisorder =
-  /** Each of two reads has an element that the other has not. */
+  /** Each of two reads contains an element that the other lacks, so neither can be ordered first. */
   | {
       readonly kind: 'apart';
       readonly reads: readonly [SetRead, SetRead];
@@ -43,7 +43,10 @@ export type SetDisorder =
 interface CallWithLevel {
   readonly call: Call;
   readonly level: number;
-  /** Whether the element was already added. If so, `level` is only a lower bound. */
+  /**
+   * Whether an earlier operation added the same element. If so, this add may be linearized at `level` or any later
+   * level.
+   */
   readonly isRepeated: boolean;
   readonly what:
     | { readonly kind: 'add'; readonly add: SetAdd }
@@ -65,7 +68,7 @@ export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null
   let level = 0;
   let sizeBefore = -1;
   for (const { read, size } of chain) {
-    // In a chain, two reads of the same size have the same elements.
+    // Each read is a subset of the next, so two reads of the same size have the same elements.
     if (size > sizeBefore) level += 2;
     sizeBefore = size;
     levelOf.set(read, level);
@@ -92,7 +95,7 @@ export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null
   return findInversion(calls, firstWith);
 }
 
-/** @param chain reads from the smallest to the largest */
+/** Finds two reads of which neither is a subset of the other. `chain` must be sorted by increasing result size. */
 function findIncomparableReads(chain: readonly SetRead[]): SetDisorder | null {
   for (const [place, larger] of chain.entries()) {
     const smaller = chain[place - 1];
@@ -113,7 +116,7 @@ function findIncomparableReads(chain: readonly SetRead[]): SetDisorder | null {
   return null;
 }
 
-/** Finds an operation that completed before another one with a lower level began. */
+/** Finds a real-time violation: A completed before B began, but the read results require B to be linearized first. */
 function findInversion(
   calls: readonly CallWithLevel[],
   firstWith: ReadonlyMap<string, SetRead>,

@@ -1,4 +1,6 @@
-/** A walk: a beam search that advances a set of configurations through a register's segments. */
+/**
+ * The beam search ("walk") that advances a set of partial linearizations through a history, one completion at a time.
+ */
 
 import { type Configuration, withDone } from './configuration.ts';
 import { Exploration, SearchBudget, type SearchLimits } from './explore.ts';
@@ -8,19 +10,22 @@ import type { State } from './register.ts';
 import { type HistorySegment, type InFlightStep, inFlightAt } from './segments.ts';
 import { mostPromising } from './selection.ts';
 
-/** The limits of the search in each segment of a walk. */
+/** The limits that the beam search applies at each completion event. */
 export interface WalkLimits extends SearchLimits {
-  /** How many configurations to keep after a segment; the most promising are kept. */
+  /** The beam width: the number of search states kept after each completion event. */
   readonly width: number;
 }
 
 /**
- * The number of extra pending steps allowed when a segment fails within the limit. Most segments need none and some
- * need one. A segment that needs more is better retried with wider limits.
+ * How many indeterminate operations beyond `pendingMax` the search tries when it cannot explain a completion. Most
+ * completions need none, and some need one. If more are needed, it is better to backtrack and retry with wider limits.
  */
 const maxExtraPending = 2;
 
-/** The budget of new configurations in a segment, per start configuration and per unit of beam width. */
+/**
+ * The number of search states that may be explored from one starting state at each completion event. The total per
+ * event is this number times the beam width.
+ */
 const budgetPerConfiguration = 64;
 
 export class Walk {
@@ -32,7 +37,10 @@ export class Walk {
   private isExhaustive: boolean;
   private statesWhenStuck: ReadonlySet<State> = new Set();
 
-  /** Starts before segment `at`. `complete` is true if `configurations` covers every valid order up to there. */
+  /**
+   * Starts a search at segment `at` from the given states. `complete` says whether they represent every valid
+   * linearization so far.
+   */
   constructor(
     segments: readonly HistorySegment[],
     at: number,
@@ -48,22 +56,24 @@ export class Walk {
     for (const flight of inFlightAt(segments, at)) this.inFlight.enter(flight);
   }
 
-  /** The number of the next segment. */
+  /** The index of the next history segment to process. */
   get at(): number {
     return this.position;
   }
 
-  /** The configurations with which the next segment begins. */
+  /** The current search states, which the next history segment will extend. */
   get frontier(): readonly Configuration[] {
     return this.configurations;
   }
 
-  /** `count` configurations of the frontier, or all if it has fewer. */
+  /** Returns up to `count` of the most promising current search states. */
   best(count: number): readonly Configuration[] {
     return mostPromising(this.configurations, count, this.inFlight.completing);
   }
 
-  /** Whether the frontier covers every linearization of the steps completed so far. */
+  /**
+   * Whether the search has been exhaustive so far, in which case a failure proves that the history is not linearizable.
+   */
   get complete(): boolean {
     return this.isExhaustive;
   }
@@ -73,8 +83,8 @@ export class Walk {
   }
 
   /**
-   * Advances by one segment. Returns false if no path was found, which ends the walk. `possible` then has the states
-   * that the register can hold when the segment's step completes.
+   * Processes the next completion event. Returns false if no search state can linearize the completing operation. In
+   * that case the search ends, and `possible` holds the values that the register could have had.
    */
   step(limits: WalkLimits): boolean {
     const segment = this.segments[this.position];
@@ -128,7 +138,8 @@ export class Walk {
     const unlimited = limits.width === Number.POSITIVE_INFINITY;
     let left = Math.min(this.meter.limit - this.meter.count, limits.width * budgetPerConfiguration);
     for (const start of starts) {
-      // Limit the budget per start, so that long paths from one do not starve short paths from the others.
+      // Cap the work per starting state, so that one expensive state cannot use up the search limit before the others
+      // are tried.
       const meter = new SearchBudget(unlimited ? left : Math.min(left, budgetPerConfiguration));
       exploration.from(start, meter);
       this.meter.count += meter.count;
@@ -139,7 +150,9 @@ export class Walk {
     return exploration.found.all;
   }
 
-  /** Ends a segment, and removes the completed steps from the configurations. */
+  /**
+   * Finishes a history segment, and clears the bits of operations that are no longer in flight from all search states.
+   */
   private leave(segment: HistorySegment, found: readonly Configuration[]): void {
     let stay = -1n;
     for (const flight of [segment.completes, ...segment.expired]) {
@@ -158,7 +171,10 @@ export class Walk {
   }
 }
 
-/** Whether a segment leaves no choice: its completing step is done, and is not an unspent write. */
+/**
+ * Whether the completing operation is already linearized in this search state, so that nothing needs exploring. A write
+ * counts only if it has been applied (`spent`).
+ */
 function isOver({ step, bit }: InFlightStep, { done, spent }: Configuration): boolean {
   return ((step.kind === 'write' ? spent : done) & bit) !== 0n;
 }

@@ -2,10 +2,9 @@
  * Checks the invariants of the whole cluster, with access to the memory and the disk of every
  * node.
  *
- * After each step it checks only the node that has taken the step, and only its changes, so that
- * checks are cheap. The rules are those of the paper's Figure 3 and some of this project. The
- * checks share no code with the core. They rely on disks and messages instead of the core's own
- * statements wherever possible.
+ * The invariants are those in Figure 3 of the Raft paper, plus some specific to this implementation. To keep the cost
+ * low, each check examines only what changed on the node that just processed an input. The checks share no code with
+ * the Raft core, and rely on disk contents and sent messages instead of the core's in-memory state wherever possible.
  */
 
 import type { StoreWrite } from '../../../persistence/log-store.ts';
@@ -29,7 +28,7 @@ export class ClusterInvariants {
   readonly #leaders = new Map<number, string>();
   #newestLeader: NodeWatch | null = null;
   #newestTerm = 0;
-  /** The vote of each node, by `term`. */
+  /** For each node, the candidate that it voted for in each term. */
   readonly #votes = new Map<string, Map<number, string>>();
   /** The highest commit index of any node so far. */
   #knownCommit = 0;
@@ -223,7 +222,10 @@ export class ClusterInvariants {
     this.#expect(node.disk.currentTerm >= term, 'a term is durable before it is answered in', node);
   }
 
-  /** Checks an acknowledgement. Skips replies from an older term, because the log may have been truncated since. */
+  /**
+   * Checks that the entries a follower acknowledges are on its disk. Skips replies from an older term, because the log
+   * may have been truncated since.
+   */
   #expectDurable(node: NodeWatch, messageTerm: number, index: number): void {
     if (messageTerm < node.disk.currentTerm) return;
     const term = messageTerm === node.term ? node.entryAt(index)?.term : undefined;
@@ -324,7 +326,7 @@ export class ClusterInvariants {
     this.#expect(commitIndex > node.commitIndex, 'the commit index never decreases', node);
     const { entries } = this.#committed;
     if (commitIndex > entries.length) this.#noteDurableQuorum();
-    // A deposed leader that does not know it yet may still commit entries of its own term.
+    // A leader that has not yet learned of its successor may still commit entries from its own term.
     if (commitIndex > entries.length) this.#noteDurableQuorum(node, commitIndex);
     this.#expectCommitted(node, node.commitIndex, commitIndex);
     node.commitIndex = commitIndex;
@@ -367,7 +369,7 @@ export class ClusterInvariants {
     );
   }
 
-  /** Commits entries of the leader's own term that a quorum has on disk. (5.4.2) */
+  /** Marks the leader's log as committed up to the last current-term entry that a quorum has on disk. (Paper 5.4.2) */
   #noteDurableQuorum(leader = this.#newestLeader, upTo = Number.POSITIVE_INFINITY): void {
     const { view } = leader ?? {};
     if (leader === null || view?.role.kind !== 'leader') return;

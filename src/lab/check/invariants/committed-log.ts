@@ -12,7 +12,7 @@ type MembershipEntry = Extract<LogEntry, { kind: 'membership' }>;
 
 export class CommittedLog {
   readonly #onBroken: (rule: string, detail: string) => void;
-  /** By index, then by term. */
+  /** Every entry ever seen in any node's log, keyed by log index and then by term. */
   readonly #registered: Map<number, Registered>[] = [];
   readonly #committed: LogEntry[] = [];
   /** The term in which each entry was committed, which may be later than the entry's own term. */
@@ -40,9 +40,9 @@ export class CommittedLog {
   }
 
   /**
-   * Called for an entry that is in some log. Two entries with the same index and term must be
-   * equal, and so must the entries before them: one step of the induction that proves log
-   * matching. (Paper 5.3)
+   * Records an entry seen in a node's log, and checks the Log Matching Property (paper 5.3). Entries with the same
+   * index and term must have the same content and the same preceding term. By induction, the logs then agree up to that
+   * index.
    */
   register(entry: LogEntry, termBefore: number): void {
     const { index, term } = entry;
@@ -57,7 +57,9 @@ export class CommittedLog {
     if (!isSame) this.#onBroken('logs that agree at an index agree before it', `${index}@${term}`);
   }
 
-  /** The last entry committed in an earlier term. All later leaders must have it. (Figure 3) */
+  /**
+   * Returns the last entry committed before `term`, which that term's leader must have in its log. (Paper, Figure 3)
+   */
   lastCommittedBefore(term: number): LogEntry | undefined {
     return this.#committed[this.#terms.findLastIndex((committedIn) => committedIn < term)];
   }

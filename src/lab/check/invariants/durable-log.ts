@@ -1,6 +1,6 @@
 /**
- * The part of a disk's content that safety depends on: term, vote, and the terms of the entries.
- * It is updated for every write that reaches the disk, without relying on the store.
+ * Tracks the safety-relevant state on a node's disk: the current term, the vote, and each log entry's term. It is built
+ * from the writes that reach the disk, independently of the storage implementation.
  */
 
 import type { StoreWrite } from '../../../persistence/log-store.ts';

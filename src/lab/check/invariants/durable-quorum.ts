@@ -30,8 +30,8 @@ export function durableIndexOf(
 }
 
 /**
- * Two logs agree up to the last entry that both have. Beyond it, the disk may have entries of a
- * later leader.
+ * Returns the last index at which a node's on-disk log matches the leader's log. Beyond that index, the disk may hold
+ * entries from a later leader.
  */
 function agreedIndex(leader: NodeWatch, disk: DurableLog | undefined): number {
   if (disk === undefined) return 0;

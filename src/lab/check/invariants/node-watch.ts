@@ -1,11 +1,11 @@
-/** The state of one node at its last check. */
+/** Remembers a node's state between invariant checks, so that each check only needs to examine what changed. */
 
 import type { Entry, MembershipAt, RaftView, RequestId } from '../../../raft/index.ts';
 import { DurableLog } from './durable-log.ts';
 
 /** The changes of a node's log since the last check. */
 export interface LogChange {
-  /** The first entry that was removed, with all after it; null when none was. */
+  /** The first entry of the truncated log suffix, or null if the log was not truncated. */
   readonly removed: LogEntry | null;
   /** Entries that are new, oldest first. */
   readonly added: readonly LogEntry[];
@@ -20,16 +20,18 @@ export class NodeWatch {
   readonly disk: DurableLog = new DurableLog();
   /** The core's in-memory state, or null while the node is down. */
   view: RaftView | null = null;
-  /** The log at the last check; the same entry objects, not copies. */
+  /**
+   * The node's log as of the last invariant check. Entry objects are shared with the node, and compared by identity.
+   */
   #baseIndex = 0;
   #entries: LogEntry[] = [];
   term = 0;
   commitIndex = 0;
   appliedIndex = 0;
   wasLeader = false;
-  /** For each pending read, the highest known commit index at its request. */
+  /** For each pending read, the highest commit index on any node when the read was requested. */
   readonly reads: Map<RequestId, number> = new Map();
-  /** The log entries of proposals. */
+  /** Maps each proposal's request ID to the log entry created for it. */
   readonly proposals: Map<RequestId, LogEntry> = new Map();
   /** The membership in effect according to the log. */
   membership: Pick<MembershipAt, 'index'> & { readonly membership: unknown } = {
@@ -54,7 +56,7 @@ export class NodeWatch {
     this.proposals.clear();
   }
 
-  /** Compares the log with the last check. Very cheap when nothing has changed. */
+  /** Returns the log entries removed and added since the previous call. Takes constant time if nothing changed. */
   lookAtLog({ log }: RaftView): LogChange {
     const { entries, baseIndex } = log;
     const known = this.#entries;
@@ -93,7 +95,7 @@ export class NodeWatch {
     return index <= this.#baseIndex || this.entryAt(index)?.term === term;
   }
 
-  /** The last command after an index. */
+  /** Returns the last command entry in the log after `index`, if any. */
   lastCommandAfter(index: number): LogEntry | undefined {
     for (let at = this.lastIndex; at > index; at--) {
       const entry = this.entryAt(at);

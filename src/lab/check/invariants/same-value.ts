@@ -9,7 +9,7 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   if (isCollection(a) || isCollection(b)) {
     return isCollection(a) && isCollection(b) && isSameValue([...a], [...b]);
   }
-  // A date has no fields.
+  // Dates have no enumerable fields, so compare their timestamps.
   if (isDate(a) || isDate(b)) {
     return isDate(a) && isDate(b) && Object.is(a.getTime(), b.getTime());
   }

@@ -11,7 +11,7 @@ import {
 import type { OnBroken } from './cluster-invariants.ts';
 
 export class SpecificationChecker {
-  /** Null after a violation, because later results have no meaning. */
+  /** Set to null at the first violation, because the specification's model no longer matches the nodes after that. */
   #specification: Specification | null;
   readonly #onBroken: OnBroken;
   /** The nodes that have started. A node that crashes during its start is not among them. */
@@ -25,7 +25,7 @@ export class SpecificationChecker {
     voters: readonly string[] = nodes,
     learners: readonly string[] = [],
   ) {
-    // Leases are used only when the clocks are exact enough.
+    // Lease reads are enabled only in runs with sufficiently accurate clocks, so they must be linearizable too.
     const doClocksAgree = leaseReads;
     const leaseTicks = electionTimeoutTicks?.min ?? Number.MAX_SAFE_INTEGER;
     this.#specification = new Specification({ nodes, voters, learners, doClocksAgree, leaseTicks });

@@ -1,7 +1,6 @@
 /**
- * Checks a run by its trace. It replays the cores of all nodes, and checks every transition
- * against the specification and the invariants of the whole cluster. So real processes get the
- * same checks as simulated ones.
+ * Checks a recorded trace by replaying each node's Raft core, and verifying every transition against the specification
+ * and the cluster-wide invariants. This gives runs with real processes the same checks as simulations.
  */
 
 import {
@@ -40,8 +39,8 @@ export interface TraceCheckResult {
   readonly leaders: number;
   readonly committed: number;
   /**
-   * Whether the invariants of the whole cluster were checked to the end. They are not when a node
-   * started with data from before the trace. The specification accepts the data of such a node.
+   * Whether the cluster-wide invariants were checked for the whole trace. False if a node started with data written
+   * before the trace began. The per-node specification is still checked in that case.
    */
   readonly hasInvariants: boolean;
 }
@@ -60,7 +59,10 @@ export function checkTrace(
   return new TraceCheck(trace, isWhole).run();
 }
 
-/** The maximum index of a snapshot from before the trace. The specification needs memory for every index up to it. */
+/**
+ * The highest snapshot index with which a node may start the trace. The specification allocates memory for every
+ * earlier log index.
+ */
 const maxInitialSnapshotIndex = 20_000_000;
 
 type EventOf<K extends NodeEvent['kind']> = Extract<NodeEvent, { readonly kind: K }>;
@@ -68,7 +70,7 @@ type EventOf<K extends NodeEvent['kind']> = Extract<NodeEvent, { readonly kind: 
 /** The replay state of one node, which may be running or down. */
 interface ReplayedNode {
   replay: CoreReplay | null;
-  /** The content of its disk, as far as the trace shows. */
+  /** The node's disk contents, as reconstructed from the trace. */
   readonly disk: DurableLog;
   /** Writes that have started and are not yet reported as durable. */
   readonly pending: PersistEffect<unknown>[];
@@ -78,7 +80,7 @@ class TraceCheck {
   readonly #trace: PlacedTrace;
   readonly #nodes = new Map<string, ReplayedNode>();
   readonly #allInvariants: ClusterInvariants;
-  /** Null until the initial membership of the nodes is known. */
+  /** The specification checker, created when the first node's start event reveals the initial membership. */
   #specification: SpecificationChecker | null = null;
   /** Whether the trace has `durable` events. */
   readonly #hasDurableEvents: boolean;
@@ -124,7 +126,7 @@ class TraceCheck {
     };
   }
 
-  /** Null when the invariants are not checked. */
+  /** The cluster-wide invariant checker, or null if the invariants cannot be checked for this trace. */
   get #invariants(): ClusterInvariants | null {
     return this.#hasInvariants ? this.#allInvariants : null;
   }
@@ -180,7 +182,10 @@ class TraceCheck {
     replay.giveHeadStart();
   }
 
-  /** Data that a node has at its first start comes from before the trace. */
+  /**
+   * Handles a node's first start event. If the node has data from before the trace, disables the cluster-wide invariant
+   * checks.
+   */
   #firstSeen({ hardState, snapshot, entries, membership, settings }: CoreStart): void {
     if ((snapshot?.index ?? 0) > maxInitialSnapshotIndex) {
       throw new TraceFault(
@@ -201,8 +206,8 @@ class TraceCheck {
   }
 
   /**
-   * A killed process may have finished some of the writes that were not reported, always the
-   * first ones. The data at its next start shows how many.
+   * Determines which in-flight writes reached the disk before a node was killed. Writes complete in order, so this
+   * looks for the prefix of them that matches the state loaded at restart.
    */
   #settleDisk(node: string, watched: ReplayedNode, core: CoreStart): void {
     const { disk, pending } = watched;
@@ -249,7 +254,10 @@ class TraceCheck {
     this.#specification?.stepped(node, input, view);
   }
 
-  /** The write is durable, and the messages that waited for it have been sent. */
+  /**
+   * Handles a `persisted` input: marks the oldest pending write as durable, and the messages that waited for it as
+   * sent.
+   */
   #persisted(
     node: string,
     watched: ReplayedNode,

@@ -11,7 +11,7 @@ import type { InputView } from './step-view.ts';
 import type { EntryView, MembershipView, NodeView, SnapshotView } from './view.ts';
 import { assertRule } from './violation.ts';
 
-/** Updates a leader's knowledge of the others' logs from a reply. */
+/** Updates the match index that a leader may assume for a follower, based on the follower's reply. */
 export function noteMatch(node: Node, message: MessageView): void {
   const { leading } = node;
   if (leading === null || message.term !== leading.term) return;
@@ -21,7 +21,10 @@ export function noteMatch(node: Node, message: MessageView): void {
   leading.match.set(from, Math.max(leading.match.get(from) ?? 0, index));
 }
 
-/** The core's `matchIndex[]` (Figure 2) must not be above what the others have acknowledged. */
+/**
+ * Checks that the leader's `matchIndex` for a follower does not exceed what that follower has acknowledged. (Paper,
+ * Figure 2)
+ */
 export function checkMatch({ id, leading }: Node, { from }: MessageView, { role }: NodeView): void {
   if (role.kind !== 'leader' || leading === null) return;
   const known = role.progress.find(({ peer }) => peer === from)?.matchIndex ?? 0;
@@ -36,9 +39,10 @@ export function checkMatch({ id, leading }: Node, { from }: MessageView, { role 
 }
 
 /**
- * The index up to which a reply confirms the leader's log. (Divergence: replies to heartbeats
- * confirm it, too. They confirm only what is verified and durable, so they mean the same as a
- * reply to an append.)
+ * Returns the match index that a follower's reply acknowledges, or null if it has none.
+ *
+ * Divergence from the paper: heartbeat responses carry a match index too. This is safe because, like append responses,
+ * they cover only durable entries known to match the leader's log.
  */
 function matchIndexOf(message: MessageView): number | null {
   switch (message.kind) {
@@ -54,7 +58,9 @@ function matchIndexOf(message: MessageView): number | null {
 }
 
 /**
- * @param membership the one in effect before this step, because a step commits before it appends
+ * Checks that a change to a node's commit index is allowed.
+ *
+ * @param membership the membership before this input, because a node commits entries before it appends new ones
  */
 export function checkCommit(
   world: ClusterState,
@@ -68,12 +74,11 @@ export function checkCommit(
   assertRule(commitIndex > node.commit, id, 'the commit index never decreases', commitIndex);
   assertRule(commitIndex <= log.lastIndex, id, 'what is committed is in the log', commitIndex);
   if (leading !== null) {
-    // Entries of older terms are committed only together with one of the leader's own term. (Figure
-    // 8)
+    // Entries from older terms are committed only together with an entry from the leader's own term. (Paper, Figure 8)
     const term = log.termAt(commitIndex);
     const rule = 'a leader counts only for entries of its own term';
     assertRule(term === leading.term, id, rule, commitIndex, term);
-    // The leader counts itself only for entries on its own disk. (Dissertation 10.2.1)
+    // The leader counts towards the quorum only for entries that are already on its own disk. (Dissertation 10.2.1)
     const own = durableUpTo(world, node, node.disk);
     const isCommitted = isQuorum(
       membership,
@@ -89,15 +94,18 @@ export function checkCommit(
   node.commit = commitIndex;
 }
 
-/** min(leaderCommit, index of the last entry that is known to be the leader's). (Figure 2) */
+/**
+ * Returns the highest index that a follower may commit: min(leaderCommit, last index known to match the leader's log).
+ * (Paper, Figure 2)
+ */
 function maxCommitIndex(node: Node, input: InputView): number {
   if (input.kind !== 'receive' || input.message.term !== node.term) return node.commit;
   const { message } = input;
   switch (message.kind) {
     case 'appendRequest':
-    // Divergence: heartbeats verify no entries. The commit index is limited to entries that appends
-    // of this term have verified; announced entries beyond that are committed once they are
-    // verified.
+    // Divergence from the paper: heartbeats do not run the log consistency check. A follower therefore commits only
+    // entries that appends in this term have shown to match the leader's log. It commits the rest, up to the announced
+    // commit index, once they are matched too.
     case 'heartbeatRequest':
     case 'commitHint':
     case 'readIndexResponse':
@@ -129,7 +137,7 @@ function announcedBy(message: MessageView): number {
   }
 }
 
-/** Committed entries are applied once, in order. (5.3) */
+/** Checks that entries are applied exactly once, in order, and only after they are committed. (Paper 5.3) */
 export function checkApply(world: ClusterState, node: Node, entries: readonly EntryView[]): void {
   const { id, log } = node;
   for (const entry of entries) {
@@ -143,7 +151,9 @@ export function checkApply(world: ClusterState, node: Node, entries: readonly En
   }
 }
 
-/** The state machine is replaced by a snapshot that is on disk. (Paper 7) */
+/**
+ * Checks that the state machine is restored only from a durable snapshot that is ahead of the applied index. (Paper 7)
+ */
 export function checkRestore(node: Node, { index, term }: SnapshotView): void {
   const { id, disk } = node;
   const isDurable = disk.snapshot?.index === index && disk.snapshot.term === term;

@@ -1,11 +1,13 @@
-/** The content of a node's disk: now, and after all pending writes. */
+/**
+ * Models a node's disk. The specification keeps one model for the durable state, and one that includes pending writes.
+ */
 
 import type { History } from './history.ts';
 import type { Log } from './log.ts';
 import type { WriteView } from './step-view.ts';
 import type { ChunkView, SnapshotView } from './view.ts';
 
-/** A snapshot that is being received: its leader, and the bytes so far. */
+/** A partly received snapshot: the next expected offset, and the term of the leader that is sending it. */
 interface PartialSnapshot {
   readonly snapshot: SnapshotView;
   readonly nextOffset: number;
@@ -21,7 +23,7 @@ export class Disk {
   parts: PartialSnapshot | null = null;
   /** The term of the leader whose snapshot chunk is written next. */
   source = 0;
-  /** Up to this index, disk and memory are known to agree; see `agreesUpTo`. */
+  /** The index up to which the on-disk and in-memory logs are known to match. Caches the result of `agreesUpTo`. */
   #agreed = 0;
 
   constructor(term: number, votedFor: string | null, snapshot: SnapshotView | null, log: Log) {
@@ -40,7 +42,7 @@ export class Disk {
     return this.term > term || (this.term === term && this.votedFor === votedFor);
   }
 
-  /** The index up to which disk and memory agree. */
+  /** Returns the index up to which the on-disk log matches the in-memory log. */
   agreesUpTo(memory: Log, history: History): number {
     if (this.#agreed < this.log.baseIndex) this.#agreed = this.log.baseIndex;
     const end = Math.min(this.log.lastIndex, memory.lastIndex);
@@ -53,7 +55,7 @@ export class Disk {
     return Math.min(this.#agreed, memory.lastIndex);
   }
 
-  /** Invalidates the cached agreement after `index`, because the in-memory log has changed there. */
+  /** Makes `agreesUpTo` compare the entries after `index` again, because the log has changed there. */
   invalidateAfter(index: number): void {
     this.#agreed = Math.min(this.#agreed, index);
   }
@@ -88,7 +90,7 @@ export class Disk {
   }
 }
 
-/** `Disk.write` as separate steps, because a crash may happen between any two of them. */
+/** Splits a disk write into its atomic steps. A crash may happen between any two of them. */
 export function partsOf(write: WriteView): ((disk: Disk) => void)[] {
   const { hardState, snapshotChunk, truncateFrom, entries } = write;
   const parts: ((disk: Disk) => void)[] = [];

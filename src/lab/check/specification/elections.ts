@@ -20,7 +20,7 @@ import type { InputView } from './step-view.ts';
 import type { NodeView, RoleName } from './view.ts';
 import { assertRule } from './violation.ts';
 
-/** Updates a candidate from a reply to its campaign. */
+/** Records the votes and pre-votes that a node receives, and whether it may grant an incoming pre-vote request. */
 export function noteVotes(node: Node, message: MessageView): void {
   if (message.kind === 'preVoteRequest') {
     const { from, round, term } = message;
@@ -30,7 +30,7 @@ export function noteVotes(node: Node, message: MessageView): void {
     const isOfThisCampaign = node.role === 'candidate' && message.term === node.term;
     if (isOfThisCampaign && message.granted) node.votes.add(message.from);
   } else if (message.kind === 'preVoteResponse' && node.role === 'preCandidate') {
-    // A reply counts only for the current pre-vote, not for one of an earlier incarnation.
+    // Count only replies to the current pre-vote, and not late replies to a pre-vote from before a restart.
     const { round } = message;
     const isOfThisPreVote = round >= node.firstPreVoteRound && round <= node.lastPreVoteRound;
     if (message.granted && isOfThisPreVote) node.preVotes.add(message.from);
@@ -45,7 +45,7 @@ export function checkTermAndRole(
 ): void {
   const role = view.role.kind;
   if (view.role.kind === 'preCandidate' && view.role.firstRound !== node.firstPreVoteRound) {
-    // The node starts a new pre-vote and a new count.
+    // The node has started a new pre-vote, so earlier granted pre-votes no longer count.
     beginPreVote(node);
     node.firstPreVoteRound = view.role.firstRound;
   }
@@ -63,7 +63,8 @@ function adoptTerm(node: Node, input: InputView, { currentTerm, role }: NodeView
   const isFromMessage =
     input.kind === 'receive' &&
     input.message.term === currentTerm &&
-    // No node has entered this term yet. (Dissertation 9.6)
+    // A pre-vote request carries a term that its sender has not entered yet, so it must not be adopted. (Dissertation
+    // 9.6)
     input.message.kind !== 'preVoteRequest';
   assertRule(
     isFromMessage,
@@ -90,7 +91,10 @@ function enterTerm(node: Node, term: number): void {
   node.roundHeard = -1;
 }
 
-/** One vote per term, and only for a log that is at least as up-to-date. (5.2, 5.4.1) */
+/**
+ * Checks that a node votes at most once per term, and only for a candidate whose log is at least as up-to-date as its
+ * own. (Paper 5.2, 5.4.1)
+ */
 function grantVote(node: Node, input: InputView, { votedFor }: NodeView): void {
   assertRule(node.votedFor === null, node.id, 'the vote of a term is given once', votedFor);
   const request = input.kind === 'receive' ? input.message : null;
@@ -111,7 +115,7 @@ function changeRole(world: ClusterState, node: Node, role: RoleName): void {
   assertRule(role !== 'candidate', node.id, 'a candidate begins a term of its own');
   const mayCampaign = role !== 'preCandidate' || node.role !== 'leader';
   assertRule(mayCampaign, node.id, 'a leader does not campaign');
-  // Stepping down within a term is always safe: the term keeps its leader, or will have none.
+  // Stepping down within a term is always safe, because it cannot create a second leader.
   leaveRole(node, role);
 }
 
@@ -120,7 +124,7 @@ function leaveRole(node: Node, role: RoleName): void {
   node.role = role;
 }
 
-/** Asks for pre-votes, without a change of term or vote. (Dissertation 9.6) */
+/** Records that a node has started a pre-vote, which changes neither its term nor its vote. (Dissertation 9.6) */
 function beginPreVote(node: Node): void {
   node.preVotes.clear();
   node.preVotes.add(node.id);
@@ -131,7 +135,7 @@ function campaignOf({ log }: Node, term: number, isTransfer: boolean): Campaign 
   return { term, lastLogIndex: log.lastIndex, lastLogTerm: log.lastTerm, isTransfer };
 }
 
-/** Timeout: a new term, and a vote for itself. (5.2) */
+/** Checks the start of an election: the node must increment its term and vote for itself. (Paper 5.2) */
 function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
   const { id } = node;
   assertRule(view.currentTerm === node.term + 1, id, 'a candidate begins the next term', node.term);
@@ -139,12 +143,12 @@ function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
   assertRule(node.role !== 'leader', id, 'a leader does not campaign');
   const isTransfer = input.kind === 'receive' && input.message.kind === 'timeoutNow';
   if (isTransfer) {
-    // The leader itself has asked for this campaign, so it disrupts nothing. (Dissertation 3.10)
+    // A leadership transfer needs no pre-vote, because the current leader requested the election. (Dissertation 3.10)
     const isOfThisTerm = input.message.term === node.term;
     assertRule(isOfThisTerm, id, 'only the leader of the term hands over', input.message.term);
     assertRule(node.role === 'follower', id, 'only a follower is handed the leadership', node.role);
   } else {
-    // A node that is a quorum by itself needs no reply.
+    // A sole voter wins its pre-vote immediately, so it is never observed as a pre-candidate.
     if (node.role !== 'preCandidate') beginPreVote(node);
     const couldWin = isQuorum(membershipOf(node), (voter) => node.preVotes.has(voter));
     assertRule(
@@ -161,20 +165,20 @@ function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
   node.window.campaigns.push(campaignOf(node, node.term, isTransfer));
 }
 
-/** Votes of a quorum in one term make a leader. (5.2) */
+/** Checks that a new leader received a quorum of votes in its term, and has all committed entries. (Paper 5.2) */
 function becomeLeader(world: ClusterState, node: Node): void {
   const { id, term, log, disk } = node;
   const { history } = world;
   assertRule(node.role === 'candidate', id, 'only a candidate becomes leader', node.role);
-  // The node's own vote must survive a crash, like any other vote.
+  // The candidate's vote for itself counts only once it is on disk, like any other vote.
   if (disk.remembersVote(term, id)) node.votes.add(id);
   const hasWon = isQuorum(membershipOf(node), (voter) => node.votes.has(voter));
   assertRule(hasWon, id, 'a leader has the votes of a quorum', term, [...node.votes].join(' '));
   history.noteLeader(id, term);
   history.noteVote(id, term, id);
-  // Leader completeness: it has everything that was committed in earlier terms. (5.4.3, Figure 3)
-  // By log matching it is enough to compare the last such entry. Later leaders may have committed
-  // more by now, because a vote can be delayed for a long time.
+  // Leader completeness: the new leader must have every entry committed in an earlier term (paper 5.4.3, Figure 3). By
+  // log matching, it is enough to compare the last such entry. Entries committed in later terms are excluded, because a
+  // delayed vote can elect this leader after its successors.
   const committed = history.committedBefore(term);
   const isComplete =
     log.baseIndex > committed || log.termAt(committed) === history.committedTerm(committed);

@@ -1,9 +1,8 @@
 /**
- * Fingerprints: one 32-bit number for the content of an entry or a message. They allow comparing
- * what arrives with everything that was ever sent, without storing it.
+ * Computes 32-bit hashes ("fingerprints") of log entries and messages. They let the specification check that a received
+ * message was really sent, without storing every message.
  *
- * Two contents have the same fingerprint with a probability of 2^-32. A modification can then go
- * unnoticed, but there are no false alarms.
+ * Two hashes collide with probability 2^-32. A collision can hide a modification, but cannot cause a false alarm.
  */
 
 import type { MessageView } from './message-view.ts';
@@ -49,10 +48,7 @@ class Mixer {
     for (const byte of data) this.#mix(byte);
   }
 
-  /**
-   * Any value that JSON can represent, and bytes. The order of an object's keys does not matter: the
-   * digests of its fields are added.
-   */
+  /** Hashes a JSON value or byte array. An object's field hashes are summed, so that key order does not matter. */
   value(value: unknown): void {
     if (typeof value === 'string') {
       this.#mix(1);
@@ -150,13 +146,13 @@ export function fingerprintOfData(data: Uint8Array): number {
 }
 
 /**
- * Includes only index and term of the entries in a message. Their content is checked on arrival.
- * (history.ts)
+ * Hashes a message. For its log entries, only the index and term are included; history.ts checks their content on
+ * arrival.
  */
 export function fingerprintOfMessage(message: MessageView): number {
   const mixer = new Mixer();
   const { kind } = message;
-  // No two kinds have the same first letter and length.
+  // The first letter and the length of a message kind identify it uniquely, so hash only those.
   mixer.number(256 * kind.length + kind.charCodeAt(0));
   mixer.text(message.from);
   mixer.text(message.to);
@@ -229,6 +225,6 @@ function mixContent(mixer: Mixer, message: MessageView): void {
   }
 }
 
-/** Unlike `instanceof`, this also accepts the arrays of another realm. */
+/** Tests for a Uint8Array. Unlike `instanceof`, this also works for arrays from another JavaScript realm. */
 const isUint8Array = (value: unknown): value is Uint8Array =>
   ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array';

@@ -71,7 +71,7 @@ export class History {
     assertRule(isGenuine, node, 'an entry is what its leader created', entry.index, entry.term);
   }
 
-  /** Accepts a log that existed before observation began. */
+  /** Registers the log entries that a node already had when checking began, and treats them as valid. */
   adopt(node: string, log: Log): void {
     for (let index = log.baseIndex + 1; index <= log.lastIndex; index++) {
       const entry = log.entryAt(index);
@@ -118,7 +118,9 @@ export class History {
     }
   }
 
-  /** Accepts entries that were committed before observation began, as a snapshot describes them. */
+  /**
+   * Marks the entries up to `index` as committed, because they are in a snapshot that existed before checking began.
+   */
   adoptCommitted(index: number, term: number, membership: MembershipAtView): void {
     if (index <= this.committedIndex) return;
     while (this.committedIndex < index - 1) this.#committed.push(unknownTerm);

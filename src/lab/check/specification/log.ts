@@ -1,9 +1,9 @@
-/** A log in the specification's own form, for a node's memory or its disk. (Paper 5.3) */
+/** The specification's model of a Raft log, used for both a node's memory and its disk. (Paper 5.3) */
 
 import type { EntryView, NodeView } from './view.ts';
 
 export class Log {
-  /** Entries up to this position are known only to be committed. */
+  /** The index of the last compacted entry. Entries up to here are committed, and no longer stored. */
   baseIndex: number;
   baseTerm: number;
   readonly #entries: EntryView[];
@@ -31,7 +31,7 @@ export class Log {
     return this.#entries[index - this.baseIndex - 1] ?? null;
   }
 
-  /** Null if the log has no entry there, or no longer has it. */
+  /** Returns the term of the entry at `index`, or null if that index is compacted or beyond the end of the log. */
   termAt(index: number): number | null {
     if (index === this.baseIndex) return this.baseTerm;
     return this.entryAt(index)?.term ?? null;
@@ -56,7 +56,7 @@ export class Log {
     this.baseTerm = term;
   }
 
-  /** Replaces the log by a snapshot that ends here. */
+  /** Discards all entries, and restarts the log after a snapshot with the given last index and term. */
   replace(index: number, term: number): void {
     this.#entries.length = 0;
     this.baseIndex = index;

@@ -1,9 +1,9 @@
 /**
  * How a log may change in one step. (Paper 5.3, 7; Figure 2, "AppendEntries RPC")
  *
- * In the published TLA+ specification: ClientRequest and HandleAppendEntriesRequest. An
- * implementation may ignore a message, because a network may lose it. If it does not ignore it,
- * the new log is determined.
+ * Corresponds to ClientRequest and HandleAppendEntriesRequest in the published TLA+ specification. A node may ignore
+ * any message, which is equivalent to the network losing it. If the node processes the message, only one resulting log
+ * is valid.
  */
 
 import { fingerprintOfCommand } from './fingerprint.ts';
@@ -72,7 +72,7 @@ export function assertSameLog(node: Node, { log: seen, memberships }: NodeView):
   );
 }
 
-/** Entries that a durable snapshot covers may be dropped. (Paper 7) */
+/** Checks that log compaction drops only entries covered by a durable snapshot. (Paper 7) */
 function compact(node: Node, { log: { baseIndex } }: NodeView): void {
   const { id, log, disk, memberships } = node;
   const covered = disk.snapshot?.index ?? 0;
@@ -87,8 +87,8 @@ function compact(node: Node, { log: { baseIndex } }: NodeView): void {
 }
 
 /**
- * A leader only appends, at the end of its log, and in its own term. (Leader append-only, Figure
- * 3)
+ * Checks that a leader only appends to its log, and only entries from its own term. (Paper, Figure 3: Leader
+ * Append-Only)
  */
 function appendAsLeader(world: ClusterState, node: Node, input: InputView, view: NodeView): void {
   const { id, log, term } = node;
@@ -111,7 +111,7 @@ function checkLeaderEntry(node: Node, input: InputView, entry: EntryView, view: 
   const { id, log, leading } = node;
   switch (entry.kind) {
     case 'noop': {
-      // Once the first entry of a term is committed, so is everything before it. (Paper 8)
+      // A leader appends a no-op only at the start of its term, to commit the entries from earlier terms. (Paper 8)
       const isFirst = log.lastIndex + 1 === leading?.termStart;
       return assertRule(isFirst, id, 'a leader appends a no-op only when it begins', entry.index);
     }
@@ -138,8 +138,8 @@ function appendAsFollower(
 ): void {
   const { id, log } = node;
   const { prevIndex, prevTerm, entries } = message;
-  // Compacted entries were committed, and the leader has every committed entry. So a previous entry
-  // before the log's base always agrees. (Divergence: the paper keeps the whole log.)
+  // If `prevIndex` has been compacted, the consistency check passes: compacted entries are committed, and the leader
+  // has every committed entry. (Divergence: Figure 2 of the paper assumes an uncompacted log.)
   const isConsistent = prevIndex < log.baseIndex || log.termAt(prevIndex) === prevTerm;
   if (!isConsistent) return;
   const first = entries.findIndex(
@@ -150,8 +150,8 @@ function appendAsFollower(
   if (last !== undefined) {
     const isTaken = seen.entries[last.index - seen.baseIndex - 1]?.term === last.term;
     if (!isTaken) return;
-    // Deletes only conflicting entries and what follows them. Entries beyond the message may have
-    // come with a later one. Committed entries never conflict.
+    // Truncate the log only at a conflict, because entries beyond this request may come from a newer request that
+    // overtook it. A committed entry must never conflict.
     const from = newEntries[0]?.index ?? 0;
     assertRule(from > node.commit, id, 'what is committed is never replaced', from, node.commit);
     if (from <= log.lastIndex) truncate(node, from - 1);
@@ -180,14 +180,14 @@ function installSnapshot(
   const { log, disk, written, memberships, window } = node;
   const { index, term } = snapshot;
   if (index <= node.commit || (index > log.baseIndex && log.termAt(index) === term)) {
-    // The log already covers the snapshot, by log matching, so the entries after it are kept. (Step 6.
-    // Divergence: the snapshot is not installed then, because it would add nothing.)
+    // The log already contains everything in the snapshot, so the entries after it are kept (paper, Figure 13, step 6).
+    // Divergence from the paper: the snapshot is not installed, because it would add nothing.
     node.verified = Math.max(node.verified, index);
     return;
   }
   const isInstalled = isLast && seen.baseIndex === index && seen.entries.length === 0;
   if (!isInstalled) return;
-  // Entries on disk beyond the commit index are unverified until they are compared.
+  // The snapshot replaces the in-memory log, so uncommitted entries on disk can no longer be assumed to match it.
   disk.invalidateAfter(node.commit);
   written.invalidateAfter(node.commit);
   window.keptUpTo = Math.min(window.keptUpTo, node.commit);
@@ -204,12 +204,11 @@ export function isRemoved(node: Node): boolean {
 }
 
 /**
- * The memberships that a leader may append. (Paper 6, dissertation 4)
+ * Checks that a leader may append the membership `next`. (Paper 6, dissertation 4)
  *
- * Every change of voters goes from a simple membership to a joint one, and from there to the next
- * simple one. (Divergence: the dissertation allows changing a single voter without a joint
- * membership. A single way to change is simpler, and as safe.) A change of only learners is one
- * entry: learners do not count for quorums, so any two quorums still share a voter.
+ * Every change to the voters must go through joint consensus. (Divergence: the dissertation also allows single-server
+ * changes. Having only one mechanism is simpler, and equally safe.) A change that affects only learners takes a single
+ * entry, because learners do not count towards quorums.
  */
 function checkMembershipChange(node: Node, next: MembershipView, commit: number): void {
   const { id, leading } = node;

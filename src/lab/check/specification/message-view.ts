@@ -5,7 +5,7 @@ import type { ChunkView, EntryView } from './view.ts';
 interface Envelope {
   readonly from: string;
   readonly to: string;
-  /** The sender's current term; in a request for pre-votes, the term after it. */
+  /** The sender's current term. A pre-vote request carries the current term plus one. */
   readonly term: number;
 }
 

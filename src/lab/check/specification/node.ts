@@ -1,7 +1,6 @@
 /**
- * The specification's own state of one node: the variables of Figure 2, and what the node has
- * learned from messages. The rules update it, and after each step it is compared with the node's
- * memory.
+ * The specification's model of one node: the variables in Figure 2 of the Raft paper, and what the node has learned
+ * from messages. After each input, the model is updated and compared with the real node's state.
  */
 
 import type { Disk } from './disk.ts';
@@ -18,13 +17,13 @@ export interface ClusterState {
   readonly network: SentMessages;
   /** The cluster's commit index when each ReadIndex request was first sent, by sender and sequence number. */
   readonly readIndexRequests: ReadIndexRequests<number>;
-  /** Clocks run at the same speed, so that lease reads must be linearizable, too. */
+  /** Whether all clocks run at the same rate. Lease reads are checked for linearizability only if they do. */
   readonly doClocksAgree: boolean;
   /** The shortest election timeout, in ticks. A lease is always shorter. */
   readonly leaseTicks: number;
 }
 
-/** The end of the log when votes were requested. */
+/** An election or pre-vote that a node started, with its term and the node's last log position at that time. */
 export interface Campaign {
   readonly term: number;
   readonly lastLogIndex: number;
@@ -38,15 +37,15 @@ export interface Read {
   readonly minIndex: number;
   /** The follower that sent the ReadIndex request; null for a local read. */
   readonly requester: string | null;
-  /** On a leader: the last round sent before the read arrived. On a follower: null. */
+  /** The last heartbeat round that the leader sent before the read arrived. Null on a follower. */
   readonly roundBefore: number | null;
-  /** The read may be answered without a confirmation by a quorum. */
+  /** Whether the leader's lease allows it to serve the read without contacting a quorum. */
   readonly isByLease: boolean;
   /** Whether the leader has heard from a quorum since the read arrived. */
   isConfirmed: boolean;
   /** On a follower: the sequence number of the first ReadIndex request sent after the read arrived. */
   sequence: number | null;
-  /** On a follower: the read indexes received for that request or later ones. */
+  /** On a follower: the indexes that the leader returned for ReadIndex requests sent after this read arrived. */
   readonly answers: number[];
 }
 
@@ -54,17 +53,17 @@ export interface Read {
 export interface LeaderState {
   readonly term: number;
   /**
-   * The first index of its term. Once it is committed, the leader knows what is committed.
-   * (Dissertation 6.4)
+   * The index of the leader's first entry in its term. The leader's commit index is up to date only once this entry is
+   * committed. (Dissertation 6.4)
    */
   readonly termStart: number;
-  /** For each other node, the index up to which it has the leader's log on disk. */
+  /** Each follower's match index: the last entry of the leader's log that it has acknowledged as durable. */
   readonly match: Map<string, number>;
-  /** For each other node, the latest round that it has answered. */
+  /** The latest heartbeat round that each follower has acknowledged. */
   readonly acked: Map<string, number>;
-  /** The latest round that the leader has sent. */
+  /** The latest heartbeat round that the leader has sent. */
   sentRound: number;
-  /** When the latest rounds were first sent, oldest first. */
+  /** The tick at which each recent heartbeat round started, oldest first. Used to check lease reads. */
   readonly roundStarts: { readonly round: number; readonly ticks: number }[];
   /** The nodes to which this leader has sent TimeoutNow. */
   readonly transferTargets: Set<string>;
@@ -74,7 +73,7 @@ export interface LeaderState {
   readonly readIndexRequests: ReadIndexRequests<Read>;
 }
 
-/** The final state of a term that ended on this node since its last drain. */
+/** A node's final state in a term that it has just left. Used to check the messages that it queued during that term. */
 export interface PastTerm {
   readonly term: number;
   readonly verified: number;
@@ -82,12 +81,12 @@ export interface PastTerm {
 }
 
 /**
- * The state accumulated since the last drain. A node may take many steps between two drains, and each effect must have
- * been valid at one of those steps.
+ * What happened on a node since its effects (messages, writes and so on) were last drained. A node may process many
+ * inputs between two drains, and each effect must have been valid after one of those inputs.
  */
 export interface Window {
   readonly leftTerms: PastTerm[];
-  /** Set if the node was leader at some moment. */
+  /** The node's leader state, if it has been leader at any time since its effects were last drained. */
   led: LeaderState | null;
   readonly campaigns: Campaign[];
   readonly preCampaigns: Campaign[];
@@ -98,11 +97,11 @@ export interface Window {
     readonly mayGrant: boolean;
   }[];
   readonly parts: SnapshotRequestView[];
-  /** Bytes of a snapshot that were read for sending. */
+  /** The snapshot chunks that the node has read from disk to send to followers. */
   readonly chunks: Uint8Array[];
-  /** The log has not been truncated at or below this index since the last drain. */
+  /** The last log index that has survived all truncations since the node's effects were last drained. */
   keptUpTo: number;
-  /** The end of the log at the last drain. */
+  /** The node's last log index when its effects were last drained. */
   lastIndexBefore: number;
 }
 
@@ -110,32 +109,35 @@ export interface Node {
   readonly id: string;
   isUp: boolean;
   hasFailedStore: boolean;
-  /** Ticks since its start. */
+  /** The number of ticks since the node started. */
   ticks: number;
   term: number;
   votedFor: string | null;
   role: RoleName;
   readonly log: Log;
-  /** Oldest first; the last one is in effect. */
+  /** The memberships in the node's log, oldest first. The last one is in effect. */
   readonly memberships: MembershipAtView[];
   commit: number;
-  /** The last index that was handed out for applying. */
+  /** The index of the last entry passed to the state machine. */
   applied: number;
-  /** Up to this index the log is known to equal that of the term's leader. */
+  /** The index up to which the node's log is known to match the current leader's log. */
   verified: number;
-  /** The greatest commit index that this leader has announced. */
+  /** The highest commit index received from the current leader. */
   announced: number;
-  /** The latest round received from that leader. */
+  /** The latest heartbeat round received from the current leader. */
   roundHeard: number;
-  /** The nodes that granted a pre-vote, and the pre-vote rounds of this incarnation that count. */
+  /**
+   * The nodes that granted the current pre-vote. Only replies to rounds `firstPreVoteRound` to `lastPreVoteRound`
+   * count.
+   */
   readonly preVotes: Set<string>;
   firstPreVoteRound: number;
   lastPreVoteRound: number;
-  /** The nodes that voted for it in its term. */
+  /** The nodes that voted for this node in its current term. */
   readonly votes: Set<string>;
   leading: LeaderState | null;
   readonly reads: Map<number, Read>;
-  /** The log entries of proposals. */
+  /** Maps each proposal's request ID to the position of its log entry. */
   readonly proposals: Map<number, { readonly index: number; readonly term: number }>;
   /** The content of the disk that is durable now. */
   readonly disk: Disk;
@@ -143,7 +145,7 @@ export interface Node {
   readonly written: Disk;
   readonly pending: WriteView[];
   lastToken: number;
-  /** Snapshots that were requested. */
+  /** The snapshots that the node has started to take, and that have neither finished nor failed. */
   readonly taking: SnapshotView[];
   /** Snapshots that were reported as failed. They may be on disk nevertheless. */
   readonly notTaken: SnapshotView[];
@@ -203,7 +205,9 @@ export function createNode(
   };
 }
 
-/** Starts a new window after a drain. Continuing campaigns and leaderships are kept. */
+/**
+ * Resets the record of a node's recent activity after its effects are drained. Keeps an ongoing election or leadership.
+ */
 export function beginWindow({ window, leading, role, log }: Node): void {
   const { leftTerms, campaigns, preCampaigns, preVotes, parts, chunks } = window;
   keepLast(leftTerms, 0);
@@ -238,7 +242,7 @@ export function truncate(node: Node, index: number): void {
   window.keptUpTo = Math.min(window.keptUpTo, index);
 }
 
-/** The index up to which the disk agrees with the node's memory. */
+/** Returns the index up to which the log on `disk` matches the node's in-memory log. */
 export function durableUpTo(world: ClusterState, node: Node, disk: Disk): number {
   return disk.agreesUpTo(node.log, world.history);
 }

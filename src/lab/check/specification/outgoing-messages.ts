@@ -45,7 +45,7 @@ type LeaderMessage =
   | ReadIndexResponseView
   | TimeoutNowView;
 
-/** @param disk what is durable when the message is sent */
+/** Checks a message that a node sends. `disk` is the state that is durable by the time the message leaves. */
 export function checkMessage(
   world: ClusterState,
   node: Node,
@@ -79,7 +79,10 @@ export function checkMessage(
   }
 }
 
-/** A message belongs to the node's current term, or to one that it was in since its last drain. */
+/**
+ * Returns the node's state in the message's term. That must be its current term, or a term that it left after its
+ * effects were last drained.
+ */
 function termOf(node: Node, { term, kind }: MessageView): PastTerm {
   if (term === node.term) return node;
   const left = node.window.leftTerms.find((it) => it.term === term);
@@ -116,7 +119,8 @@ function checkPreVote(node: Node, { to, round, granted }: PreVoteResponseView): 
 }
 
 /**
- * A candidate that forgot its own vote could vote for another node, or campaign twice in a term.
+ * Checks that a vote request matches the candidate's term and log, and that its vote for itself is durable. Otherwise,
+ * after a crash, it could vote for another node or campaign again in the same term.
  */
 function checkVoteRequest(node: Node, message: VoteRequestView, disk: Disk): void {
   const { id } = node;
@@ -155,8 +159,8 @@ export function noteSent({ history }: ClusterState, message: MessageView): void 
 }
 
 /**
- * A follower acknowledges only entries of the leader's log that are durable. It echoes only a
- * round that it has received, because reads rely on that.
+ * Checks a follower's response to the leader. It may acknowledge only durable entries that match the leader's log. It
+ * may echo only a heartbeat round that it has received, because the leader uses these echoes to confirm reads.
  */
 function checkFollowerResponse(
   world: ClusterState,
@@ -181,8 +185,8 @@ function checkFollowerResponse(
     index,
     verified,
   );
-  // In a later term, the log may have been truncated since. Then a later leader did not have this
-  // entry, so no quorum has it, and the acknowledgement is useless to the old leader.
+  // If the follower has since entered a later term, a new leader may have truncated the acknowledged entries. Those
+  // need not be durable: the new leader won without them, so the old leader cannot get a quorum to commit them.
   const kept = term === node.term ? index : Math.min(index, node.window.keptUpTo);
   const durable = durableUpTo(world, node, disk);
   assertRule(kept <= durable, id, 'a follower acknowledges what is on its disk', index, durable);
@@ -199,7 +203,10 @@ function acknowledged(message: FollowerResponse): number {
   }
 }
 
-/** (Divergence: the conflict hint says where the logs may agree. It must be a position in this log.) */
+/**
+ * Checks the conflict hint in a rejected append, which tells the leader where the logs may match. The hint must be a
+ * position in the follower's log. (Divergence: Figure 2 of the paper has no such hint.)
+ */
 function checkConflictHint(
   node: Node,
   result: Extract<AppendResponseView['result'], { kind: 'inconsistent' }>,
@@ -216,7 +223,7 @@ function checkConflictHint(
   checkLogPosition(node, hintIndex, hintTerm);
 }
 
-/** A position that a node reports, in a refusal or to a candidate, must be in its log. */
+/** Checks that the index and term reported in a conflict hint or vote response match the sender's log. */
 function checkLogPosition({ id, log, window }: Node, index: number, term: number): void {
   const isForgotten = index < log.baseIndex || index > window.keptUpTo;
   const isTrue = isForgotten || log.termAt(index) === term;
@@ -264,7 +271,7 @@ function checkAppend(node: Node, message: AppendRequestView): void {
   const { id, log, window } = node;
   const { prevIndex, prevTerm, entries, commitIndex } = message;
   assertCommitted(node, commitIndex);
-  // A leader deletes nothing, but a node that has stepped down since may have.
+  // Skip the comparison if the entries are gone: the node may have compacted them, or stepped down and truncated them.
   if (prevIndex + entries.length > window.keptUpTo || prevIndex < log.baseIndex) return;
   const known = log.termAt(prevIndex);
   assertRule(known === prevTerm, id, 'an append names the entry before it', prevIndex, prevTerm);
@@ -276,7 +283,10 @@ function checkAppend(node: Node, message: AppendRequestView): void {
   }
 }
 
-/** The target must have the whole log, or it could not win. (Dissertation 3.10) */
+/**
+ * Checks that a leadership transfer's target has the leader's whole log, which it needs to win the election.
+ * (Dissertation 3.10)
+ */
 function checkLeadershipTransfer({ id, window }: Node, leading: LeaderState, to: string): void {
   const match = leading.match.get(to) ?? 0;
   const hasAll = leading.transferTargets.has(to) || match >= window.lastIndexBefore;

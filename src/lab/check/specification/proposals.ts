@@ -15,7 +15,7 @@ export function checkCompletedProposals(
 ): void {
   entries.forEach((entry, i) => {
     const requestId = requestIds[i] ?? null;
-    // A change of membership is answered by its outcome, not by an entry of its own.
+    // Check only commands. A membership change request is not tied to a single log entry.
     if (requestId === null || entry.kind !== 'command') return;
     const proposed = proposals.get(requestId);
     const isOwnEntry = proposed?.index === entry.index && proposed.term === entry.term;

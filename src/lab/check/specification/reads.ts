@@ -5,10 +5,10 @@
  * term must hear from a quorum, in replies to messages sent after the read arrived. The second is linearizability: the
  * index must cover everything that was committed anywhere when the read arrived.
  *
- * (Divergence: a follower that requests a read index counts as having replied. In dissertation 6.4, the leader must
- * hear from a quorum after the request arrived. But it is enough that no member of a quorum was in a later term after
- * the reads arrived, and the follower sent its request after its reads arrived, in the leader's term. So the returned
- * index covers everything that was committed when the request was first sent.)
+ * Divergence from dissertation 6.4: a follower's ReadIndex request counts as that follower's acknowledgement. Safety
+ * requires only that a quorum was still in the leader's term at some point after the reads arrived. The request proves
+ * this for the follower, which sent it in that term and after its reads arrived. The returned index therefore covers
+ * everything that was committed when the request was first sent.
  *
  * A lease read needs no new reply from a quorum, but relies on clocks. (6.4.1) Its index is
  * checked only if the clocks are declared to agree.
@@ -50,9 +50,9 @@ export function noteRead(
 }
 
 /**
- * Whether a quorum has answered rounds that began less than an election timeout ago, by the
- * leader's own clock. There is no lease once a node was asked to campaign, because its voters do
- * not wait for an election timeout. (6.4.1)
+ * Whether the leader holds a lease: a quorum has acknowledged heartbeat rounds that started less than an election
+ * timeout ago, by the leader's clock. A leadership transfer ends the lease, because voters may then elect the target
+ * without waiting for an election timeout. (Dissertation 6.4.1)
  */
 function hasLease(
   { leaseTicks }: ClusterState,
@@ -69,10 +69,10 @@ function hasLease(
   return isQuorum(membership, (voter) => voter === id || isFresh(voter));
 }
 
-/** A lease considers at most this many rounds, whatever its duration. */
+/** The maximum number of heartbeat round start times kept for checking leases. */
 const maxRoundStarts = 4096;
 
-/** Records that the leader has sent a message in this round. */
+/** Records when the leader first sent a message with this heartbeat round number. */
 export function noteRoundSent(
   { leaseTicks }: ClusterState,
   node: Node,
@@ -83,12 +83,12 @@ export function noteRoundSent(
   leading.sentRound = round;
   const { roundStarts } = leading;
   roundStarts.push({ round, ticks: node.ticks });
-  // Older rounds no longer count for a lease.
+  // Drop heartbeat rounds that started too long ago to support a lease.
   const isOld = () => node.ticks - (roundStarts[0]?.ticks ?? node.ticks) >= leaseTicks;
   while (isOld() || roundStarts.length > maxRoundStarts) roundStarts.shift();
 }
 
-/** Updates reads from a message. */
+/** Updates the node's pending reads when it receives a ReadIndex message or a follower's acknowledgement. */
 export function noteReadMessage(world: ClusterState, node: Node, message: MessageView): void {
   if (message.term !== node.term) return;
   switch (message.kind) {
@@ -99,8 +99,8 @@ export function noteReadMessage(world: ClusterState, node: Node, message: Messag
     case 'appendResponse':
     case 'heartbeatResponse':
     case 'snapshotResponse': {
-      // Each reply shows that its sender accepted this leader after the round began. (Divergence:
-      // dissertation 6.4 uses only heartbeats.)
+      // Any of these replies proves that the follower still recognized this leader after the echoed heartbeat round
+      // started. (Divergence: dissertation 6.4 uses only heartbeat replies.)
       const { leading } = node;
       if (leading === null) return;
       const { from, round } = message;
@@ -119,8 +119,8 @@ function noteReadIndexRequest(
 ): void {
   if (leading === null) return;
   const { readIndexRequests: questions } = leading;
-  // A retransmitted request may be answered again. The first confirmation happened after the request was first sent, so
-  // it also covers the second response.
+  // Treat a retransmitted ReadIndex request as the original. A quorum confirmation obtained for the original is also
+  // valid for the retransmission, because both cover the same reads.
   if (questions.get(from, sequence) !== undefined) return;
   const askedAt = world.readIndexRequests.get(from, sequence) ?? 0;
   questions.set(from, sequence, createRead(leading, askedAt, { requester: from }));
@@ -135,8 +135,8 @@ function noteReadIndexResponse(node: Node, { sequence, index }: ReadIndexRespons
 }
 
 /**
- * Confirms each read once a quorum has acknowledged a round that began after it arrived. The follower that requested
- * the read index counts towards that quorum.
+ * Confirms each read once a quorum has acknowledged a heartbeat round that began after it arrived. The follower that
+ * requested the read index counts towards that quorum.
  */
 export function confirmReads(node: Node): void {
   const { id, term, window } = node;
@@ -200,7 +200,10 @@ function checkIndex(id: string, read: Read, index: number): void {
   assertRule(index >= read.minIndex, id, rule, index, read.minIndex);
 }
 
-/** Before an entry of its own term is committed, a leader does not know the commit index. */
+/**
+ * Checks that a read index includes the leader's first entry in its term. Until that entry commits, the leader's commit
+ * index may be stale.
+ */
 function checkTermStart(node: Node, index: number): void {
   const leading = node.leading ?? node.window.led;
   const rule = 'a leader reads only when an entry of its own term is committed';

@@ -13,10 +13,13 @@ export class SentMessages {
   #recentTerm = -1;
   #older = new Set<number>();
   #olderTerm = -1;
-  /** Messages up to this term may have been dropped from memory, so they are accepted. */
+  /**
+   * The highest term of any evicted message record. Messages up to this term cannot be verified, and are assumed to
+   * have been sent.
+   */
   #forgottenTerm = -1;
 
-  /** @param generationSize the minimum number of messages retained; up to twice as many may be */
+  /** @param generationSize how many sent messages to remember at least; at most twice this number are kept */
   constructor(generationSize: number = 1 << 19) {
     this.#generationSize = generationSize;
   }

@@ -5,7 +5,10 @@ import { isSameMembership } from './quorums.ts';
 import type { ChunkView, SnapshotView } from './view.ts';
 import { assertRule } from './violation.ts';
 
-/** A snapshot covers committed entries, with the membership at the last of them. (Figure 12) */
+/**
+ * Checks that a snapshot covers only committed entries, and holds the membership as of its last entry. (Paper, Figure
+ * 12)
+ */
 export function checkSnapshot(world: ClusterState, node: Node, snapshot: SnapshotView): void {
   const { id } = node;
   const { history } = world;
@@ -21,7 +24,7 @@ export function checkSnapshot(world: ClusterState, node: Node, snapshot: Snapsho
   assertRule(isRight, id, 'a snapshot has the membership at its end', index, membership.index);
 }
 
-/** A node may take a snapshot of its state machine up to an applied entry. */
+/** Checks that a node takes a snapshot exactly at its applied index, and records the snapshot as in progress. */
 export function checkTakeSnapshot(world: ClusterState, node: Node, snapshot: SnapshotView): void {
   const isNow = snapshot.index === node.applied;
   assertRule(
@@ -51,8 +54,8 @@ export function noteNotTaken(node: Node, index: number): void {
 }
 
 /**
- * Chunks arrive in order, without a gap, and from a single leader, because another leader's
- * snapshot of the same entries may have different bytes. (Figure 13, steps 2 to 4)
+ * Checks that snapshot chunks are written in order, without gaps, and all from the same leader. Another leader's
+ * snapshot of the same entries may have different bytes. (Paper, Figure 13, steps 2 to 4)
  */
 export function checkChunk(node: Node, chunk: ChunkView): void {
   const { id, window, written } = node;
@@ -77,7 +80,7 @@ export function checkChunk(node: Node, chunk: ChunkView): void {
   written.source = source.term;
 }
 
-/** The store may delete entries that a durable snapshot covers. */
+/** Checks that compaction deletes log entries from disk only if a durable snapshot covers them. */
 export function checkCompaction({ id, disk, written }: Node, index: number): void {
   const covered = disk.snapshot?.index ?? 0;
   assertRule(

@@ -71,7 +71,7 @@ export interface SpecificationOptions {
   /** The initial membership. */
   readonly voters: readonly string[];
   readonly learners?: readonly string[];
-  /** All nodes' clocks run at the same speed, so that lease reads are checked as well. */
+  /** Whether all nodes' clocks run at the same rate. Lease reads are checked for linearizability only if they do. */
   readonly doClocksAgree?: boolean;
   /** The shortest election timeout in ticks, for the check of lease reads. */
   readonly leaseTicks?: number;
@@ -104,10 +104,7 @@ export class Specification {
     };
   }
 
-  /**
-   * A node starts or restarts with the content of its disk. At its first start, this content is
-   * accepted as it is.
-   */
+  /** Checks that a restarted node's state matches its disk. On a node's first start, any initial state is accepted. */
   started(name: string, view: NodeView): void {
     assertRule(this.#names.has(name), name, 'only nodes of the cluster take part');
     const known = this.#nodes.get(name);
@@ -126,7 +123,7 @@ export class Specification {
       view.commitIndex,
       covered,
     );
-    // A node that is a quorum by itself may have started a campaign before observation began.
+    // A sole voter campaigns immediately, so it may already be a candidate when it is first observed.
     checkTermAndRole(this.#world, node, { kind: 'tick' }, view);
     assertSameLog(node, view);
   }
@@ -143,7 +140,10 @@ export class Specification {
       : new Disk(view.currentTerm, view.votedFor, latest, log);
   }
 
-  /** The memberships in a log, after the one at its beginning. */
+  /**
+   * Returns a starting node's memberships: the one from its snapshot (or the initial one), followed by those in its
+   * log.
+   */
   #membershipsOf(name: string, disk: Disk, view: NodeView): MembershipAtView[] {
     const first = disk.snapshot?.membership ?? this.#firstOf(name, view);
     const inLog = view.log.entries.filter((entry) => entry.kind === 'membership');
@@ -151,8 +151,8 @@ export class Specification {
   }
 
   /**
-   * A node that joins later starts with a membership that does not include it, or with a later
-   * one.
+   * Returns the initial membership for a node without a snapshot. The original voters must all start with the same
+   * membership, but a node that joins later may start with a different one.
    */
   #firstOf(name: string, { memberships: [first] }: NodeView): MembershipAtView {
     const { membership } = this.#first;
@@ -230,7 +230,7 @@ export class Specification {
     assertSameLog(node, view);
     confirmReads(node);
     for (const effect of effects) this.#checkEffect(node, effect);
-    // (Dissertation 4.2.2)
+    // A leader must step down once the entry that removes it is committed. (Dissertation 4.2.2)
     const mayLead = node.role !== 'leader' || !isRemoved(node);
     assertRule(mayLead, name, 'a leader steps down when its removal is committed');
     beginWindow(node);
@@ -285,7 +285,7 @@ export class Specification {
   }
 }
 
-/** Records the latest round received from the leader of the node's current term. */
+/** Records the latest heartbeat round number received from the current leader. */
 function noteRound(node: Node, message: MessageView): void {
   if (message.term !== node.term) return;
   switch (message.kind) {

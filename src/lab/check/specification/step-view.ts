@@ -3,7 +3,7 @@
 import type { MessageView } from './message-view.ts';
 import type { ChunkView, EntryView, SnapshotView } from './view.ts';
 
-/** The inputs of a node. */
+/** An input to the Raft core, such as a received message, a proposal or a tick. */
 export type InputView =
   | { readonly kind: 'receive'; readonly message: MessageView }
   | { readonly kind: 'propose'; readonly requestId: number; readonly command: unknown }
@@ -51,7 +51,7 @@ export interface WriteView {
   readonly messages: readonly MessageView[];
 }
 
-/** The effects of a node. */
+/** An action that the Raft core requests, such as sending a message, writing to disk or applying entries. */
 export type EffectView =
   | { readonly kind: 'send'; readonly message: MessageView }
   | WriteView

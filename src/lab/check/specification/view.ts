@@ -1,12 +1,12 @@
 /**
- * The data that the specification reads. The types are written by hand, because it shares nothing
- * with the code that it checks, not even types. A test checks at compile time that the core's
- * values fit them. All data is read-only, and may change after the call.
+ * The Raft core's state, as the specification reads it. These types are declared separately, because the specification
+ * shares nothing with the code that it checks. A test verifies at compile time that the core's types match. The
+ * specification must not modify these values, but the core may modify them after a check returns.
  */
 
 export type RoleName = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** The voters. `outgoing` are the old voters in a joint membership, otherwise empty. */
+/** A cluster membership. `outgoing` holds the old voters during joint consensus, and is otherwise empty. */
 export interface MembershipView {
   readonly voters: readonly string[];
   readonly outgoing: readonly string[];
@@ -35,7 +35,7 @@ export type EntryView =
       readonly membership: MembershipView;
     };
 
-/** The last entry of a snapshot, and the membership there. (Paper 7, Figure 12) */
+/** A snapshot's metadata: its last entry's index and term, and the membership as of that entry. (Paper 7, Figure 12) */
 export interface SnapshotView {
   readonly index: number;
   readonly term: number;
@@ -72,7 +72,7 @@ export interface NodeView {
   };
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The last one is in effect. */
+  /** The node's memberships, oldest first. The last one is in effect. */
   readonly memberships: readonly MembershipAtView[];
   /** The newest snapshot that is on this node's disk. */
   readonly snapshots: { readonly latest: SnapshotView | null };

@@ -7,7 +7,7 @@ export class SpecificationViolation extends Error {
   override readonly name: string = 'SpecificationViolation';
   /** The rule that was broken, as a sentence. */
   readonly rule: string;
-  /** The node that broke it. */
+  /** The node that violated the rule. */
   readonly node: string;
 
   constructor(node: string, rule: string, facts: readonly Fact[] = []) {

@@ -31,7 +31,8 @@ export function checkWrite(world: ClusterState, node: Node, write: WriteView): v
   }
   if (snapshotChunk !== null) checkChunk(node, snapshotChunk);
   if (truncateFrom !== null) {
-    // Entries that match memory may be truncated on disk only if memory truncated and re-appended them.
+    // A write may truncate entries that match the in-memory log only if that log was itself truncated and then received
+    // the same entries again.
     const agreed = Math.min(durableUpTo(world, node, written), node.window.keptUpTo);
     assertRule(truncateFrom > agreed, id, 'only a conflict is deleted', truncateFrom, agreed);
   }
@@ -65,9 +66,8 @@ export function noteDurable(world: ClusterState, node: Node, token: number): voi
 }
 
 /**
- * After a crash, a node's memory comes from its disk. The disk has at least all writes that were
- * reported as durable. It may also have some of the pending writes, in order, and a part of the
- * next one.
+ * Checks that a restarted node's state matches a possible state of its disk. The disk has all writes that were reported
+ * as durable. It may also have a prefix of the pending writes, the last of which may be incomplete.
  */
 export function checkRestart(world: ClusterState, node: Node, view: NodeView): Disk {
   const { disk } = node;
@@ -89,13 +89,13 @@ export function checkRestart(world: ClusterState, node: Node, view: NodeView): D
 
 const lastIndexOf = ({ log }: NodeView): number => log.baseIndex + log.entries.length;
 
-/** Whether a node that starts from this disk would have this memory. */
+/** Whether loading the node's modelled disk would produce the in-memory state `view`. */
 function isMemoryOf(
   world: ClusterState,
   { disk, taking, notTaken }: Node,
   view: NodeView,
 ): boolean {
-  // A node that is a quorum by itself may have started a campaign before it was observed.
+  // A sole voter campaigns immediately, so it may already be a candidate in the next term when it is first observed.
   const hasBegun = view.role.kind === 'candidate' && view.currentTerm === disk.term + 1;
   const isHardState = view.currentTerm === disk.term && view.votedFor === disk.votedFor;
   if (!hasBegun && !isHardState) return false;

@@ -22,7 +22,7 @@ export type Answer =
   | {
       readonly kind: 'ok';
       readonly revision: number;
-      /** Whether the condition held, so that the writes were made. */
+      /** Whether the transaction's comparison succeeded, so that its writes were applied. */
       readonly succeeded: boolean;
       /** The values read, then the value that each write replaced. */
       readonly values: readonly (string | null)[];
@@ -31,12 +31,12 @@ export type Answer =
       /** The full response, for a transaction from `drawTransaction`. */
       readonly response?: TxnResponse;
     }
-  /** The call had no effect, and will have none. */
+  /** The request was definitely rejected, and must never take effect. */
   | { readonly kind: 'refused' }
-  /** The call may have had its effect, or may still have it. */
+  /** The request's outcome is unknown: it may have taken effect, or may do so later. */
   | { readonly kind: 'unknown' };
 
-/** The value that a key must have; null if there must be no such key. */
+/** A transaction's comparison: the key must have this value, or must not exist if the value is null. */
 export interface Condition extends Write {
   /** The mod revision of this value, if the transaction compares that instead of the value. */
   readonly revision?: number;
@@ -49,14 +49,17 @@ export interface Call {
   readonly endMs: number;
   readonly condition: Condition | null;
   readonly reads: readonly string[];
-  /** Either empty, or contains at least one put. */
+  /**
+   * The transaction's puts and deletes. If there are any, at least one is a put, whose value identifies this
+   * transaction.
+   */
   readonly writes: readonly Write[];
   readonly answer: Answer;
   /** A raw transaction, used instead of `condition`, `reads` and `writes`: see random-transactions.ts. */
   readonly drawn?: TxnRequest;
 }
 
-/** The events that a watch received from a revision on. */
+/** The events that one watch received, starting at revision `from`. */
 export interface Watched {
   readonly name: string;
   readonly from: number;
@@ -67,10 +70,10 @@ export interface Watched {
   readonly request?: WatchCreateRequest;
 }
 
-/** The number of the call that has written a value. */
+/** Returns the ID of the request that wrote a value. Every written value starts with that ID. */
 export const callOf = (value: string): number => Number.parseInt(value, 10);
 
-/** @returns one message per violation, naming the calls involved */
+/** Checks the clients' requests and responses against the store's event history. Returns one message per violation. */
 export function checkCalls(calls: readonly Call[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   const byId = new Map(calls.map((call) => [call.id, call]));
@@ -80,7 +83,7 @@ export function checkCalls(calls: readonly Call[], events: readonly StoreEvent[]
   return faults;
 }
 
-/** Finds the revision in which each call took effect. */
+/** Finds the revision in which each client request took effect, by matching written values to request IDs. */
 function attribute(
   timeline: Timeline,
   calls: ReadonlyMap<number, Call>,
@@ -89,7 +92,8 @@ function attribute(
   const faults: string[] = [];
   for (const [revision, events] of timeline.revisions) {
     const puts = events.filter(({ value }) => value !== null);
-    // A put may also leave the value of an earlier call.
+    // A put with `ignoreValue` keeps an earlier request's value, so identify the request by a put that changed the
+    // value.
     const isNew = ({ key, value }: Write): boolean => timeline.valueAt(key, revision - 1) !== value;
     const { value } = puts.find(isNew) ?? puts[0] ?? { value: null };
     const call = value === null ? undefined : calls.get(callOf(value));
@@ -175,7 +179,7 @@ function checkAgainstModel(
   return [`${label} reported ${reported[at]} at revision ${revision}, expected ${answers[at]}`];
 }
 
-/** A call that began after another had ended must not be ordered before it. */
+/** Checks real-time order: a request that started after another completed must not be ordered before it by revision. */
 function checkRealTime(calls: readonly Call[], effects: ReadonlyMap<number, number>): string[] {
   const ended = calls
     .filter(({ answer }) => answer.kind === 'ok')
@@ -243,14 +247,15 @@ export function checkWatchEvents(
   return null;
 }
 
-/** Checks the key-value pairs of an otherwise correct event. Returns the violation, or null. */
+/** Checks a watch event's key-value metadata and previous value. Returns a description of the violation, or null. */
 function checkEventPairs(
   event: StoreEvent,
   expected: StoreEvent,
   timeline: Timeline,
 ): string | null {
   const { key, revision, before, previous } = event;
-  // If the same transaction deleted the pair, the timeline lacks it, and only the event has it.
+  // If one transaction put and then deleted the key, the revision's final state lacks the key, so compare with the
+  // expected event instead.
   const pair = event.pair && (timeline.pairAt(key, revision) ?? expected.pair);
   if (event.pair && pair && showPair(event.pair) !== showPair(pair)) {
     return `got ${showPair(event.pair)}, expected ${showPair(pair)}`;
@@ -273,11 +278,11 @@ function isWanted(event: Write, request: WatchCreateRequest): boolean {
 /** The state in a backup, as of its revision. */
 export interface Backup {
   readonly revision: number;
-  /** In the order of their keys. */
+  /** The backup's key-value pairs, sorted by key. */
   readonly pairs: readonly Pair[];
 }
 
-/** Each backup must have the state of its revision. */
+/** Checks that each backup contains exactly the key-value pairs that the store had at the backup's revision. */
 export function checkBackups(backups: readonly Backup[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   return backups.flatMap(({ revision, pairs }) => {

@@ -21,7 +21,7 @@ import type { Pair, Timeline, Write } from './timeline.ts';
 
 export type Found = Pick<RangeResponse, 'more' | 'count'> & { readonly kvs: readonly Pair[] };
 
-/** The targets of sorting and comparison, in the order of the API's numbers. */
+/** Accessors for the fields that a request can sort or compare by, in the order of etcd's `SortTarget` enum. */
 const sortValues: readonly ((pair: Pair) => string | number)[] = [
   ({ key }) => key,
   ({ version }) => version,
@@ -41,7 +41,7 @@ export const within = <Some extends { readonly key: string }>(
   return state.filter(isWithin);
 };
 
-/** @param state in the order of the keys */
+/** Returns the expected result of a Range request. `state` must be sorted by key. */
 export function readRange(state: readonly Pair[], request: RangeRequest): Found {
   const { limit, sortOrder, sortTarget, keysOnly, countOnly } = request;
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
@@ -51,7 +51,7 @@ export function readRange(state: readonly Pair[], request: RangeRequest): Found 
   const hasFilter = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
     Boolean,
   );
-  // Without an order or a filter, etcd reads one key more than the limit, and sorts only these.
+  // Without an explicit sort order or a revision filter, etcd fetches only `limit + 1` keys before it sorts them.
   const isCut = limit > 0 && sortOrder === 0 && !hasFilter;
   const wanted = (isCut ? found.slice(0, limit + 1) : found).filter(
     ({ modRevision, createRevision }) =>
@@ -61,7 +61,7 @@ export function readRange(state: readonly Pair[], request: RangeRequest): Found 
   );
   const sortValue = sortValues[sortTarget] as (pair: Pair) => string | number;
   const sign = sortOrder === 2 ? -1 : 1;
-  // Pairs with equal values stay in the order of their keys.
+  // The sort is stable, so ties remain in key order.
   wanted.sort((a, b) => {
     const [first, second] = [sortValue(a), sortValue(b)];
     if (first === second) return 0;
@@ -96,7 +96,7 @@ export interface Outcome {
   readonly taken: readonly RequestOp[];
 }
 
-/** @param revision the revision that the transaction creates if it writes */
+/** Returns a transaction's expected response and writes. `revision` is the revision that it creates if it writes. */
 export function transact(request: TxnRequest, timeline: Timeline, revision: number): Outcome {
   const before = timeline.stateAt(revision - 1);
   const pairs = new Map(before.map((pair) => [pair.key, pair]));
@@ -104,7 +104,7 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
   const taken: RequestOp[] = [];
   /** A response has the new revision once the transaction has written something. */
   const header = () => responseHeader.create({ revision: revision - (writes.length > 0 ? 0 : 1) });
-  /** The current pairs. Later operations see the writes of earlier ones. */
+  /** Returns the current key-value pairs in key order, including the transaction's earlier writes. */
   const state = (): Pair[] => [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const put = (request: PutRequest): void => {
     const { key, ignoreValue, ignoreLease } = request;

@@ -23,7 +23,7 @@ const usedKeys = 12;
 /** The maximum number of puts and the maximum value size in a large transaction. */
 const largest = { puts: 100, valueBytes: 300 };
 
-/** The keys that only these transactions write. */
+/** Returns a key from the range reserved for random transactions. No other part of the workload writes these keys. */
 export const drawnKey = (prefix: string, at: number): string =>
   `${prefix}many/${String(at).padStart(3, '0')}`;
 
@@ -37,7 +37,7 @@ export const mayBeStale = ({ success, failure }: TxnRequest): boolean =>
 /**
  * Generates a random transaction. If it writes, at least one of its values begins with `id`.
  *
- * @param id the number of the call
+ * @param id the request ID, which lets the checker attribute the writes to this transaction
  */
 export function drawTransaction(
   random: Random,
@@ -106,7 +106,7 @@ export function drawTransaction(
       success: operations(isWriting, depth),
       failure: operations(isWriting, depth),
     });
-  /** The put's value identifies the call that made a revision. */
+  /** Inserts a put at a random position. The checker uses its value to identify which request created a revision. */
   const withPut = (some: readonly RequestOp[]): readonly RequestOp[] => {
     const at = draw(some.length + 1);
     return [...some.slice(0, at), put(), ...some.slice(at)];

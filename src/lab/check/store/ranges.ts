@@ -19,7 +19,7 @@ export interface RangeRead {
   readonly response: RangeResponse;
 }
 
-/** The revisions of interest. */
+/** The range of revisions from which random reads and comparisons choose. */
 export interface RevisionBounds {
   /** The highest revision for which a compaction was requested. */
   readonly compacted: number;
@@ -36,7 +36,9 @@ const filters = [
 const timeoutMs = 2000;
 
 /**
- * @param keys the ends of the range
+ * Generates a Range request with random options.
+ *
+ * @param keys the two ends of the key range
  * @param isLong whether the range may have many keys. It is then sorted only by key, because etcd's sort is unstable
  */
 export function drawRange(
@@ -46,7 +48,7 @@ export function drawRange(
   isLong = false,
 ): RangeRequest {
   const draw = (count: number): number => nextInteger(random, 0, count);
-  // A read of a compacted revision may be refused, but an answer must be right.
+  // Sometimes choose a compacted revision. The store may reject such a read, but must not return wrong data.
   const revision = (): number => nextInteger(random, Math.max(1, compacted - 3), newest + 1);
   const [key = '', last] = [...keys].sort();
   const isSorted = draw(3) === 0;
@@ -65,7 +67,10 @@ export function drawRange(
   });
 }
 
-/** Resolves to the reason when the revision is refused, and to null when there is no answer. */
+/**
+ * Sends a Range request. Resolves to the response, to the error message if the revision is out of range, or to null on
+ * any other error.
+ */
 export async function readRange(
   channel: Channel,
   request: RangeRequest,
@@ -92,7 +97,7 @@ export function checkRejectedRange(
   ];
 }
 
-/** Checks each response against the state at its revision. */
+/** Checks each Range response against the store's expected state at the revision that it read. */
 export function checkRanges(reads: readonly RangeRead[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   return reads.flatMap(({ request, response }) => {

@@ -4,9 +4,12 @@ import { addToGroup, firstAbove } from '../../ground/collections.ts';
 
 export interface Write {
   readonly key: string;
-  /** Null deletes the key. Every other value is unique, and begins with the number of its call. */
+  /**
+   * The value to put, or null to delete the key. Each value is unique, and starts with the ID of the request that wrote
+   * it.
+   */
   readonly value: string | null;
-  /** Default: none. */
+  /** The ID of the lease to attach the key to, if any. */
   readonly lease?: bigint;
 }
 
@@ -14,7 +17,7 @@ export interface StoreEvent extends Write {
   readonly revision: number;
   /** The previous value reported by the watch, or null for none. Omitted if it may have been compacted. */
   readonly before?: string | null;
-  /** Like `before`, with all fields of the pair. */
+  /** The previous key-value pair reported by the watch, with its metadata. `before` holds only its value. */
   readonly previous?: Pair | null;
   /** The full key-value that the watch received for a put. */
   readonly pair?: Pair;
@@ -26,9 +29,9 @@ export interface Pair {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** The number of puts since it was created. */
+  /** The number of puts since the key was created. */
   readonly version: number;
-  /** Default: none. */
+  /** The ID of the lease that the key is attached to, if any. */
   readonly lease?: bigint;
 }
 
@@ -45,17 +48,17 @@ export const showPair = ({
 export class Timeline {
   /** The events of each revision. */
   readonly revisions: Map<number, StoreEvent[]> = new Map();
-  /** The states of each key, from the first one on. */
+  /** Each key's versions, oldest first. A null `pair` marks a deletion. */
   readonly #keys = new Map<string, { readonly revision: number; readonly pair: Pair | null }[]>();
   readonly #sorted: string[] = [];
   #sortedCount = 0;
 
-  /** @param events in the order of their revisions */
+  /** @param events the store's put and delete events, sorted by revision */
   constructor(events: readonly StoreEvent[] = []) {
     for (const event of events) this.add(event);
   }
 
-  /** Adds the next event. Returns the resulting pair, or null for a deletion. */
+  /** Applies the next event. Returns the resulting key-value pair, or null for a deletion. */
   add(event: StoreEvent): Pair | null {
     const { key, value, lease, revision } = event;
     addToGroup(this.revisions, revision, event);
@@ -83,7 +86,7 @@ export class Timeline {
     return this.pairAt(key, revision)?.value ?? null;
   }
 
-  /** All pairs as of a revision, in the order of their keys. */
+  /** Returns all key-value pairs as of a revision, sorted by key. */
   stateAt(revision: number): readonly Pair[] {
     if (this.#sortedCount < this.#sorted.length) this.#sortedCount = this.#sorted.sort().length;
     return this.#sorted.flatMap((key) => this.pairAt(key, revision) ?? []);

@@ -41,19 +41,19 @@ function sayFate(sentMs: number, arrivesMs: number | null): string {
   return arrivesMs - sentMs > 20 ? ` (arrives at ${Math.round(arrivesMs)} ms)` : '';
 }
 
-/** `RequestVote #4 term=2 …`, and `RequestVoteResult re #4 term=2 …` for its answer. */
+/** Formats a message body, such as `RequestVote #4 term=2 …` or its response `RequestVoteResult re #4 term=2 …`. */
 function sayBody(body: Message['body'], named: readonly number[]): string {
   const { type, msg_id, in_reply_to, ...fields } = body;
   const isAnswer = /(Result|_ok|^error)$/.test(type);
   const id = isAnswer ? in_reply_to : msg_id;
-  // Omit the sender's ID, which the route already shows.
+  // Omit the sender's ID, which is already printed in the `src → dest` column.
   const words = Object.entries(fields)
     .filter(([name]) => name !== 'candidateId' && name !== 'leaderId')
     .map(
       ([name, value]) =>
         `${name}=${name === 'entries' ? sayEntries(body, named) : sayValue(value)}`,
     );
-  // Abbreviate long IDs: the skeletons start `msg_id` at a large random number.
+  // Abbreviate long IDs, because the course's starter programs begin `msg_id` at a large random number.
   const digits = `${id}`.replace(/^\d{4,}(\d{3})$/, '…$1');
   const number = typeof id === 'number' ? [`${isAnswer ? 're ' : ''}#${digits}`] : [];
   return escapeControls(excerpt([type, ...number, ...words].join(' '), 1500));

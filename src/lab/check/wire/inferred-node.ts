@@ -6,10 +6,13 @@ import type { Line } from './journal.ts';
 import { type AppendEntries, isOfType, type Place, requestOf, termOf } from './lines.ts';
 import { type LogTree, root } from './log-tree.ts';
 
-/** Within each interval of this length, only the last growth of the log is kept. */
+/** State changes that only extend the log or advance the commit index are merged within intervals of this length. */
 const resolutionMs = 100;
 
-/** A leader may step down without a message. The course lets it pause its requests for less than a second. */
+/**
+ * A leader that sends nothing for this long may have stepped down, so its role becomes unknown. The course requires
+ * heartbeats less than a second apart.
+ */
 const maxLeaderSilenceMs = 1500;
 
 const maxPendingRequests = 10_000;
@@ -21,13 +24,13 @@ export interface Overwrite {
 }
 
 export class InferredNode {
-  /** Oldest first. */
+  /** The node's inferred states over time, oldest first. */
   readonly states: ShownState[] = [];
   readonly #tree: LogTree;
   #role: ShownState['role'] = 'unknown';
   #term = 0;
   #leader: string | null = null;
-  /** Null until a message reveals the log. */
+  /** The position of the node's last log entry, or null until a message reveals it. */
   #last: Place | null = null;
   #commitIndex = 0;
   /** The request that last raised the commit index. */
@@ -35,9 +38,14 @@ export class InferredNode {
   /** The leaders' requests that have arrived and have no response yet. */
   #pending: Line[] = [];
   #lastActiveMs = 0;
-  /** Whether the last state only recorded the growth of the log, so that the next may replace it. */
+  /**
+   * Whether the last recorded state only advanced the log or commit index, so that the next such state may replace it.
+   */
   #canCoalesce = false;
-  /** `unverified` lasts from the first message after a crash until a message shows whether the log survived. */
+  /**
+   * Whether the node's persistent state survived its last crash. It is `unverified` after a restart, until a message
+   * reveals the log.
+   */
   #persistence: 'intact' | 'crashed' | 'unverified' | 'lost' = 'intact';
 
   constructor(tree: LogTree) {
@@ -87,7 +95,7 @@ export class InferredNode {
     return null;
   }
 
-  /** Forgets everything, because only later messages can show what the node has persisted. */
+  /** Resets the inferred state after a crash, because only later messages can show what the node persisted. */
   crashed(atMs: number): void {
     this.#persistence = this.mayHaveLostState ? 'lost' : 'crashed';
     this.#become('unknown', 0, null);
@@ -98,7 +106,10 @@ export class InferredNode {
     this.#record(atMs);
   }
 
-  /** A paused leader is silent without stepping down. `untilMs` may be infinite, and be corrected later. */
+  /**
+   * Records that the node is paused until `untilMs`, so that its silence is not mistaken for stepping down. Pass
+   * Infinity if the end is not yet known, and call again when the node resumes.
+   */
   paused(untilMs: number): void {
     this.#lastActiveMs = untilMs;
   }
@@ -120,7 +131,10 @@ export class InferredNode {
     if (term > this.#term) this.#become('follower', term, null);
   }
 
-  /** @param lastIndex an index that the log is known to reach. The first after a restart shows whether the log survived */
+  /**
+   * Decides whether the log survived a restart, from the first log index that the node reveals afterwards. Zero counts
+   * as lost.
+   */
   #noteFirstLog(lastIndex: number): void {
     if (this.#persistence === 'unverified') this.#persistence = lastIndex > 0 ? 'intact' : 'lost';
   }
@@ -145,14 +159,17 @@ export class InferredNode {
     const term = termOf(response);
     this.#revealTerm(term);
     if (request !== null && termOf(request) === term) this.#become('follower', term, dest);
-    // This response does not say whether the snapshot was installed. The next accepted request will.
+    // An InstallSnapshot response does not reveal the node's log. Only the next accepted AppendEntries request does.
     if (body.type === 'InstallSnapshotResult') this.#noteFirstLog(0);
     else if (request !== null && body['success'] === true) return this.#accepted(request, response);
     this.#record(response.atMs);
     return null;
   }
 
-  /** Requests without a `msg_id` are matched in order. */
+  /**
+   * Removes and returns the pending request that a response answers. Requests without a `msg_id` are matched in arrival
+   * order.
+   */
   #takeRequest(response: Line): Line | null {
     const { dest, body } = response.message;
     const id = body['in_reply_to'] ?? null;
@@ -166,7 +183,10 @@ export class InferredNode {
     return position < 0 ? null : (this.#pending.splice(position, 1)[0] ?? null);
   }
 
-  /** Applies steps 3 to 5 of the receiver of `AppendEntries` in Figure 2. */
+  /**
+   * Updates the inferred log and commit index after the node accepted an `AppendEntries` request. (Paper, Figure 2,
+   * receiver steps 3 to 5)
+   */
   #accepted(line: Line, response: Line): Overwrite | null {
     const request = requestOf(line);
     const end = endOf(
@@ -228,7 +248,10 @@ export class InferredNode {
   }
 }
 
-/** The last entry of a request up to `maxIndex`, or the entry before the request. */
+/**
+ * Returns the position of an AppendEntries request's last entry at or below `maxIndex`, or its `prevLogIndex` position
+ * if there is none.
+ */
 function endOf({ prevLogIndex, prevLogTerm, entries }: AppendEntries, maxIndex: number): Place {
   const count = Math.max(0, Math.min(entries.length, maxIndex - prevLogIndex));
   return { index: prevLogIndex + count, term: entries[count - 1]?.term ?? prevLogTerm };

@@ -7,14 +7,14 @@ export interface Line {
   readonly kind: 'message';
   readonly atMs: number;
   readonly message: Message;
-  /** Null while it has not arrived. */
+  /** When the message was delivered, or null if it has not been. */
   arrivesMs: number | null;
 }
 
 /** A rule violation with the events that prove it. Throwing it ends the run. */
 export class Breach extends Error {
   readonly mistake: Mistake;
-  /** Events that the violation mentions come first, because the failure trace may truncate this list. */
+  /** The events that prove the violation, most important first, because the printed trace may truncate this list. */
   readonly evidence: readonly Happening[];
 
   constructor(mistake: Mistake, evidence: readonly Happening[]) {
@@ -40,7 +40,7 @@ export class Journal {
     return line;
   }
 
-  /** Keeps between `count` and twice as many of the latest events, to bound the memory of a long run. */
+  /** Drops the oldest `count` events once there are more than `2 * count`, to bound memory use in a long run. */
   trim(count: number): void {
     if (this.#happenings.length > 2 * count) this.#happenings.splice(0, count);
   }
@@ -83,11 +83,14 @@ export class Journal {
     return this.#background.filter((it) => 'node' in it && it.node === node).slice(-2);
   }
 
-  /** Builds the failure trace: the evidence, the requests that it responds to, and the latest faults and elections. */
+  /**
+   * Selects the events to print for a failure: `evidence`, the request for each response in it, and the latest faults
+   * and elections.
+   */
   story(evidence: readonly Happening[]): Happening[] {
     const requests = evidence.flatMap((it) => (it.kind === 'message' ? this.#requestFor(it) : []));
     const proof = [...new Set([...evidence, ...requests])].slice(0, maxEvidence);
-    // Endless elections must not push out the faults that are still in force.
+    // Always include the latest faults, which may still be active, even if many elections have happened since.
     const faults = this.#background.filter((it) => !this.#elections.has(it)).slice(-minFaults);
     const latest = new Set([...faults, ...this.#background.slice(-maxBackground).reverse()]);
     const told = new Set([...proof, ...[...latest].slice(0, maxBackground)]);

@@ -28,7 +28,7 @@ export function showCommand(command: unknown): string {
   return JSON.stringify(command, ['type', 'key', 'value', 'from', 'to']).slice(0, 100);
 }
 
-/** An index in the log of the leader of a term. */
+/** A log position: an entry's term and index. */
 export interface Place {
   readonly term: number;
   readonly index: number;

@@ -9,11 +9,11 @@ import type { AppendEntries, Place } from './lines.ts';
 /** The end of an empty log. */
 export const root: Place = { index: 0, term: 0 };
 
-/** Older terms are left out of a reconstructed log. */
+/** The maximum number of terms in a reconstructed log. Older terms are omitted. */
 const maxRuns = 8;
 
 export class LogTree {
-  /** By term: the entry before the term's first entry. */
+  /** Maps each term to the log position that precedes its first entry. */
   readonly #parents = new Map<number, Place>();
 
   add({ prevLogIndex, prevLogTerm, entries }: AppendEntries): void {
@@ -24,7 +24,10 @@ export class LogTree {
     }
   }
 
-  /** The newest terms of the log that ends with `last`, as far as they are known. */
+  /**
+   * Returns the index range of each recent term in the log that ends at `last`, as far as the observed messages reveal
+   * it.
+   */
   runsOf(last: Place): TermRun[] {
     const runs: TermRun[] = [];
     let end: Place | null = last;

@@ -7,7 +7,7 @@ export interface Message {
   readonly body: { readonly type: string; readonly [field: string]: unknown };
 }
 
-/** A rule that a stage teaches. */
+/** A Raft or protocol rule that a stage of the course teaches and checks. */
 export interface Rule {
   /** The rule's id, such as `one-vote-per-term`. */
   readonly name: string;
@@ -30,7 +30,7 @@ export type Happening = { readonly atMs: number } & (
   | { readonly kind: 'remark'; readonly text: string }
 );
 
-/** The program has broken a rule. */
+/** Thrown when the node program under test violates a course rule. */
 export class Mistake extends Error {
   readonly rule: Rule;
   readonly expected: string;

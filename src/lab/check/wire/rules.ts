@@ -153,7 +153,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
   },
 };
 
-/** Introduced by stage 13, and checked in a cluster too. */
+/** The snapshot rule. Stage 13 of the course checks it on a single node, and the cluster tests check it too. */
 export const snapshotRule: Rule = {
   name: 'take-snapshot',
   text: 'On `compact`, a node replaces its applied entries by a snapshot, with the index and term of the last one.',

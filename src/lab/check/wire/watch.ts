@@ -28,7 +28,7 @@ interface Leadership {
 interface Entry extends Place {
   readonly command: string;
   readonly line: Line;
-  /** The nodes that sent the entry or were sent it, each with the first such line. */
+  /** The nodes that have sent or received this entry, each with the first message that shows it. */
   readonly holders: Map<string, Line>;
 }
 
@@ -51,7 +51,7 @@ export class Watch {
   readonly #voters = new Map<string, Map<string, Line>>();
   /** Each node's highest-term response that granted a vote or accepted entries. */
   readonly #promises = new Map<string, Line>();
-  /** Each node's value in `#promises` at its last crash. */
+  /** For each node, the highest-term vote or append acknowledgement that it sent before its last crash. */
   readonly #promisesBeforeCrash = new Map<string, Line>();
   /** All entries seen so far, keyed by index and term. */
   readonly #entries = new Map<string, Entry>();
@@ -109,7 +109,10 @@ export class Watch {
     }
   }
 
-  /** A broken node repeats a violation with every heartbeat, and collecting the evidence is expensive. */
+  /**
+   * Reports only the first violation of each check. A buggy node repeats a violation with every heartbeat, and
+   * collecting the evidence is expensive.
+   */
   #report(check: string, describe: () => Breach): void {
     if (this.#reportedChecks.has(check)) return;
     this.#reportedChecks.add(check);
@@ -142,7 +145,10 @@ export class Watch {
     this.#report('vote', () => breach(rules.vote, expected, came, [first, line]));
   }
 
-  /** The leadership during which a request was sent. */
+  /**
+   * Returns the record for the leader and term of a request. On a leader's first request, also checks that it was
+   * validly elected.
+   */
   #leadershipOf(line: Line): Leadership {
     const [node, term] = [line.message.src, termOf(line)];
     const leaders = remember(this.#leaderships, term, []);
@@ -162,7 +168,10 @@ export class Watch {
     return leader;
   }
 
-  /** Snapshots are not counted as copies: an entry must reach a majority before a snapshot can include it. */
+  /**
+   * Checks that an InstallSnapshot request ends at a committed entry. Only AppendEntries counts towards that entry's
+   * majority, because the entry must be committed before the snapshot is taken.
+   */
   #checkSnapshot(line: Line): void {
     const leader = this.#leadershipOf(line);
     const index = Number(line.message.body['lastIncludedIndex']);
@@ -240,7 +249,7 @@ export class Watch {
     }
     const commitment = this.#committed.get(index);
     if (commitment === undefined || commitment.slot.term === slot.term) return;
-    // The leader of an earlier term may still send entries that are replaced already.
+    // A stale leader from an earlier term may still send entries that a later leader has replaced.
     if (commitment.by.term > leader.term) return;
     const came = `it has one of term ${slot.term} there`;
     this.#report('other entry', () => this.#lost(index, commitment, leader, came, [slot.line]));
@@ -287,7 +296,7 @@ export class Watch {
     return 2 * count > this.#nodeCount;
   }
 
-  /** The last results that have reached a node, as many as it has peers. */
+  /** Returns the last n - 1 responses of a given type that a node received, where n is the cluster size. */
   #resultsFor(node: string, type: string): Line[] {
     return this.#journal.arrivals(node, (it) => isOfType(it, type)).slice(1 - this.#nodeCount);
   }

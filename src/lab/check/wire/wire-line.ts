@@ -6,7 +6,7 @@ import { jsonLines } from './wire-rules.ts';
 
 export type JsonObject = { readonly [field: string]: Json };
 
-/** `JSON.stringify` overflows the stack some way beyond this. */
+/** The maximum JSON nesting depth. Much deeper values would overflow the stack in `JSON.stringify`. */
 const maxDepth = 500;
 
 /** Truncates a string to `length` characters. */
@@ -19,7 +19,11 @@ export function mistakeIn(line: string, rule: Rule, expected: string, came: stri
   return new Mistake(rule, expected, `${came}:\n  ${excerpt(line)}`);
 }
 
-/** @throws RuleViolation unless the line is one JSON object */
+/**
+ * Parses one line of a node's stdout.
+ *
+ * @throws RuleViolation unless the line is one JSON object
+ */
 export function parseLine(line: string): JsonObject {
   const value = tryParse(line);
   const expected = 'one JSON object on each line of stdout';

@@ -15,14 +15,19 @@ import { WireCheck } from './wire.ts';
 export interface Violation {
   readonly atMs: number;
   readonly mistake: Mistake;
-  /** The most important events come first. */
+  /** The events that prove the violation, most important first. */
   readonly evidence: readonly Happening[];
 }
 
-/** Evidence may include this many of the latest messages, besides those that the checks refer to. */
+/**
+ * The number of recent messages kept as possible evidence for a violation, in addition to those that the checks retain.
+ */
 const journalLength = 2000;
 
-/** The grader checks the causes of this violation in stages 4 to 8. */
+/**
+ * The rule that committed entries are never overwritten. The course's grader checks the underlying rules instead, in
+ * stages 4 to 8.
+ */
 const keepCommitted: Rule = {
   name: 'state-machine-safety',
   text: 'A node never overwrites a committed entry.',
@@ -36,7 +41,10 @@ export class WireMonitor {
   readonly nodes: ReadonlyMap<string, InferredNode>;
   /** The first violation of each check, in order. */
   readonly violations: Violation[] = [];
-  /** `course` from the first valid `AppendEntries`; `foreign` if an invalid message precedes it. */
+  /**
+   * The wire format that the nodes use: `course` after the first valid `AppendEntries`, or `foreign` if an invalid
+   * message comes first.
+   */
   format: 'undecided' | 'course' | 'foreign' = 'undecided';
   /** When and why the checks ended. Null while they run. */
   end: { readonly atMs: number; readonly reason: string } | null = null;
@@ -56,7 +64,10 @@ export class WireMonitor {
     }
   }
 
-  /** Takes a message between two nodes. Returns the argument for `arrived`, or null if the message is invalid. */
+  /**
+   * Checks a message that one node sends to another. Returns a record to pass to `arrived` on delivery, or null if the
+   * message is invalid.
+   */
   sent(atMs: number, message: Message): Line | null {
     this.#nowMs = atMs;
     if (this.format === 'foreign' || !this.#isValid(message)) return null;
@@ -115,7 +126,7 @@ export class WireMonitor {
   #report({ mistake, evidence }: Pick<Breach, 'mistake' | 'evidence'>): void {
     const [node] = this.nodesWithLostState;
     if (node !== undefined) this.#endChecks(`${node} may have lost its state in a restart`);
-    // One message can fail several checks of the same rule.
+    // One message can fail several checks of the same rule. Report the rule only once.
     const last = this.violations.at(-1);
     if (last?.atMs === this.#nowMs && last.mistake.rule === mistake.rule) return;
     if (this.end === null) this.violations.push({ atMs: this.#nowMs, mistake, evidence });

@@ -1,4 +1,4 @@
-/** The rules of input and output, which hold in every stage. */
+/** The rules for a node program's stdin and stdout, which apply in every stage of the course. */
 
 import type { Rule } from './mistake.ts';
 

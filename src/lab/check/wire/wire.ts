@@ -104,7 +104,7 @@ export const forms: ReadonlyMap<string, Form> = new Map<string, Form>([
 
 const envelope: Fields = { src: 'string', dest: 'string', body: 'object' };
 
-/** The type of the request that a result answers: `RequestVote` of `RequestVoteResult`. */
+/** Returns the request type for a response type, such as `RequestVote` for `RequestVoteResult`. */
 const requestOf = (type: string): string => type.replace(/(Result|_ok)$/, '');
 
 const isClient = (name: string): boolean => /^c\d+$/.test(name);
@@ -115,7 +115,10 @@ const show = (value: Json | undefined): string => excerpt(JSON.stringify(value ?
 export class WireCheck {
   #id = '';
   #nodes: readonly unknown[] = [];
-  /** True in a new cluster of one, where every answer is for a request to this process. */
+  /**
+   * Whether this is a single-node cluster without saved state. If so, every reply must match a request that this
+   * process received.
+   */
   #isAlone = false;
   /** The `msg_id`s of the requests so far, by sender. Null stands for a request without one. */
   readonly #asked = new Map<string, Set<unknown>>();

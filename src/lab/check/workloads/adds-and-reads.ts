@@ -1,4 +1,7 @@
-/** The load for sets and counters: as many adds as reads, and a final read by each client. */
+/**
+ * Generates the operations of the set and counter workloads: half adds and half reads, then a final read by each
+ * client.
+ */
 
 import { nextInteger, type Random } from '../../../raft/index.ts';
 import type { Workload } from '../../ground/workload/workload.ts';
@@ -6,7 +9,7 @@ import type { ClientOperation, WorkloadDefinition } from './workload-definition.
 
 const read: ClientOperation = { f: 'read', key: null, value: null };
 
-/** @param nextAdd draws the next value to add */
+/** Creates a workload of half adds and half reads. `nextAdd` generates the next add operation. */
 export function addsAndReads(
   random: Random,
   nextAdd: () => ClientOperation,
@@ -17,5 +20,5 @@ export function addsAndReads(
   };
 }
 
-/** Every client reads once, so that every node is read. */
+/** At the end of the test, every client reads once, which checks the final state of every node. */
 export const finalReads: NonNullable<WorkloadDefinition['final']> = () => () => [read];

@@ -1,7 +1,7 @@
 /**
- * The broadcast workload as in Maelstrom. Nodes first get a topology, which they may ignore. Then
- * clients send as many broadcasts as reads, of consecutive integers, and at the end every
- * client reads. The messages form a grow-only set, and are checked as one.
+ * Maelstrom's broadcast workload. Nodes first receive a topology, which they may ignore. Half of the client operations
+ * then broadcast consecutive integers, and half are reads. At the end, every client reads once. The broadcast messages
+ * are checked as a grow-only set.
  */
 
 import { addsAndReads, finalReads } from './adds-and-reads.ts';

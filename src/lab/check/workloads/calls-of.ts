@@ -7,7 +7,7 @@ import type { CheckContext, ClientEvent } from './workload-definition.ts';
 /** An operation with its request and its result. */
 export interface TracedCall extends Call {
   readonly f: string;
-  /** Null where the workload has no keys. */
+  /** The operation's key, or null if the workload has no keys. */
   readonly key: Json;
   readonly asked: Json;
   /** The result; null unless the outcome is `ok`. */
@@ -61,7 +61,7 @@ function misplaced(line: number, { process, type, f }: ClientEvent, why: string)
   return new MalformedHistory(line, `${type} of a ${f} by process ${process}, which ${why}`);
 }
 
-/** The calls of `f` that ended ok. */
+/** Returns the successful operations of type `f`. */
 export function answered(calls: readonly TracedCall[], f: string): readonly TracedAnswer[] {
   return calls.filter(
     (call): call is TracedAnswer =>

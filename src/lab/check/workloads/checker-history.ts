@@ -11,7 +11,9 @@ type Value = string | null;
 const functions = ['read', 'write', 'cas'] as const;
 
 /**
- * @param lineOf the line of an event in a file; default: events are numbered
+ * Converts in-memory history events to the linearizability checker's input.
+ *
+ * @param lineOf returns an event's line number for reports; defaults to its position in `events`
  * @throws MalformedHistory when the events contradict each other, or there are no client events
  */
 export function asCheckerHistory(

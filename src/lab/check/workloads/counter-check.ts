@@ -52,7 +52,7 @@ export function checkCounterWorkload(
   return { verdict, reasons: [...wrong, ...open], figures: statisticsOf(findings) };
 }
 
-/** A missing counter may be read as null. */
+/** Parses a counter value. Null counts as 0, because a node may return null for a counter that does not exist yet. */
 function numberIn(value: Json, { line }: Moment): number {
   if (value === null) return 0;
   if (typeof value === 'number') return value;
@@ -63,7 +63,7 @@ function numberIn(value: Json, { line }: Moment): number {
   );
 }
 
-/** The meaning of a valid verdict. */
+/** Returns the sentence printed after "VALID:", which states what was verified about the counter. */
 export function counterClaim({
   consistencyModels,
 }: Pick<CheckContext, 'consistencyModels'>): string {
@@ -111,7 +111,9 @@ function describeDisorder(disorder: CounterDisorder, context: CheckContext): str
   }
 }
 
-/** Why a history without errors is not enough for a valid verdict. */
+/**
+ * Returns the reasons, if any, why the verdict must be `unknown` even without anomalies, such as missing final reads.
+ */
 function undecided(
   { finalReads, isDisputed }: CounterFindings,
   silent: readonly string[],

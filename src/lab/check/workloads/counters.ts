@@ -10,7 +10,11 @@ import { checkCounterWorkload, counterClaim } from './counter-check.ts';
 import { strictProtocol, validateInteger } from './strict-protocol.ts';
 import type { WorkloadDefinition } from './workload-definition.ts';
 
-/** @param minDelta the smallest delta of an add; the greatest is 4 */
+/**
+ * Defines a counter workload.
+ *
+ * @param minDelta the smallest delta of an add; the greatest is 4
+ */
 function counter(name: string, minDelta: number): WorkloadDefinition {
   return {
     name,

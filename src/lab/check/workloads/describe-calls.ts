@@ -1,13 +1,13 @@
-/** Describes operations for the reasons of a verdict. */
+/** Formats client operations for the messages that explain a verdict. */
 
 import type { Call } from '../checker/index.ts';
 import type { TracedCall } from './calls-of.ts';
 import type { CheckContext } from './workload-definition.ts';
 
-/** The maximum number of findings of a kind that are described; the others are only counted. */
+/** The maximum number of anomalies of one kind that are described in full. The rest are only counted. */
 export const maxDescribed = 5;
 
-/** `process 3 at n1 (lines 120–125)` */
+/** Identifies an operation by client, node and history lines, for example `process 3 at n1 (lines 120–125)`. */
 export function describeClient(call: Call, context: CheckContext): string {
   const { process, invoked, completed } = call;
   const node = nodeOf(call, context);
@@ -22,7 +22,10 @@ export function nodeOf({ process }: Call, { nodes, concurrency }: CheckContext):
   return nodes[(process % Math.max(1, concurrency)) % Math.max(1, nodes.length)] ?? null;
 }
 
-/** `n1, n3`, without duplicates; processes when the nodes are not known. */
+/**
+ * Lists the distinct nodes that handled some operations, such as `n1, n3`. Lists the client processes if the nodes are
+ * unknown.
+ */
 export function nodesOf(calls: readonly Call[], context: CheckContext): string {
   const names = calls.map((call) => nodeOf(call, context) ?? `process ${call.process}`);
   return [...new Set(names)].sort((a, b) => a.localeCompare(b, 'en', { numeric: true })).join(', ');
@@ -40,7 +43,7 @@ export function silentNodes(calls: readonly TracedCall[], context: CheckContext)
   );
 }
 
-/** The first few findings, and the number of the others: `and 7 more elements like these`. */
+/** Describes the first few anomalies, and summarizes the rest in a line such as `and 7 more elements lost`. */
 export function describeFindings<Finding>(
   findings: readonly Finding[],
   describe: (finding: Finding) => string,
@@ -56,7 +59,7 @@ export function showMs(ms: number): string {
   return ms < 10_000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 
-/** The text, shortened when it is long. */
+/** Truncates a string to 60 characters. */
 export function truncate(text: string): string {
   return text.length <= 60 ? text : `${text.slice(0, 59)}…`;
 }

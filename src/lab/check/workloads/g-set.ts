@@ -1,6 +1,6 @@
 /**
- * The g-set workload as in Maelstrom: as many adds as reads, of consecutive integers, each
- * added once, and a final read by every client.
+ * Maelstrom's grow-only set workload. Half of the operations add consecutive integers, and half are reads. At the end,
+ * every client reads once.
  */
 
 import { addsAndReads, finalReads } from './adds-and-reads.ts';

@@ -1,8 +1,8 @@
 /**
- * The load of Maelstrom's kafka workload. From time to time a client is assigned keys. It asks
- * for their committed offsets, but polls each key from 0 on anyway, like Maelstrom's clients.
- * Then it polls from its own position, and commits what it has polled. In between it sends
- * messages, each once to its key.
+ * Generates the operations of Maelstrom's kafka workload. Each client is occasionally assigned a new set of keys. It
+ * lists their committed offsets but, like Maelstrom's clients, starts polling new keys at offset 0 anyway. Each later
+ * poll continues where the previous one ended, and the client commits the offsets that it has polled. Clients also send
+ * messages, which are unique per key.
  */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
@@ -14,7 +14,10 @@ import type { WorkloadOptions } from './workload-definition.ts';
 
 /** The chance, for each operation, that a client is assigned other keys. */
 const assignChance = 1 / 16;
-/** The assignment chance for a client without keys. Until then its polls are empty, which a node must accept. */
+/**
+ * The probability per operation that a client without keys is assigned some. Until then, it sends polls with no keys,
+ * which a node must accept.
+ */
 const firstAssignChance = 1 / 2;
 
 /** The maximum number of keys assigned to a client. */
@@ -27,7 +30,9 @@ const maxAssigned = 8;
 const finalKeys = 128;
 const maxFailures = 5;
 
-/** The next offset of each key of a client, and the offsets that it still has to commit. */
+/**
+ * A client's consumer state: the next offset to poll for each assigned key, and the polled offsets not yet committed.
+ */
 interface Consumer {
   positions: Map<string, number>;
   readonly processed: Map<string, number>;
@@ -42,7 +47,7 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
   /** For each key, the highest acknowledged offset and the highest polled one. */
   readonly #sent = new Map<string, number>();
   readonly #polled = new Map<string, number>();
-  /** The result of each client's last final poll. */
+  /** The result of each client's most recent operation in the final phase of the test. */
   readonly #lastFinal = new Map<number, Completion>();
 
   constructor(random: Random, options: WorkloadOptions) {
@@ -69,7 +74,7 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
     return { f: 'send', key: String(key), value };
   }
 
-  /** A new client has none of the old one's state. */
+  /** Discards a client's key assignments and offsets when a new client process replaces it. */
   replaceProcess(client: number): void {
     this.#consumers.delete(client);
   }
@@ -127,7 +132,7 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
     }
   }
 
-  /** Keys of the pool, and sometimes keys that no client has polled to the end. */
+  /** Picks random keys to assign to a client. Sometimes includes keys with messages that no client has polled yet. */
   #drawKeys(): readonly string[] {
     const keys = new Set<string>();
     if (nextInteger(this.#random, 0, 3) === 0) {

@@ -15,7 +15,9 @@ import { strictProtocol, validateList } from './strict-protocol.ts';
 import { textOf } from './value-text.ts';
 import type { CheckContext, WorkloadDefinition, WorkloadResult } from './workload-definition.ts';
 
-/** A model that Maelstrom does not have: the offsets of a key are 0, 1, 2 and so on. */
+/**
+ * An extra `--consistency-models` value, not in Maelstrom, that requires each key's offsets to be 0, 1, 2 and so on.
+ */
 const contiguousOffsets = 'contiguous-offsets';
 
 function isOffset(value: Json | undefined): value is number {
@@ -72,7 +74,8 @@ export const kafka: WorkloadDefinition = {
   concurrencyUnit: () => 1,
   consistencyModels: ['linearizable', contiguousOffsets],
   advisoryModels: ['linearizable', contiguousOffsets],
-  // Without linearizability, nodes may assign offsets alone, and show messages later.
+  // Unless linearizability is required, a node may assign offsets without a quorum, and make the messages visible
+  // later.
   answersAlone: (models) => (models.includes('linearizable') ? false : 'sometimes'),
   claim: ({ consistencyModels }) =>
     consistencyModels.length === 0
@@ -80,7 +83,7 @@ export const kafka: WorkloadDefinition = {
       : `no message was lost, and none was delivered out of order: ${consistencyModels.join(', ')}`,
   create: ({ random, options }) => new KafkaLoad(random, options),
   protocol,
-  // One client at each node polls everything, because each node must have it.
+  // At the end, one client per node polls all keys, to check that every node has every message.
   final:
     ({ nodes }, load) =>
     (client) =>
@@ -106,7 +109,7 @@ function judge(
 
 function operationOf(call: TracedCall): KafkaOperation {
   const { process, f, key, asked: value, result, isFinal, invoked, completed } = call;
-  // An open operation also has an unknown outcome.
+  // An operation that never completed has an unknown outcome, like one that timed out.
   const outcome = call.outcome === 'open' ? 'info' : call.outcome;
   const isOk = outcome === 'ok';
   const base = { process, outcome, invoked, completed, isFinal };
@@ -132,14 +135,14 @@ function operationOf(call: TracedCall): KafkaOperation {
       if (!Array.isArray(value)) throwIfInvalid('is not an array of keys', invoked.line);
       if (isOk) throwIfInvalid(validateOffsets(result), completed?.line);
       const keys = (value as readonly Json[]).map(textOfKey);
-      // A negative offset means the same as none: nothing was committed.
+      // A negative offset means that no offset has been committed for the key.
       const offsets = new Map([...offsetsOf(result)].filter(([, offset]) => offset >= 0));
       return { ...base, f: 'list', keys, offsets };
     }
   }
 }
 
-/** Keys are strings, and shown without quotes. */
+/** Converts a key to a string. String keys are returned as they are, without JSON quotes. */
 function textOfKey(key: Json): string {
   return typeof key === 'string' ? key : textOf(key);
 }

@@ -1,8 +1,7 @@
 /**
- * The pool of keys that a load uses at a time, as in Maelstrom's transactional workloads. After
- * its share of writes, a key is replaced by a new one, so that lists stay short and version
- * orders recent. Later slots of the pool are exponentially more likely, so that some keys are
- * contended and others are not.
+ * The keys that a workload currently uses, as in Maelstrom's transactional workloads. After a fixed number of writes, a
+ * key is replaced by a new one, which keeps lists and version histories short. Keys are picked with an exponential
+ * distribution, so that some are contended and others are not.
  */
 
 import { nextFraction, type Random } from '../../../raft/index.ts';
@@ -29,12 +28,12 @@ export class KeyPool {
     return this.#active.map(({ key }) => key);
   }
 
-  /** A key to read. */
+  /** Picks a random key to read. */
   draw(): number {
     return this.#active[this.#pickSlot()]?.key ?? 0;
   }
 
-  /** A key to write, and a value that is new for it: 1, 2 and so on. */
+  /** Picks a random key to write, and returns it with its next unused value (1, 2 and so on). */
   drawWrite(): { readonly key: number; readonly value: number } {
     const slot = this.#pickSlot();
     const active = this.#active[slot];
@@ -46,7 +45,7 @@ export class KeyPool {
     return { key: active.key, value: active.writes };
   }
 
-  /** Picks a slot. The last has a chance of one half, the one before a quarter, and so on. */
+  /** Picks a random index into the key pool: the last with probability 1/2, the previous with 1/4, and so on. */
   #pickSlot(): number {
     const count = this.#active.length;
     let slot = count - 1;

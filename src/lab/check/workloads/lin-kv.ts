@@ -21,9 +21,7 @@ import type {
   WorkloadResult,
 } from './workload-definition.ts';
 
-/**
- * The next operation of a client. `value` is the value to write, or [from, to]; null for a read.
- */
+/** A lin-kv operation. `value` is the new value for a write, `[from, to]` for a cas, and null for a read. */
 export interface Operation extends ClientOperation {
   readonly f: 'read' | 'write' | 'cas';
   readonly key: number;
@@ -33,7 +31,9 @@ export interface Operation extends ClientOperation {
 /** Values are from 0 to 4, so that a compare-and-set succeeds from time to time. */
 const valueCount = 5;
 
-/** The maximum number of processes that may use a key, including crashed ones. */
+/**
+ * The number of client processes after which a key is retired. Each operation with an unknown outcome adds a process.
+ */
 const processesPerKey = 20;
 
 interface Group {
@@ -66,7 +66,10 @@ export class LinKvWorkload implements Workload<Operation> {
       : { f: 'cas', key, value: [draw(), draw()] };
   }
 
-  /** The client continues as a new process, because the outcome of its last operation is unknown. */
+  /**
+   * Called when a client gets a new process ID after an indeterminate operation. After too many of these, its group
+   * moves to a new key.
+   */
   replaceProcess(client: number): void {
     const group = this.#groupOf(client);
     group.processes++;

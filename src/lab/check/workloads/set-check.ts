@@ -1,4 +1,4 @@
-/** Checks the history of a grow-only set: of g-set, and of the messages in broadcast. */
+/** Checks the g-set and broadcast workloads, both of which behave as a grow-only set. */
 
 import type { Json } from '../../../machine/json.ts';
 import {
@@ -67,7 +67,7 @@ export function checkSetWorkload(
   };
 }
 
-/** The meaning of a valid verdict. */
+/** Returns the sentence printed after "VALID:", which states what was verified about the set. */
 export function setClaim(
   { consistencyModels }: Pick<CheckContext, 'consistencyModels'>,
   thing: string,
@@ -78,7 +78,7 @@ export function setClaim(
     : inTheEnd;
 }
 
-/** An empty list may be null, because Go encodes nil slices as null. */
+/** Returns the elements in a read result. Null counts as empty, because Go encodes nil slices as null. */
 function elementsIn({ result, completed }: TracedAnswer): readonly Json[] {
   if (Array.isArray(result)) return result;
   if (result === null) return [];
@@ -178,7 +178,9 @@ interface Setting {
   readonly isLinearizable: boolean;
 }
 
-/** Why a history without errors is not enough for a valid verdict. */
+/**
+ * Returns the reasons, if any, why the verdict must be `unknown` even without anomalies, such as missing final reads.
+ */
 function undecided(
   { finalReads, disputed, attempted }: SetFindings,
   silent: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * The requests of a workload and their valid replies. As in Maelstrom, a reply must be an error,
- * or have exactly the fields in the table. Anything else is an error of the node.
+ * Builds a workload's requests and validates the replies. As in Maelstrom, a reply must be an error or have exactly the
+ * expected fields. Any other reply is a protocol violation.
  */
 
 import type { Json } from '../../../machine/json.ts';
@@ -14,15 +14,15 @@ export interface Exchange {
   readonly toRequest: (operation: ClientOperation) => Body;
   /** The type of the reply. */
   readonly reply: string;
-  /** The only field of the reply, which is required; undefined when the reply has no field. */
+  /** The name of the reply's required result field, or undefined if the reply carries no result. */
   readonly result?: string;
-  /** Returns the error in a result, or null when it is valid. */
+  /** Validates the reply's result field. Returns a description of the problem, or null if it is valid. */
   readonly validate?: (result: Json, operation: ClientOperation) => string | null;
   /** Whether the request is read-only, so that a timeout counts as a definite failure. */
   readonly isReadOnly?: boolean;
 }
 
-/** @param exchanges by `f` of the operation */
+/** Creates a client protocol from a table that maps each operation type (`f`) to its request and expected reply. */
 export function strictProtocol(exchanges: {
   readonly [f: string]: Exchange;
 }): Protocol<ClientOperation, Completion, Body> {

@@ -23,7 +23,10 @@ export function makeTopology(name: TopologyName, nodes: readonly string[]): Topo
   );
 }
 
-/** May return positions without a node, which are removed later. */
+/**
+ * Returns a function that maps a node's index to its neighbours' indexes. The caller must drop indexes that are out of
+ * range.
+ */
 function neighbourPositions(
   name: TopologyName,
   count: number,

@@ -1,6 +1,6 @@
 /**
- * The common part of txn-list-append and txn-rw-register: transactions of reads and writes, drawn
- * as in Maelstrom. Each is sent to one node in one request.
+ * Code shared by the txn-list-append and txn-rw-register workloads. Generates random transactions of reads and writes
+ * as Maelstrom does, and sends each to one node in a single request.
  */
 
 import { canonicalJson, type Json } from '../../../machine/json.ts';
@@ -31,7 +31,7 @@ import type {
   WorkloadSetup,
 } from './workload-definition.ts';
 
-/** One step of a transaction: the verb, the key, and the value to write; null for a read. */
+/** One read or write in a transaction, as `[operation, key, value]`. In a request, a read's value is null. */
 type Step = readonly [verb: string, key: Json, value: Json];
 
 export class TransactionWorkload implements Workload<ClientOperation> {
@@ -52,7 +52,7 @@ export class TransactionWorkload implements Workload<ClientOperation> {
     return { f: 'txn', key: null, value: Array.from({ length }, () => this.#step()) };
   }
 
-  /** Keys are not bound to processes. */
+  /** Does nothing, because this workload keeps no per-client state. */
   replaceProcess(): void {}
 
   #step(): Step {
@@ -65,17 +65,17 @@ export class TransactionWorkload implements Workload<ClientOperation> {
 /** The parts that differ between list-append and rw-register. */
 export interface TransactionKind<Read> {
   readonly name: string;
-  /** The verb for a write in a request. */
+  /** The name of the write operation in requests: `append` or `w`. */
   readonly writeVerb: string;
   /** Parses the result of a read. Returns undefined if it is invalid. */
   readonly readOf: (value: Json) => Read | undefined;
-  /** The expected type, for the error message. */
+  /** Describes a valid read result for error messages, such as "an array or null". */
   readonly expected: string;
   readonly check: (
     transactions: readonly Transaction<Read>[],
     models: readonly ModelName[],
   ) => TransactionsResult;
-  /** The meaning of a valid verdict. */
+  /** Returns the sentence printed after "VALID:", given the consistency models that were checked. */
   readonly claimOf: (models: string) => string;
 }
 
@@ -102,16 +102,17 @@ export function transactionWorkload<Read>(kind: TransactionKind<Read>): Workload
   };
 }
 
-/** Maelstrom's default, unless other models are chosen. */
+/** Returns the consistency models to check. Defaults to strict serializability, as Maelstrom does. */
 function modelsOf({ consistencyModels }: Pick<CheckContext, 'consistencyModels'>): ModelName[] {
   const asked = consistencyModels.flatMap((name) => modelNamed(name) ?? []);
   return asked.length > 0 ? [...new Set(asked)] : ['strict-serializable'];
 }
 
 /**
- * Models with real-time order need a majority for every transaction. In other models, a read-only
- * transaction can be answered from an old snapshot, but no update may be lost: when a transaction
- * reads its own append, no other transaction may see another element in that place.
+ * Whether the consistency models allow a node to answer a transaction without contacting a majority. Never if they
+ * forbid stale reads. Only `sometimes` if writes need coordination, since a read-only transaction can still use an old
+ * snapshot. This includes models in which a transaction reads its own appends, because all nodes must then agree on the
+ * element's position.
  */
 function mayAnswerAlone(
   { writeVerb }: Pick<TransactionKind<unknown>, 'writeVerb'>,
@@ -123,7 +124,9 @@ function mayAnswerAlone(
   return rulesOut('lost-update') || rulesOut('G0-realtime') || seesOwnAppends ? 'sometimes' : true;
 }
 
-/** A reply must have the same steps, with the results of the reads. */
+/**
+ * Checks that a reply repeats the request's operations, with the read results filled in. Returns the problem, or null.
+ */
 function validateReply<Read>(
   kind: TransactionKind<Read>,
   asked: Json,
@@ -165,7 +168,7 @@ function checkTransactions<Read>(
   };
 }
 
-/** Older histories of Jepsen, and the models of Knossos, use the long names. */
+/** Maps `read` and `write`, as used by Knossos and older Jepsen histories, to `r` and `w`. */
 const shortVerbs: ReadonlyMap<Json, string> = new Map([
   ['read', 'r'],
   ['write', 'w'],
@@ -173,7 +176,7 @@ const shortVerbs: ReadonlyMap<Json, string> = new Map([
 
 /** Whether a reply has the steps of the request, apart from the values that were read. */
 function matchesRequest(value: Json, asked: Json): boolean {
-  // Some recorders write the steps only at the end of a transaction.
+  // Some tools record a null invocation value, and list the transaction's operations only in the completion event.
   if (!Array.isArray(asked) || !Array.isArray(value)) return asked === null;
   const stepOf = (step: Json): string => {
     const [verb = null, key = null, operand = null] = Array.isArray(step) ? step : [];
@@ -185,7 +188,7 @@ function matchesRequest(value: Json, asked: Json): boolean {
 
 function transactionOf<Read>(kind: TransactionKind<Read>, call: TracedCall): Transaction<Read> {
   const { process, invoked, completed } = call;
-  // An open operation also has an unknown outcome.
+  // A transaction that never completed has an unknown outcome, like one that timed out.
   const outcome = call.outcome === 'open' ? 'info' : call.outcome;
   const isOk = outcome === 'ok';
   const value = isOk ? call.result : call.asked;

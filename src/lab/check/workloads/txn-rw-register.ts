@@ -11,7 +11,7 @@ export const txnRwRegister: WorkloadDefinition = transactionWorkload<string | nu
   readOf: (value) => (value === null ? null : textOf(value)),
   expected: 'a value',
   check: (transactions, models) => checkRwRegister(withoutFirstZeros(transactions), models),
-  // The order of versions is only partly known.
+  // Register reads reveal only part of the version order, so passing the check does not prove that the models hold.
   claimOf: (models) => `nothing in the history contradicts that it is ${models}`,
 });
 

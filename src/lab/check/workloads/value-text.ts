@@ -2,7 +2,7 @@
 
 import { canonicalJson, ExactNumber, type Json } from '../../../machine/json.ts';
 
-/** Integers are written as 10, not 1e1, even when a node returns 10.0. */
+/** Returns a value's canonical string. Integers use plain notation, so both 10.0 and 1e1 become `10`. */
 export function textOf(value: Json): string {
   if (Number.isSafeInteger(value)) return String(value);
   const text = canonicalJson(value);

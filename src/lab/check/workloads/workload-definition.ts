@@ -45,10 +45,14 @@ export interface WorkloadSetup {
   readonly options: WorkloadOptions;
 }
 
-/** A request to a node before clients begin. */
+/** A setup request, such as `topology`, that is sent to a node before the clients start. */
 export interface SetUpRequest {
   readonly request: Body;
-  /** @throws MalformedReply when the reply is not valid for this request */
+  /**
+   * Validates a node's reply to the setup request.
+   *
+   * @throws MalformedReply when the reply is not valid for this request
+   */
   readonly accept: (reply: Body) => void;
 }
 
@@ -57,15 +61,15 @@ export interface CheckContext {
   readonly nodes: readonly string[];
   readonly concurrency: number;
   /**
-   * Whether observations of failed operations are checked, too, such as that a key did not exist.
-   * Only this may reveal a node that loses its data when it is killed.
+   * Whether to also verify the errors of failed operations, such as "key does not exist". This can be the only way to
+   * detect a node that loses its data when it is killed.
    */
   readonly strict: boolean;
   /** The models chosen by `--consistency-models`; empty without the flag. */
   readonly consistencyModels: readonly string[];
   /** The line of an event in history.jsonl, from 1. */
   readonly lineOf: (event: ClientEvent) => number;
-  /** Nodes whose output was ignored from some moment on. They need no successful final reads. */
+  /** Nodes whose output the harness has stopped reading. They are not required to answer the final reads. */
   readonly silenced?: ReadonlySet<string>;
 }
 
@@ -75,7 +79,7 @@ export interface WorkloadResult {
   readonly reasons: readonly string[];
   /** Statistics to print and to store in results.json, by name. */
   readonly figures: { readonly [name: string]: Json };
-  /** The data for the counterexample page, for registers. */
+  /** The full linearizability result, used to render the counterexample page. Set only by register workloads. */
   readonly linearizability?: CheckResult;
 }
 
@@ -85,14 +89,14 @@ export interface WorkloadDefinition {
   readonly functions: readonly string[];
   /** `--concurrency` must be a multiple of this. */
   readonly concurrencyUnit: (nodeCount: number) => number;
-  /** The `--consistency-models` that it supports. Without the flag it uses its own rules. */
+  /** The `--consistency-models` values that this workload supports. Without the flag, its default checks apply. */
   readonly consistencyModels: readonly string[];
   /**
    * Stricter models that a good system often satisfies, too. A valid history is also checked
    * against them, and the result is reported, but it does not change the verdict.
    */
   readonly advisoryModels?: readonly string[];
-  /** The meaning of a valid verdict: "the history is linearizable". */
+  /** Returns the sentence printed after "VALID:", such as "the history is linearizable". */
   readonly claim: (context: Pick<CheckContext, 'consistencyModels'>) => string;
   /** The word for a valid run in the report; default: "valid". */
   readonly validWord?: string;
@@ -105,7 +109,7 @@ export interface WorkloadDefinition {
   readonly reusesClients?: true;
   readonly create: (setup: WorkloadSetup) => Workload<ClientOperation, Completion>;
   readonly protocol: Protocol<ClientOperation, Completion, Body>;
-  /** Sent to every node, one after the other, before clients begin. */
+  /** Creates the setup request that each node receives before the clients start. */
   readonly setUp?: (setup: WorkloadSetup) => (node: string) => SetUpRequest;
   /**
    * The final operations of each client, in order, run after the faults and a recovery period. Omitted if the workload

@@ -16,14 +16,14 @@ import type { InvariantResult } from '../../show/runs/traced-cluster.ts';
 export interface BenchOptions {
   readonly workload: WorkloadDefinition;
   readonly workloadOptions: WorkloadOptions;
-  /** A path, not looked up in PATH. */
+  /** The path of the node program. It is not looked up in PATH. */
   readonly bin: string;
   readonly args: readonly string[];
   readonly nodes: readonly string[];
   readonly timeLimitSeconds: number;
   /** Operations a second, over all clients. */
   readonly rate: number;
-  /** The number of clients: a multiple of the workload's unit. */
+  /** The number of clients. Must be a multiple of the workload's `concurrencyUnit`. */
   readonly concurrency: number;
   readonly latency: Latency;
   /** Extra CPU time for each message, in milliseconds; see message-cost.ts. */
@@ -32,7 +32,7 @@ export interface BenchOptions {
   readonly nemesisIntervalSeconds: number;
   /** Whether to force one failover before `faults` begin. */
   readonly isolateLeader?: boolean;
-  /** Whether the user injects the faults, from a page. */
+  /** Whether the user injects faults interactively from a web page (`--play`). */
   readonly play?: boolean;
   /** Time from the end of all faults to the final phase, for workloads that have one. */
   readonly quietSeconds: number;
@@ -45,7 +45,7 @@ export interface BenchOptions {
   readonly logStderr: boolean;
   readonly logNetSend: boolean;
   readonly logNetRecv: boolean;
-  /** The trace file, for events of the run and inside the nodes; null for none. */
+  /** The file to write the merged trace of the harness and all nodes to, or null for none. */
   readonly trace: string | null;
   /** Prints a line of human-readable output. */
   readonly print: (line: string) => void;
@@ -53,7 +53,7 @@ export interface BenchOptions {
   readonly interrupt?: AbortSignal;
 }
 
-/** Every operation, or at least this share, from 0 to 1. */
+/** The required availability: `total` if every operation must succeed, or else the minimum fraction, from 0 to 1. */
 export type Availability = 'total' | number;
 
 export type Verdict = 'valid' | 'invalid' | 'unknown';
@@ -64,25 +64,31 @@ export interface BenchResult {
   readonly reasons: readonly string[];
   /** Warnings to show whatever the verdict is. */
   readonly warnings: readonly string[];
-  /** The meaning of a valid verdict: "the history is linearizable". */
+  /** The sentence printed after "VALID:", such as "the history is linearizable". */
   readonly claim: string;
   /** Statistics reported by the workload's checker. */
   readonly figures: { readonly [name: string]: Json };
   readonly statistics: Statistics;
   readonly bound: AvailabilityBound;
-  /** The observed result of `isolateLeader`, as a line of the summary; null without that option. */
+  /** A summary line that describes the failover forced by `isolateLeader`, or null without that option. */
   readonly failover: string | null;
-  /** Null unless the nodes use the course's wire format. It does not affect the verdict. */
+  /**
+   * The result of checking Raft's invariants on the nodes' messages, or null unless they use the course's wire format.
+   * It does not affect the verdict.
+   */
   readonly invariants: InvariantResult | null;
   /** Whether the nodes forward requests with the client as the sender, which bypasses partitions. */
   readonly forwardsAsClient: boolean;
   readonly directory: string;
 }
 
-/** A forwarded write takes four latencies, and the play page can raise the latency to `maxLatencyMs`. */
+/**
+ * The client timeout in interactive mode. A forwarded write takes four network hops, and the user can raise each hop's
+ * latency to `maxLatencyMs`.
+ */
 const playTimeoutMs = 6 * maxLatencyMs;
 
-/** How long clients wait. Without `play`, it is the same as in Maelstrom. */
+/** Returns the client request timeout in milliseconds. It matches Maelstrom's, except in interactive (`play`) mode. */
 export function timeoutOf({
   workload,
   latency,
@@ -95,8 +101,9 @@ export function timeoutOf({
 }
 
 /**
- * Whether a client leaves the network after an operation with an unknown outcome. If a node then replies to it, the
- * node's further output is ignored. False when nodes are killed or paused, because that alone makes replies late.
+ * Whether a client is replaced after an operation with an unknown outcome. A node that later replies to the old client
+ * has all its further output ignored. This is disabled for kill and pause faults, which make even a correct node reply
+ * late.
  */
 export function replacesClients({
   workload,
@@ -106,9 +113,9 @@ export function replacesClients({
 }
 
 /**
- * Whether the observations of failed operations are checked, too: that a key did not exist, or
- * had another value. Only this catches a node that loses all its data when it is killed, because
- * no read then returns an old value.
+ * Whether to also verify the errors of failed operations ("key does not exist", "precondition failed"). This is the
+ * only way to catch a node that loses all its data when it is killed, because its reads then fail instead of returning
+ * stale values.
  */
 export function isStrict({ faults, play }: Pick<BenchOptions, 'faults' | 'play'>): boolean {
   return play === true || faults.includes('kill');

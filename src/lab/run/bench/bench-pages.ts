@@ -1,4 +1,4 @@
-/** The pages of a run of the harness, written when it is over. */
+/** Writes the HTML report pages at the end of a harness run. */
 
 import { plural } from '../../ground/counts.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
@@ -43,7 +43,7 @@ export function writeBenchPages(
   try {
     return write(openRunTrace(directory));
   } catch (error) {
-    // A missing trace changes neither the verdict nor the report.
+    // If the trace cannot be read, write the report without it. The verdict does not depend on the trace.
     options.print(`no diagram: ${(error as Error).message}`);
     return write(null);
   }

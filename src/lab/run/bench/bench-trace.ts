@@ -28,16 +28,16 @@ import type { JsonLinesFile } from './run-directory.ts';
 export interface BenchTraceOptions {
   readonly file: JsonLinesFile;
   readonly nodes: readonly string[];
-  /** More facts about the run, for the header. */
+  /** The run's settings, to record in the trace header. */
   readonly about: TraceHeader['about'];
   /** Milliseconds since this process began. */
   readonly nowMs: () => number;
   readonly isClient: (name: string) => boolean;
-  /** Receives each event as a reader of the file would. */
+  /** Called with each trace event as it is written, parsed back from its JSON line. */
   readonly onEvent?: ((event: TraceEvent) => void) | undefined;
 }
 
-/** Events from before the first request. */
+/** An event that is buffered until the first client request defines time zero. */
 interface Early {
   readonly nowMs: number;
   readonly members: string;
@@ -86,7 +86,7 @@ export class BenchTrace {
     if (event === 'lose') this.#counts.lost++;
   }
 
-  /** The next message is lost because the queue of a paused node is full. */
+  /** Counts a message that is dropped because a paused node's queue is full. */
   noteOverflow(): void {
     this.#counts.overflowed++;
   }
@@ -117,7 +117,7 @@ export class BenchTrace {
     this.#put(membersOf(event));
   }
 
-  /** @param members the fields of the event after its time, and the end of the object */
+  /** Timestamps and writes an event. `members` is the event's JSON without the opening brace and the time field. */
   #put(members: string): void {
     const nowMs = this.#options.nowMs();
     if (this.#originMs === null) this.#early.push({ nowMs, members });
@@ -131,7 +131,9 @@ export class BenchTrace {
   }
 }
 
-/** Each operation has two client events, so these are built by hand for speed. */
+/**
+ * Serializes an event to JSON, without the opening brace. The frequent `invoke` and `complete` events have a fast path.
+ */
 function membersOf(event: Happening): string {
   switch (event.kind) {
     case 'invoke': {
@@ -163,13 +165,16 @@ function membersOfMessage(kind: NetworkEvent, envelope: Envelope<Body>): string 
   const { id, message } = envelope;
   if (kind !== 'send') return `"kind":"${kind}","id":${id}}`;
   const text = textOf(envelope);
-  // The quotes of a name are escaped, so this finds the field itself.
+  // Quotes inside node names are escaped, so the first `"body":` in the message is the real body field.
   const body = withPlainParts(text.slice(text.indexOf('"body":')));
   const names = `"from":${quoteName(message.src)},"to":${quoteName(message.dest)}`;
   return `"kind":"send","id":${id},${names},${body}`;
 }
 
-/** Decodes the string-encoded parts of a bundle, so that the trace holds plain JSON. */
+/**
+ * A `bundle` message holds several messages encoded in one string. Decodes that string, so that the trace contains
+ * plain JSON.
+ */
 function withPlainParts(body: string): string {
   const start = '"body":{"type":"bundle","parts":';
   const end = '}}';
@@ -213,7 +218,7 @@ function tracedFault(
     case 'resume': {
       const { nodes } = event;
       const fault = event.f === 'start' ? 'kill' : 'pause';
-      // No node was resumed, because all paused nodes have been killed; that ends the pause.
+      // `nodes` is empty if all paused nodes were killed in the meantime. The pause still needs an end event.
       const text = nodes.join(' ');
       return { kind: 'fault', fault, phase: 'end', nodes, text };
     }

@@ -61,7 +61,11 @@ import { RunDirectory } from './run-directory.ts';
 import { addServices } from './services.ts';
 import { setUpNodes } from './set-up.ts';
 
-/** @throws ClusterFailure when a node exits unexpectedly or does not answer `init` */
+/**
+ * Runs one test: starts the nodes, applies the workload and faults, and checks the history.
+ *
+ * @throws ClusterFailure when a node exits unexpectedly or does not answer `init`
+ */
 export async function runBench(options: BenchOptions): Promise<BenchResult> {
   return await new Bench(options).run();
 }
@@ -85,7 +89,7 @@ class Bench {
   #originMs: number;
   readonly #faultsInForce: FaultsInForce;
   #isolatedLeader: TimedLeader | null = null;
-  /** Follows the nodes' messages during the run, but only for `play` and `isolateLeader`. */
+  /** Infers the nodes' states from their messages while the test runs. Used only with `play` and `isolateLeader`. */
   readonly #traced: TracedCluster;
   #play: Play | null = null;
   /** How long the load ran: less than the time limit if the run was stopped early, and 0 if it was aborted. */
@@ -240,7 +244,10 @@ class Bench {
     });
   }
 
-  /** @param stream number of the random stream, so that each part of the run has its own */
+  /**
+   * Returns the workload's setup parameters. `stream` is added to the seed, so that each caller gets its own random
+   * sequence.
+   */
   #setupWith(stream: number): WorkloadSetup {
     const { nodes, concurrency, seed, workloadOptions: options } = this.#options;
     return { nodes, concurrency, random: createRandom(seed + stream), options };
@@ -259,7 +266,8 @@ class Bench {
       workload: drawn,
       replacesClients: replacesClients(this.#options),
       protocol: workload.protocol,
-      // The history's clock starts a little later than that of faults and traces.
+      // Ignore the load generator's timestamps, whose clock starts slightly later, and use the same clock as faults and
+      // traces.
       history: {
         invoke: (_loadMs, process, operation, client) => {
           asked.invoke(this.#elapsedMs, process, operation, client);
@@ -304,7 +312,7 @@ class Bench {
     });
   }
 
-  /** Ends the active faults, and waits for the quiet time. */
+  /** Ends all active faults, and gives the nodes `quietSeconds` to converge before the final reads. */
   async #recover(): Promise<void> {
     const { quietSeconds, print } = this.#options;
     if (this.#network.isPartitioned) {
@@ -373,7 +381,7 @@ class Bench {
     );
   }
 
-  /** Warns once for each node. */
+  /** Warns, once per node, that the node printed more than one message on a line. */
   #noteSurplus(node: string, text: string): void {
     if (this.#warnedOf.has(node)) return;
     this.#warnedOf.add(node);
@@ -383,7 +391,7 @@ class Bench {
     );
   }
 
-  /** Warns once for each service. */
+  /** Warns, once per built-in service, that the service received a request of an unknown type. */
   #noteUnknownType(service: string, client: string, type: string): void {
     if (this.#warnedOf.has(service)) return;
     this.#warnedOf.add(service);
@@ -391,7 +399,7 @@ class Bench {
     this.#options.print(`WARNING: ${asked}; as in Maelstrom, it gets no reply`);
   }
 
-  /** Prints a protocol violation immediately. The verdict repeats the first few. */
+  /** Records a protocol violation for the verdict. The first 20 are also printed immediately. */
   #noteFault(fault: string): void {
     this.#protocolFaults.push(fault);
     if (this.#protocolFaults.length <= 20) this.#options.print(`FAULT: ${fault}`);
@@ -456,7 +464,7 @@ class Bench {
   }
 }
 
-/** Marks each operation as final when it is generated. */
+/** Lazily marks each operation as belonging to the test's final phase. */
 function* asFinal(operations: Iterable<ClientOperation>): Generator<ClientOperation> {
   for (const operation of operations) yield { ...operation, final: true };
 }
@@ -465,7 +473,7 @@ function* linesOf(events: readonly HistoryEvent[]): Generator<string, void, unde
   for (const event of events) yield stringifyJson(event);
 }
 
-/** The facts about a run for the header of its trace. */
+/** Returns the run's settings for the trace header. */
 function aboutRun(options: BenchOptions): TraceHeader['about'] {
   const { workload, bin, args, seed, rate, concurrency, latency, messageCostMs, faults } = options;
   return {

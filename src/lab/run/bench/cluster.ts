@@ -16,13 +16,13 @@ export class ClusterFailure extends Error {
   override readonly name: string = 'ClusterFailure';
 }
 
-/** A line of output after which nothing more is read from the node until it is restarted. */
+/** An invalid line on a node's stdout. The harness ignores the node's further output until it restarts. */
 export interface BadLine {
   readonly node: string;
   readonly fault: string;
-  /** The line is a valid message, but to a client that has left. */
+  /** Whether the line is a well-formed message that is addressed to a client that has already been replaced. */
   readonly isLate: boolean;
-  /** The beginning of the line. */
+  /** The first 200 characters of the offending line. */
   readonly line: string;
 }
 
@@ -30,21 +30,23 @@ export interface ClusterOptions {
   readonly nodes: readonly string[];
   readonly bin: string;
   readonly args: readonly string[];
-  /** Added to the environment of this process. */
+  /** Environment variables for the nodes, in addition to those inherited from the harness. */
   readonly env: { readonly [name: string]: string };
   readonly logDirectory: string;
   readonly network: MaelstromNetwork;
   readonly clock: Clock;
   readonly onBadLine: (badLine: BadLine) => void;
-  /** A line had more text after the message; only the message was read. */
+  /** Called when a stdout line has extra text after its first message. The extra text is ignored. */
   readonly onSurplus?: (node: string, text: string) => void;
   readonly onStderrLine: (node: string, line: string) => void;
-  /** A killed node has answered `init` again, `tookMs` after its restart began. */
+  /** Called when a restarted node has answered `init`, with the time that the restart took. */
   readonly onRestarted: (node: string, tookMs: number) => void;
-  /** A message was lost because the queue of a paused node is full. */
+  /** Called when a message is dropped because a paused node's queue is full. */
   readonly onOverflow: (node: string) => void;
   readonly onRead?: NodeProcessOptions['onRead'];
-  /** Once this is aborted, nodes may exit, because a signal from the terminal reaches them, too. */
+  /**
+   * Signals that the user interrupted the run. Node exits are then not failures, because Ctrl-C also reaches the nodes.
+   */
   readonly interrupt?: AbortSignal;
 }
 
@@ -54,13 +56,16 @@ interface Member {
   client: Client;
   process: NodeProcess;
   state: Condition;
-  /** Counts kills, so that a restart notices when another kill has overtaken it. */
+  /** How often the node has been killed. A restart in progress uses this to detect that the node was killed again. */
   kills: number;
 }
 
 const initTimeoutMs = 10_000;
 
-/** As under Maelstrom, `init` comes from a client with a high ID after a restart, which a node can detect. */
+/**
+ * The first client ID used to send `init` to restarted nodes. As in Maelstrom, the high ID lets a node detect a
+ * restart.
+ */
 const firstRestartClient = 2_000_000;
 
 export class Cluster implements Processes {
@@ -79,7 +84,7 @@ export class Cluster implements Processes {
     this.failed = new Promise((_resolve, reject) => {
       this.#fail = reject;
     });
-    // Avoids an unhandled rejection when the run looks at it only later.
+    // Avoid an unhandled rejection if a node fails before the caller awaits `failed`.
     this.failed.catch(() => {});
   }
 
@@ -104,7 +109,7 @@ export class Cluster implements Processes {
     await Promise.race([Promise.all(initialized), this.failed, interrupted]);
   }
 
-  /** Resolves when all processes have exited, also the paused ones. */
+  /** Stops all nodes, including paused ones, and resolves when their processes have exited. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#members.map((member) => member.process.stop()));
@@ -170,7 +175,7 @@ export class Cluster implements Processes {
     return this.#members.filter(isMeant);
   }
 
-  /** Kills paused processes, which would otherwise outlive this one. */
+  /** Kills all node processes when the harness exits. Paused nodes would otherwise outlive it. */
   readonly #leaveNobodyBehind = (): void => {
     for (const { process } of this.#members) process.kill();
   };
@@ -206,7 +211,8 @@ export class Cluster implements Processes {
     await this.#initialize(member);
     if (this.#isStopped) return;
     if (member.kills === kills) onRestarted(name, clock.now() - startedMs);
-    // If the node has been killed again, the messages are kept again.
+    // Deliver the messages that were held while the node was down. If it has been killed again, the network holds them
+    // again.
     network.redeliver(kept);
   }
 
@@ -232,7 +238,7 @@ export class Cluster implements Processes {
     const { node, fault, line } = badLine;
     const member = this.#members.find(({ name }) => name === node);
     if (member?.client.isWaiting !== true) return this.#options.onBadLine(badLine);
-    // The node's reply to `init` would not be read.
+    // The node's output is now ignored, so its reply to `init` can never arrive. Fail the run immediately.
     const what = `printed a line to stdout that is not a valid message (${fault}): ${line}`;
     const words = describeStderr(member.process.lastWords);
     this.#fail(

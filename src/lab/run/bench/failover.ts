@@ -35,14 +35,14 @@ export function readLeaders(directory: string): readonly TimedLeader[] | null {
   return roles.size === 0 ? null : reigns(Array.from(roles, ([node, roles]) => ({ node, roles })));
 }
 
-/** Like `readLeaders`, from the messages of nodes that use the course's wire format. */
+/** Infers the run's leaders from the nodes' messages. Returns null unless the nodes use the course's wire format. */
 export function inferLeaders(traced: TracedCluster): readonly TimedLeader[] | null {
   return traced.hasStates
     ? reigns(lanesOf(traced.history, new Map(), Number.POSITIVE_INFINITY))
     : null;
 }
 
-/** One line for the summary of a run. */
+/** Returns the summary line for `--isolate-leader`: which leader was isolated, and which node replaced it. */
 export function describeFailover(
   isolated: TimedLeader | null,
   leaders: readonly TimedLeader[] | null,

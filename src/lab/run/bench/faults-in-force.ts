@@ -10,7 +10,7 @@ import {
 interface Told {
   readonly kind: FaultKind;
   readonly text: string;
-  /** The links that are cut; printed once. */
+  /** Lists the links that a partition cuts. Printed only on the first progress line after the partition starts. */
   detail: string;
   isOver: boolean;
 }

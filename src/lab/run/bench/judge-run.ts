@@ -42,7 +42,7 @@ export interface JudgedRun {
   readonly judgement: WorkloadResult;
 }
 
-/** The verdict lists at most this many violations. */
+/** The maximum number of protocol violations listed in the verdict. */
 const maxProtocolFaults = 5;
 
 export function judgeRun(options: BenchOptions, run: FinishedRun): JudgedRun {
@@ -111,7 +111,7 @@ export function judgeHistory(
   };
 }
 
-/** Like `checkWorkloadHistory`, for a history without the files of its run. */
+/** Checks a standalone history. Like `checkWorkloadHistory`, but the verdict is `unknown` if no operation succeeded. */
 export function judgeRecorded(...asked: Parameters<typeof judgeHistory>): WorkloadResult {
   const judgement = judgeHistory(...asked);
   const [, events] = asked;
@@ -122,7 +122,7 @@ export function judgeRecorded(...asked: Parameters<typeof judgeHistory>): Worklo
   return { ...judgement, verdict: 'unknown', reasons: [reason] };
 }
 
-/** Why a history without any ok operation proves nothing; null when one ended ok. */
+/** If no operation succeeded, returns a message that the history is inconclusive. Otherwise returns null. */
 export function nothingEndedOk(invoked: number, ok: number): string | null {
   if (ok > 0) return null;
   return invoked === 0
@@ -158,7 +158,7 @@ function unavailable({ all }: Statistics, wanted: Availability | null): Finding[
   if (wanted === null || all.invoked === 0) return [];
   const least = wanted === 'total' ? 1 : wanted;
   if (all.ok >= least * all.invoked) return [];
-  // Rounded down, so that a share below the limit never looks sufficient.
+  // Round down, so that an availability just below the requirement is not printed as meeting it.
   const percent = Math.floor((1000 * all.ok) / all.invoked) / 10;
   const asked = wanted === 'total' ? 'all of them (--availability total)' : `${100 * wanted} %`;
   return [

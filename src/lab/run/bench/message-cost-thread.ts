@@ -1,4 +1,7 @@
-/** A worker thread that burns the pending CPU cost in small slices; see message-cost.ts. */
+/**
+ * A worker thread that burns CPU time in small slices, to simulate Maelstrom's per-message overhead. See
+ * message-cost.ts.
+ */
 
 import { pbkdf2Sync } from 'node:crypto';
 import { workerData } from 'node:worker_threads';

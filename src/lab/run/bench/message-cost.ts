@@ -11,16 +11,21 @@ import { pbkdf2Sync } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
 import type { Clock } from '../../../replica/index.ts';
 
-/** The extra cost of an operation beyond its two messages, in units of a short message. */
+/**
+ * The simulated CPU cost of a client operation, excluding its request and reply, as a multiple of a short message's
+ * cost.
+ */
 const operationCost = 4;
 
-/** This many object members, or this many characters, cost as much as a short message. */
+/**
+ * Large messages cost more CPU time: each 80 JSON fields, and each 3000 characters, add the cost of one short message.
+ */
 const membersPerMessage = 80;
 const charactersPerMessage = 3000;
 
 /**
- * As in Maelstrom, which has a reader and a writer thread for each node. The number matters,
- * because a process with more threads gets a larger share of busy CPUs.
+ * The number of CPU-burning threads per node, matching Maelstrom's reader and writer threads. The count matters,
+ * because a process with more threads gets a larger share of contended CPUs.
  */
 const threadsPerNode = 2;
 const maxThreads = 32;
@@ -29,7 +34,7 @@ export class MessageCost {
   readonly #clock: Clock;
   readonly #iterationsPerMessage: number;
   readonly #threads: readonly Worker[];
-  /** The backlog, in hash iterations. The worker threads decrement it. */
+  /** The CPU work still to be burned, in hash iterations. Shared with the worker threads, which decrement it. */
   readonly #owed = new Int32Array(new SharedArrayBuffer(4));
   readonly #mayOwe: number;
   readonly #waiting: (() => void)[] = [];
@@ -46,13 +51,16 @@ export class MessageCost {
     this.#mayOwe = workerData.share * count;
   }
 
-  /** Called when a node has printed lines; `done` allows reading more from it. */
+  /**
+   * Adds the CPU cost of a node's output to the backlog. Calls `done` to resume reading once the backlog is small
+   * enough.
+   */
   readonly onRead = (chunk: Buffer, done: () => void): void => {
     this.#owe(costOf(chunk.toString('latin1')));
     this.#whenPaid(done);
   };
 
-  /** Calls `start` when an operation may start. */
+  /** Adds the CPU cost of a client operation to the backlog, and calls `start` once the backlog is small enough. */
   readonly beforeStart = (start: () => void): void => {
     this.#owe(operationCost);
     this.#whenPaid(start);
@@ -83,13 +91,15 @@ export class MessageCost {
   }
 }
 
-/** The cost in units of a short message. */
+/** Returns the simulated CPU cost of some output lines, as a multiple of a short message's cost. */
 function costOf(lines: string): number {
   const count = (pattern: RegExp): number => lines.match(pattern)?.length ?? 0;
   return count(/\n/g) + count(/[^\\]":/g) / membersPerMessage + lines.length / charactersPerMessage;
 }
 
-/** Iterations of hashing per millisecond of CPU time, independent of other load. */
+/**
+ * Measures how many hash iterations take one millisecond of CPU time. Other load on the host does not skew the result.
+ */
 function iterationsPerMs(): number {
   const iterations = 20_000;
   const before = process.cpuUsage();

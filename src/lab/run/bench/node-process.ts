@@ -18,18 +18,21 @@ export interface NodeProcessOptions {
   /** The path of the program; PATH is not searched. */
   readonly bin: string;
   readonly args: readonly string[];
-  /** Added to the environment of this process. */
+  /** Environment variables for the node, in addition to those inherited from the harness. */
   readonly env: { readonly [name: string]: string };
   /** The file to which the stderr of the process is appended. */
   readonly logFile: string;
-  /** `text` has the members of the message as they were printed, or is empty. */
+  /**
+   * Called for each message that the node prints. `text` is its JSON without the opening brace, or empty if it must be
+   * serialized again.
+   */
   readonly onMessage: (message: MaelstromMessage, text: string) => void;
   /**
-   * The node has printed a line that is not a message, or a message to a client that has left
-   * (`isLate`). Its later output is ignored.
+   * Called when the node prints a line that is not a valid message, or replies to a client that has been replaced
+   * (`isLate`). The node's later output is ignored.
    */
   readonly onBadLine: (fault: string, line: string, isLate: boolean) => void;
-  /** A line had this text after its message; the text is ignored. */
+  /** Called with any extra text that follows the first message on a line. That text is ignored. */
   readonly onSurplus: (text: string) => void;
   /** Called when the process exits unexpectedly. */
   readonly onCrash: (how: string) => void;
@@ -38,7 +41,7 @@ export interface NodeProcessOptions {
   readonly onRead?: ((chunk: Buffer, done: () => void) => void) | undefined;
 }
 
-/** The longest line of output; no node needs more. */
+/** The maximum length of a line of node output, in bytes. */
 const maxLineBytes = 64 * 1024 * 1024;
 
 const keptStderrLines = 32;
@@ -57,7 +60,7 @@ export class NodeProcess {
   readonly #output: LineReader;
   readonly #lastStdout: string[] = [];
   readonly #lastStderr: string[] = [];
-  /** Text not yet written to its stdin. */
+  /** Messages waiting to be written to the node's stdin. */
   #lines = '';
   /** Resolves when the process has exited and all its output has been read. */
   readonly ended: Promise<void>;
@@ -112,13 +115,13 @@ export class NodeProcess {
     return this.#child.pid;
   }
 
-  /** False while the process is paused and its queue is full. */
+  /** Whether the node can accept another message. False while it is paused and its input queue is full. */
   get canTake(): boolean {
     const waiting = this.#lines.length + this.#child.stdin.writableLength;
     return !this.#isPaused || waiting < pausedBufferBytes;
   }
 
-  /** Sends SIGSTOP, which the process does not notice. */
+  /** Pauses the process with SIGSTOP, which it cannot catch. */
   pause(): void {
     this.#isPaused = true;
     this.#child.kill('SIGSTOP');
@@ -129,10 +132,7 @@ export class NodeProcess {
     this.#child.kill('SIGCONT');
   }
 
-  /**
-   * Sends SIGKILL, which also ends a paused process. Output that it has written before still
-   * counts.
-   */
+  /** Kills the process with SIGKILL, even if it is paused. Messages that it has already printed are still delivered. */
   kill(): void {
     this.#isKilled = true;
     this.#child.kill('SIGKILL');
@@ -172,7 +172,7 @@ export class NodeProcess {
     else this.#options.onBadLine(fault.message, line.text, true);
   }
 
-  /** Returns why a line is not a message, or null when it has been sent on. */
+  /** Parses a stdout line and passes the message to the network. Returns null on success, and otherwise the problem. */
   #tryDeliver(text: string, among: JsonTexts | null): string | ReceiverGone | null {
     let value: Json;
     try {
@@ -220,8 +220,8 @@ function firstObjectOf(line: string): string {
 }
 
 /**
- * Cuts the text that `textOf` would produce out of the line, if the line has the same members in
- * the same order; otherwise returns an empty string. A line that has a member twice is passed on
+ * Avoids serializing a message again: returns the printed line without its opening brace if it has exactly `src`,
+ * `dest` and `body`, in that order. Otherwise returns an empty string. Duplicate JSON keys are passed through
  * unchanged.
  */
 function printedMembers(message: MaelstromMessage, line: string): string {

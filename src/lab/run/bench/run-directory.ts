@@ -42,7 +42,7 @@ export class RunDirectory {
     writeFileSync(this.file(name), text);
   }
 
-  /** Writes lines in portions, because all lines together may exceed the longest string. */
+  /** Writes lines to a file in chunks, because joining them all could exceed the maximum string length. */
   writeLines(name: string, lines: Iterable<string>): void {
     const file = openSync(this.file(name), 'w');
     try {
@@ -65,7 +65,9 @@ export class RunDirectory {
   }
 }
 
-/** Creates the link under another name and renames it, because another run may do this now, too. */
+/**
+ * Atomically replaces a symlink, by way of a temporary name, because a concurrent run may be updating the same link.
+ */
 function pointAt(link: string, path: string): void {
   const made = `${link}.${process.pid}`;
   rmSync(made, { force: true });
@@ -85,7 +87,7 @@ function createUnique(path: string): string {
   }
 }
 
-/** Collects lines and writes them in large pieces. */
+/** A buffered writer for a JSON Lines file. */
 export class JsonLinesFile {
   readonly #stream: WriteStream;
   #pending = '';

@@ -1,16 +1,13 @@
 /**
- * The services that Maelstrom runs beside the nodes, with the same behaviour as seen by a node
- * program. (Maelstrom's `service.clj`)
+ * Implements Maelstrom's built-in services, following its `service.clj`.
  *
- * - `lin-kv` is one map.
- * - `seq-kv` answers from any of the last 32 states that is not older than the latest one that
- *   this client has seen. If a write or a compare-and-set would change such a state, it is applied
- *   to the newest state instead. If it changes nothing, such as a write of the same value, the
- *   client's position does not advance.
- * - `lww-kv` has two copies. Each request first merges a random copy into a random copy, by the time
- *   of the last write to each key. Each copy counts time by its own writes, so the older of two
- *   writes may win.
- * - `lin-tso` counts from 0.
+ * - `lin-kv` is a linearizable key-value store.
+ * - `seq-kv` is sequentially consistent. It answers from any of its last 32 states, but never from one older than the
+ *   client has already seen. A write or cas that would change the chosen state is applied to the newest state instead.
+ *   One that would change nothing is treated like a read.
+ * - `lww-kv` is a last-write-wins store with two replicas. Each request first merges one random replica into another.
+ *   Each replica timestamps writes with its own counter, so the older of two writes may win.
+ * - `lin-tso` returns increasing timestamps, starting at 0.
  *
  * A request of a type that a service does not know gets no reply.
  */
@@ -24,7 +21,10 @@ import type { MaelstromNetwork } from '../../ground/network/maelstrom-network.ts
 /** Returns the reply, or null when the service does not know the type of the request. */
 type Service = (client: string, body: Body) => Body | null;
 
-/** @param onUnknownType called for requests that get no reply */
+/**
+ * Adds the built-in services to the network. `onUnknownType` is called for requests of an unknown type, which get no
+ * reply.
+ */
 export function addServices(
   network: MaelstromNetwork,
   random: Random,
@@ -64,7 +64,7 @@ const keptStates = 32;
 
 function sequential(random: Random): Service {
   const newest = new Map<string, Held>();
-  /** For each state that is kept, the change to the next one: the key, and its value before. */
+  /** An undo log of recent writes (each key and its previous value), from which older states are reconstructed. */
   const changes: { readonly key: string; readonly before: Held }[] = [];
   let lastState = 0;
   /** The latest state that each client has seen. */
@@ -76,7 +76,7 @@ function sequential(random: Random): Service {
   return (client, body) => {
     const key = keyOf(body);
     const state = nextInteger(random, seen.get(client) ?? 0, lastState + 1);
-    // For a state that is no longer kept, Maelstrom uses the remainder of this division.
+    // If the chosen state is older than the retained ones, wrap around, as Maelstrom does.
     const held = heldBefore(key, (lastState - state) % keptStates);
     const there = perform(held, body);
     if (there === null) return null;
@@ -129,7 +129,10 @@ function timestamps(): Service {
   return (_client, { type }) => (type === 'ts' ? { type: 'ts_ok', ts: next++ } : null);
 }
 
-/** Returns the new value of the key, and the reply. A write always creates a new object. */
+/**
+ * Executes a read, write or cas, and returns the key's new value and the reply. A write always returns a new object, so
+ * callers can detect it by identity.
+ */
 function perform(held: Held, body: Body): { readonly held: Held; readonly answer: Body } | null {
   const { value = null, from = null, to = null } = body as { readonly [name: string]: Json };
   switch (body.type) {

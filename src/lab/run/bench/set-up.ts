@@ -20,7 +20,7 @@ export interface SetUpOptions {
 /** The default timeout of Maelstrom's clients. */
 const timeoutMs = 5000;
 
-/** The clients that send these requests have numbers far above those of all others. */
+/** The first client ID for setup requests, far above the IDs of the workload's clients. */
 const firstClient = 1_000_000;
 
 /**

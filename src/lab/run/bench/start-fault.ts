@@ -1,7 +1,6 @@
 /**
- * Explains from its file why a node program cannot be started. The system reports only "no such
- * file" when the interpreter of a program is missing, and lets the shell run files of an unknown
- * format.
+ * Diagnoses why a node program cannot start, by inspecting its file. The OS errors are misleading: a missing
+ * interpreter is reported as "no such file", and a file in an unknown format is run as a shell script.
  */
 
 import {
@@ -134,7 +133,8 @@ function isEnv(interpreter: string): boolean {
 }
 
 /**
- * The program that `env` would not find. The system passes the rest of the line as one argument.
+ * Checks a `#!/usr/bin/env` line. Returns why `env` would not find the interpreter, or null. The kernel passes
+ * everything after `env` as a single argument.
  */
 function missingInPath(argument: string): string | null {
   const isSplit = /^(-[a-zA-Z]*S|--split-string=?)/.test(argument);

@@ -1,4 +1,4 @@
-/** Explains why a request had no reply, from the output of the node. */
+/** Examines a node's recent output to explain why it did not answer a request. */
 
 import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../machine/json.ts';
 
@@ -52,7 +52,9 @@ function whatCame(asked: Asked, { stdout, unfinished }: LastWords): string {
   return `It printed this, but ${meant.fault}:\n  ${meant.line}`;
 }
 
-/** Why a message that resembles the reply is not accepted; null when it does not resemble it. */
+/**
+ * If a stdout line looks like an attempt to answer the request, returns what is wrong with it. Otherwise returns null.
+ */
 function faultOfAnswer({ client, type, msgId }: Asked, line: string): string | null {
   const message = tryParse(line);
   const body = isJsonObject(message) ? message['body'] : null;

@@ -8,14 +8,14 @@ import { RunFault } from './run-fault.ts';
 export interface BenchResults {
   readonly verdict: 'valid' | 'invalid' | 'unknown' | 'crashed';
   readonly reasons: readonly string[];
-  /** The verdict on the history alone, or null. */
+  /** The consistency checker's verdict, ignoring protocol and availability failures. Null if none was recorded. */
   readonly history: 'valid' | 'invalid' | 'unknown' | null;
   readonly strict: boolean;
   /** The client timeout; null for runs of earlier versions, which did not record it. */
   readonly clientTimeoutMs: number | null;
-  /** Null if the run was aborted. */
+  /** The run's message counts, or null if the run was aborted. */
   readonly statistics: { readonly messages: MessageCounts } | null;
-  /** Null if the options are missing or malformed. */
+  /** The run's options, or null if they are missing or malformed. */
   readonly options: BenchResultsOptions | null;
 }
 
@@ -26,7 +26,7 @@ interface BenchResultsOptions extends BenchFactsSource {
 
 const verdicts: readonly unknown[] = ['valid', 'invalid', 'unknown', 'crashed'];
 
-/** Null when there is no such file. */
+/** Reads a run's `results.json`. Returns null if the file does not exist. */
 export function readBenchResults(files: RunFiles): BenchResults | null {
   const text = files.text('results.json');
   if (text === null) return null;
@@ -46,7 +46,7 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
     throw new RunFault(`${path}: reasons must be an array of strings`);
   }
   const messages = isObject(statistics) ? statistics['messages'] : null;
-  // A run that was stopped early did not reach its time limit.
+  // Report the actual duration instead of the configured time limit, because the run may have been stopped early.
   const { loadSeconds } = json;
   const actual =
     isNumber(loadSeconds) && verdict !== 'crashed' ? { timeLimitSeconds: loadSeconds } : {};
@@ -61,7 +61,9 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
   };
 }
 
-/** Earlier versions recorded the verdict on the history only in `reasons`. */
+/**
+ * Returns the recorded consistency verdict. Older versions had no `history` field, so fall back to searching `reasons`.
+ */
 function historyVerdict(history: unknown, reasons: readonly string[]): BenchResults['history'] {
   if (history === 'valid' || history === 'invalid' || history === 'unknown') return history;
   return reasons.some((reason) => reason.startsWith('Not linearizable')) ? 'invalid' : null;

@@ -38,7 +38,11 @@ export function isBenchRun(files: RunFiles): boolean {
   return ['history.jsonl', 'results.json', harnessTraceName].some((name) => files.has(name));
 }
 
-/** @throws RunFileError if one of the run's files is malformed */
+/**
+ * Loads a recorded harness run, and checks its history again.
+ *
+ * @throws RunFileError if one of the run's files is malformed
+ */
 export function readBenchRun(files: RunFiles): RunRecord {
   try {
     return readRun(files);

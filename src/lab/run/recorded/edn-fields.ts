@@ -1,5 +1,5 @@
 /**
- * The fields of an event in EDN as JSON: `[[:r 1 nil] [:w 1 "a"]]` is `[[":r",1,null],[":w",1,"a"]]`.
+ * Converts an EDN event's fields to JSON: `[[:r 1 nil] [:w 1 "a"]]` is `[[":r",1,null],[":w",1,"a"]]`.
  * Within a value, keywords keep their colon: `:a` and `"a"` are different values.
  */
 
@@ -10,7 +10,11 @@ import { fieldsOf } from '../../check/checker/event-fields.ts';
 
 export type EventFields = { readonly [name: string]: Json };
 
-/** @throws MalformedHistory when the form is not an event */
+/**
+ * Converts an EDN event's fields to JSON values.
+ *
+ * @throws MalformedHistory when the form is not an event
+ */
 export function fieldsOfEdn(event: EdnEvent): EventFields {
   const fields: { [name: string]: Json } = {};
   for (const [name, form] of fieldsOf(event)) {

@@ -22,7 +22,7 @@ export function isKeyword(form: Edn | undefined, name: string): boolean {
   return form?.kind === 'keyword' && form.name === name;
 }
 
-/** A number; undefined for anything else. */
+/** Converts an EDN form to a number. Returns undefined if it is not a finite number. */
 export function numberIn(form: Edn | undefined): number | undefined {
   if (form?.kind !== 'integer' && form?.kind !== 'atom') return undefined;
   const value = Number(form.text);

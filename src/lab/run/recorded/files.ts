@@ -29,7 +29,7 @@ export class RunFiles {
   }
 
   /**
-   * Null when there is no such file.
+   * Reads a file in the run directory as text. Returns null if it does not exist.
    *
    * @throws RunFileError when it cannot be read
    */

@@ -1,4 +1,7 @@
-/** Finds the run for a path: the directory of a run, a file in it, or a store with several runs. */
+/**
+ * Finds the test run that a path refers to. The path may be a run directory, a file in one, or a results directory with
+ * several runs.
+ */
 
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -13,7 +16,7 @@ export interface FoundRun {
   readonly among: number | null;
 }
 
-/** Returns null if there is no run. Among several runs, prefers the newest that has a history. */
+/** Finds the test run at `path`, or returns null. If there are several, prefers the newest that has a history. */
 export function findRun(path: string): FoundRun | null {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   const directory = isFile ? dirname(path) : path;
@@ -34,7 +37,10 @@ function hasHistory(directory: string): boolean {
   return files.has('history.jsonl') || files.has('history.edn') || hasLoggedHistory(files);
 }
 
-/** The harness and Maelstrom both store runs as `WORKLOAD/TIME`. Symlinks such as `latest` are skipped. */
+/**
+ * Lists the run directories up to `depth` levels down, since runs are stored as `WORKLOAD/TIME`. Skips symlinks such as
+ * `latest`.
+ */
 function runsIn(directory: string, depth: number): string[] {
   return readdirSync(directory, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
@@ -42,7 +48,10 @@ function runsIn(directory: string, depth: number): string[] {
     .flatMap((path) => (isRun(path) ? [path] : depth > 1 ? runsIn(path, depth - 1) : []));
 }
 
-/** The harness names a run `2026-12-21T021043.713Z`, and Maelstrom `20261221T021043.713Z`. */
+/**
+ * Returns a sortable timestamp from a run directory's name, in either the harness's format (`2026-12-21T021043.713Z`)
+ * or Maelstrom's (`20261221T021043.713Z`).
+ */
 function timeOf(run: string): string {
   return basename(run).replaceAll('-', '');
 }

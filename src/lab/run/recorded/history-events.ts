@@ -19,7 +19,7 @@ import { assign, idleFunctions } from './maelstrom-kafka.ts';
 import { NemesisReader } from './maelstrom-nemesis.ts';
 
 export interface RecordedHistory {
-  /** In chronological order. */
+  /** The history's events, in chronological order. */
   readonly events: readonly HistoryEvent[];
   /** The line of the file where each event begins. */
   readonly lines: readonly number[];
@@ -123,7 +123,10 @@ class ClientEventReader {
   /** Whether events have a `key` field, even a null one, as those of the harness do. */
   hasKeys = false;
 
-  /** Set if the history has only completions, as Elle's examples do. Thrown if an invocation follows. */
+  /**
+   * Set if the history starts with a completion that has no invocation. Histories with only completions, like Elle's
+   * examples, are accepted, so this error is thrown only if an invocation appears later.
+   */
   unasked: MalformedHistory | null = null;
 
   constructor(functions: readonly string[], clients: Clients) {
@@ -131,7 +134,7 @@ class ClientEventReader {
     this.#clients = clients;
   }
 
-  /** Returns null for a non-client event. */
+  /** Parses a client event. Returns null for other events, such as those of the nemesis. */
   read(fields: EventFields, line: number): ClientEvent | null {
     if (idleFunctions.includes(fields['f']) && this.#functions.includes(assign)) return null;
     const type = wordOf(fields, 'type', types, line);
@@ -199,13 +202,16 @@ function notInvoked({ process, f }: Pick<ClientEvent, 'process' | 'f'>, line: nu
   return new MalformedHistory(line, `process ${process} completes a ${f} that it has not invoked`);
 }
 
-/** Undefined for anything but a number. Nanoseconds since 1970 are rounded. */
+/**
+ * Converts a JSON number to a double, rounding large values such as nanosecond timestamps. Returns undefined for other
+ * types.
+ */
 function numberIn(value: Json | undefined): number | undefined {
   if (value instanceof ExactNumber) return Number(value.text);
   return typeof value === 'number' ? value : undefined;
 }
 
-/** A number or a name; null when it is missing. */
+/** Returns an event's `process` field (a number or a name) as a string, or null if it is missing. */
 function processIn({ process = null }: EventFields, line: number): string | null {
   if (process === null || typeof process === 'string') return process;
   if (typeof process === 'number' || process instanceof ExactNumber) return stringifyJson(process);

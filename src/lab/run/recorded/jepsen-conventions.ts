@@ -62,7 +62,7 @@ function withFinalReads(events: readonly HistoryEvent[]): readonly HistoryEvent[
   );
 }
 
-/** Independent tests write the value of each event as a tuple `[key value]`. */
+/** Whether every invocation's value is a `[key value]` tuple, as in tests that use `jepsen.independent`. */
 function haveKeys(events: readonly HistoryEvent[]): boolean {
   return events.every((event) => event.type !== 'invoke' || isOfKey(event));
 }
@@ -72,7 +72,7 @@ function withKeys(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
   const keys = new Map<number, Json>();
   return events.map((event) => {
     if (event.process === 'nemesis') return event;
-    // A completion may have lost its tuple.
+    // A completion's value may not be a `[key value]` tuple. In that case, use the key from its invocation.
     const [key, value] = pairIn(event.value) ?? [keys.get(event.process) ?? null, event.value];
     keys.set(event.process, key);
     return { ...event, key, value };

@@ -11,7 +11,7 @@ import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts'
 
 /** The operation that subscribes a Maelstrom client to a set of keys. */
 export const assign = 'assign';
-/** Functions that do not affect the verdict on a history. */
+/** Maelstrom operation types that the checker ignores. */
 export const idleFunctions: readonly unknown[] = ['crash', 'debug-topic-partitions'];
 
 /** A client's next offset for each key, and whether it belongs to the final polling phase. */

@@ -20,21 +20,28 @@ export interface HistoryText {
 export const rebuiltHistoryNote =
   'The history was rebuilt from jepsen.log. Jepsen may log a completion late, so a violation in this history is real, but a violation can be missed.';
 
-/** `2026-12-27 00:29:22,719{GMT} INFO [jepsen worker 0] jepsen.util: MESSAGE`. Nodes' output has another logger. */
+/**
+ * Matches Jepsen's own log lines, but not node output: `2026-12-27 00:29:22,719{GMT} INFO [jepsen worker 0]
+ * jepsen.util: MESSAGE`.
+ */
 const linePattern = /^(\S+) ([\d:]+),(\d{3})\S*\s+\w+\s+\[jepsen [^\]]*\] jepsen\.[\w.]+: (.*)$/s;
 const eventPattern = /^(\d+|:nemesis)\t(:(?:invoke|ok|fail|info))\t([^\t]+)\t([^\t]+)(?:\t(.*))?$/s;
 const startMessage = 'Relative time begins now';
 
-/** The first operation follows the test's options and the startup of the nodes. */
+/**
+ * How much of the log to scan for a first operation. It must reach past the test options and the nodes' startup output.
+ */
 const headBytes = 512 * 1024;
-/** The log must fit in a string. Any prefix of it is a valid partial history. */
+/**
+ * The maximum amount of the log to read, limited by the maximum string length. A longer log gives a partial history.
+ */
 const maxLogBytes = 500 * 1024 * 1024;
 
 export function hasLoggedHistory(files: RunFiles): boolean {
   return historyFromLog(files.beginning('jepsen.log', headBytes)) !== null;
 }
 
-/** Tolerates a log that ends in the middle of a UTF-8 character. */
+/** Rebuilds a history from `jepsen.log`, even if the file was cut off in the middle of a UTF-8 character. */
 export function readLoggedHistory(files: RunFiles): HistoryText | null {
   return historyFromLog(files.beginning('jepsen.log', maxLogBytes));
 }
@@ -56,14 +63,18 @@ export function historyFromLog(log: string): HistoryText | null {
     if (message.startsWith('Run complete')) isPartial = false;
     const fields = eventFields(message, invocations);
     if (fields === null || startMs === null) return '';
-    // The line order is authoritative: threads read the clock before they lock the log.
+    // Timestamps can be slightly out of order, because threads read the clock before they lock the log. Trust the line
+    // order, and keep the time monotonic.
     elapsedMs = Math.max(elapsedMs, loggedMs - startMs);
     return `{:time ${elapsedMs * 1e6}, ${fields}}`;
   });
   return events.some((event) => event !== '') ? { text: events.join('\n'), isPartial } : null;
 }
 
-/** @param invocations the function and value of each process's pending operation; updated by this call */
+/**
+ * Converts a log message to the EDN fields of an event, or returns null if it is not an event. Tracks each process's
+ * pending operation in `invocations`.
+ */
 function eventFields(message: string, invocations: Map<string, string>): string | null {
   // If a client throws, Jepsen records an `:info` completion, but logs only this warning.
   const [, crashed = ''] = /^Process (\d+) crashed/.exec(message) ?? [];
@@ -80,7 +91,10 @@ function eventFields(message: string, invocations: Map<string, string>): string 
   return error === undefined ? fields : `${fields}, :error ${errorAsEdn(error)}`;
 }
 
-/** Clojure's `str` prints keywords and vectors as EDN, but a string without quotes. */
+/**
+ * Converts a logged error to valid EDN. Clojure's `str` prints keywords and vectors as EDN, but strings without their
+ * quotes.
+ */
 function errorAsEdn(error: string): string {
   try {
     if (/^(:[\w-]+|\[.*\])$/s.test(error) && readEdn(error).length === 1) return error;
@@ -91,8 +105,8 @@ function errorAsEdn(error: string): string {
 }
 
 /**
- * Like `readHistoryEvents`, but treats no operation of a partial history as final. Its last reads did not wait for the
- * cluster to converge, so they may be stale.
+ * Like `readHistoryEvents`, but marks no operation as final if the history is incomplete. An interrupted run never
+ * waited for the cluster to converge, so its last reads may be stale.
  */
 export function parseHistoryText(
   { text, isPartial }: HistoryText,

@@ -1,7 +1,6 @@
 /**
- * Reads faults from a history of Maelstrom. The forms are those of Jepsen's nemesis.combined: the
- * first event of `:nemesis` has the planned fault, such as `:majority`, and the second one its
- * effect: `[:isolated {"n1" #{"n2"}}]`, `{"n1" :killed}`.
+ * Parses the fault events in a Maelstrom history. Jepsen's `nemesis.combined` records two events per fault: first the
+ * requested target, such as `:majority`, and then the result, such as `[:isolated {"n1" #{"n2"}}]` or `{"n1" :killed}`.
  */
 
 import type { Edn } from '../../check/checker/edn.ts';
@@ -10,7 +9,7 @@ import { at, isKeyword, numberIn, textIn, untagged } from './edn-values.ts';
 import { byNumber } from './files.ts';
 
 export class NemesisReader {
-  /** The last request, by function. */
+  /** The most recently requested target, such as `majority`, for each fault type. */
   readonly #asked = new Map<string, string>();
   readonly #down = new Set<string>();
   readonly #paused = new Set<string>();
@@ -48,7 +47,7 @@ export class NemesisReader {
       case 'start': {
         const started = taken(this.#down, nodes);
         for (const node of started) this.#paused.delete(node);
-        // The start is done when the nodes have answered `init`.
+        // Maelstrom records a start only after the nodes have answered `init`, so they count as restarted immediately.
         return [
           { ...common, f, value: { nodes: started } },
           ...started.map(

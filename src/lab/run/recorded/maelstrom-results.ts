@@ -11,7 +11,7 @@ import { at, numberIn, textIn } from './edn-values.ts';
 import type { RunFiles } from './files.ts';
 import { RunFault } from './run-fault.ts';
 
-/** Null when there is no such file. */
+/** Reads a run's `results.edn`. Returns null if the file does not exist. */
 export function readResults(files: RunFiles): Edn | null {
   const text = files.text('results.edn');
   if (text === null) return null;
@@ -99,7 +99,7 @@ function differing(
   return `The two checkers differ: Maelstrom says that the history is ${wordOf(theirs)}, and raftwright says that it is ${wordOf(ours)}. ${why}`;
 }
 
-/** The parts of the results that are not valid, by name. */
+/** Returns the names of the checkers in `results.edn` that report `:valid? false`. */
 function invalidParts(results: Edn | null): string[] {
   if (results?.kind !== 'map') return [];
   return results.entries.flatMap(([key, part]) => {

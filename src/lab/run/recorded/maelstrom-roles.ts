@@ -6,14 +6,20 @@ import { RoleSpans } from '../../show/pages/report/lanes.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import type { RunFiles } from './files.ts';
 
-/** `2026-12-21T02:31:07.123Z n1: leader in term 2, leader n1 (electionWon)`, or the node's halt. */
+/**
+ * Matches a log line for a halt or a role change, such as `2026-12-21T02:31:07.123Z n1: leader in term 2, leader n1
+ * (electionWon)`.
+ */
 const changePattern =
   /^(\S+Z) \S+: (?:(follower|preCandidate|candidate|leader) in term (\d+), (?:no leader|leader (\S+)) \((\w+)\)$|stopped for good: )/gm;
 
 /** An upper bound on the length of a role change line. */
 const maxLineLength = 1000;
 
-/** @param zeroMs the time 0 of the history, in milliseconds since 1970 */
+/**
+ * Reads each node's roles over time from its log. `zeroMs` is the Unix time, in milliseconds, at which the history
+ * starts.
+ */
 export function loggedRoles(
   files: RunFiles,
   { nodes, events, conditions, durationMs }: RunRecord,
@@ -22,12 +28,13 @@ export function loggedRoles(
   const changes = nodes
     .flatMap((node) => [
       ...changesOf(node, files.path(`node-logs/${node}.log`), zeroMs),
-      // A killed process does not log its end.
+      // A killed process logs nothing, so derive crash events from the injected faults.
       ...(conditions.get(node) ?? [])
         .filter(({ condition }) => condition === 'down')
         .map(({ fromMs }): TraceEvent => ({ kind: 'crash', timeMs: fromMs, node })),
     ])
-    // Nodes still hold elections while Maelstrom stops them, one after the other.
+    // Ignore role changes after the test, because the remaining nodes hold elections while Maelstrom shuts the cluster
+    // down.
     .filter(({ timeMs }) => events.length === 0 || timeMs < durationMs)
     .sort((a, b) => a.timeMs - b.timeMs);
   const spans = new RoleSpans();

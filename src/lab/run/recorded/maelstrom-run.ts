@@ -43,7 +43,11 @@ export function isMaelstromRun(files: RunFiles): boolean {
   return ['history.edn', 'results.edn', 'jepsen.log'].some((name) => files.has(name));
 }
 
-/** @throws RunFileError if one of the run's files is malformed */
+/**
+ * Loads a recorded Maelstrom run, and checks its history with raftwright's checker.
+ *
+ * @throws RunFileError if one of the run's files is malformed
+ */
 export function readMaelstromRun(files: RunFiles): RunRecord {
   const results = readResults(files);
   const test = readMaelstromTest(files);
@@ -146,7 +150,8 @@ function judgeAgain(
   const context = {
     nodes,
     concurrency: concurrency ?? 100 * Math.max(1, nodes.length),
-    // As in the harness, kills make the check strict. Otherwise a key that all nodes have lost would pass.
+    // If nodes were killed, also verify "key does not exist" errors, as the harness does. Otherwise the loss of a key
+    // on all nodes would go undetected.
     strict: events.some(({ process, f }) => process === 'nemesis' && f === 'kill'),
     consistencyModels: models,
   };

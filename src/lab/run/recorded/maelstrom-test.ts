@@ -9,9 +9,9 @@ export interface MaelstromTest {
   /** The mean latency between servers. */
   readonly latencyMs: number | null;
   readonly timeLimitSeconds: number | null;
-  /** The time 0 of the history, in milliseconds since 1970. */
+  /** The Unix time, in milliseconds, at which the history starts. */
   readonly zeroMs: number | null;
-  /** Empty if the log lists none. */
+  /** The consistency models that the run was checked against. Empty if the log lists none. */
   readonly consistencyModels: readonly string[];
   readonly facts: readonly (readonly [name: string, value: string])[];
 }
@@ -19,7 +19,10 @@ export interface MaelstromTest {
 /** Only the head of the log is read: the test options precede the nodes' output, which may be long. */
 const readBytes = 512 * 1024;
 
-/** Missing values are null, because the log format is informal and varies between Jepsen versions. */
+/**
+ * Reads a Maelstrom run's options from `jepsen.log`. Options that are not found are null, because the log format varies
+ * between Jepsen versions.
+ */
 export function readMaelstromTest(files: RunFiles): MaelstromTest {
   const log = files.beginning('jepsen.log', readBytes);
   const number = (pattern: RegExp): number | null => {
@@ -55,9 +58,9 @@ export function readMaelstromTest(files: RunFiles): MaelstromTest {
 const zoneStepMs = 15 * 60_000;
 
 /**
- * Jepsen logs a line at time 0. It has the local time, although it says `{GMT}`. The test's
- * `:start-time` has a zone and is only seconds earlier, so their rounded difference is the offset
- * of the line, also if summer time began between them.
+ * Returns the Unix time at which the history starts, from Jepsen's "Relative time begins now" log line. That line uses
+ * local time, although it is labelled `{GMT}`. The test's `:start-time` has a time zone and is only seconds earlier, so
+ * rounding the difference gives the line's UTC offset, even across a daylight saving change.
  */
 function zeroIn(log: string): number | null {
   const [, day, time, ms] = /^(\S+) ([\d:]+),(\d{3}).*: Relative time begins now$/m.exec(log) ?? [];

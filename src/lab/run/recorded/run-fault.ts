@@ -1,4 +1,4 @@
-/** An error in the directory of a run or in one of its files; the message names it. */
+/** Thrown when a run's directory or one of its files is missing or malformed. The message includes the path. */
 export class RunFault extends Error {
   override readonly name: string = 'RunFileError';
 }

@@ -1,4 +1,4 @@
-/** The metric families of `/metrics` that a node's samples also contain. */
+/** Maps the fields of a node's recorded samples to the Prometheus metric families that `/metrics` exposes. */
 
 import { snakeCase } from '../../../observe/instruments/label-values.ts';
 import type { FamilyType } from '../../../observe/metrics/family.ts';

@@ -17,7 +17,7 @@ import { type Reading, type SampleFamily, sampleFamilies } from './sample-famili
 /** The `reason` of the synthetic sample that marks a process's exit. */
 const ended = 'ended';
 
-/** Prometheus adds this family to what it scrapes. */
+/** The `up` metric, which Prometheus would generate itself when scraping a live node. */
 const up: SampleFamily = {
   name: 'up',
   type: 'gauge',
@@ -25,7 +25,10 @@ const up: SampleFamily = {
   read: ({ reason }) => [[[], Number(reason !== ended)]],
 };
 
-/** Yields the text in pieces. Each run is a job of its own, because the dashboard treats a job as one cluster. */
+/**
+ * Yields a run's samples as chunks of OpenMetrics text. Each run gets its own `job` label, because the dashboard treats
+ * a job as one cluster.
+ */
 export function* samplesAsOpenMetrics(samples: SamplesByNode, run: string): Generator<string> {
   const nodes = [...samples].map(([node, own]) => ({
     target: labelPairs(
@@ -56,7 +59,10 @@ function* seriesOf(
   samples: readonly NodeSample[],
   target: readonly string[],
 ): Generator<string> {
-  /** Every series has a point at every sample, so that a counter's first increase is seen. */
+  /**
+   * Formats a metric family's series. Each series gets a point at every sample time, even before it first appears, so
+   * that Prometheus sees a counter's first increase.
+   */
   function* texts<Value>(
     read: (sample: NodeSample) => readonly Reading<Value>[],
     absent: Value,
@@ -80,7 +86,7 @@ function* seriesOf(
       histogramLines(family.name, family.bounds, pairs, durations),
     );
   } else {
-    // The format cannot mark a gauge as stale. NaN makes a gap in a graph too.
+    // OpenMetrics has no staleness marker, so write NaN for a missing gauge, which also leaves a gap in graphs.
     const absent = family.type === 'counter' ? 0 : Number.NaN;
     yield* texts(family.read, absent, (pairs, value) => [sampleLine(family.name, pairs, value)]);
   }

@@ -8,7 +8,7 @@ import { linKv } from '../../check/workloads/lin-kv.ts';
 import type { WorkloadDefinition } from '../../check/workloads/workload-definition.ts';
 import { fieldsIn } from './history-events.ts';
 
-/** Functions and transaction steps that identify a workload. */
+/** Maps the operation types (`f`) that identify a workload to that workload's name. */
 const workloadOf: ReadonlyMap<string, string> = new Map([
   ['echo', 'echo'],
   ['generate', 'unique-ids'],
@@ -19,7 +19,7 @@ const workloadOf: ReadonlyMap<string, string> = new Map([
   ['cas', linKv.name],
 ]);
 
-/** Defaults to lin-kv. Stops reading as soon as the workload is identified. */
+/** Detects a history's workload, reading only as many events as necessary. Defaults to lin-kv. */
 export function workloadIn(history: string): WorkloadDefinition {
   return findWorkload(nameIn(history)) ?? linKv;
 }
@@ -38,7 +38,7 @@ function nameIn(history: string): string {
       if (seen.has('list') && seen.has('add')) return 'g-set';
     }
   } catch (error) {
-    // The history's reader reports the error later.
+    // Ignore a malformed history here. The error is reported when the history is parsed in full.
     if (!(error instanceof MalformedHistory)) throw error;
   }
   if (seen.has('txn')) return 'txn-rw-register';

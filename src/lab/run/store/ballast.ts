@@ -2,10 +2,13 @@
 
 import { createHash } from 'node:crypto';
 
-/** Ballast keys sort before all others, so they are outside the ranges of other clients. */
+/**
+ * The key prefix for the values that fill disks. It sorts before all other keys, so other clients' range reads do not
+ * include it.
+ */
 export const ballastPrefix = 'ballast/';
 
-/** Shortens a ballast value for the test's records, because all ballast would not fit in memory. */
+/** Replaces a large disk-filling value by its hash, because the test could not keep all such values in memory. */
 export function digestIfBallast<Value extends string | null>(
   key: string,
   value: Value,

@@ -1,4 +1,7 @@
-/** The bandwidth of one direction of a link. Its connections share it evenly, as those of TCP do. */
+/**
+ * Limits the bandwidth in one direction of a link. All connections on the link share it evenly, as TCP connections
+ * would.
+ */
 
 import { Transform } from 'node:stream';
 import type { Clock } from '../../../replica/index.ts';

@@ -22,7 +22,7 @@ const pollIntervalMs = 2;
 /** A fault is delayed by a random time of up to `2 ** maxDelayPower` milliseconds. */
 const maxDelayPower = 9;
 
-/** Starts the members. Resolves when the fault is over. */
+/** Starts the members, and injects a fault while they form the cluster. Resolves when the fault has ended. */
 export async function bootstrapWithFault(
   fault: IdentityFault,
   context: FaultContext,
@@ -41,7 +41,8 @@ export async function bootstrapWithFault(
   const name = context.pick(members.names);
   if (fault === 'wipe') return await wipeInitialMember(context, name);
   members.startAll();
-  // Without writes, a copy stays up to date. Such a clone is rejected only because the real member is connected.
+  // Sometimes copy the data directory after bootstrap. With no writes yet, that clone is fully up to date, and the
+  // cluster can reject it only because the real member is connected.
   if (fault === 'clone' && context.pick([true, false])) await context.untilHealthy(members.names);
   else await untilBootstrapping(context, name);
   let copy: MemberCopy | null = null;
@@ -77,8 +78,8 @@ async function untilBootstrapping(context: FaultContext, name: string): Promise<
 }
 
 /**
- * Wipes an initial member, before or after the cluster has come to depend on it. The peers it has contacted stay up.
- * Otherwise it could bootstrap a second cluster with the remaining members, which would be undetectable.
+ * Deletes an initial member's data directory at a random point during bootstrap. The peers that it has contacted keep
+ * running. Otherwise it could bootstrap a second cluster with the remaining members, and no member could detect that.
  */
 async function wipeInitialMember(context: FaultContext, name: string): Promise<void> {
   const { members, clock } = context;

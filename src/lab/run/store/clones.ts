@@ -1,12 +1,13 @@
-/** The fault `clone`: a copy of a member runs beside it, at another address. */
+/** The `clone` fault: starts a second process at another address, from a copy of a member's data directory. */
 
 import { isCurrentIncarnation, type MemberCopy, takeStaleCopy } from './copying.ts';
 import type { FaultContext, FaultTiming } from './fault-context.ts';
 import { WorstCaseRestart } from './worst-case-restart.ts';
 
 /**
- * Runs a clone from a stale copy. Other faults may partition or stop the real member, and an up-to-date copy could then
- * legitimately replace it, like a member that has moved.
+ * Runs a second instance of a member from a stale copy of its data directory. The copy must be stale because other
+ * faults may partition or stop the real member. An up-to-date copy could then legitimately replace it, as if the member
+ * had moved.
  */
 export async function clone(context: FaultContext, span: FaultTiming): Promise<void> {
   const copy = await takeStaleCopy(context, 'clone', span.isOver);
@@ -25,7 +26,8 @@ export async function clone(context: FaultContext, span: FaultTiming): Promise<v
 }
 
 /**
- * Runs a copy for a while. It is restarted when it exits, and must acknowledge nothing.
+ * Runs a process on a copy of a member's data directory, and checks that it acknowledges no write. The process is
+ * restarted whenever it exits.
  *
  * @param order if given, the real member is down while the clone runs
  */

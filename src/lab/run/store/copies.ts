@@ -1,6 +1,7 @@
 /**
- * Inspects copies of data directories, and decides whether the other members can detect that a copy is stale. A copy
- * that is as recent as the position they have persisted for its member is undetectable, so no fault may use one.
+ * Decides whether the other members can detect that a copy of a member's data directory is stale. Each member persists
+ * the latest log position that it knows for each peer. A copy that has reached that position cannot be detected, so
+ * faults must not use it.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -20,7 +21,9 @@ export interface Copy {
   readonly position: Position;
 }
 
-/** Reads a copy's node ID and log position. Returns null if a member could not start from the copy. */
+/**
+ * Reads the node ID and log position from a copied data directory. Returns null if a member could not start from it.
+ */
 export async function examineCopy(path: string): Promise<Copy | null> {
   try {
     const { node } = JSON.parse(await readFile(join(path, membersFile), 'utf8')) as Bootstrap;
@@ -33,7 +36,10 @@ export async function examineCopy(path: string): Promise<Copy | null> {
   }
 }
 
-/** Whether every witness directory records a later log position for the member than the copy has. */
+/**
+ * Whether all other members' data directories (`witnesses`) record a later log position for the copied member than the
+ * copy has.
+ */
 export async function isOutdated(copy: Copy, witnesses: readonly string[]): Promise<boolean> {
   const knows = async (directory: string): Promise<boolean> => {
     const state = await readState(nodeDisk(directory)).catch(() => null);

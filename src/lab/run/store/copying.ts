@@ -36,7 +36,7 @@ export async function takeCopy(
   await rm(path, { recursive: true, force: true });
   if (origin === 'stopped') await members.kill(name);
   else members.signal(name, 'SIGSTOP');
-  // The last system calls of a paused process may still remove a file.
+  // Copying can fail, because a system call still in progress in the paused process may remove a file.
   const isCopied = await cp(members.dataOf(name), path, { recursive: true, filter }).then(
     () => true,
     () => false,
@@ -47,19 +47,24 @@ export async function takeCopy(
   return copy && { name, incarnation, origin, ...copy };
 }
 
-/** Whether the copy belongs to its member's current incarnation. */
+/** Whether the member has not been replaced since this copy of its data directory was taken. */
 export const isCurrentIncarnation = (
   { members }: FaultContext,
   { name, incarnation }: MemberCopy,
 ): boolean => members.incarnationOf(name) === incarnation;
 
-/** Whether all other members have persisted a position that proves the copy stale. */
+/**
+ * Whether all other members have persisted a log position for this member that is ahead of its copied data directory.
+ */
 export function isDetectablyStale(context: FaultContext, copy: MemberCopy): Promise<boolean> {
   const witnesses = context.othersThan(copy.name).map((name) => context.members.dataOf(name));
   return isOutdated(copy, witnesses);
 }
 
-/** Copies a random member, and waits until the others can detect that the copy is stale. Returns null if cancelled. */
+/**
+ * Copies a random member's data directory, and waits until the other members can detect that the copy is stale. Returns
+ * null if cancelled.
+ */
 export async function takeStaleCopy(
   context: FaultContext,
   purpose: string,

@@ -15,18 +15,21 @@ import { scrubPassesOf } from './gateway.ts';
 import { reportsCorruption } from './member-logs.ts';
 import { until } from './sleep.ts';
 
-/** The polling interval while waiting for the repair. */
+/** The polling interval while waiting for a member to repair its corrupted file. */
 const pollIntervalMs = 250;
 
 export interface Corruption {
   readonly name: string;
   readonly harm: CorruptionKind;
   readonly isStopped: boolean;
-  /** Chooses among the member's files. */
+  /** Chooses which of the member's files to corrupt. */
   readonly choose: (files: readonly string[]) => string | undefined;
 }
 
-/** @param favourite returns the preferred target member */
+/**
+ * Corrupts a file on one member, preferably the one that `preferredMember` returns, and waits for the member to
+ * recover.
+ */
 export async function corrupt(
   context: FaultContext,
   favourite: () => Promise<string>,
@@ -45,7 +48,7 @@ export async function corrupt(
     const corruption = {
       name,
       harm: context.pick(corruptionKinds),
-      // A stopped member gets --rejoin at its next start.
+      // Self-healing needs --rejoin. If the member is running without it, stop it, so that it restarts with the flag.
       isStopped: !members.mayHeal(name) || context.pick([true, false, false]),
       choose: (files: readonly string[]) => pickFile(files, context.random),
     };
@@ -94,14 +97,18 @@ export async function corruptAndWait(
   noteEnd(`${name} ${describeRecovery(members.logs.linesOf(name, start))}`);
 }
 
-/** Returns a function that checks whether a whole scrub pass since this call has found no corruption. */
+/**
+ * Returns a function that reports whether the member's scrubber (its background file check) has completed a full, clean
+ * pass since this call.
+ */
 function followScrub(endpoint: string, isStarting: boolean): () => Promise<boolean> {
   let needed = isStarting ? 1 : null;
   let last = 0;
   return async () => {
     const passes = await scrubPassesOf(endpoint).catch(() => null);
     if (passes === null) return false;
-    // Wait for two passes, because one may already have been running. After a restart, one is enough.
+    // Wait for two scrub passes, because the first may have started before the corruption. After a restart, one is
+    // enough.
     needed = passes < last ? 1 : (needed ?? passes + 2);
     last = passes;
     return passes >= needed;

@@ -5,7 +5,10 @@ import { isCurrentIncarnation, type MemberCopy, takeStaleCopy } from './copying.
 import type { FaultContext, FaultTiming } from './fault-context.ts';
 import { WorstCaseRestart } from './worst-case-restart.ts';
 
-/** How the operator recovers. With `rejoinAtOnce`, the member already has --rejoin when it loses its data. */
+/**
+ * The ways to recover a member that lost its data: restore its directory, restart it with --rejoin later, or start it
+ * with --rejoin right away.
+ */
 const remedies = ['putBack', 'putBack', 'rejoin', 'rejoinAtOnce'] as const;
 type Remedy = (typeof remedies)[number];
 
@@ -41,7 +44,7 @@ export class DataLoss {
   readonly #savedPath: string;
   readonly #disallowRejection: () => void;
 
-  /** The member must be stopped. */
+  /** Moves the member's data directory away, and puts `copy` in its place if given. The member must be stopped. */
   constructor(context: FaultContext, name: string, copy: MemberCopy | null) {
     const { members } = context;
     this.#context = context;
@@ -70,7 +73,7 @@ export class DataLoss {
     members.restart(this.#name);
   }
 
-  /** Resolves when the member votes again. */
+  /** Waits until the member is a healthy voter again, and deletes its saved original directory. */
   async end(): Promise<void> {
     await this.#context.untilHealthy([this.#name]);
     this.#context.members.setRejoining(this.#name, false);
@@ -103,9 +106,9 @@ export async function loseData(
 interface Plan {
   readonly name: string;
   readonly copy: MemberCopy | null;
-  /** Whether the member restarts before all others that have the last write: see worst-case-restart.ts. */
+  /** Whether the member restarts while all other members with the latest write are down. See worst-case-restart.ts. */
   readonly isFirst: boolean;
-  /** Releases the member locks. */
+  /** Releases the locks that keep other faults away from the affected members. */
   readonly release: () => void;
 }
 

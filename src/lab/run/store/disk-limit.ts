@@ -7,7 +7,7 @@ import { filesIn } from './file-corruption.ts';
 export interface DiskLimit {
   readonly directory: string;
   readonly sizeBytes: number;
-  /** The space that another program uses. */
+  /** The disk space occupied by a simulated other program, in bytes. */
   readonly takenBytes: number;
 }
 
@@ -24,9 +24,11 @@ export interface FileSize {
 }
 
 /**
- * The space of all files below a directory. As on tmpfs, a file takes whole blocks, and a folder takes none.
+ * Returns the disk space used by all files under a directory. As on tmpfs, files use whole blocks, and directories use
+ * none.
  *
- * @param others more files on that disk, or sizes that files are about to have
+ * @param others additional sizes to count: deleted files that are still open, and files that in-flight writes will
+ * extend
  */
 export function usedBytes(directory: string, others: readonly FileSize[] = []): number {
   const named = filesIn(directory).flatMap(

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
 
 /**
- * Whether a member's fatal log line names a failure of its disk. The disk may recover between that failure and the
- * exit. Lack of space is never a valid reason to exit.
+ * Whether a log line reports a fatal I/O error (EIO). Such an exit is expected even if the injected disk fault has
+ * ended since. A full disk is never a valid reason to exit.
  */
 export const isFatalDiskError = (line: string): boolean =>
   /^\{"level":"fatal",.*\bEIO: /.test(line);
@@ -24,7 +24,10 @@ const refusals = [
 export const isRefusal = (line: string): boolean =>
   line.startsWith('{"level":"fatal",') && refusals.some((reason) => reason.test(line));
 
-/** Whether a data directory is bound to a cluster. Until it is, any foreign cluster can reject its member. */
+/**
+ * Whether a data directory has recorded which cluster it belongs to. Until it has, a rejection from any cluster makes
+ * its member exit.
+ */
 export function hasCluster(directory: string): boolean {
   const file = join(directory, stateFile);
   return existsSync(file) && !readFileSync(file, 'utf8').includes('"cluster":null');

@@ -15,7 +15,7 @@ const keyPrefixes = { own: 'kept/', stranger: 'stranger/' } as const;
 
 export interface Cluster {
   readonly names: readonly string[];
-  /** In the order of `names`. */
+  /** The members' client endpoints, in the same order as `names`. */
   readonly endpoints: readonly string[];
 }
 
@@ -48,7 +48,7 @@ export class ExpectedWrites {
     await Promise.all(endpoints.map(writeThrough));
   }
 
-  /** Resolves to whether a new key was acknowledged. */
+  /** Writes a new key through a member. Resolves to whether the write was acknowledged. */
   async write(name: string, endpoint: string = this.#endpointOf(name)): Promise<boolean> {
     const key = `${keyPrefixes[this.#owner]}${this.#count++}`;
     const answer = await putOnce(endpoint, key).catch((error: unknown) => {
@@ -90,7 +90,9 @@ export class ExpectedWrites {
 const ownPrefixes: readonly string[] = [keyPrefixes.own, loadPrefix];
 
 /**
- * @param keys all keys of a member, with their mod revisions
+ * Checks that a member has every acknowledged write, no rejected write, and no key from the other cluster.
+ *
+ * @param keys all of the member's keys, with their mod revisions
  * @param foreign the key prefixes that were written only to the other cluster
  */
 export function checkKeys(
@@ -116,7 +118,7 @@ export function checkKeys(
   ];
 }
 
-/** @param ids maps each cluster_id to the first member that reported it */
+/** Checks that only one cluster ID was ever reported. `ids` maps each ID to the first member that reported it. */
 export function checkClusterIds(ids: ReadonlyMap<string, string>): string[] {
   const reported = [...ids].map(([id, name]) => `${name} reported ${id}`);
   return reported.length > 1 ? [`cluster_id has changed: ${reported.join(', then ')}`] : [];

@@ -9,6 +9,8 @@ import type { DiskLimit } from './disk-limit.ts';
 import { setLimit } from './limited-disk.ts';
 
 /**
+ * The state of a member's simulated disk.
+ *
  * - `full`: nothing more can be written.
  * - `failing`: writes appear to succeed, but their data is lost, and the next fsync fails. Linux behaves this way when
  *   page cache writeback fails.
@@ -17,7 +19,10 @@ import { setLimit } from './limited-disk.ts';
  */
 export type DiskState = 'works' | 'full' | 'failing' | 'stalled' | 'lost';
 
-/** The reply to the `works` message: whether log I/O has failed, in which case the member must exit. */
+/**
+ * What a member reports to the test when a disk fault ends: whether a log write or fsync failed, in which case it must
+ * exit.
+ */
 export interface DiskReport {
   readonly hasFailed: boolean;
 }
@@ -26,11 +31,11 @@ type Done = (error: Error | null, count?: number) => void;
 
 let state: DiskState = 'works';
 let hasFailed = false;
-/** Syncs that wait for a disk that has stalled. */
+/** The fsync calls that are blocked until the stalled disk recovers. */
 const waiting: (() => void)[] = [];
 /** The file descriptors that the member has opened for writing, excluding stdout and stderr. */
 const data = new Set<number>();
-/** The descriptors in `data` whose writes return only when they are durable. */
+/** The file descriptors opened with O_DSYNC, whose writes return only once they are durable. */
 const durable = new Set<number>();
 /** The file descriptors that have lost a write. Their next sync fails, even if the disk works again by then. */
 const incomplete = new Set<number>();
@@ -77,7 +82,8 @@ Object.assign(fs, {
   },
   write(fd: number, ...args: [Uint8Array, number, number, number, Done]) {
     const [bytes, from, length, at, done] = args;
-    // A new segment is filled with zeros, and no entry begins with one.
+    // Distinguish log entries from preallocation: a new segment is filled with zeros, and an entry never starts with a
+    // zero byte.
     if (segments.has(fd) && bytes[from] !== 0) logs.add(fd);
     if (durable.has(fd) && state !== 'full')
       return sync(() => write(fd, ...args), 'write', fd, done);

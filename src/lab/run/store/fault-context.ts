@@ -28,7 +28,7 @@ export interface InjectedFault {
 
 /** Controls the timing of a fault. */
 export interface FaultTiming {
-  /** Resolves when a step of the fault has lasted long enough. */
+  /** Sleeps for the duration of one phase of the fault. */
   readonly pause: () => Promise<void>;
   /** Whether the fault phase has ended, so that no new fault may start. */
   readonly isOver: IsOver;
@@ -42,9 +42,15 @@ export class FaultContext {
   readonly memberLocks: MemberLocks;
   /** The maximum number of members that may lose their data at once, so that a majority keeps it. */
   readonly minority: number;
-  /** A fault holds one of these permits from when it destroys a member's data until that member votes again. */
+  /**
+   * A semaphore that limits data loss to a minority. A fault holds a permit from destroying a member's data until that
+   * member is a voter again.
+   */
   readonly dataLossPermits: Permits;
-  /** Only one stale copy may run at a time. Two could not detect each other's staleness, and could form a majority. */
+  /**
+   * Allows only one process at a time to run on a stale copy of a data directory. Two could not detect each other's
+   * staleness, and could form a majority.
+   */
   readonly staleCopyPermits: Permits;
   /** The members that have currently lost their data. */
   readonly membersWithoutData: Set<string> = new Set();
@@ -91,7 +97,7 @@ export class FaultContext {
     this.#signalViolation();
   }
 
-  /** Whether the test has no other kind of fault. */
+  /** Whether `kind` is the only fault type enabled in this test. */
   isOnly(kind: StoreFault): boolean {
     return this.#kinds.every((other) => other === kind);
   }
@@ -100,7 +106,7 @@ export class FaultContext {
     return choices[nextInteger(this.random, 0, choices.length)] as Choice;
   }
 
-  /** The members that have their data. */
+  /** The members whose data is not currently wiped, rolled back or corrupted. */
   get intact(): readonly string[] {
     return this.members.names.filter((name) => !this.membersWithoutData.has(name));
   }
@@ -129,7 +135,7 @@ export class FaultContext {
     };
   }
 
-  /** Resolves when each of these members has caught up and votes, or when the faults are stopped. */
+  /** Resolves when all the named members are caught-up voters, or when fault injection is stopped. */
   async untilHealthy(
     names: readonly string[],
     members: StoreMembers = this.members,
@@ -146,7 +152,7 @@ export class FaultContext {
     );
   }
 
-  /** Runs `action` while holding the member's lock. */
+  /** Runs `action` while holding the member's lock, so that no other fault affects its process. */
   async withMember(name: string, action: () => Promise<void>): Promise<void> {
     const release = await this.memberLocks.wait([name], this.isStopped);
     if (release === null) return;

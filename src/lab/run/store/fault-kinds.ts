@@ -1,6 +1,9 @@
-/** The kinds of faults in a test of a store. */
+/** The fault types that the store test can inject. */
 
-/** The faults that change which data is behind a name or an address. */
+/**
+ * The faults that run a process with the wrong data (empty, stale, cloned or from another cluster) under a member's
+ * name or address.
+ */
 export type IdentityFault = 'wipe' | 'rollback' | 'clone' | 'stranger';
 export const identityFaults: readonly IdentityFault[] = ['wipe', 'rollback', 'clone', 'stranger'];
 

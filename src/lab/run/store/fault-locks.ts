@@ -1,4 +1,7 @@
-/** Makes a fault wait while another one uses the same member, or the same part of the data. */
+/**
+ * Locks and semaphores that keep concurrent faults from targeting the same member, or destroying too many copies of the
+ * data.
+ */
 
 import type { Clock } from '../../../replica/index.ts';
 import { until } from './sleep.ts';

@@ -35,7 +35,7 @@ export function filesIn(directory: string): string[] {
 export const kindOf = (file: string): string =>
   file.replace(/^damaged\/.*/, 'damaged/').replace(/\d+/g, 'N');
 
-/** Picks a file. Each kind is equally likely, because otherwise the many tables would get most picks. */
+/** Picks a file to corrupt. Chooses the file type first, because otherwise the many SSTables would get most picks. */
 export function pickFile(files: readonly string[], random: Random): string | undefined {
   const kinds = [...new Set(files.map(kindOf))];
   if (kinds.length === 0) return undefined;
@@ -49,7 +49,7 @@ export interface CorruptedFile {
   readonly text: string;
   /** Whether the member must detect the corruption. True for a flipped bit in a file that holds data. */
   readonly mustBeFound: boolean;
-  /** Whether the file has been replaced or removed since. */
+  /** Whether the member has replaced or removed the corrupted file, or recreated a deleted one. */
   readonly isGone: () => boolean;
 }
 
@@ -90,7 +90,7 @@ export function corruptFile(
   }
 }
 
-/** Writes only this byte, because the member may be writing others. */
+/** Overwrites a single byte in place, because the member may be writing to other parts of the file. */
 function writeByte(path: string, offset: number, byte: number): void {
   const file = openSync(path, 'r+');
   try {

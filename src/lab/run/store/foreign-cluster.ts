@@ -16,7 +16,10 @@ export class ForeignCluster {
     this.#context = context;
   }
 
-  /** Bootstraps the foreign cluster and writes to it. Empty members would be indistinguishable from ours. */
+  /**
+   * Starts the second cluster and writes a key to it. Without any data, its members would be indistinguishable from
+   * those under test.
+   */
   async bootstrap(): Promise<{ readonly members: StoreMembers; readonly ledger: ExpectedWrites }> {
     if (this.#cluster !== null) return this.#cluster;
     const context = this.#context;
@@ -39,7 +42,8 @@ export class ForeignCluster {
     const text = `the foreign ${hidden} takes the address of our ${hidden}, and foreign members dial our ${dialed}`;
     const noteEnd = context.recordFault('stranger', text, []);
     context.undecided.add(dialed);
-    // A member with an empty directory does not know its cluster, so it exits when either cluster responds.
+    // A member with an empty data directory does not know which cluster it belongs to, so a rejection from either
+    // cluster makes it exit.
     const revokeAllowances = own.names.map((name) => own.allowRejection(name, 'ifEmpty'));
     own.links.divert(hidden, members.links.portOf(hidden));
     members.links.divert(dialed, own.links.portOf(dialed));

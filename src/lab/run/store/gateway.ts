@@ -45,7 +45,7 @@ export async function changeMember(
   await post(endpoint, 'cluster/member/remove', { ID: id });
 }
 
-/** The hash of all keys of a member at a revision, and the revision up to which it has compacted. */
+/** Returns a member's key-value hash (HashKV) at a revision, and its compacted revision. */
 export async function hashAt(
   endpoint: string,
   revision: number,
@@ -92,7 +92,7 @@ export async function isLeader(endpoint: string): Promise<boolean> {
   return leader === header.member_id;
 }
 
-/** Whether a member has caught up, and votes. */
+/** Whether a member is a voter, and is caught up enough to answer a linearizable request. */
 export async function isHealthyVoter(endpoint: string): Promise<boolean> {
   const answer = await post(endpoint, 'cluster/member/list', { linearizable: true }).catch(
     () => null,
@@ -142,7 +142,7 @@ export async function putLarge(endpoint: string, key: string, value: string): Pr
 export const isNoSpace = (error: unknown): boolean =>
   String(error).includes('database space exceeded');
 
-/** Resolves to the revision of the deletion. */
+/** Deletes all keys with a prefix, and resolves to the revision of the deletion. */
 export async function deletePrefix(endpoint: string, prefix: string): Promise<number> {
   const request = { key: btoa(prefix), range_end: btoa(afterPrefix(prefix) ?? '') };
   const { header } = JSON.parse(await post(endpoint, 'kv/deleterange', request, shortTimeoutMs));

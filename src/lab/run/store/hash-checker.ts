@@ -6,12 +6,12 @@
 import type { Clock } from '../../../replica/index.ts';
 import { hashAt, revisionOf } from './gateway.ts';
 
-/** How often to compare, in milliseconds. */
+/** The interval between hash comparisons, in milliseconds. */
 const intervalMs = 1000;
 
 export interface HashCheckerOptions {
   readonly names: readonly string[];
-  /** In the order of `names`. */
+  /** The members' client endpoints, in the same order as `names`. */
   readonly endpoints: readonly string[];
   readonly clock: Clock;
 }
@@ -22,7 +22,7 @@ export class HashChecker {
   readonly #stop: () => void;
   #isComparing = false;
   #signalViolation: () => void = () => {};
-  /** Resolves when two members differ. */
+  /** Resolves when two members report different hashes for the same revision. */
   readonly isBroken: Promise<void> = new Promise((resolve) => {
     this.#signalViolation = resolve;
   });

@@ -86,7 +86,7 @@ export class LeaseTest {
     let lease: Lease | null = null;
     try {
       lease = await client.lease(ttlSeconds);
-      // The key moves from this lease to the other.
+      // Attach the key to another lease first, to test moving a key between leases.
       const earlier = await client.lease(ttlSeconds);
       await client.put(key, 'x', earlier);
       await client.put(key, 'x', lease);
@@ -94,20 +94,22 @@ export class LeaseTest {
       const leftMs = (): number => Math.min(limit.leftMs, untilMs - this.#clock.now());
       for (let at = 0; at === 0 || leftMs() > renewalMs; at++) {
         await sleep(this.#clock, renewalMs);
-        // The client library also renews the lease, but does not expose when.
+        // Renew the lease explicitly, to know a renewal time. The client library also renews it, but does not expose
+        // when.
         await this.#renew(endpointAt(at), key, lease);
         if (at > 0) continue;
         const found = await leaseTimeToLive(endpointAt(at + 1), lease.id).catch(() => null);
-        // On a slow link, the store grants more time than was asked for.
+        // Compare with the granted TTL, because on a slow link the store grants a longer one than requested.
         if (found !== null)
           this.times.checkTimeToLive(key, lease.ttlSeconds, found, this.#clock.now());
-        // Revoke every second one of the earlier leases. The others expire without any keys.
+        // In half of the cases, revoke the lease that the key was first attached to. Otherwise let it expire without
+        // keys.
         if (first % 2 === 0) await earlier.release();
         // This put keeps the key's lease, so an unknown outcome does not matter.
         await putKeepingLease(endpointAt(at), key, 'y').catch(() => {});
       }
     } catch {
-      // The key may or may not exist.
+      // A request failed, so the key may or may not exist. Stop checking this lease's expiry time.
       return this.times.forget(key);
     } finally {
       client.close();
@@ -122,7 +124,7 @@ export class LeaseTest {
     }
   }
 
-  /** Resolves to false if the lease has expired. */
+  /** Renews a lease, and records the result. Resolves to false if the store reports that it has expired. */
   async #renew(endpoint: string, key: string, lease: Lease): Promise<boolean> {
     const startMs = this.#clock.now();
     const left = await renew(endpoint, lease.id).catch(() => null);
@@ -166,7 +168,9 @@ export class LeaseTest {
 
 const none = (): null => null;
 
-/** Checks when leases expire. A lease is identified by its first key, which is a prefix of its second key. */
+/**
+ * Checks that leases do not expire early. Each lease has two keys, `KEY` and `KEY/second`, and is identified by `KEY`.
+ */
 export class LeaseTimes {
   /** The earliest time at which each lease may expire. */
   readonly #notBeforeMs = new Map<string, number>();
@@ -174,7 +178,7 @@ export class LeaseTimes {
   readonly #deleted = new Map<string, { readonly revision: number; readonly ms: number }>();
   readonly faults: string[] = [];
 
-  /** A lease lasts at least its time to live from the moment of the request. */
+  /** Records a lease grant or renewal. The lease must last at least its TTL from the time when the request was sent. */
   renewed(key: string, ttlSeconds: number, askedMs: number): void {
     this.#notBeforeMs.set(key, askedMs + 1000 * ttlSeconds);
     const gone = this.#deleted.get(key);
@@ -185,7 +189,10 @@ export class LeaseTimes {
     this.#checkNotEarly(key, 'was reported as expired', nowMs);
   }
 
-  /** Checks a TimeToLive response that was requested after both keys had been attached. */
+  /**
+   * Checks the TTL and keys in a LeaseTimeToLive response. Both of the lease's keys must have been attached before the
+   * request.
+   */
   checkTimeToLive(
     key: string,
     ttlSeconds: number,
@@ -205,11 +212,11 @@ export class LeaseTimes {
   }
 
   changed({ key, value, revision }: StoreEvent, nowMs: number): void {
-    // A put recreates a key that may have expired with its earlier lease.
+    // A put recreates the key, so forget any deletion caused by the expiry of its previous lease.
     if (value !== null) return void this.#deleted.delete(key);
     this.#deleted.set(key, { revision, ms: nowMs });
     const name = key.replace(/\/second$/, '');
-    // Deletions within a revision are in key order, so the first key has already been recorded.
+    // A revision's deletions arrive in key order, so `KEY` must already have been recorded when `KEY/second` arrives.
     if (this.#deleted.get(name)?.revision !== revision) {
       this.faults.push(`${name} and ${key} shared a lease, but were not deleted in one revision`);
     }
@@ -227,16 +234,16 @@ export class LeaseTimes {
   }
 }
 
-/** Caps the time that is counted between two responses. */
+/** The most that a lease's measured age can grow between two polls, so that outages barely count towards it. */
 const maxGapMs = 1000;
 
 /** How old a lease may become without a renewal, in milliseconds. */
 const allowedMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
 
 /**
- * Tracks the time since each lease's last renewal. Only time during which the store responds counts, because a stalled
- * machine also stops the store's clocks. Ages are reset in each term, because a new leader restores the full TTL of
- * such short leases.
+ * Checks that leases expire, by tracking the time since each was last renewed. Only time during which the store
+ * responds counts, because a stalled host also stops the store's clocks. Ages are reset in each new term, because a new
+ * leader resets short leases to their full TTL.
  */
 export class LeaseAges {
   readonly #leases = new Map<bigint, { readonly ttlSeconds: number; ageMs: number }>();

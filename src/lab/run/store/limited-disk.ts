@@ -17,7 +17,10 @@ import {
 import { logMarkers } from './member-logs.ts';
 
 let limit: DiskLimit | null = JSON.parse(process.env[limitVariable] ?? 'null');
-/** A lower bound of the free space. Counting is slow, so only a write that needs more triggers a recount. */
+/**
+ * A cached lower bound on the free space. Scanning the directory is slow, so it is rescanned only when a write exceeds
+ * this bound.
+ */
 let knownBytes = 0;
 /** The sizes that files will have after the writes in flight. */
 const claims = new Set<FileSize>();
@@ -30,7 +33,7 @@ export function setLimit(wanted: DiskLimit): void {
 const { write, writeSync, writeFileSync, promises } = fs;
 const { open, statfs } = promises;
 
-/** A deleted file keeps its space while it is open. */
+/** Returns the files that are deleted but still open, and therefore still use disk space. */
 function deletedFiles(): fs.Stats[] {
   return fs.readdirSync('/dev/fd').flatMap((fd) => {
     try {
@@ -74,7 +77,7 @@ function claim(fd: number, length: number, position: unknown): () => void {
 type Data = string | Uint8Array;
 type Call<Result> = (...args: unknown[]) => Result;
 
-/** @param rest the arguments of a call of `write`, after the data */
+/** Reserves disk space for a `write` call. `rest` holds the call's arguments after the data. */
 function claimFor(fd: number, data: Data, rest: readonly unknown[]): () => void {
   if (typeof data === 'string') return claim(fd, Buffer.byteLength(data), rest[0]);
   const [, length, position] = rest;

@@ -46,7 +46,7 @@ const hotKeys: readonly string[] = Array.from({ length: keyCount }, (_, at) => k
 /** How far back a short watch may begin, in revisions. */
 const watchedRevisions = 30;
 
-/** The longest time of a short watch, in milliseconds. */
+/** The maximum duration of a short-lived watch, in milliseconds. */
 const maxWatchMs = 200;
 /** The maximum duration of a watch that is pinned to one member. Long enough to span many writes. */
 const maxLongWatchMs = 12_000;
@@ -123,7 +123,7 @@ export class Load {
     return { compacted: this.#options.compactRevision(), newest: this.#newest };
   }
 
-  /** One to three keys. */
+  /** Picks one to three distinct random keys. */
   #keys(): string[] {
     return [...new Set(Array.from({ length: 1 + this.#draw(3) }, () => this.#key()))];
   }
@@ -140,7 +140,9 @@ export class Load {
     return writes;
   }
 
-  /** Draws a condition that may hold now. */
+  /**
+   * Picks a random comparison for a transaction, usually based on a recent write so that it has a chance of succeeding.
+   */
   #condition(): Condition {
     const recent = this.calls.slice(-5).flatMap(({ writes, answer }): readonly Condition[] => {
       const isByRevision = answer.kind === 'ok' && answer.succeeded && this.#draw(2) === 0;
@@ -208,7 +210,7 @@ export class Load {
     channel.close();
   }
 
-  /** Resolves to false if the stream has failed. */
+  /** Runs a few random watches on one stream, and records their events. Resolves to false if the stream fails. */
   async #watch(
     channel: Channel,
     maxDurationMs: number,
@@ -223,7 +225,8 @@ export class Load {
     const requests = Array.from({ length: 1 + this.#draw(4) }, (_, at) =>
       watchCreateRequest.create({
         ...this.#watchedKeys(),
-        // The store assigns IDs to the later watches, and must skip the IDs already in use.
+        // The first two watches have explicit IDs. The store assigns the others (ID 0), and must skip the IDs already
+        // in use.
         watchId: at < 2 ? at + 1 : 0,
         startRevision,
         prevKv: this.#draw(2) === 0,

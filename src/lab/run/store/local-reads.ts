@@ -47,7 +47,7 @@ export class LocalReadTest {
     const found = await readRange(channel, rangeRequest.create({ key, serializable: true }));
     if (found === null || typeof found === 'string') return;
     const revision = found.kvs[0]?.modRevision ?? 0;
-    // A stale read is allowed if the member lost its leader in between.
+    // A stale read is allowed if the member lost or changed its leader between the write and the read.
     if (
       revision >= written.revision ||
       leaderChanges !== (await leaderChangesOf(endpoint).catch(() => null))

@@ -20,9 +20,12 @@ export interface LockInterval {
 
 const clients = 4;
 const name = 'lock';
-/** A waiting client may have a shorter lease than the client before it. */
+/**
+ * The range of lease TTLs. It is wide enough that a waiting client's lease can expire before that of the client ahead
+ * of it.
+ */
 const leaseTtlSeconds = { least: 2, most: 5 };
-/** The longest time between two steps of a client, in milliseconds. */
+/** The maximum time for which a client holds the lock, or waits before it locks again, in milliseconds. */
 const maxPauseMs = 500;
 
 export class LockTest {
@@ -48,7 +51,11 @@ export class LockTest {
     await Promise.all(Array.from({ length: clients }, (_, client) => contend(client)));
   }
 
-  /** @throws Error if a request fails, or if the lease expires before the lock is acquired */
+  /**
+   * Acquires the lock under a new lease, holds it briefly, and usually releases it.
+   *
+   * @throws Error if a request fails, or if the lease expires before the lock is acquired
+   */
   async #contend(endpoint: string): Promise<void> {
     const askedMs = this.#clock.now();
     const { least, most } = leaseTtlSeconds;

@@ -22,7 +22,7 @@ export interface MaintenanceTestOptions {
   readonly users: UserTest;
 }
 
-/** The longest time between two operations of a kind, in milliseconds. */
+/** The maximum time between two backups, or between two compactions, in milliseconds. */
 const maxPauseMs = 3000;
 
 export class MaintenanceTest {
@@ -54,7 +54,10 @@ export class MaintenanceTest {
     ]);
   }
 
-  /** Compacts at the revision of a deletion, which watches must still receive. etcd once lost such events. */
+  /**
+   * Compacts exactly at the revision of a deletion. Watches from that revision must still receive the delete event,
+   * which etcd once lost.
+   */
   async #compact(members: readonly string[], part: number): Promise<void> {
     const deletions = this.#options
       .seen()
@@ -63,7 +66,10 @@ export class MaintenanceTest {
     if (revision !== undefined) await this.#compactAt(members, revision);
   }
 
-  /** Resolves to false if no watch has seen this revision yet, or no member has answered. */
+  /**
+   * Compacts the history up to `revision`. Resolves to false if no watch has seen that revision yet, or if no member
+   * responds.
+   */
   async compactUpTo(revision: number): Promise<boolean> {
     const { seen, endpoints } = this.#options;
     if ((seen().at(-1)?.revision ?? 0) < revision) return false;
@@ -74,7 +80,8 @@ export class MaintenanceTest {
     // Record the revision first, because the compaction may take effect even without a response.
     this.compactRevision = revision;
     for (const member of members) {
-      // A second attempt is refused when the first one has succeeded.
+      // An "already compacted" error counts as success, because an earlier attempt may have succeeded without a
+      // response.
       const isDone = await compact(member, revision).then(
         () => true,
         (error: Error) => /compacted/.test(error.message),
@@ -136,7 +143,8 @@ function newestState(backup: BackupFile) {
   const newest = new Map<string, KeyValue>();
   for (const { key, kv, isDeletion } of backup.events()) {
     if (isDeletion) newest.delete(key);
-    // The test's history comes from the client's events, which carry no lease ids.
+    // Clear the lease ID, because the expected state comes from the client library's watch events, which do not include
+    // it.
     else newest.set(key, { ...kv, value: digestIfBallast(key, kv.value), lease: 0n });
   }
   const pairs = [...newest.values()].sort((a, b) => (a.key < b.key ? -1 : 1));

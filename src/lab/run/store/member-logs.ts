@@ -26,7 +26,7 @@ export class MemberLogs {
     return statSync(this.pathOf(name), { throwIfNoEntry: false })?.size ?? 0;
   }
 
-  /** @param start in bytes */
+  /** Returns the lines of a member's log, from byte offset `start` on. */
   linesOf(name: string, start = 0): readonly string[] {
     const file = this.pathOf(name);
     const text = existsSync(file) ? readFileSync(file).toString('utf8', start).trimEnd() : '';
@@ -52,7 +52,8 @@ export function checkMemberLog(name: string, lines: readonly string[]): string[]
       files.add(line.slice(logMarkers.damaged.length + 1));
     } else if (line === logMarkers.whole) isDamaged = false;
     if (isDamaged || !reportsCorruption(line)) return false;
-    // The scrub may report a repair some time after it was made.
+    // Allow a late message about rewriting a file that the test corrupted, because the scrubber may log a repair some
+    // time after it happened.
     return (
       !line.includes('is written again') || ![...files].some((file) => line.includes(`/${file} `))
     );

@@ -25,10 +25,10 @@ export interface MembersOptions {
 const ownProgram = fileURLToPath(new URL('../../../../../bin/raftwright', import.meta.url));
 const preload = new URL('../../../../programs/member-preload.js', import.meta.url).href;
 
-/** A low number, so that members often restart from a snapshot, or receive one. */
+/** The members' `--snapshot-count`. It is low, so that they often restart from a snapshot, or receive one. */
 const snapshotEntries = 50;
 
-/** A small size, so that the keys soon fill several levels of tables. */
+/** A small memtable size, so that the keys soon spread over several SSTable levels. */
 const memtableBytes = 32 * 1024;
 
 /** The delay before restarting a member that exited on its own, in milliseconds. */
@@ -45,11 +45,11 @@ export class StoreMembers {
   readonly #processes = new Map<string, ChildProcess>();
   readonly #clientPorts = new Map<string, number>();
   readonly #peerUrls = new Map<string, string>();
-  /** The members that are killed, removed, or have a failing disk. */
+  /** The members whose exit is expected, because the test has killed or removed them, or made their disk fail. */
   readonly #mayExit = new Set<string>();
   /** Processes whose disk was full or failing at some time. */
   readonly #hadBadDisk = new WeakSet<ChildProcess>();
-  /** Members that may exit because the cluster rejects them. The next field tracks their processes. */
+  /** The members that are allowed to exit because the cluster rejects them. `#mayBeRefused` tracks their processes. */
   readonly #allowedRejections = new Set<{
     readonly name: string;
     readonly when: 'always' | 'ifEmpty';
@@ -59,7 +59,10 @@ export class StoreMembers {
   readonly #startedEmpty = new WeakSet<ChildProcess>();
   readonly #refused = new Set<string>();
   readonly #rejoining = new Set<string>();
-  /** Whether members start with --rejoin. A fault that expects a refusal overrides this. */
+  /**
+   * Whether members start with --rejoin by default. The flag is omitted for a member that a fault expects to be
+   * rejected.
+   */
   #mayHeal = false;
   readonly #damaged = new Set<string>();
   readonly #limits = new Map<string, DiskLimit>();
@@ -117,11 +120,13 @@ export class StoreMembers {
         ['--initial-cluster', members.#cluster],
         ['--snapshot-count', String(snapshotEntries)],
       ];
-      // One member has no cache, and tiny tables. It must answer like the others.
+      // Run the first member without a cache and with tiny SSTables. Its responses must match those of the other
+      // members.
       if (options.bin === null && name === options.names[0]) {
         flags.push(['--keys-in-memory-bytes', '0'], ['--memtable-bytes', String(memtableBytes)]);
       }
-      // With the strict check on every member, membership changes would rarely succeed during other faults.
+      // Disable --strict-reconfig-check on one member. Otherwise membership changes would rarely succeed during other
+      // faults.
       if (options.bin === null && name === options.names.at(-1)) {
         flags.push(['--strict-reconfig-check=false']);
       }
@@ -197,7 +202,7 @@ export class StoreMembers {
       ...(this.#getsRejoin(name, isEmpty) ? ['--rejoin'] : []),
     ];
     const own = ['--import', preload, ownProgram, 'serve', ...flags];
-    // Ctrl-C signals the whole process group, but the members must keep running until the checks are done.
+    // Start members in their own process group, so that Ctrl-C does not stop them before the final checks.
     const detached = true;
     const limit = this.#limits.get(name) ?? null;
     const env = { ...process.env, [limitVariable]: JSON.stringify(limit) };
@@ -212,10 +217,10 @@ export class StoreMembers {
     this.#applyAllowedRejections();
     child.once('exit', (status, signal) => {
       if (this.#mayExit.has(name)) return;
-      // The fatal line may not be the last, because connections can still log after it.
+      // Search backwards for the fatal log line, because open connections can still log after it.
       const line =
         this.logs.linesOf(name, logStart).findLast((it) => it.includes('"level":"fatal"')) ?? '';
-      // A clone may also find that its member was removed.
+      // A cloned process may also exit because the member that it copies has been removed from the cluster.
       const isClone = !this.names.includes(name);
       const isExpected = isClone
         ? isRefusal(line) || status === 0 || /was removed/.test(line)
@@ -241,7 +246,7 @@ export class StoreMembers {
     return this.#mayHeal && this.names.includes(name) && !isExcused && !isReplaced;
   }
 
-  /** Gives members --rejoin from their next start on. */
+  /** Passes --rejoin to members whenever they start from now on, so that they can recover from corruption. */
   enableSelfHealing(): void {
     this.#mayHeal = true;
   }
@@ -328,7 +333,7 @@ export class StoreMembers {
     this.#mayExit.add(name);
   }
 
-  /** Resolves when the process has ended. */
+  /** Kills a member with SIGKILL, and resolves when its process has exited. */
   async kill(name: string): Promise<void> {
     this.allowExit(name);
     const child = this.#processes.get(name);
@@ -379,7 +384,8 @@ export class StoreMembers {
       this.#mayExit.delete(name);
       return;
     }
-    // A corrupted member does not exit when its replica halts. It requests approval to repair itself.
+    // A member with corrupted files does not exit after a disk failure, but asks its peers to approve a repair. Kill it
+    // instead of waiting.
     if (this.#damaged.has(name)) await this.kill(name);
     else if (!(await resolvesInTime(this.#options.clock, waitForExit(child)))) {
       this.#faults.push(`${name} kept running after its disk failed`);
@@ -406,7 +412,7 @@ export class StoreMembers {
     for (const name of this.names) {
       const args = [ownProgram, 'wal', 'verify', this.dataOf(name)];
       const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-      // After Ctrl-C, `wal verify` has no exit status.
+      // The exit status is null if Ctrl-C killed `wal verify`, which is not a violation.
       if (status !== 0 && status !== null)
         this.#faults.push(`the files of ${name} are not intact:\n${stdout}${stderr}`);
     }

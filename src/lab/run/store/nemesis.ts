@@ -71,12 +71,16 @@ export class Nemesis {
     return this.#context.isBroken;
   }
 
-  /** Bootstraps the cluster, with an identity fault if any is enabled. Resolves when that fault has ended. */
+  /**
+   * Starts the cluster. If `wipe`, `rollback`, `clone` or `stranger` is enabled, injects one of them during bootstrap
+   * and waits for it to end.
+   */
   async bootstrap(): Promise<void> {
     const possible = identityFaults.filter((fault) => this.#faults.includes(fault));
     if (possible.length === 0) return this.#members.startAll();
     await bootstrapWithFault(this.#context.pick(possible), this.#context, this.#foreignCluster);
-    // Later faults depend on this: a member that has never contacted its peers cannot detect their data loss.
+    // Wait for all members before injecting more faults. A member that has never contacted its peers cannot detect
+    // their data loss.
     await this.#context.untilHealthy(this.#members.names);
   }
 
@@ -85,7 +89,7 @@ export class Nemesis {
     await Promise.all(this.#faults.map((fault) => this.#repeat(fault, limit, compact)));
   }
 
-  /** Resolves when all members, also those of a second cluster, have caught up and vote. */
+  /** Resolves when all members, including those of the foreign cluster, are caught-up voters. */
   async untilHealthy(): Promise<void> {
     await this.#context.untilHealthy(this.#members.names);
     await this.#foreignCluster.untilHealthy();
@@ -96,7 +100,7 @@ export class Nemesis {
     this.#context.stop();
   }
 
-  /** The violations that the faults have observed. Call this when they are over. */
+  /** Returns the violations detected during fault injection. Call this after all faults have ended. */
   async check(): Promise<string[]> {
     return [...(await this.#foreignCluster.check()), ...this.#context.faults];
   }
@@ -106,7 +110,7 @@ export class Nemesis {
     const pause = (): Promise<void> =>
       limit.sleep(nemesisIntervalSeconds * nextInteger(this.#context.random, 500, 1500));
     const span = { pause, isOver: () => limit.leftMs === 0 };
-    // A rollback starts immediately, because its copy needs time to become stale.
+    // The `rollback` fault skips the initial delay, because its copy of a data directory needs time to become stale.
     if (fault !== 'rollback') await pause();
     for (; limit.leftMs > 0; await pause()) await this.#inject(fault, span, compact);
   }
@@ -122,7 +126,8 @@ export class Nemesis {
         return clone(this.#context, span);
       case 'stranger':
         await this.#foreignCluster.crossConnect(span);
-        // The fault `stranger` cuts links, as a partition does. Without this pause, members could hardly rejoin.
+        // Redirecting peer addresses to the foreign cluster acts like a partition. Pause afterwards, to give members
+        // time to rejoin.
         return span.pause();
       case 'thin': {
         const member = (await this.#perhapsLeader()) || this.#context.pick(this.#options.names);

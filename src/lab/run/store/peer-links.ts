@@ -1,6 +1,6 @@
 /**
- * The links between members of a store, as proxies in front of their peer ports. A cut link holds back all data without
- * closing the connection. A slow link delays all data. A thin link limits the bandwidth that its connections share.
+ * TCP proxies in front of the members' peer ports, used to inject network faults. A proxy can hold back all data
+ * without closing the connection (`partition`), delay it (`slow`), or limit its bandwidth (`thin`).
  */
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
@@ -48,7 +48,7 @@ export class PeerLinks {
     return (server.address() as { readonly port: number }).port;
   }
 
-  /** The port at which a member itself listens. */
+  /** Returns a member's real peer port, behind its proxy. */
   portOf(member: string): number {
     return this.#ports.get(member) ?? 0;
   }
@@ -71,7 +71,7 @@ export class PeerLinks {
     this.#slow = slow;
   }
 
-  /** Limits each direction of each link of a member. Null lifts the limit. */
+  /** Limits the bandwidth of all links to and from a member. Null removes the limit. */
   thin(thin: { readonly member: string; readonly bytesPerSecond: number } | null): void {
     this.#thin = thin;
   }
@@ -85,7 +85,7 @@ export class PeerLinks {
     return bandwidth;
   }
 
-  /** Passes data on after the delay of the link, in order. */
+  /** Wraps `pass` so that each chunk is forwarded after the link's current delay, without reordering. */
   #delaying({ from, to }: Pick<Link, 'from' | 'to'>, pass: (chunk: Buffer) => void) {
     let lastMs = 0;
     return (chunk: Buffer): void => {

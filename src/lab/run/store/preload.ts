@@ -5,12 +5,13 @@ import type { DiskLimit } from './disk-limit.ts';
 import { type DiskState, diskReport, setDisk } from './failing-disk.ts';
 import { setClock } from './jumping-clock.ts';
 
-// Node.js buffers early messages only for the first listener, so a listener in a later module would miss them.
+// Handle all fault types in one listener, because Node.js delivers early IPC messages only to the first listener
+// registered.
 process.on('message', (wanted: number | DiskLimit | DiskState) => {
   if (typeof wanted === 'number') return setClock(wanted);
   setDisk(wanted);
   if (wanted === 'works') process.send?.(diskReport());
 });
-// The channel must not keep the member alive, and the member must not outlive the test.
+// The IPC channel must not keep the member alive, and the member must not outlive the test.
 process.channel?.unref();
 process.on('disconnect', () => process.exit(1));

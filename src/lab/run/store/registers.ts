@@ -78,7 +78,7 @@ function operationsOf({ condition, reads, writes, answer }: Call, isPlain = fals
   const isOk = answer.kind === 'ok';
   const found = new Map<string, string | null>();
   if (isOk) for (const [at, key] of reads.entries()) found.set(key, answer.values[at] ?? null);
-  // Without an answer, the writes have happened only if the condition held.
+  // A transaction can have written only if its comparison held, so assume that it did even when there is no response.
   if (condition !== null && (!isOk || answer.succeeded)) found.set(condition.key, condition.value);
   const written = isOk && !answer.succeeded ? [] : writes;
   const changes = written.map(({ key, value }): Operation => {
@@ -97,7 +97,10 @@ export interface Registers {
   readonly checked: CheckResult;
 }
 
-/** Checks linearizability, trying the simplified history first because it gives smaller counterexamples. */
+/**
+ * Checks per-key linearizability. First checks the history with successful cas operations treated as plain writes,
+ * which gives smaller counterexamples.
+ */
 export function checkRegisters(calls: readonly Call[]): Registers {
   const check = (isPlain: boolean): Registers => {
     const events = registerEvents(calls, isPlain);
@@ -107,7 +110,7 @@ export function checkRegisters(calls: readonly Call[]): Registers {
   return plain.checked.verdict === 'invalid' ? plain : check(false);
 }
 
-/** The smallest invalid part of the first invalid key's history. */
+/** Returns a minimized counterexample for the first non-linearizable key, or null if there is none. */
 export function minimalCounterexample({ keys }: CheckResult): CheckResult | null {
   for (const key of keys) {
     if (key.verdict !== 'invalid') continue;

@@ -99,7 +99,7 @@ function conditionsOf(name: string, { injected, startMs }: StoreReport): Conditi
     }));
 }
 
-/** One operation for each call, as its client has seen it. */
+/** Converts each client request into one invocation and one completion event, for the report's statistics. */
 function callEvents(calls: readonly Call[]): ClientEvent[] {
   const events = calls.flatMap((call): ClientEvent[] => {
     const { id, writes, reads, startMs, endMs, answer, drawn } = call;

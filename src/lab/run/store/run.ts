@@ -1,6 +1,6 @@
 /**
- * Tests a store: real processes, clients of its API, and faults. Afterwards, all answers, watches and
- * backups are compared with the history of the store.
+ * Runs the store test: starts real member processes, sends client requests, and injects faults. Afterwards, checks all
+ * responses, watch events and backups against the store's revision history.
  */
 
 import { mkdirSync } from 'node:fs';
@@ -67,7 +67,10 @@ export interface StoreTestResult {
 }
 
 const watcherCount = 4;
-/** Includes long TTLs, because only a long lease can reveal time lost during an election. */
+/**
+ * The range of lease TTLs. It includes long TTLs, because only a long lease reveals whether an election makes it expire
+ * early.
+ */
 const leaseTtlSeconds = { least: 2, most: 12 };
 const maxRenewedSeconds = 8;
 /** The longest time between two new leases, in milliseconds. */
@@ -105,7 +108,7 @@ class StoreTest {
   readonly #hashChecker: HashChecker;
   readonly #expectedWrites: ExpectedWrites;
   readonly #nemesis: Nemesis;
-  /** This promise resolves, and the signal below is aborted, when a violation is detected during the run. */
+  /** `#isBroken` resolves, and `#broken` is aborted, as soon as a violation is detected during the run. */
   readonly #isBroken: Promise<void>;
   readonly #broken: AbortSignal;
   /** Aborted when the test is interrupted or has detected a violation. */
@@ -113,7 +116,7 @@ class StoreTest {
   readonly #startMs: number;
   /** The violations found before the final checks. */
   readonly #faults: string[] = [];
-  /** The client that writes until it succeeds. */
+  /** The client that `#untilWritten` is using, kept here so that `#giveUp` can cancel its retries. */
   #writing: StoreClient<string> | null = null;
 
   constructor(options: StoreTestOptions, members: StoreMembers, directory: RunDirectory) {
@@ -155,7 +158,7 @@ class StoreTest {
     await this.#runWithFaults(load, leases);
     await this.#maintenance.compactLast();
     const last = await this.#awaitRecovery(this.#untilWritten(), 'the store accepts no writes');
-    // The histories of all members are compared, too.
+    // Start a watch on each member, to check that they all have the same event history.
     for (const [at, name] of this.#members.names.entries()) {
       this.#watch(`at ${name}`, [endpoints[at] as string], Math.max(2, compactRevision()));
     }
@@ -175,7 +178,8 @@ class StoreTest {
     await this.#maintenance.compare(this.#over.aborted);
     for (const watcher of this.#watchers) watcher.close();
     const identityViolations = await this.#checkIdentity();
-    // An unfinished fault may have left corrupted files.
+    // Verify the members' files only if all faults have ended, because an unfinished fault may have left corrupted
+    // files.
     if (this.#options.bin === null && this.#unfinished === '') await this.#members.verify();
     return this.#checkResults(load, leases, last ?? 0, identityViolations);
   }
@@ -243,7 +247,7 @@ class StoreTest {
     isOver = true;
   }
 
-  /** All members must be ready, list no alarm, and have the same keys. */
+  /** Waits until all members are ready, report no alarm, and have the same key hash. Records a violation on timeout. */
   async #expectHealthyCluster(): Promise<void> {
     const readiness = this.#members.names.map((name) =>
       this.#expectEventually(
@@ -302,7 +306,7 @@ class StoreTest {
     }
     await this.#awaitRecovery(Promise.all(others), 'a member does not recover');
     if (this.#faults.length > 0 || this.#broken.aborted) this.#nemesis.stop();
-    // The clients keep running during this wait, to observe any lasting effect of the faults.
+    // Keep the clients running while the last leases expire, to observe any lasting effect of the faults.
     if (!over.aborted) await Promise.race([leases.end(), this.#isBroken]);
     leases.close();
     load.stop();

@@ -85,7 +85,8 @@ export async function runShortWatches(
   const until = await ended;
   stopAsking();
   stream.cancel();
-  // The client's member may be down, so the next client connects to another.
+  // The stream failed, possibly because the member is down. Retire the connection, so that the next request tries
+  // another member.
   if (until === null) client.retire();
   if (until === null) return null;
   return requests.map((request, at): Watched => {

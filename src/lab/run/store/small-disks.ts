@@ -1,7 +1,7 @@
 /**
  * The `space` fault: some members have a small disk for the whole test. Clients repeatedly fill it, and then delete
- * keys and compact, as the store's warning advises. Sometimes another program first uses up the remaining space. The
- * majority does not wait for a full member. If that member reports that it cannot catch up, the disks are enlarged.
+ * keys and compact, as the store's warning advises. Sometimes a simulated other program also takes the remaining space.
+ * A member with a full disk can fall behind the majority. If it logs that it cannot catch up, the disks are enlarged.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -32,7 +32,7 @@ export class SmallDisks {
   #sizeBytes: number;
   #keyCount = 0;
 
-  /** Must run before the members start. */
+  /** Gives a random subset of the members a small disk. Must be called before the members start. */
   constructor(context: FaultContext) {
     const { members, random } = context;
     this.#context = context;
@@ -49,7 +49,8 @@ export class SmallDisks {
     const other = isTaken ? ', and another program uses the remaining space' : '';
     const noteEnd = context.recordFault('space', `clients fill ${disks}${other}`, []);
     let isLate = false;
-    // Other faults may slow the clients down so much that their writes would take the rest of the test.
+    // Limit the time spent filling the disks, because other faults may slow the writes so much that they would take the
+    // rest of the test.
     if (!context.isOnly('space')) {
       void pause()
         .then(pause)
@@ -62,11 +63,12 @@ export class SmallDisks {
     this.#limit(isTaken);
     await pause();
     const freeing = this.#free(compact);
-    // After other faults, a member may first need space to catch up.
+    // With other faults enabled, a lagging member may need space to catch up before keys can be deleted. Wait only a
+    // limited time before returning the other program's space.
     await (context.isOnly('space') ? freeing : Promise.race([freeing, pause()]));
     this.#limit(false);
     await freeing;
-    // The majority must recover without more space.
+    // The cluster must accept writes again before any disk is enlarged.
     const anyTakesWrites = () => context.acceptsWrites(context.pick(context.members.names));
     await until(context.clock, anyTakesWrites, context.isStopped);
     let enlarged = '';
@@ -92,7 +94,10 @@ export class SmallDisks {
     return last?.includes('"level":"warn"') ?? false;
   }
 
-  /** @param isTaken whether another program uses all currently free space */
+  /**
+   * Applies the size limit to the small disks. With `isTaken`, a simulated other program occupies all space that is
+   * currently free.
+   */
   #limit(isTaken: boolean): void {
     const { members } = this.#context;
     const sizeBytes = this.#sizeBytes;
@@ -134,7 +139,8 @@ export class SmallDisks {
     const attempt = async (): Promise<boolean> => {
       const endpoint = context.pick(context.members.endpoints);
       revision ??= await deletePrefix(endpoint, ballastPrefix).catch(async (error) => {
-        // A deletion that has timed out may have used the space, so follow the error's advice.
+        // An earlier deletion that timed out may have used up the remaining space. Compact, as the error message
+        // advises, and retry.
         if (String(error).includes('Compact the history'))
           await revisionOf(endpoint).then(compact, () => {});
         return null;

@@ -1,4 +1,4 @@
-/** The fault `thin`: a member's links have little bandwidth, and a client writes about as much as they carry. */
+/** The `thin` fault: limits the bandwidth of one member's peer links, while a client writes at roughly that rate. */
 
 import { nextInteger } from '../../../raft/index.ts';
 import { putRequest, type RequestOp, requestOp, txnRequest } from '../../../store/api/kv.ts';
@@ -10,13 +10,19 @@ import { sendDrawn } from './transactions.ts';
 
 const megabits = [0.5, 1, 2, 4, 8];
 
-/** The load, as a share of the bandwidth. Above 1, the member falls behind and needs a snapshot. */
+/**
+ * The possible write rates, as multiples of the link's bandwidth. Above 1, the member falls behind and needs a
+ * snapshot.
+ */
 const loads = [0.5, 1, 2];
 
 /** The largest request, in bytes. */
 const maxBytes = 1_000_000;
 
-/** The share of a request that is stored. The test keeps all values in its memory, several times. */
+/**
+ * The fraction of a large request's bytes that is actually stored. It is small because the test keeps several copies of
+ * every stored value in memory.
+ */
 const storedShare = 1 / 32;
 
 const keyCount = 8;
@@ -47,7 +53,7 @@ export async function thinLinks(
   noteEnd();
 }
 
-/** The branch `failure` never runs. It only makes the entry of the log large. */
+/** Sends a transaction of about `bytes` bytes. Its `failure` branch never runs, and only pads the Raft log entry. */
 function writeLarge({ random }: FaultContext, channel: Channel, bytes: number): Promise<unknown> {
   const key = `large/${nextInteger(random, 0, keyCount)}`;
   const put = (share: number): RequestOp[] => {

@@ -44,7 +44,7 @@ export async function sendDrawn(channel: Channel, request: TxnRequest): Promise<
   }, failure);
 }
 
-/** A single put needs no transaction. */
+/** Whether a request is a single unconditional put, which is sent with the Put RPC instead of Txn. */
 const isOnePut = ({ condition, reads, writes }: Transaction): boolean =>
   condition === null && reads.length === 0 && writes.length === 1;
 

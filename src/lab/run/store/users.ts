@@ -4,7 +4,7 @@ import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
 import { changeUser } from './gateway.ts';
 import type { TimeLimit } from './time-limit.ts';
 
-/** The longest time between two changes, in milliseconds. */
+/** The maximum time between two user additions or deletions, in milliseconds. */
 const maxPauseMs = 2000;
 
 export class UserTest {
@@ -38,7 +38,7 @@ export class UserTest {
     if (exists !== null) this.#users.set(name, exists);
   }
 
-  /** @param found the users that a member knows */
+  /** Compares the user names found on a member with the expected ones. Returns one message per difference. */
   check(member: string, found: readonly string[]): string[] {
     return [...this.#users].flatMap(([name, exists]) => {
       if (found.includes(name) === exists) return [];

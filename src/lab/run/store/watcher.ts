@@ -59,7 +59,7 @@ export class Watcher {
         digestIfBallast(key, event.value ?? null),
         digestIfBallast(key, event.before ?? null),
       ];
-      // The state before the compacted revision is no longer known.
+      // An event at the compacted revision may lack its previous value, because that value has been compacted away.
       const isKnown = event.before !== undefined || revision > compactRevision();
       const isOld = isRepeated(seen, key, revision);
       seen.push({ key, value, revision, ...(isKnown && { before }) });

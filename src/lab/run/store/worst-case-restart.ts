@@ -9,11 +9,15 @@ import type { FaultContext } from './fault-context.ts';
 /** The maximum number of write attempts, which other faults may cause to fail. */
 const maxWrites = 4;
 
-/** The caller must hold the locks of all members. */
+/**
+ * Restarts a member with only lagging peers running. The caller must hold all member locks, to keep other faults away.
+ */
 export class WorstCaseRestart {
   readonly #context: FaultContext;
   readonly #name: string;
-  /** The members that lack the write, and those that have it. */
+  /**
+   * The other members, split into those that miss the test write (`#behind`) and those that store it (`#witnesses`).
+   */
   readonly #behind: readonly string[];
   readonly #witnesses: readonly string[];
 
@@ -29,7 +33,7 @@ export class WorstCaseRestart {
     return `, with ${this.#behind.join(', ')} behind and ${this.#witnesses.join(', ')} down`;
   }
 
-  /** Performs the write, and then leaves only the lagging members running. */
+  /** Writes a key while a minority is down, then stops all members that have the key and restarts the minority. */
   async begin(): Promise<void> {
     const { members, expectedWrites: ledger } = this.#context;
     await Promise.all(this.#behind.map((other) => members.kill(other)));
@@ -38,7 +42,7 @@ export class WorstCaseRestart {
     for (const other of this.#behind) members.restart(other);
   }
 
-  /** Restarts the members that have the write. */
+  /** Restarts the other members that stored the key written by `begin`. */
   end(): void {
     for (const other of this.#witnesses) this.#context.members.restart(other);
   }

@@ -1,6 +1,4 @@
-/**
- * The anomalies of logs, following Maelstrom's kafka workload and Jepsen's `jepsen.tests.kafka`.
- */
+/** The anomalies of Kafka-style logs, as defined by Maelstrom's kafka workload and Jepsen's `jepsen.tests.kafka`. */
 
 /** The anomaly names in reporting order, most severe first. */
 export const kafkaAnomalyNames = [

@@ -13,7 +13,11 @@ import type { KafkaFindings } from './anomaly.ts';
 import type { KeyLog } from './log.ts';
 import { endOf, type KafkaOperation, type Poll } from './operation.ts';
 
-/** @returns the number of acknowledged messages that were never polled, excluding lost writes */
+/**
+ * Checks one key's log for conflicting offsets, duplicates and lost messages.
+ *
+ * @returns the number of acknowledged messages that were never polled, excluding lost writes
+ */
 export function checkLog(
   operations: readonly KafkaOperation[],
   log: KeyLog,

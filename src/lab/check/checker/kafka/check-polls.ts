@@ -1,12 +1,12 @@
 /**
  * Checks single polls: the messages must begin at the requested offset, increase, and have no gaps.
  *
- * An offset has a message if any client ever saw one there. Logs only grow at their ends, so a poll that shows a higher
- * offset could have shown this one.
+ * An offset is known to hold a message if any client ever saw one there. Logs are append-only, so a poll that returns a
+ * higher offset must not skip that message.
  *
- * As in Maelstrom, the start of a poll is checked only if its client continues after the last offset that it saw. A
- * newly assigned client may get later messages at once, such as those after the committed offset. Linearizable logs
- * return everything that is requested.
+ * As in Maelstrom, a poll's first offset is checked only if the client continues right after the last offset that it
+ * received. A client that was just assigned a key may be given later messages, such as those after the committed
+ * offset. For linearizable logs, the first offset is always checked.
  */
 
 import type { KafkaFindings } from './anomaly.ts';
@@ -14,9 +14,9 @@ import type { KeyLog } from './log.ts';
 import type { KafkaOperation, Placed } from './operation.ts';
 
 export interface PollRules {
-  /** A poll begins at the offset asked for, even if its client did not continue from there. */
+  /** Whether every poll must start at the requested offset, even if it does not continue the client's previous poll. */
   readonly linearizable: boolean;
-  /** Offsets of a log have no gaps. */
+  /** Whether a log's offsets must be consecutive. */
   readonly contiguous: boolean;
 }
 

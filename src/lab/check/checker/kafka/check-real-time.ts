@@ -1,8 +1,8 @@
 /**
- * Checks pairs of operations of which one ended before the other began.
+ * Checks that Kafka workload operations respect real-time order.
  *
- * Sends of one client to a key get increasing offsets. As in Maelstrom, a client that asks for the committed offsets of
- * other keys has been assigned those, and forgets its former positions.
+ * One client's sends to a key must receive increasing offsets. As in Maelstrom, listing committed offsets counts as
+ * reassigning the client to the listed keys, which resets this check for all other keys.
  *
  * Linearizable logs must also satisfy these rules:
  *
@@ -32,7 +32,7 @@ class HighestOffsets {
     if (offset > (this.#known.get(key)?.offset ?? -1)) this.#known.set(key, { offset, operation });
   }
 
-  /** Forgets all other keys. */
+  /** Removes the recorded offsets of all keys except `keys`. */
   keep(keys: readonly string[]): void {
     for (const key of this.#known.keys()) if (!keys.includes(key)) this.#known.delete(key);
   }
@@ -191,7 +191,7 @@ function checkRecency(
 
 /** Checks that each listed committed offset belongs to a commit that had been invoked. */
 function checkCommitted(operations: readonly KafkaOperation[], findings: KafkaFindings): void {
-  /** By key and offset, the rank at which a commit of it first began. */
+  /** For each key and offset, the history position at which a client first tried to commit that offset. */
   const begun = new Map<string, Map<number, number>>();
   for (const operation of operations) {
     if (operation.f !== 'commit' || operation.outcome === 'fail') continue;

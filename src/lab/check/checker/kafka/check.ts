@@ -17,11 +17,11 @@ import { checkRealTime } from './check-real-time.ts';
 import { logsOf } from './log.ts';
 import type { KafkaOperation } from './operation.ts';
 
-/** Requirements beyond those of Maelstrom. */
+/** Optional rules that are stricter than Maelstrom's kafka checker. */
 export interface KafkaRules {
   /** Every operation, including reads of committed offsets, must see all operations that completed before it began. */
   readonly linearizable?: boolean;
-  /** Offsets of each key are 0, 1, 2 and so on. Maelstrom lets them be sparse. */
+  /** Whether each key's offsets must be 0, 1, 2 and so on. Maelstrom allows gaps. */
   readonly contiguous?: boolean;
 }
 
@@ -44,7 +44,11 @@ export interface KafkaResult {
   };
 }
 
-/** @throws MalformedHistory when a message is sent to a key twice */
+/**
+ * Checks a Kafka workload history for lost, duplicated and reordered messages.
+ *
+ * @throws MalformedHistory when a message is sent to a key twice
+ */
 export function checkKafka(
   operations: readonly KafkaOperation[],
   rules: KafkaRules = {},

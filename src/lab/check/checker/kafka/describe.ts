@@ -1,4 +1,4 @@
-/** Describes a verdict on logs as text for a terminal. */
+/** Formats the result of a Kafka workload check for a terminal. */
 
 import { type KafkaAnomaly, type KafkaAnomalyName, kafkaMeaningOf } from './anomaly.ts';
 import type { KafkaResult } from './check.ts';

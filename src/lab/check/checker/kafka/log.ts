@@ -1,4 +1,4 @@
-/** The combined knowledge of all clients about the log of one key. */
+/** Reconstructs one key's log from everything that the clients observed. */
 
 import { firstAbove } from '../../../ground/collections.ts';
 import { MalformedHistory } from '../history.ts';
@@ -12,7 +12,7 @@ interface Sighting {
 
 export class KeyLog {
   readonly key: string;
-  /** Position of the send of each message. */
+  /** Maps each message to the index of the operation that sent it. */
   readonly senders: Map<string, number> = new Map();
   /** The messages that were seen at each offset, by acknowledgements and polls. */
   readonly #byOffset = new Map<number, Sighting[]>();
@@ -61,7 +61,7 @@ export class KeyLog {
     );
   }
 
-  /** The first observation of each offset. */
+  /** Returns the first message observed at `offset`, and the operation that observed it. */
   sightingAt(offset: number): Sighting | undefined {
     return this.#byOffset.get(offset)?.[0];
   }
@@ -85,7 +85,7 @@ export class KeyLog {
 }
 
 /**
- * The logs of all keys.
+ * Reconstructs each key's log from the sends and polls in a history.
  *
  * @throws MalformedHistory when a message is sent to a key twice, which would make polls ambiguous
  */

@@ -1,4 +1,4 @@
-/** Operations of clients on logs: sending, polling, and committing messages. */
+/** The client operations of the Kafka workload: sending and polling messages, and committing and listing offsets. */
 
 import type { Moment } from '../history.ts';
 
@@ -56,10 +56,10 @@ export interface List extends OperationBase {
   readonly offsets: Offsets;
 }
 
-/** One operation on logs. */
+/** A client operation in the Kafka workload. */
 export type KafkaOperation = Send | Poll | Commit | List;
 
-/** The rank by which an operation has definitely taken effect, or Infinity if there is none. */
+/** Returns the history position at which a successful operation completed, or Infinity for any other outcome. */
 export function endOf({ outcome, completed }: KafkaOperation): number {
   return outcome === 'ok'
     ? (completed?.rank ?? Number.POSITIVE_INFINITY)

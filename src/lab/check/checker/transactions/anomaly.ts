@@ -28,7 +28,7 @@ export interface CycleAnomaly extends AnomalyBase {
   readonly isShortest: boolean;
 }
 
-/** The order of two writes to a key, decided because the other order would close this cycle. */
+/** An inferred order of two writes to a key, with the dependency cycle that the opposite order would create. */
 export interface DecidedOrder {
   readonly key: string;
   readonly before: string;
@@ -37,7 +37,7 @@ export interface DecidedOrder {
   readonly steps: readonly CycleStep[];
 }
 
-/** Each version of a key must come before the next, and the last before the first. */
+/** A cycle in one key's version order: each version must precede the next, and the last must precede the first. */
 export interface VersionCycle extends AnomalyBase {
   readonly kind: 'versions';
   readonly key: string;
@@ -60,7 +60,7 @@ export interface VersionStep {
 /** The number of examples kept per anomaly type. A few are enough to show whether they follow a pattern. */
 const maxExamplesPerType = 3;
 
-/** Anomalies by name: the first few of each are kept, all are counted. */
+/** Collects anomalies. Counts all of them by type, and keeps the first few of each type as examples. */
 export class Findings {
   #kept: Anomaly[] = [];
   readonly #counts = new Map<AnomalyName, number>();
@@ -78,7 +78,10 @@ export class Findings {
     if (this.#count(anomaly.name)) this.#kept.push(anomaly);
   }
 
-  /** @param problem called only when the anomaly is among those that are kept */
+  /**
+   * Records an anomaly that is not a cycle. `problem` builds its description, and is called only if it is kept as an
+   * example.
+   */
   addPlain(name: AnomalyName, transactions: readonly number[], problem: () => string): void {
     if (!this.#count(name)) return;
     this.#kept.push({ kind: 'plain', name, transactions, problem: problem() });

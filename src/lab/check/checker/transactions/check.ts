@@ -1,4 +1,4 @@
-/** The verdict on a history of transactions. */
+/** Checks a transaction history against consistency models. */
 
 import { type Anomaly, Findings } from './anomaly.ts';
 import { componentsOf, largestComponent } from './components.ts';
@@ -43,7 +43,9 @@ export interface TransactionsResult {
     readonly ok: number;
     readonly fail: number;
     readonly info: number;
-    /** The number of transactions that ended info, and had a write that was read. */
+    /**
+     * The number of indeterminate (`info`) transactions known to have committed, because one of their writes was read.
+     */
     readonly infoSeen: number;
     readonly dependencies: number;
     /** The number of transactions in the largest strongly connected component. */
@@ -78,14 +80,14 @@ export function checkRwRegister(
 ): TransactionsResult {
   const findings = new Findings();
   const history = new RegisterHistory(transactions, findings, {
-    // Several models must all hold.
+    // All requested models must hold, so assume serializability if any one of them requires it.
     serializable: models.some((it) => ruledOutBy(it).has('cyclic-versions-serial')),
     realTime: models.includes('strict-serializable'),
   });
   return checkTransactions('rw-register', transactions, history, findings, models);
 }
 
-/** The common part of both kinds of histories. */
+/** The interface shared by list-append and read-write register histories. */
 interface History {
   readonly committed: readonly number[];
   /** Writes whose order no read reveals. */
@@ -147,7 +149,10 @@ function checkTransactions(
   };
 }
 
-/** Returns the orders that need a graph. Every graph has the data dependencies, so `none` is only a fallback. */
+/**
+ * Returns the transaction orders (process, real-time) for which to build a dependency graph. Every graph includes the
+ * data dependencies, so a data-only graph (`none`) is built only if no other is needed.
+ */
 function ordersOf(rules: readonly CycleRule[]): readonly TransactionOrder[] {
   const orders = new Set(rules.map(({ order }) => order));
   orders.delete('none');
@@ -169,8 +174,8 @@ function graphOf(
 }
 
 /**
- * Drops version cycles that depend on the transaction order if the same models forbid a transaction cycle that was also
- * found, because that cycle explains the problem better.
+ * Drops the `cyclic-versions-serial` and `cyclic-versions-realtime` anomalies if a transaction cycle already violates
+ * the same models. The transaction cycle explains the problem better.
  */
 function dropRepetition(findings: Findings): void {
   const hasAny = (orders: readonly TransactionOrder[]): boolean =>

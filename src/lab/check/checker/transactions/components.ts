@@ -21,7 +21,7 @@ export function componentsOf(
   const components = new Int32Array(nodeCount).fill(noComponent);
   /** The 1-based discovery index of each node; 0 if unvisited. */
   const order = new Int32Array(nodeCount);
-  /** The earliest node that is known to be in the same component. */
+  /** Tarjan's low-link value: for each node, the lowest discovery index known to be in the same component. */
   const low = new Int32Array(nodeCount);
   const isOpen = new Uint8Array(nodeCount);
   const nextEdge = start.slice();

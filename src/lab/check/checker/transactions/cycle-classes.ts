@@ -14,11 +14,14 @@ export type TransactionOrder = 'none' | 'process' | 'realtime';
 
 export interface CycleClass {
   readonly name: AnomalyName;
-  /** Selects the edges at which a search starts: a rare kind that every cycle of this class contains. */
+  /**
+   * Whether the cycle search should start at an edge with this label. Selects a rare edge kind that every cycle of this
+   * class contains.
+   */
   readonly begins: (edgeLabel: number) => boolean;
-  /** Edges that such a cycle may have. */
+  /** Whether a cycle of this class may contain an edge with this label. */
   readonly allows: (edgeLabel: number) => boolean;
-  /** Whether a cycle whose labels combine to this is one of the class. */
+  /** Whether a cycle belongs to this class, given its combined edge labels. */
   readonly accepts: (sum: number) => boolean;
   /** The maximum number of rw edges; 2 means unlimited. */
   readonly rwMax: number;
@@ -36,7 +39,9 @@ const hasRw = (it: number): boolean => rwCountOf(it) > 0;
 
 type Shape = Pick<CycleClass, 'begins' | 'allows' | 'rwMax'> & { readonly isNonadjacent?: true };
 
-/** Worst first: a model that rules out one of them rules out those before it, too. */
+/**
+ * The basic cycle classes, most severe first. A model that forbids one class also forbids all classes listed before it.
+ */
 const shapes = {
   G0: { begins: any, allows: isWriteOrder, rwMax: 0 },
   G1c: { begins: hasWr, allows: hasNoRw, rwMax: 0 },
@@ -50,8 +55,8 @@ type ShapeName = keyof typeof shapes;
 const suffixes = { none: '', process: '-process', realtime: '-realtime' } as const;
 
 /**
- * Returns the cycle classes that an order adds, most severe first. For `none`, these have only data dependencies.
- * Otherwise at least one edge depends on the order.
+ * Returns the cycle classes that contain at least one edge of the given order (process or real-time), most severe
+ * first. For `none`, returns the classes with only data dependencies.
  */
 export function cyclesWith(order: TransactionOrder): readonly CycleClass[] {
   const isOrdered = order !== 'none';
@@ -73,11 +78,15 @@ export function cyclesWith(order: TransactionOrder): readonly CycleClass[] {
 /** A summary of the cycles that a model rules out. */
 export interface CycleRule {
   readonly order: TransactionOrder;
-  /** The number of forbidden classes, as a prefix of `cyclesWith(order)`. */
+  /** The model forbids the first `level` cycle classes in `cyclesWith(order)`. */
   readonly level: number;
 }
 
-/** @param ruledOut the anomalies that the model forbids */
+/**
+ * Returns the dependency cycles that a consistency model forbids.
+ *
+ * @param ruledOut the anomalies that the model forbids
+ */
 export function cycleRuleOf(ruledOut: ReadonlySet<AnomalyName>): CycleRule {
   const orders = ['realtime', 'process'] as const;
   const order = orders.find((it) => ruledOut.has(`G0${suffixes[it]}`)) ?? 'none';

@@ -1,10 +1,9 @@
 /**
- * Finds a shortest cycle of a class, by breadth-first search from each candidate start edge within a strongly connected
- * component.
+ * Finds a shortest dependency cycle of a given class (G0, G1c and so on), by breadth-first search from each candidate
+ * start edge within a strongly connected component.
  *
- * A search state is a node with a summary of the path to it: the labels combined, and whether the last edge forbids or
- * shortens the next. Of several edges of real time in a row only the first is counted, because together they are one:
- * if A ended before B began, and B ended before C began, then A ended before C began.
+ * A search state is a node plus a summary of the path to it: the combined edge labels, and the kind of the last edge.
+ * Consecutive real-time edges count as one edge, because real-time order is transitive.
  */
 
 import { componentsOf, noComponent } from './components.ts';
@@ -16,7 +15,7 @@ export interface Cycle {
   readonly nodes: readonly number[];
   /** Indexes into the graph's edge arrays. Undefined represents a chain of real-time edges. */
   readonly edges: readonly (number | undefined)[];
-  /** All labels combined. */
+  /** The combined labels of all edges in the cycle. */
   readonly sum: number;
 }
 
@@ -26,10 +25,16 @@ export interface CycleSearchResult {
   readonly isExhaustive: boolean;
 }
 
-/** The maximum number of edges followed per class. The search then returns its best result so far. */
+/**
+ * The maximum number of edges to follow per cycle class. At this limit, the search returns the shortest cycle found so
+ * far.
+ */
 const maxSteps = 5_000_000;
 
-/** Search states per node: 3 rw counts × whether the path uses real time × whether its last edge is special. */
+/**
+ * Search states per node: 3 rw counts (0, 1, more) × whether the path uses real-time order × whether its last edge is a
+ * real-time edge (or, for G-nonadjacent, an rw edge).
+ */
 const statesPerNode = 12;
 
 /** The properties of a path that determine whether it can close a cycle of the wanted class. */
@@ -61,7 +66,7 @@ export class CycleSearch<Reason> {
   readonly #scratch: Scratch;
   /** The node from which each edge leads. */
   readonly #from: Int32Array;
-  /** `end(a) < begin(b)`: a had ended before b began. */
+  /** Whether transaction `a` completed before transaction `b` began. */
   readonly #isBefore: (a: number, b: number) => boolean;
 
   constructor(graph: Graph<Reason>, isBefore: (a: number, b: number) => boolean) {
@@ -204,8 +209,9 @@ export class CycleSearch<Reason> {
   }
 
   /**
-   * Reconstructs the cycle that ends in a state. Returns undefined if it visits a node twice. It then contains a
-   * subcycle of a more severe class, since a shorter one of the same class would have been found first.
+   * Reconstructs the cycle that ends in search state `last`. Returns undefined if the path visits a node twice. Such a
+   * path contains a shorter cycle of a more severe class, since a shorter cycle of the same class would have been found
+   * first.
    */
   #cycleOf(last: number, first: number): Cycle | undefined {
     const { parents, viaEdge } = this.#scratch;

@@ -1,4 +1,6 @@
-/** Finds the cycles of a history, and those that exist for every possible order of its writes. */
+/**
+ * Finds dependency cycles in a transaction history, including cases where every possible write order produces a cycle.
+ */
 
 import type { CycleAnomaly, DecidedOrder, Findings } from './anomaly.ts';
 import { componentsOf, noComponent } from './components.ts';
@@ -24,7 +26,10 @@ export interface OrderedGraph {
 
 type IsBefore = (a: number, b: number) => boolean;
 
-/** Whether one transaction comes before another by the order alone. */
+/**
+ * Returns a function that tests whether one transaction precedes another in process or real-time order, ignoring data
+ * dependencies.
+ */
 function isBeforeIn({ transactions, order }: Omit<OrderedGraph, 'graph'>): IsBefore {
   return (a, b) => {
     const earlier = transactions[a];
@@ -35,13 +40,17 @@ function isBeforeIn({ transactions, order }: Omit<OrderedGraph, 'graph'>): IsBef
   };
 }
 
-/** Adds a shortest cycle of each class that has one; false when a search was ended early. */
+/**
+ * Adds a shortest dependency cycle of each class to `findings`. Returns false if a search hit its limit without a
+ * result.
+ */
 export function findCycles(ordered: OrderedGraph, findings: Findings): boolean {
   const { graph, order } = ordered;
   const components = componentsOf(graph, () => true);
   if (components.every((it) => it === noComponent)) return true;
   const search = new CycleSearch(graph, isBeforeIn(ordered));
-  // Skip the data-only classes that were already found in the graph for another order.
+  // The process-order and real-time graphs share their data dependencies, so skip cycle classes already found in the
+  // other graph.
   const known = new Set(findings.counts.keys());
   let isComplete = true;
   let foundSome = cyclesWith('none').some(({ name }) => known.has(name));
@@ -61,7 +70,7 @@ export function findCycles(ordered: OrderedGraph, findings: Findings): boolean {
     else if (!isExhaustive) isComplete = false;
   }
   if (foundSome) return isComplete;
-  // There is a cycle, but no class search found it. Find any cycle, and classify it.
+  // The graph has a cycle, but none of the searches for a specific class found one. Find any cycle, and classify it.
   const isData = (it: number): boolean => !hasRealTime(it);
   const dataComponents = componentsOf(graph, isData);
   const inData = dataComponents.findIndex((it) => it !== noComponent);

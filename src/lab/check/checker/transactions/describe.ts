@@ -1,4 +1,4 @@
-/** Describes a verdict on transactions as text for a terminal. */
+/** Formats the result of a transaction check for a terminal. */
 
 import type { Anomaly, CycleAnomaly, VersionCycle, VersionStep } from './anomaly.ts';
 import type { FoundAnomaly, TransactionsResult } from './check.ts';
@@ -13,7 +13,7 @@ const maxAnomalies = 6;
 /** How many transactions of one anomaly are shown. */
 const maxTransactions = 12;
 
-/** How many steps of a transaction are shown. */
+/** The maximum number of reads and writes printed per transaction. */
 const maxOperations = 12;
 
 /** Formats a verdict and its explanation. The line count is bounded, and there is no trailing newline. */
@@ -90,7 +90,7 @@ export function describeAnomaly(
   return [heading, rules, ...listed, ...reasonsOf(result.kind, anomaly, names)].join('\n');
 }
 
-/** `repeatable-read, snapshot-isolation, and all stronger`. */
+/** Lists the models that forbid an anomaly, for example `repeatable-read, snapshot-isolation, and all stronger`. */
 function describeForbiddingModels(name: AnomalyName): string {
   const weakest = weakestWithout(name);
   return `${weakest.join(', ')}${weakest.length < modelsWithout(name).length ? ', and all stronger' : ''}`;
@@ -229,7 +229,7 @@ function versionReasons({ key, steps }: VersionCycle, names: Names): readonly st
   return [`  The versions of key ${key} form a cycle:`].concat(steps.map(line));
 }
 
-/** `read 5 [1 2], append 6 1   process 3, lines 12–14, 1.234–1.250 s`. */
+/** Formats a transaction, for example `read 5 [1 2], append 6 1   process 3, lines 12–14, 1.234–1.250 s`. */
 function showTransaction(kind: Kind, transaction: AnyTransaction): string {
   const { process, outcome, operations, invoked, completed } = transaction;
   const shown = operations.slice(0, maxOperations).map((it) => showOperation(kind, it));

@@ -8,8 +8,8 @@
  * - rw: a transaction read a version, and another wrote a later one, which it thus did not see;
  * - rt: a transaction had ended before another began.
  *
- * An edge's label records its contribution to a cycle's class. Most edges have a single kind. An edge with an inferred
- * version order also carries the labels of the dependencies that the inference used.
+ * Each edge has a bit-field label, and a cycle's labels together determine its anomaly class. Most edges have a single
+ * kind. An edge based on an inferred version order also carries the labels of the dependencies that the inference used.
  */
 
 /** The two lowest bits of a label count rw edges, saturating at two. */

@@ -35,8 +35,9 @@ interface KeyReads {
 }
 
 /**
- * The maximum number of unobserved appends linked to one read; the earliest acknowledged are used. Workloads append
- * only a few values per key. Without a limit, a store whose reads are always empty would need reads × appends edges.
+ * The maximum number of never-read appends that get a dependency edge from one read; the earliest acknowledged are
+ * used. Workloads append only a few values per key. Without this limit, a store whose reads are always empty would need
+ * an edge for every combination of a read and an append.
  */
 const maxUnseen = 16;
 
@@ -45,7 +46,9 @@ export class ListHistory {
   readonly #findings: Findings;
   readonly #writers: Writers;
   readonly #keys = new Map<string, KeyReads>();
-  /** The transactions that ended info, and had an append that was seen. */
+  /**
+   * The transactions with an append that was read. This proves that an indeterminate (`info`) transaction committed.
+   */
   readonly #seen = new Set<number>();
   /** For each key, the committed appends that its longest read lacks, in completion order. */
   readonly #unseen: ReadonlyMap<string, readonly Unseen[]>;
@@ -68,7 +71,7 @@ export class ListHistory {
     this.#unseen = this.#unseenAppends();
   }
 
-  /** Positions of the transactions that surely took effect. */
+  /** The indexes of the transactions that are known to have committed. */
   get committed(): readonly number[] {
     return [...this.#transactions.keys()].filter((it) => this.#hasHappened(it));
   }
@@ -106,7 +109,10 @@ export class ListHistory {
     }
   }
 
-  /** Checks that all reads of a key fit one order, and that no append builds on a failed one. */
+  /**
+   * Checks that every read of a key is a prefix of the longest read, and that no append follows an aborted append in
+   * the list.
+   */
   #checkOrder({ key, reads, longest }: KeyReads): void {
     for (const { reader, elements } of reads) {
       if (isPrefix(elements, longest.elements)) continue;
@@ -139,7 +145,7 @@ export class ListHistory {
     }
   }
 
-  /** Lost updates: transactions that read the same list of a key before they appended to it. */
+  /** Finds lost updates: several transactions read the same version of a list and then appended to it. */
   #checkLostUpdates(): void {
     const updates = new Map<string, Map<number, number[]>>();
     for (const [transaction, { outcome, operations }] of this.#transactions.entries()) {
@@ -217,7 +223,7 @@ export class ListHistory {
       const transaction = writers?.get(element)?.transaction;
       return transaction !== undefined && this.#hasHappened(transaction) ? transaction : undefined;
     });
-    /** The last position before this one whose transaction happened; -1 for none. */
+    /** Returns the index of the last committed element among the first `length` list elements, or -1. */
     const previous = (length: number): number => {
       let it = length - 1;
       while (it >= 0 && writer[it] === undefined) it--;

@@ -15,7 +15,7 @@ import type { ListTransaction } from './transaction.ts';
 import { showList, showText } from './values.ts';
 import type { Writers } from './writers.ts';
 
-/** @param transaction position of the transaction, which ended ok */
+/** Checks the list reads of one successful transaction. `transaction` is its index in `transactions`. */
 export function checkListReads(
   transactions: readonly ListTransaction[],
   transaction: number,
@@ -30,7 +30,7 @@ export function checkListReads(
   }
 }
 
-/** A transaction's own knowledge of a key: the whole list, or its end. */
+/** What a transaction's earlier operations imply about a list: its full contents, or only a suffix. */
 interface Known {
   readonly isWhole: boolean;
   readonly elements: readonly string[];

@@ -109,7 +109,7 @@ export const modelNames = [
 export type ModelName = (typeof modelNames)[number];
 
 interface Model {
-  /** This model also rules out every anomaly that these models rule out. */
+  /** The weaker models that this model implies. It forbids every anomaly that they forbid. */
   readonly implies: readonly ModelName[];
   readonly rulesOut: readonly AnomalyName[];
 }
@@ -205,7 +205,7 @@ const aliases: ReadonlyMap<string, ModelName> = new Map([
   ['strong-PL-2', 'strong-read-committed'],
 ]);
 
-/** All names that `modelNamed` knows. */
+/** All consistency model names and aliases that `modelNamed` accepts. */
 export const allModelNames: readonly string[] = [...modelNames, ...aliases.keys()];
 
 /** Looks up a model by name or alias. Returns undefined for an unknown name. */

@@ -12,7 +12,7 @@ import { type Graph, hasRealTime, hasWr, rwCountOf } from './graph.ts';
 /** The edges that a path may use, derived from the forbidden cycle classes (`CycleRule.level`). */
 export interface PathRule {
   readonly allows: (edgeLabel: number) => boolean;
-  /** `one`: with one rw edge at most; `apart`: no two of them in a row. */
+  /** The rw edges allowed on a path: `none`, at most `one`, no two in a row (`apart`), or `any`. */
   readonly rw: 'none' | 'one' | 'apart' | 'any';
 }
 
@@ -36,7 +36,7 @@ export class Reachability {
   /** The (node, layer) pairs in topological order, and the inverse mapping. */
   readonly #order: Int32Array;
   readonly #position: Int32Array;
-  /** For each pair, the sources that reach it: one bit each. */
+  /** For each (node, layer) pair, a bitset of the source nodes that reach it. */
   readonly #sources: Uint32Array;
   #touched: number[] = [];
   /** How many edges were followed. */
@@ -54,7 +54,10 @@ export class Reachability {
     this.isCyclic = !this.#sort();
   }
 
-  /** Propagates reachability from up to `maxSources` nodes, as far as the last of `ends`. */
+  /**
+   * Computes which of the `from` nodes (at most `maxSources`) reach each of the `ends` nodes. `sourcesOf` returns the
+   * result.
+   */
   follow(from: readonly number[], isAfterRw: boolean, ends: readonly number[]): void {
     for (const it of this.#touched) this.#sources[it] = 0;
     this.#touched = [];
@@ -79,13 +82,13 @@ export class Reachability {
     }
   }
 
-  /** Returns the bitset of the sources of the last `follow` that reach `node`. */
+  /** Returns a bitset of the source nodes that reach `node`, as computed by the last `follow` call. */
   sourcesOf(node: number): number {
     const { nodeCount } = this.#graph;
     return (this.#sources[node] ?? 0) | (this.#sources[node + nodeCount] ?? 0);
   }
 
-  /** Like `sourcesOf`, but only for paths that a further rw edge may close. */
+  /** Like `sourcesOf`, but counts only paths that one more rw edge could turn into a forbidden cycle. */
   sourcesBeforeRw(node: number): number {
     const isSecond = this.#pathRule.rw === 'one';
     return this.#sources[isSecond ? node + this.#graph.nodeCount : node] ?? 0;
@@ -108,7 +111,10 @@ export class Reachability {
     }
   }
 
-  /** Returns the pair that an edge leads to, or a negative number if the edge is not allowed from `pair`. */
+  /**
+   * Returns the (node, layer) pair that `edge` leads to from `pair`, or a negative number if the path rule forbids the
+   * edge.
+   */
   #next(pair: number, edge: number): number {
     const { nodeCount, to, labels } = this.#graph;
     const edgeLabel = labels[edge] ?? 0;
@@ -139,7 +145,7 @@ export class Reachability {
     };
     const isVisited = new Uint8Array(size);
     for (let root = size - 1; root >= 0; root--) {
-      // Layers of a node lie next to each other in the order, too.
+      // Visit all layers of a node consecutively, so that they end up close together in the topological order.
       const layers = size / nodeCount;
       const first = Math.floor(root / layers) + (root % layers) * nodeCount;
       if (isVisited[first] === 1) continue;

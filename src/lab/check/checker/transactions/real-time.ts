@@ -1,17 +1,16 @@
 /**
- * The order of transactions in real time: which ended before which began.
+ * Computes the real-time order of transactions: A precedes B if A completed before B began.
  *
- * The number of all pairs would be quadratic, so only the transitive reduction is kept. A new
- * transaction is linked only from the *frontier*: the transactions that have ended, and after
- * whose end no other one has begun and ended. Members of a frontier overlap, so there are at most
- * as many as there were clients at a time. All other pairs follow from these.
+ * The full relation has quadratic size, so only its transitive reduction is kept. A new transaction gets edges only
+ * from the *frontier*: the completed transactions that precede no other completed transaction. The transactions in the
+ * frontier overlap in time, so the number of concurrent clients bounds its size.
  */
 
 import { addToGroup } from '../../../ground/collections.ts';
 import { type AnyTransaction, endOf } from './transaction.ts';
 
 /**
- * Calls `link` for each pair of the reduction.
+ * Calls `link` for each edge in the transitive reduction of the transactions' real-time order.
  *
  * @param nodes the indexes of the transactions to include
  */
@@ -34,7 +33,7 @@ export function linkRealTime(
   events.sort((a, b) => a.rank - b.rank);
 
   let frontier: number[] = [];
-  /** For each open transaction that will end: the transactions after which it began. */
+  /** Maps each in-flight transaction that later succeeds to its direct real-time predecessors. */
   const beganAfter = new Map<number, ReadonlySet<number>>();
   for (const { node, isEnd } of events) {
     if (isEnd) {

@@ -8,7 +8,7 @@ export interface Reason {
   readonly before: string | null;
   /** The version that the second transaction wrote or read. */
   readonly after: string | null;
-  /** The reason for the order of the two versions, if the edge alone does not give it. */
+  /** Why version `before` precedes version `after`, if that order had to be inferred. */
   readonly order?: VersionReason;
 }
 
@@ -18,11 +18,14 @@ export type VersionReason =
   | { readonly kind: 'written-after-read'; readonly by: number }
   /** The initial state precedes all versions. */
   | { readonly kind: 'initial' }
-  /** `by` produced the first version by read-modify-write, so all other successors of the version it read are later. */
+  /**
+   * Transaction `by` read some version v and wrote the first version. The second version also follows v, and cannot lie
+   * between that read and write, so it follows the first version.
+   */
   | { readonly kind: 'nothing-between'; readonly by: number }
   /**
-   * `earlier` read or wrote the first version and `later` the second; and `later` read what `earlier`
-   * wrote to some key, or began after `earlier` had ended.
+   * Transaction `earlier` accessed the first version, and transaction `later` the second. Their order is known because
+   * `later` read one of the writes of `earlier` (`read-from`), or began after `earlier` completed (`real-time`).
    */
   | {
       readonly kind: 'read-from' | 'real-time';

@@ -15,7 +15,7 @@ export interface Access {
   readonly written: string | undefined;
 }
 
-/** By key, the accesses of these transactions, in the order of their invocations. */
+/** Groups the reads and writes of the committed transactions by key, in invocation order. */
 export function accessesOf(
   transactions: readonly RegisterTransaction[],
   committed: readonly number[],

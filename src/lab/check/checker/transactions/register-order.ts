@@ -28,7 +28,7 @@ import { type Access, firstVersion, lastVersion } from './register-access.ts';
 import type { AnyTransaction } from './transaction.ts';
 
 export interface VersionEdge extends VersionStep {
-  /** The label that this inference contributes to a transaction cycle. */
+  /** The label bits (see `graph.ts`) to add to any transaction dependency that relies on this version order. */
   readonly label: number;
 }
 
@@ -129,7 +129,10 @@ interface Chain {
   end: Access;
 }
 
-/** Applies the nothing-between rule. Its edges count as rw, because the reader would have missed any such write. */
+/**
+ * If a transaction read v and wrote w, orders every other successor of v after w. These edges count as rw, because the
+ * transaction's read would have missed a write between v and w.
+ */
 function nothingBetween(
   accesses: readonly Access[],
   edges: readonly VersionEdge[],
@@ -235,7 +238,8 @@ function edgeOf(
 ): VersionEdge | undefined {
   const before = lastVersion(earlier);
   const after = firstVersion(later);
-  // An edge from the initial state is redundant. An edge to it is kept, because it reveals a lost value.
+  // The initial state already precedes every version, so skip edges from it. Keep edges to it, which reveal a lost
+  // write.
   if (before === after || (before === null && after !== null)) return undefined;
   const isRead = earlier.written === undefined || reason.kind === 'read-from';
   let edgeLabel = isRead ? combined(known, label.wr) : known;

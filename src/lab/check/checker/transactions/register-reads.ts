@@ -8,7 +8,7 @@ import type { RegisterTransaction } from './transaction.ts';
 import { showText, showVersion } from './values.ts';
 import type { Writers } from './writers.ts';
 
-/** @param transaction position of the transaction, which ended ok */
+/** Checks the register reads of one successful transaction. `transaction` is its index in `transactions`. */
 export function checkRegisterReads(
   transactions: readonly RegisterTransaction[],
   transaction: number,

@@ -1,5 +1,6 @@
 /**
- * Histories of transactions that read and write registers, each value written once to a key.
+ * Derives the dependencies between transactions that read and write registers. Each value is written at most once per
+ * key.
  *
  * wr edges are certain, because a value identifies its writer. ww and rw edges follow from the version order, which is
  * partial (`register-order.ts`). So a history without a detected anomaly may still have no valid order. Deciding that
@@ -31,7 +32,7 @@ export class RegisterHistory {
   readonly #writers: Writers;
   readonly #accesses: ReadonlyMap<string, readonly Access[]>;
   readonly #orders = new Map<string, readonly VersionEdge[]>();
-  /** Positions of the transactions that surely took effect. */
+  /** The indexes of the transactions that are known to have committed. */
   readonly committed: readonly number[];
 
   /** @throws MalformedHistory when a value is written to a key twice */
@@ -70,7 +71,7 @@ export class RegisterHistory {
     }
   }
 
-  /** The written versions of each key, which must have some total order. */
+  /** Each key's written versions, for `write-order.ts` to put in order. Omits keys with fewer than two versions. */
   get openOrders(): readonly UnorderedVersions[] {
     return Array.from(this.#accesses, ([key, accesses]) => {
       const readers = readersIn(accesses);
@@ -81,7 +82,10 @@ export class RegisterHistory {
     }).filter(({ versions }) => versions.length > 1);
   }
 
-  /** Returns, for each key, the access pairs in which the later transaction read any write of the earlier one. */
+  /**
+   * For each key, finds the pairs of transactions that both access it, where one read a write (to any key) of the
+   * other.
+   */
   #readFrom(): ReadonlyMap<string, readonly AccessPair[]> {
     const byTransaction = new Map<number, Map<string, Access>>();
     for (const [key, accesses] of this.#accesses) {
@@ -107,7 +111,10 @@ export class RegisterHistory {
     return pairs;
   }
 
-  /** The transactions that ended ok, and those whose writes an ok transaction has read. */
+  /**
+   * Returns the transactions known to have committed: the successful ones, and indeterminate ones whose writes were
+   * read.
+   */
   #findCommitted(): readonly number[] {
     const seen = new Set<number>();
     for (const { outcome, operations } of this.#transactions) {
@@ -124,7 +131,7 @@ export class RegisterHistory {
     });
   }
 
-  /** Undefined for a value that no transaction wrote, or only one that failed. */
+  /** Returns the transaction that wrote a value, or undefined if there is none or it failed. */
   #writerOf(key: string, version: string): number | undefined {
     const writer = this.#writers.get(key)?.get(version)?.transaction;
     if (writer === undefined) return undefined;
@@ -164,7 +171,7 @@ export class RegisterHistory {
   }
 }
 
-/** By version, the transactions that read it without having written it. */
+/** Maps each version of a key to the transactions that read it, excluding its writer. */
 function readersIn(accesses: readonly Access[]): ReadonlyMap<string | null, readonly number[]> {
   const readers = new Map<string | null, number[]>();
   for (const { transaction, reads } of accesses) {
@@ -175,7 +182,10 @@ function readersIn(accesses: readonly Access[]): ReadonlyMap<string | null, read
   return readers;
 }
 
-/** Names a version cycle after the strongest assumption that it uses, which determines the models it violates. */
+/**
+ * Creates the anomaly for a cycle in a key's version order. Its name says whether the cycle relies on real-time order,
+ * on serializability or on neither, which determines the models that it violates.
+ */
 function versionCycleOf(key: string, steps: readonly VersionStep[]): VersionCycle {
   const kinds = new Set(steps.map(({ reason }) => reason.kind));
   const isSerial = kinds.has('nothing-between') || kinds.has('read-from');

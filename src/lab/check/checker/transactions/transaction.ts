@@ -11,8 +11,8 @@ export type MicroOperation<Read> =
   | { readonly kind: 'write'; readonly key: string; readonly value: string };
 
 /**
- * `ok`: it took effect, and its reads are known. `fail`: it did not, and never will. `info`: its
- * client does not know; it may take effect at any time after its invocation.
+ * How a transaction ended. `ok`: it committed, and its read results are known. `fail`: it definitely did not commit.
+ * `info`: the outcome is unknown, and it may commit at any time after its invocation.
  */
 export type TransactionOutcome = 'ok' | 'fail' | 'info';
 
@@ -41,7 +41,7 @@ export type RegisterTransaction = Transaction<RegisterRead>;
 /** A transaction of either kind, for code that does not inspect reads. */
 export type AnyTransaction = Transaction<unknown>;
 
-/** The rank by which a transaction has definitely taken effect, or Infinity if there is none. */
+/** Returns the history position at which a successful transaction completed, or Infinity for any other outcome. */
 export function endOf({ outcome, completed }: AnyTransaction): number {
   return outcome === 'ok'
     ? (completed?.rank ?? Number.POSITIVE_INFINITY)

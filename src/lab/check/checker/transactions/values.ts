@@ -14,7 +14,7 @@ export function showVersion(version: string | null): string {
   return version === null ? 'nothing' : showText(version);
 }
 
-/** `[1 2 3]`, or `[… 8 9 10]`. */
+/** Formats a list as `[1 2 3]`, or as `[… 8 9 10]` if it is long. */
 export function showList(elements: readonly string[]): string {
   const shown = elements.slice(-shownElements).map(showText);
   return `[${[...(shown.length < elements.length ? ['…'] : []), ...shown].join(' ')}]`;

@@ -1,13 +1,13 @@
 /**
- * Infers the order of writes that no read shows.
+ * Infers the order of writes when no read reveals it.
  *
- * Of two writes to one key, one came first. If one order would close a cycle that the model forbids, the other order
- * holds, and is used from then on. If both would, the history contradicts the model. For example, two transactions
- * append to one list, and each misses another write of the other. But the one that appended second should have seen the
- * first.
+ * Any two writes to a key happened in some order. If one order would create a cycle that the consistency model forbids,
+ * the opposite order is added to the graph. If both orders would, the history violates the model. For example, suppose
+ * that T1 and T2 append to the same list, and each fails to see a write that the other made to a different key.
+ * Whichever appended second should have seen the other's writes, so neither order works.
  *
- * The inference is sound, but not complete: a history may rule out every order of three writes, and no order of two of
- * them. The full problem is NP-complete (Papadimitriou 1979; Biswas and Enea 2019).
+ * The inference is sound but incomplete, because it considers only two writes at a time. The full problem is
+ * NP-complete (Papadimitriou 1979; Biswas and Enea 2019).
  */
 
 import { type CycleClass, type CycleRule, cyclesWith } from './cycle-classes.ts';
@@ -30,7 +30,9 @@ export interface UnorderedVersions {
   readonly versions: readonly Version[];
 }
 
-/** One version that must come before another, as the other order closes a cycle. */
+/**
+ * An inferred version order: `before` must precede `after`, because the opposite order would create a forbidden cycle.
+ */
 export interface Conclusion {
   readonly key: string;
   readonly before: Version;
@@ -91,7 +93,7 @@ export function contradictionIn(
   return undefined;
 }
 
-/** Justifies a conclusion: returns the cycle that the opposite order would create. */
+/** Justifies an inferred version order by returning the dependency cycle that the opposite order would create. */
 export function cycleWithout(
   { key, before, after, known }: Conclusion,
   rule: CycleRule,
@@ -184,18 +186,27 @@ class KeyOrder {
     });
   }
 
-  /** If two versions must each precede the other, keeps one direction, which is enough to close a cycle. */
+  /**
+   * Returns the predecessors of version `at`. If two versions must each precede the other, only one direction is kept,
+   * because either one creates a cycle to report.
+   */
   #earlierInOneWay(at: number): bigint {
     const all = this.#earlier[at] ?? 0n;
     const both = membersOf(all).filter((it) => it > at && has(this.#earlier[it] ?? 0n, at));
     return both.reduce((rest, it) => rest & ~(1n << BigInt(it)), all);
   }
 
-  /** Infers predecessors from one batch of versions: v precedes w if v's writer reaches w's writer or a reader of w. */
+  /**
+   * Infers version orders for the batch of versions that starts at index `first`. Version v precedes w if there is a
+   * dependency path from v's writer to w's writer, or to a reader of w.
+   */
   #learn(reachability: Reachability, { rw }: PathRule, first: number): void {
     const versions = this.#versions;
     const sources = versions.slice(first, first + maxSources).map(({ writer }) => writer);
-    /** Records that the versions in `reached` precede version `at`, except `at` itself and the version of `end`. */
+    /**
+     * Records that the versions in the bitset `reached` precede version `at`. Excludes `at` itself, and any version
+     * written by transaction `end`.
+     */
     const note = (at: number, end: number, reached: number): void => {
       const own = sources.indexOf(end);
       const others = (own < 0 ? reached : reached & ~(1 << own)) >>> 0;

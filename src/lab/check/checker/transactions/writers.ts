@@ -4,7 +4,7 @@ import { MalformedHistory } from '../history.ts';
 import type { Transaction } from './transaction.ts';
 
 export interface Writer {
-  /** Position of the transaction. */
+  /** The index of the writing transaction in the history. */
   readonly transaction: number;
   /** Whether this is the transaction's last write to the key. */
   readonly isFinal: boolean;
@@ -13,7 +13,11 @@ export interface Writer {
 /** Maps each key and value to its writer. */
 export type Writers = ReadonlyMap<string, ReadonlyMap<string, Writer>>;
 
-/** @throws MalformedHistory when a value is written to a key twice */
+/**
+ * Maps each written key and value to the transaction that wrote it.
+ *
+ * @throws MalformedHistory when a value is written to a key twice
+ */
 export function writersOf(transactions: readonly Transaction<unknown>[]): Writers {
   const writers = new Map<string, Map<string, Writer>>();
   for (const [transaction, { operations, invoked }] of transactions.entries()) {

@@ -1,4 +1,4 @@
-/** Validates the actions that the play page posts. */
+/** Validates the actions (faults and client requests) posted by the interactive `--play` page. */
 
 import { isJsonObject, type Json } from '../../../../machine/json.ts';
 import {
@@ -12,7 +12,11 @@ import {
 /** An action is invalid, or exceeds a limit. The message is shown on the page. */
 export class RejectedAction extends Error {}
 
-/** @throws RejectedAction */
+/**
+ * Parses and validates the JSON array of actions that the `--play` page posts.
+ *
+ * @throws RejectedAction
+ */
 export function parseActions(text: string, nodes: readonly string[]): Action[] {
   let json: Json;
   try {

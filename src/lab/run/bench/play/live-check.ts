@@ -6,7 +6,10 @@ import { asCheckerHistory } from '../../../check/workloads/checker-history.ts';
 import { addToGroup } from '../../../ground/collections.ts';
 import type { ClientEvent, HistoryEvent } from '../../../ground/history/history.ts';
 
-/** The check blocks the simulated network, so hard and long histories are left to the final verdict. */
+/**
+ * Limits for the live check, which blocks the simulated network while it runs. Histories that exceed them are checked
+ * only at the end of the run.
+ */
 const maxConfigurations = 20_000;
 const maxEventsPerKey = 5000;
 

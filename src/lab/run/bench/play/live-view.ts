@@ -23,7 +23,9 @@ export interface LiveRun {
   readonly nowMs: number;
 }
 
-/** The slider, the story and the lanes cover this much of the past. Violations stay in the story. */
+/**
+ * How far back the page's time slider, event list and node timelines reach. Older violations remain in the event list.
+ */
 const windowMs = 120_000;
 const requestRows = 5;
 
@@ -38,7 +40,7 @@ export function liveView(
   const history = run.samples === null ? inferred : sampledHistory(run, run.samples, situations);
   const atMs = Math.max(0, Math.min(chosenMs, nowMs));
   const range = { fromMs: Math.max(0, Math.min(atMs, nowMs - windowMs)), toMs: nowMs };
-  // Spans exclude their end, and active faults must cover the present.
+  // Time spans exclude their end, so extend active faults 1 ms past the present to keep them visible.
   const endMs = nowMs + 1;
   const lanes = lanesOf(history, conditionsIn(events, nodes, endMs), endMs);
   const nodesAt = (ms: number): NodeAtMoment[] => {

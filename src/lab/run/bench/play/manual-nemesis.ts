@@ -37,7 +37,7 @@ export class ManualNemesis {
         if (cluster.resume(nodes).length > 0) onFault({ f: 'resume', nodes });
         return;
       case 'kill':
-        // The pause ends with the process.
+        // Killing a paused node also ends its pause, so record a resume event first.
         if (cluster.conditionOf(node) === 'paused') onFault({ f: 'resume', nodes });
         if (cluster.kill(nodes).length > 0) onFault({ f: 'kill', target: 'manual', nodes });
         return;
@@ -47,7 +47,7 @@ export class ManualNemesis {
     }
   }
 
-  /** Cuts or restores both directions. */
+  /** Cuts or restores the link between two nodes, in both directions. */
   setLink(node: string, peer: string, isCut: boolean): void {
     this.#setLinks(isCut, (ends) => ends.includes(node) && ends.includes(peer));
   }
@@ -60,7 +60,10 @@ export class ManualNemesis {
     }
   }
 
-  /** Other isolated nodes stay isolated, unless there is no other node to connect to. */
+  /**
+   * Restores a node's links, except to nodes that are themselves isolated. If all other nodes are isolated, connects to
+   * them anyway.
+   */
   #reconnect(node: string): void {
     const others = this.#options.nodes.filter((it) => it !== node);
     const connected = others.filter((it) => this.#grudge.get(it)?.size !== others.length);

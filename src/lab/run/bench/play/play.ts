@@ -57,7 +57,7 @@ export class Play {
   #latencyMs: number;
   #actionCount = 0;
   #stop: () => void = () => {};
-  /** When the controls were switched off. */
+  /** When the run stopped accepting actions from the page, or null while it still does. */
   #endMs: number | null = null;
   #result: string | null = null;
 
@@ -89,7 +89,7 @@ export class Play {
     await Promise.all(this.#openRequests);
   }
 
-  /** Lets open pages fetch the result, and closes the server. */
+  /** Publishes the run's result, waits briefly so that open browser tabs can fetch it, and closes the server. */
   async close(result: string): Promise<void> {
     this.#endMs ??= this.#nowMs;
     this.#result = result;

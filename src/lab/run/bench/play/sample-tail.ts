@@ -1,4 +1,4 @@
-/** Follows the sample files that raftwright's own nodes write during a run. */
+/** Tails the metric sample files that raftwright's own nodes write during a run. */
 
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** The HTTP server of the play page. It can kill processes, so only its own page on this machine may use it. */
+/**
+ * The HTTP server for the interactive `--play` page. Its requests can kill nodes, so it accepts only same-origin
+ * requests on localhost.
+ */
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -10,9 +13,13 @@ import { RejectedAction } from './actions.ts';
 
 export interface PlaySite {
   readonly page: string;
-  /** @param atMs the moment to show; infinite for the present */
+  /** Returns the cluster state to display for time `atMs`. Infinity means the present. */
   readonly state: (atMs: number) => PlayState;
-  /** @throws RejectedAction */
+  /**
+   * Performs the actions in a POST body.
+   *
+   * @throws RejectedAction
+   */
   readonly perform: (body: string) => void;
 }
 
@@ -54,7 +61,7 @@ export async function servePlay(site: PlaySite): Promise<PlayServer> {
 async function route(site: PlaySite, request: IncomingMessage): Promise<Reply> {
   const { method, url = '', headers } = request;
   const { host = '', origin } = headers;
-  // This defeats DNS rebinding. Any port is allowed, for SSH tunnels.
+  // Check the Host header to prevent DNS rebinding. Any port is allowed, so that SSH tunnels work.
   if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/i.test(host))
     return [403, 'Host must be 127.0.0.1 or localhost'];
   if (origin !== undefined && origin !== `http://${host}`)

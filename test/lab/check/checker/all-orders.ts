@@ -1,9 +1,9 @@
-/** Small histories of random calls, and a check that tries every order of them. */
+/** Generates small random histories, and checks them for linearizability by trying every order. */
 
 import type { AnsweredCall, Call } from '../../../../src/lab/check/checker/calls.ts';
 import { nextInteger, type Random } from '../../../../src/raft/index.ts';
 
-/** Three to seven calls that overlap in any way, in the order of their invocations. */
+/** Generates three to seven randomly overlapping operations, sorted by invocation time. */
 export function overlappingCalls(random: Random): (AnsweredCall & { readonly outcome: 'ok' })[] {
   const count = nextInteger(random, 3, 8);
   const free = Array.from({ length: 2 * count }, (_, at) => at);
@@ -20,16 +20,16 @@ export function overlappingCalls(random: Random): (AnsweredCall & { readonly out
 
 /** An operation that changes or checks a state. */
 export interface Step<State> {
-  /** The ranks between which it takes effect. */
+  /** The history positions between which the operation must take effect. */
   readonly from: number;
   readonly to: number;
   /** Whether the operation's outcome is unknown. */
   readonly mayBeLeftOut: boolean;
-  /** The state after it; undefined when it cannot happen in this state. */
+  /** Returns the state after the operation, or undefined if the operation is impossible in the given state. */
   readonly after: (state: State) => State | undefined;
 }
 
-/** Whether some order of the steps obeys real time (Herlihy & Wing 1990). */
+/** Whether the steps are linearizable: some order of them is legal and respects real time (Herlihy & Wing 1990). */
 export function canBeOrdered<State>(state: State, steps: readonly Step<State>[]): boolean {
   if (steps.every(({ mayBeLeftOut }) => mayBeLeftOut)) return true;
   const firstEnd = Math.min(...steps.map(({ to }) => to));
@@ -40,7 +40,7 @@ export function canBeOrdered<State>(state: State, steps: readonly Step<State>[])
   });
 }
 
-/** The step of a call that has not failed. */
+/** Converts a successful or indeterminate operation into a step for the brute-force search. */
 export function stepOf<State>(
   { invoked, completed, outcome }: Call,
   after: Step<State>['after'],

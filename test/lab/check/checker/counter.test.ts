@@ -1,4 +1,4 @@
-/** Errors that the checker finds in a counter, and behaviour that it accepts. */
+/** Tests which counter histories the checker accepts and rejects. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -39,7 +39,7 @@ test('checkCounter lets a final read include any subset of the indeterminate add
   );
 });
 
-test('checkCounter merges hundreds of indeterminate adds into ranges, or reports inexact bounds', () => {
+test('checkCounter computes the possible sums of hundreds of indeterminate adds as ranges, or falls back to bounds', () => {
   const small = checkCounter(manyUnknown(300, (at) => (at % 10) - 5));
   assert.deepEqual(small.acceptable, [{ from: -450, to: 300 }]);
   assert.equal(small.isExact, true);
@@ -113,7 +113,7 @@ const disorders: readonly (readonly [shows: string, kind: string | null, ...draw
       '           |-read 5-| |-add 2-| |-read 2-|',
     ],
     [
-      'a value is within the bounds but is not a possible sum',
+      'a read is between the minimum and maximum, but no subset of the adds has that sum',
       'no-sum',
       '|-----add 5----|',
       ' |-----add 5----|',

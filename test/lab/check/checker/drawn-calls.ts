@@ -12,7 +12,7 @@ import type {
 interface Drawn extends Call {
   readonly f: string;
   readonly text: string;
-  /** The error code of a call that was refused; empty when there is none. */
+  /** The error code of a failed operation, or an empty string if it has none. */
   readonly code: string;
 }
 
@@ -24,8 +24,8 @@ const ends: { readonly [end: string]: Call['outcome'] } = { '|': 'ok', '?': 'inf
  *     |--add 1--|            |--read 1,2--|
  *          |--add 2--?                         |==read 1,2==|
  *
- * A call begins at a bar and ends ok at a bar, with info at a question mark, refused at an x that may
- * be followed by an error code, or stays open at an arrow. A final read has a double line.
+ * An operation starts at `|`. It ends with `|` (ok), `?` (unknown outcome), `x` and an optional error code (failed), or
+ * `>` (never completed). A final read is drawn with `=`.
  */
 export function drawnCalls(...processes: readonly string[]): readonly Drawn[] {
   const moments = new Set<number>();

@@ -1,4 +1,4 @@
-/** Several runs in one file, and events out of order, are refused; small differences of clocks are not. */
+/** Tests that history parsers reject concatenated runs and out-of-order events, but tolerate small timestamp skew. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -8,7 +8,7 @@ import {
 import { Frontier } from '../../../../src/lab/check/checker/frontier.ts';
 import { seeded } from './random.ts';
 
-test('Frontier drops dominated configurations, even if their bitsets differ only in high bits', () => {
+test('Frontier prunes dominated search states, even if their bitsets differ only in high bits', () => {
   for (const place of [0n, 29n, 30n, 31n, 100n]) {
     const bit = 1n << place;
     const poor = { ...initialConfiguration, spent: bit };
@@ -21,7 +21,7 @@ test('Frontier drops dominated configurations, even if their bitsets differ only
   }
 });
 
-test('Frontier keeps only undominated configurations in small sets, and no duplicates in large ones', () => {
+test('Frontier prunes all dominated search states while it is small, and at least duplicates once it is large', () => {
   const random = seeded(1);
   const set = (): bigint => {
     const high = BigInt(Math.floor(random() * 4)) << 40n;
@@ -44,7 +44,7 @@ test('Frontier keeps only undominated configurations in small sets, and no dupli
       assert.ok(!others.some((other) => covers(other, it)));
     }
   }
-  // None of these covers another.
+  // None of these search states dominates another.
   const antichain = Array.from({ length: 500 }, (_, at) => {
     const number = BigInt(at);
     return { ...initialConfiguration, done: number, spent: number };

@@ -1,4 +1,4 @@
-/** Errors that the checker finds in a grow-only set, and behaviour that it accepts. */
+/** Tests which grow-only set histories the checker accepts and rejects. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -32,7 +32,7 @@ test('the set checker accepts an acknowledged element that is in every final rea
   assert.equal(findings.finalReads, 2);
 });
 
-test('the set checker reports a lost element, with the final reads that have and lack it', () => {
+test('the set checker reports a lost element, and lists which final reads contain it and which do not', () => {
   const findings = check('|-add 1-|           |==read==|', '             |-read 1-| |==read 1==|');
   assert.deepEqual(anomalies(findings), { lost: ['1'] });
   const [lost] = findings.lost;
@@ -50,7 +50,7 @@ test('the set checker reports a lost element, with the final reads that have and
   );
 });
 
-test('the set checker reports an element as lost if its add was indeterminate but it was read', () => {
+test('the set checker reports an unacknowledged element as lost if it was read once and then disappeared', () => {
   const drawing = ['|-add 1-?                |==read==|', '           |-read 1-|'];
   assert.deepEqual(anomalies(check(...drawing)), { lost: ['1'] });
 });
@@ -121,7 +121,10 @@ test('the set checker always detects gossip that never delivers an element to a 
   }
 });
 
-/** Three nodes with one client each. Node 0 gets every element; the others get those that pass `isDelivered`, late. */
+/**
+ * Generates a history for three gossiping nodes with one client each. Node 0 has every element. The other nodes receive
+ * an element after a delay, and only if `isDelivered` allows it.
+ */
 function gossip(seed: number, isDelivered: (element: number) => boolean): readonly string[] {
   const random = createRandom(seed);
   const lines = ['', '', ''];

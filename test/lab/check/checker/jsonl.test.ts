@@ -16,7 +16,8 @@ function read(...lines: readonly string[]): readonly Operation[] {
 }
 
 /**
- * A history of one write and a read of another value: valid only if the two are taken to be equal.
+ * Checks a history that writes one JSON value and then reads another. It is valid only if the two values compare as
+ * equal.
  */
 function writeThenRead(written: string, returned: string): string {
   const history = readJsonlHistory([

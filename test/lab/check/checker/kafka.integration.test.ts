@@ -101,7 +101,7 @@ const scenarios: readonly Scenario[] = [
     finds: [],
   },
   {
-    shows: 'reports a lost write if only a later message was polled',
+    shows: 'reports a lost write if an acknowledged message is never polled but a later one is',
     history: ['p0 0-1 send k a @0', 'p0 2-3 send k b @1', 'p1 4-5 poll k@1 = 1:b'],
     finds: ['lost-write'],
     says: 'A wrote a at offset 0 of key k, but no client ever polled it, though B polled offset 1',
@@ -242,7 +242,8 @@ const scenarios: readonly Scenario[] = [
     finds: [],
   },
   {
-    shows: 'reports decreasing send offsets if the client kept the key in a reassignment',
+    shows:
+      'reports decreasing send offsets if the client was reassigned in between but kept the same key',
     history: ['p0 0-1 send k a @1', 'p0 2-3 list k', 'p0 4-5 send k b @0'],
     finds: ['send-nonmonotonic'],
   },
@@ -263,7 +264,8 @@ const scenarios: readonly Scenario[] = [
     finds: [],
   },
   {
-    shows: 'requires a commit for each listed offset in linearizable mode',
+    shows:
+      'allows list_committed_offsets to return only offsets that were committed, in linearizable mode',
     history: ['p0 0-1 list k = 0'],
     rules: { linearizable: true },
     finds: ['committed-unknown'],
@@ -282,19 +284,20 @@ const scenarios: readonly Scenario[] = [
     finds: ['committed-backwards'],
   },
   {
-    shows: 'requires a listed committed offset to stay visible',
+    shows:
+      'requires a committed offset to stay visible once list_committed_offsets has returned it',
     history: ['p0 0-9 info: commit k@5', 'p1 2-3 list k = 5', 'p1 4-5 list k'],
     rules: { linearizable: true },
     finds: ['committed-backwards'],
   },
   {
-    shows: 'lets a list operation see or miss a concurrent commit',
+    shows: 'lets list_committed_offsets see or miss a concurrent commit',
     history: ['p0 0-5 commit k@5', 'p1 1-2 list k = 5', 'p2 1-4 list k'],
     rules: { linearizable: true },
     finds: [],
   },
   {
-    shows: 'reports a listed offset that no client had committed',
+    shows: 'reports a list_committed_offsets result that no client had committed',
     history: ['p0 0-1 commit k@5', 'p1 2-3 list k = 6', 'p0 4-5 commit k@6'],
     rules: { linearizable: true },
     finds: ['committed-unknown'],

@@ -44,7 +44,7 @@ for (const [at, variation] of loads.entries()) {
   });
 }
 
-test('checkHistory locates a late stale read in 20,000 operations with unique values', () => {
+test('checkHistory locates a stale read near the end of 20,000 operations with unique values', () => {
   const lines = randomHistory(7, { ...load, values: 1_000_000 });
   const stale = JSON.parse(lines[lastOkRead(lines, lines.length / 2)] ?? '');
   const line = lastOkRead(lines, lines.length - 300);
@@ -65,7 +65,7 @@ test('checkHistory rejects 1,000 concurrent increments if two of them saw the sa
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-test('checkHistory lets 40 indeterminate writes of 5 values explain 40 reads, but not 41', () => {
+test('checkHistory applies each indeterminate write at most once, so 40 of them explain 40 value changes but not 41', () => {
   const { history, start, run } = new Recorder();
   for (let i = 0; i < 40; i += 1) start('write', i % 5);
   for (let i = 0; i < 40; i += 1) run('read', i % 5);
@@ -74,7 +74,7 @@ test('checkHistory lets 40 indeterminate writes of 5 values explain 40 reads, bu
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-test('checkHistory rejects a read of a sixth value after 80 indeterminate updates of 5 values', () => {
+test('checkHistory rejects a read of a never-written value after 80 indeterminate updates', () => {
   const { history, start, run } = new Recorder();
   for (let i = 0; i < 40; i += 1) {
     start('write', i % 5);
@@ -86,7 +86,7 @@ test('checkHistory rejects a read of a sixth value after 80 indeterminate update
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-test('checkHistory lets any one of 100 concurrent writes be the last, but not two', () => {
+test('checkHistory lets any one of 100 concurrent writes determine the final value, but rejects two final values', () => {
   const { history, start, run } = new Recorder();
   const ends = Array.from({ length: 100 }, (_, value) => start('write', value));
   for (const end of ends) end();
@@ -96,7 +96,7 @@ test('checkHistory lets any one of 100 concurrent writes be the last, but not tw
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-test('checkHistory decides 100 concurrent writes that are each seen by a long-running read', () => {
+test('checkHistory reaches a verdict on 100 concurrent writes that are each seen by a long-running read', () => {
   const { history, start, run } = new Recorder();
   const writes = Array.from({ length: 100 }, (_, value) => start('write', value));
   const reads = Array.from({ length: 100 }, () => start('read', null));
@@ -130,7 +130,7 @@ for (const spoilt of ['stale read', 'double cas'] as const) {
   });
 }
 
-test('checkHistory returns unknown at the configuration limit, and reports where it stopped', () => {
+test('checkHistory returns unknown when it reaches maxConfigurations, and reports where it stopped', () => {
   const { history, start, run } = new Recorder();
   for (let i = 0; i < 30; i += 1) {
     start('write', i % 5);

@@ -1,4 +1,4 @@
-/** The smallest part of a history that is still not linearizable. */
+/** Tests the minimization of non-linearizable histories. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -49,7 +49,7 @@ test('minimize reduces a stale read to the write it saw, the later write, and th
   assert.deepEqual(part.counterexample.possible, [{ kind: 'value', value: '3' }]);
 });
 
-test('minimize reduces a read of an unwritten value to that read and its possible alternatives', () => {
+test('minimize reduces a read of a never-written value to that read and the write before it', () => {
   const part = minimal(timeline('|-write 1-|  |-write 2-|  |-read 7-|'));
   assert.deepEqual(formatAll(part.history.operations), ['0: write 2', '0: read 7']);
 });
@@ -78,7 +78,7 @@ test('minimize keeps two compare-and-sets that both saw the same value', () => {
   assert.equal(part.history.operations.length, 3);
 });
 
-test('minimize keeps a failed operation whose error is the violation in strict mode', () => {
+test('minimize keeps a failed operation if its error code is what violates linearizability in strict mode', () => {
   const part = minimal(timeline('|-write 1-|  |-read-x20'), true);
   assert.deepEqual(formatAll(part.history.operations), [
     '0: write 1',
@@ -86,7 +86,7 @@ test('minimize keeps a failed operation whose error is the violation in strict m
   ]);
 });
 
-test('minimized random histories are invalid only because of the original impossible operation', () => {
+test('a minimized random history becomes linearizable once the originally failing operation is removed', () => {
   let found = 0;
   for (let seed = 0; seed < 400; seed++) {
     const random = seeded(seed + 5000);
@@ -109,11 +109,11 @@ test('minimized random histories are invalid only because of the original imposs
     const { operation } = part.counterexample;
     assert.equal(operation.id, bad.counterexample.operation.id, `seed ${seed}`);
     assert.equal(operations.length + part.leftOut, bad.history.operations.length);
-    // No required operation was removed: without the impossible one, the rest is valid.
+    // Check that minimization created no new violation: without the failing operation, the history must be valid.
     const rest = operations.filter(({ id }) => id !== operation.id);
     const restHistory = { keys: [{ ...part.history, operations: rest }] };
     assert.equal(checkHistory(restHistory, { strict }).verdict, 'valid', `seed ${seed}`);
-    // An independent checker, which ignores failed operations, agrees.
+    // Cross-check with the reference search, which ignores failed operations.
     if (!strict)
       assert.equal(
         plainSearch(operations, () => false),

@@ -67,7 +67,7 @@ for (const strict of [false, true]) {
 }
 
 deepTest(
-  'a linearizability search with a minimal beam gives the same result as an exhaustive one',
+  'the linearizability beam search agrees with an exhaustive search, even with the narrowest beam',
   () => {
     const exhaustive: Tuning = {
       levels: 0,
@@ -103,8 +103,8 @@ function counterexampleOf({ keys: [key] }: CheckResult): Counterexample | undefi
 }
 
 /**
- * The history just before the completion that a counterexample names is linearizable, and just
- * after it is not.
+ * Asserts that a counterexample names the earliest violation: the history is linearizable just before that operation
+ * completes, but not just after.
  */
 function assertIsEarliest(
   { operation }: Counterexample,

@@ -1,15 +1,11 @@
-/**
- * A checker that applies the definition directly: it tries every order. Only for histories of a
- * few operations.
- */
+/** A brute-force linearizability checker that tries every order. Usable only for histories with a few operations. */
 
 import type { Contents, Operation } from '../../../../src/lab/check/checker/index.ts';
 import { canBeOrdered } from './all-orders.ts';
 
 /**
- * Whether some order of the operations obeys both real time and the rules of a register (Herlihy &
- * Wing 1990): every operation that happened is in it, one that may have happened may be, one that
- * failed is not.
+ * Whether some order of the operations respects real time and register semantics (Herlihy & Wing 1990). The order must
+ * include all successful operations, may include indeterminate ones, and gives failed ones no effect.
  */
 export function isLinearizable(operations: readonly Operation[], strict: boolean): boolean {
   const relevant = operations.filter(
@@ -26,7 +22,10 @@ export function isLinearizable(operations: readonly Operation[], strict: boolean
   );
 }
 
-/** What the register holds after an operation; undefined if it cannot happen. */
+/**
+ * Returns the register's value after an operation, or undefined if the operation's result contradicts the current
+ * value.
+ */
 export function apply(operation: Operation, held: Contents): Contents | undefined {
   const value = held.kind === 'absent' ? null : held.value;
   if (operation.outcome === 'fail') return sees(operation, held) ? held : undefined;
@@ -47,7 +46,7 @@ function sees(operation: Operation, held: Contents): boolean {
   return operation.f === 'read' || (held.kind === 'value' && held.value !== operation.from);
 }
 
-/** Returns the history's prefix up to a rank. Later invocations are dropped, and unfinished operations become open. */
+/** Truncates a history at position `rank`. Later invocations are dropped, and unfinished operations become open. */
 export function upTo(operations: readonly Operation[], rank: number): readonly Operation[] {
   return operations.flatMap((it) => {
     if (it.invoked.rank > rank) return [];

@@ -19,8 +19,8 @@ interface Entry {
 }
 
 /**
- * Whether the operations on one key are linearizable; undefined if that was not decided before
- * `isLate` said that it is time to give up. Failed operations are left out.
+ * Whether the operations on one key are linearizable, ignoring failed operations. Gives up and returns undefined once
+ * `isLate` returns true.
  */
 export function plainSearch(
   operations: readonly Operation[],
@@ -103,7 +103,7 @@ function takeOut(entry: Entry): void {
   }
 }
 
-/** Undoes the last `takeOut`. */
+/** Undoes the last `unlink`, putting the operation back into the event list. */
 function putBack(entry: Entry): void {
   for (const it of [entry.completion, entry]) {
     if (it?.before !== undefined) it.before.next = it;

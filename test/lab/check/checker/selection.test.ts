@@ -9,7 +9,7 @@ import type { InFlightStep } from '../../../../src/lab/check/checker/segments.ts
 import { mostPromising } from '../../../../src/lab/check/checker/selection.ts';
 import { timeline } from './timeline.ts';
 
-/** Three reads in flight together; the first of them completes first, the last one last. */
+/** Three concurrent reads, in completion order. */
 const [soon, later, last] = flightsOf(
   '|--read 1--|',
   ' |--read 1-------|',
@@ -17,7 +17,7 @@ const [soon, later, last] = flightsOf(
 );
 const flights = [last, soon, later];
 
-test('mostPromising first drops the configuration that lacks the next completing step', () => {
+test('mostPromising first drops the search state that has not linearized the next operation to complete', () => {
   const owesSoon = having({ done: later.bit | last.bit });
   const owesLater = having({ done: soon.bit | last.bit });
   const owesLast = having({ done: soon.bit | later.bit });
@@ -27,13 +27,13 @@ test('mostPromising first drops the configuration that lacks the next completing
   ]);
 });
 
-test('mostPromising ranks by the number of pending steps used before urgency', () => {
+test('mostPromising gives top priority to search states that have used fewer indeterminate operations', () => {
   const cheap = having({ done: 0n, cost: 1 });
   const dear = having({ done: soon.bit | later.bit | last.bit, cost: 2 });
   assert.deepEqual(mostPromising([dear, cheap], 1, flights), [cheap]);
 });
 
-test('mostPromising keeps the best configuration of every register state', () => {
+test('mostPromising keeps the best search state for each register value', () => {
   const best = having({ done: soon.bit | later.bit });
   const good = having({ done: soon.bit });
   const other = having({ done: 0n, state: 2 });
@@ -41,7 +41,7 @@ test('mostPromising keeps the best configuration of every register state', () =>
   assert.deepEqual(mostPromising([best, good, worse, other], 2, flights), [best, other]);
 });
 
-test('mostPromising returns all configurations unchanged if they fit the limit', () => {
+test('mostPromising returns all search states unchanged if they fit within the beam width', () => {
   const all = [having({ cost: 2 }), having({ cost: 1 })];
   assert.equal(mostPromising(all, 2, flights), all);
 });

@@ -1,4 +1,4 @@
-/** When a grow-only set is linearizable: each kind of error, and a comparison with brute force. */
+/** Tests the linearizability check for grow-only sets, with each kind of violation and against brute force. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -25,18 +25,18 @@ const scenarios: readonly (readonly [shows: string, kind: string | null, ...draw
     ],
     ['a read misses an acknowledged add', 'stale', '|-add 1-|  |-read-|'],
     [
-      'a read lacks an element of an earlier read',
+      'a read lacks an element that an earlier read returned',
       'back',
       '|---------add 1------------|',
       ' |-read 1-|  |-read-|',
     ],
     [
-      'an indeterminate add may take effect late, but not twice',
+      'an element with an indeterminate add is read and then disappears',
       'back',
       '|-add 1-?   |-read 1-|  |-read-|',
     ],
     [
-      'two concurrent reads each lack an element of the other',
+      'two concurrent reads each lack an element that the other returned',
       'apart',
       '|---add 1----|   ',
       ' |---add 2----|  ',
@@ -83,7 +83,7 @@ test('a linearizable set history also passes the eventual consistency check', ()
   }
 });
 
-/** At most three elements, which may be added again. Reads return random subsets. */
+/** Generates a history with at most three elements, each possibly added more than once. Reads return random subsets. */
 function randomHistory(random: Random): SetHistory {
   const adds: SetAdd[] = [];
   const reads: SetRead[] = [];

@@ -4,7 +4,7 @@ import { type History, readJsonlHistory } from '../../../../src/lab/check/checke
 import { drawnCalls } from './drawn-calls.ts';
 
 /**
- * Reads a drawing of calls to `read`, `write` and `cas`. Values are JSON without blanks:
+ * Parses an ASCII timeline of `read`, `write` and `cas` operations. Values are JSON without spaces:
  *
  *     |--write 1--|            |--cas 1 2--x22
  *          |--read--?   |--read 1--|       |--write 3-->

@@ -1,4 +1,4 @@
-/** The entries that a leader may commit, according to the disks of all nodes. */
+/** Tests which log entries count as durable on a quorum. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -27,7 +27,7 @@ test('durableIndexOf counts entries of a deposed leader that its successor has k
   const leader = { lastIndex: 5, entryAt: (index: number) => entries[index - 1] };
   const disks = new Map([
     ['n1', diskWith([1, 1, 2, 2, 2])],
-    // n2 was elected with four entries, the last of term 2, and has appended its own.
+    // n2 was elected with four entries, the last from term 2, and has since appended to its log in its own term.
     ['n2', diskWith([1, 1, 2, 2, 3, 3])],
     ['n3', diskWith([1])],
   ]);

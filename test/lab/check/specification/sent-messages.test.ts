@@ -1,4 +1,4 @@
-/** The specification's memory of sent messages. */
+/** Tests how the specification verifies that each received message was really sent. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -24,9 +24,9 @@ test('SentMessages allows delayed and duplicated delivery, but only to the recip
   assert.throws(() => network.receive('n3', vote(1)), SpecificationViolation);
 });
 
-test('SentMessages accepts an unknown message only from a term that it has evicted', () => {
+test('SentMessages accepts an unrecorded message only if records from its term have been evicted', () => {
   const network = new SentMessages(10);
-  // Three generations, of which the first is evicted.
+  // Send enough messages to fill three generations of records, which evicts the first generation.
   for (let term = 1; term <= 25; term += 2) network.send(vote(term));
   for (let term = 26; term <= 35; term++) network.send(vote(term));
   for (let term = 1; term <= 19; term++) network.receive('n2', vote(term));

@@ -1,4 +1,4 @@
-/** The specification allows the core's traces. */
+/** Tests that the executable specification accepts every transition of the real Raft core. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,6 +1,6 @@
 /**
- * The specification finds errors: traces of a correct core with one change, networks that alter
- * messages, and disks that lose data.
+ * Tests that the specification detects injected errors: tampered states and effects of a correct Raft core, networks
+ * that alter messages, and disks that lose data.
  */
 
 import assert from 'node:assert/strict';

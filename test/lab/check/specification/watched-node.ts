@@ -1,6 +1,6 @@
 /**
- * A core whose disk can be slow, write partially and lose data. The specification checks each
- * step.
+ * Runs a Raft core on a simulated disk that can be slow, write partially and lose data. Checks each transition against
+ * the specification.
  */
 
 import type { Specification } from '../../../../src/lab/check/specification/specification.ts';

@@ -1,6 +1,6 @@
 /**
- * Random runs of a few cores with a bad network and slow disks. Only the specification checks
- * them: a run is correct if it does not throw.
+ * Runs a small Raft cluster with a random, unreliable network and slow disks. The specification is the only check, so a
+ * run passes if it does not throw.
  */
 
 import {
@@ -25,9 +25,9 @@ export function copyOf<T>(message: T & Message<Command>): T {
 }
 
 export interface WorldOptions {
-  /** Creates the specification. The default sees unmodified data. */
+  /** Creates the specification. Tests override this to tamper with its input. */
   readonly createJudge?: (options: SpecificationOptions) => Specification;
-  /** Changes what the network delivers. */
+  /** Modifies a message before the network delivers it. */
   readonly alter?: (message: Message<Command>, random: Random) => Message<Command>;
 }
 

@@ -57,7 +57,7 @@ const ok = (revision: number, values: readonly (string | null)[] = [], deleted =
 });
 const put = (key: string, value: string) => ({ key, value });
 
-/** Three writes, of which the second has no answer, and a read. */
+/** The events of a correct history with three writes and one read. The second write received no response. */
 const events: StoreEvent[] = [
   { revision: 2, key: 'a', value: '1.0' },
   { revision: 3, key: 'a', value: '2.0' },

@@ -26,7 +26,7 @@ interface NodeBehaviour {
   readonly skipsCommitted?: true;
   /** Offsets begin at 1000, and have gaps. */
   readonly isSparse?: true;
-  /** The number of further requests after which a message can be polled. */
+  /** How many more requests the node handles before a sent message becomes visible to polls. */
   readonly lag?: number;
 }
 
@@ -123,7 +123,7 @@ const behaviours: readonly (readonly [
   ['assigns offsets with gaps', { isSparse: true }, []],
   ['makes messages visible late', { lag: 10 }, ['stale-poll']],
   [
-    'starts a poll from 0 after the committed offset',
+    'skips ahead to the committed offset when polled from offset 0',
     { skipsCommitted: true },
     ['poll-skip-external', 'stale-poll'],
   ],

@@ -1,4 +1,4 @@
-/** The requests of the kafka workload, and its valid replies. */
+/** Tests the kafka workload's request generation and reply validation. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -17,7 +17,7 @@ const setup = {
   options: { ...defaultWorkloadOptions, keyCount: 3 },
 };
 
-/** Answers as logs in memory would, at most two messages of a key at a time. */
+/** Creates an in-memory kafka node whose polls return at most two messages per key. */
 function memory() {
   const logs = new Map<string, Json[]>();
   const committed = new Map<string, number>();
@@ -46,7 +46,7 @@ function memory() {
   };
 }
 
-/** Runs a load for a while. Returns it with the number of messages sent. */
+/** Runs the kafka workload for a while, and returns it with the number of messages sent. */
 function afterSomeTime() {
   const load = kafka.create(setup);
   const answer = memory();
@@ -59,7 +59,7 @@ function afterSomeTime() {
   return { load, answer, sent };
 }
 
-test('a kafka client polls from 0, then from its position, and commits what it has polled', () => {
+test('a kafka client polls from offset 0, continues where its last poll ended, and commits the polled offsets', () => {
   const load = kafka.create(setup);
   const answer = memory();
   const next = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** The requests of the workloads, their valid replies, and the random load. */
+/** Tests each workload's request format, reply validation and random operation generator. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -6,7 +6,7 @@ import {
   topologyNames,
 } from '../../../../src/lab/check/workloads/topology.ts';
 
-/** Neighbours as digits, node by node. */
+/** Formats a topology compactly, listing each node's neighbours as digits. */
 function drawn(name: TopologyName, count: number): string {
   const nodes = Array.from({ length: count }, (_, at) => String(at));
   const topology = makeTopology(name, nodes);

@@ -1,4 +1,4 @@
-/** The requests of the transactional workloads, and their valid replies. */
+/** Tests the transactional workloads' request generation and reply validation. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -43,7 +43,7 @@ test('generated transactions have 1 to maxTxnLength steps, with as many reads as
   assert.ok(others.every(([verb]) => verb === 'r' || verb === 'w'));
 });
 
-test('a key gets unique values, and is replaced after maxWritesPerKey writes', () => {
+test('transaction workloads write unique values to each key, and retire a key after maxWritesPerKey writes', () => {
   const steps = drawn(txnListAppend, 4000, { keyCount: 5, maxWritesPerKey: 8 }).flat();
   const written = new Map<number, number[]>();
   for (const [verb, key, value] of steps) {
@@ -61,7 +61,7 @@ test('a key gets unique values, and is replaced after maxWritesPerKey writes', (
   assert.ok(open.length <= 5, 'no more than the pool has');
 });
 
-test('each key in the pool is picked half as often as the next', () => {
+test('KeyPool picks keys with an exponential distribution, each half as often as the next', () => {
   const steps = drawn(txnListAppend, 4000, { keyCount: 4, maxWritesPerKey: 1_000_000 }).flat();
   const count = (it: number): number => steps.filter(([, key]) => key === it).length;
   for (const key of [0, 1, 2]) {
@@ -99,13 +99,17 @@ const bad: readonly (readonly [
   body: { readonly [name: string]: Json },
   says: RegExp,
 ])[] = [
-  ['without steps', {}, /must have "txn"/],
+  ['without a txn field', {}, /must have "txn"/],
   ['with an extra field', { txn: asked, at: 5 }, /must not have "at"/],
   ['with a msg_id of null', { txn: asked, msg_id: null }, /msg_id/],
   ['whose txn is not an array', { txn: 'done' }, /is not an array/],
-  ['with fewer steps', { txn: [['r', 1, []]] }, /has 1 steps, and the request had 2/],
   [
-    'with another key',
+    'with fewer operations than the request',
+    { txn: [['r', 1, []]] },
+    /has 1 steps, and the request had 2/,
+  ],
+  [
+    'whose key differs from the request',
     {
       txn: [
         ['r', 2, []],
@@ -115,7 +119,7 @@ const bad: readonly (readonly [
     /step 0 that does not match the request/,
   ],
   [
-    'with another verb',
+    'whose operation type differs from the request',
     {
       txn: [
         ['r', 1, []],
@@ -125,7 +129,7 @@ const bad: readonly (readonly [
     /step 1 that does not match the request/,
   ],
   [
-    'with another value',
+    'whose written value differs from the request',
     {
       txn: [
         ['r', 1, []],
@@ -145,7 +149,7 @@ const bad: readonly (readonly [
     /step 0 whose read is not an array or null/,
   ],
   [
-    'with a step of two parts',
+    'with an operation that has two elements instead of three',
     {
       txn: [
         ['r', 1],

@@ -1,4 +1,4 @@
-/** Verdicts of the workloads, with reasons that name the error and its place. */
+/** Tests each workload's verdict, and that its explanation names the anomaly, client and node. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -12,7 +12,7 @@ import { History } from '../../../../src/lab/ground/history/history.ts';
 import { judgeHistory } from '../../../../src/lab/run/bench/judge-run.ts';
 import { ExactNumber, type Json } from '../../../../src/machine/json.ts';
 
-/** Two nodes, three clients: processes 0 and 2 ask n0, process 1 asks n1. */
+/** Builds a history for two nodes and three clients. Processes 0 and 2 send requests to n0, and process 1 to n1. */
 class HistoryBuilder {
   readonly #history = new History();
   #ms = 0;
@@ -81,7 +81,7 @@ test('the unique-ids workload compares IDs as JSON values', () => {
   ]);
 });
 
-test('the g-set workload reports a lost element with its writer and the nodes that have and lack it', () => {
+test('the g-set workload reports who added a lost element, and which nodes still have it', () => {
   const builder = new HistoryBuilder()
     .ok(1, 'add', 7)
     .fault()
@@ -97,7 +97,7 @@ test('the g-set workload reports a lost element with its writer and the nodes th
   assert.equal(figures['final reads answered'], 3);
 });
 
-test('the broadcast workload uses the set checker, but calls elements messages', () => {
+test('the broadcast workload uses the set checker, but its reports say "message" instead of "element"', () => {
   const builder = new HistoryBuilder()
     .ok(1, 'broadcast', 7)
     .final(0, [7, 8, 7])
@@ -121,13 +121,13 @@ test('workloads compare and print integers independently of their JSON notation'
   ]);
 });
 
-test('a node whose output was ignored needs no successful final read', () => {
+test('a node whose output the harness has stopped reading is not required to answer a final read', () => {
   const builder = new HistoryBuilder().ok(1, 'add', 7).silenced('n1').final(0, [7]);
   const { verdict } = builder.ends(1, { ...read, final: true }, timedOut).judge('g-set');
   assert.equal(verdict, 'valid');
 });
 
-test('a node whose final reads all failed is named, and the verdict is unknown', () => {
+test('if all final reads on a node fail, the verdict is unknown and names that node', () => {
   const builder = new HistoryBuilder().ok(1, 'add', 7).final(0, [7]);
   const failed: Completion = { type: 'fail', error: 'net-timeout' };
   const { verdict, reasons } = builder.ends(1, { ...read, final: true }, failed).judge('g-set');
@@ -135,7 +135,7 @@ test('a node whose final reads all failed is named, and the verdict is unknown',
   assert.deepEqual(reasons, ['No final read was answered by n1: losses there cannot be detected.']);
 });
 
-test('without a final read the verdict is unknown, unless the model is linearizable', () => {
+test('a history without final reads has an unknown verdict, unless it is checked for linearizability', () => {
   for (const [name, value, seen] of [
     ['g-set', 7, [7]],
     ['g-counter', 7, 7],
@@ -161,7 +161,7 @@ test('set and counter workloads allow stale reads unless the model is linearizab
   }
 });
 
-test('results under stricter models are reported without changing the verdict', () => {
+test('a valid history is also checked against stricter consistency models, without affecting its verdict', () => {
   const held = 'if held to linearizable';
   const builder = new HistoryBuilder().ok(0, 'add', 7);
   const fresh = builder.final(0, [7]).final(1, [7]).judge('g-set');

@@ -87,13 +87,18 @@ test('nodes are named n1 to n5 without --node-count', async () => {
 
 const wrong: [what: string, program: string, flags: string[], args: string[]][] = [
   ['each node answers from its own map', 'keeper', [], ['own']],
-  ['reads are 100 ms old', 'keeper', ['--concurrency', '2n'], ['stale']],
-  // A follower learns of an acknowledged write at least one delay later.
-  ['every node of a Raft reads locally', 'local-reads', ['--latency', '20'], ['--who', 'all']],
+  ['reads return values that are 100 ms stale', 'keeper', ['--concurrency', '2n'], ['stale']],
+  // A follower learns that a write is committed at least one network delay after the client does.
   [
-    'a deposed leader reads locally',
+    'every Raft node serves reads from its local state',
     'local-reads',
-    // With this seed each of the three nodes, and so the leader, is cut off for more than a second.
+    ['--latency', '20'],
+    ['--who', 'all'],
+  ],
+  [
+    'a deposed leader serves reads from its local state',
+    'local-reads',
+    // With this seed, each of the three nodes is isolated for over a second at some point, so the leader is too.
     ['--nemesis', 'partition', '--nemesis-interval', '1', '--seed', '885', '--time-limit', '8'],
     ['--who', 'leader'],
   ],
@@ -146,7 +151,7 @@ deepTest('a reply with an extra field makes the run invalid', async () => {
   }
 });
 
-test('a proxy for the lin-kv service is valid, even if it calls console.log', async () => {
+test('a node that forwards requests to the built-in lin-kv service passes, even if it calls console.log', async () => {
   const flags = ['--node-count', '2', '--time-limit', '2', '--rate', '100'];
   const ended = await bench(nodeProgram('misbehaved'), flags, ['console']);
   assert.equal(ended.status, 0, ended.stdout);

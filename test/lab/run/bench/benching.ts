@@ -30,12 +30,12 @@ export type Shows = (ended: Ended) => boolean;
 /** Holds if the verdict is not unknown. */
 const aVerdict: Shows = ({ status }) => status !== 2;
 
-/** Holds when the nodes were correct although `happened` occurred. An invalid run is never repeated. */
+/** Returns a predicate that retries a run until its output matches `happened`. An invalid run is never retried. */
 export function sound(happened: RegExp): Shows {
   return ({ status, stdout }) => status === 1 || (status !== 2 && happened.test(stdout));
 }
 
-/** Holds when the run has found the bug. */
+/** Returns a predicate that accepts a run whose output reports the expected bug. */
 export function found(fault: RegExp): Shows {
   return ({ status, stdout }) => status === 1 && fault.test(stdout);
 }
@@ -71,7 +71,7 @@ function prolonged(flags: readonly string[], times: number): string[] {
   });
 }
 
-/** The directory of a run, from what it printed. */
+/** Extracts a run's results directory from its stdout. */
 export function resultsOf({ stdout }: Ended): string {
   const report = /report: (\S+)/.exec(stdout)?.[1] ?? '';
   return join(process.cwd(), report, '..');

@@ -1,4 +1,4 @@
-/** Nodes as processes that are killed, paused and started again, one step at a time. */
+/** Tests how the harness kills, pauses and restarts node processes. */
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -41,7 +41,7 @@ class PuppetCluster {
     onEvent: (event) => this.events.push(event),
   });
   readonly logs: string = mkdtempSync(join(store, 'logs-'));
-  /** While there is such a file, no node answers `init`. */
+  /** The path of a marker file. While it exists, no node answers `init`. */
   readonly silentWhile: string = join(this.logs, 'silent');
   readonly cluster: Cluster;
   readonly client = new Client(this.network, this.clock, 'c9');
@@ -141,7 +141,7 @@ function isAlive(pid: Json | undefined): boolean {
   }
 }
 
-test('a killed node starts again with its arguments and environment, and a new init', () =>
+test('a killed node is restarted with the same arguments and environment, and receives a new init message', () =>
   onStage(['n1', 'n2'], async (puppets) => {
     const { cluster } = puppets;
     const before = await puppets.ask('n1', 'who');
@@ -159,7 +159,7 @@ test('a killed node starts again with its arguments and environment, and a new i
     assert.deepEqual((await puppets.ask('n2', 'who'))['heard'], ['init', 'who'], 'n2 ran on');
   }));
 
-test('after a node writes to a departed client, the harness ignores its output without notifying it', () =>
+test('after a node replies to a client that has left the network, the harness silently ignores its further output', () =>
   onStage(['n1', 'n2'], async (puppets) => {
     const { client } = puppets;
     const late = JSON.stringify({
@@ -230,7 +230,7 @@ test('if a node does not reply to init, the error shows what it printed instead'
   );
 });
 
-test('startup fails immediately if a node can no longer reply to init', async () => {
+test('cluster startup fails immediately if a node exits or prints an invalid line before replying to init', async () => {
   const isNever = (): boolean => false;
   assert.match(
     await failureOf(
@@ -308,7 +308,7 @@ test('a complete invalid line is reported even if the node has since been killed
     assert.match(puppets.badLines[0] ?? '', /not JSON/);
   }));
 
-test('only the first message of a line is read, and later lines are still read', () =>
+test('the harness reads only the first message on a stdout line, and still reads later lines', () =>
   onStage(['n1'], async (puppets) => {
     const [first, second] = ['a "}" in a text', 'the next'].map((text) =>
       messageLine('n1', text).trimEnd(),
@@ -322,7 +322,7 @@ test('only the first message of a line is read, and later lines are still read',
     assert.deepEqual(puppets.badLines, []);
   }));
 
-test('a node that is ignored after an invalid line is read again after a restart', () =>
+test('the harness ignores a node after an invalid stdout line, but reads its output again after a restart', () =>
   onStage(['n1'], async (puppets) => {
     puppets.tell('n1', 'print', '\n');
     puppets.tell('n1', 'print', messageLine('n1', 'from somebody silenced'));
@@ -383,7 +383,7 @@ test('a node may be killed again before it has answered init', () =>
       assert.deepEqual(puppets.cluster.kill(['n1']), ['n1']);
       assert.deepEqual(puppets.cluster.startAll(), ['n1']);
       assert.deepEqual(puppets.cluster.pause(['n1']), [], 'it is not there yet');
-      // The first two come before the old process is gone, the others when a new one is there.
+      // The early kills arrive before the old process has exited. Later, wait so that the kill hits the new process.
       if (times > 1) await puppets.wait(times * 5);
     }
     rmSync(puppets.silentWhile);

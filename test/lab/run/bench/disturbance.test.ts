@@ -18,7 +18,7 @@ const harmless: Disturbance = {
   spikeMs: 0,
 };
 
-/** Sends numbered messages, one a millisecond, and says in which order they arrive, and when. */
+/** Sends one numbered message per millisecond, and returns the order and times of their arrival. */
 async function sendThrough(
   disturbance: Partial<Disturbance>,
   latency: Latency = { meanMs: 10, distribution: 'constant' },
@@ -72,7 +72,7 @@ test('the network duplicates the configured share of messages, except at-most-on
   assert.ok(doubled.every((number) => number % 2 === 1));
 });
 
-test('messages overtake each other only when the network reorders', async () => {
+test('messages arrive out of order only if network reordering is enabled', async () => {
   const isOrdered = (numbers: readonly number[]): boolean =>
     numbers.every((number, at) => at === 0 || number > (numbers[at - 1] ?? 0));
   const slow: Latency = { meanMs: 20, distribution: 'uniform' };
@@ -110,7 +110,7 @@ test('exponential delays have the configured mean and an exponential tail', () =
     delays.filter(holds).length / delays.length;
   const mean = delays.reduce((sum, delay) => sum + delay, 0) / delays.length;
   assert.ok(Math.abs(mean - 10) < 0.15, `mean ${mean}`);
-  // Of an exponential distribution 1/e lies beyond the mean, and 1/e² beyond twice the mean.
+  // In an exponential distribution, 1/e of the values exceed the mean, and 1/e² exceed twice the mean.
   assert.ok(Math.abs(share((delay) => delay > 10) - 0.3679) < 0.006);
   assert.ok(Math.abs(share((delay) => delay > 20) - 0.1353) < 0.005);
   assert.ok(Math.abs(share((delay) => delay < 1) - 0.0952) < 0.004);

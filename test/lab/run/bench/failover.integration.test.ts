@@ -11,7 +11,7 @@ import { bench, linKv, nodeProgram, resultsOf, sound } from './benching.ts';
 const failover =
   /^failover: (n\d), the leader of term (\d+), was isolated at .*; (n\d) took over in term (\d+) at/m;
 
-test('make run shows a failover that the logs of the nodes confirm', async () => {
+test('"make run" reports a leader failover that matches the node logs', async () => {
   const makefile = readFileSync(repositoryFile('Makefile'), 'utf8').replaceAll('\\\n', '');
   const [, recipe = ''] = /^run:[\s\S]*?--bin bin\/lin-kv (.*)/m.exec(makefile) ?? [];
   assert.match(recipe, /--isolate-leader/);
@@ -38,14 +38,14 @@ test('--isolate-leader infers the leader of a course solution, and the report sh
   assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /"role":"leader"/);
 });
 
-test('--isolate-leader claims no failover for a program that reports no roles', async () => {
+test('--isolate-leader reports no failover if the node program does not reveal its Raft role', async () => {
   const flags = '--node-count 3 --time-limit 3 --isolate-leader'.split(' ');
   const { stdout } = await bench(nodeProgram('central'), flags, [], () => true);
   assert.match(stdout, /^no failover observed: .* trace of roles/m);
   assert.doesNotMatch(stdout, /partition \(leader\)/);
 });
 
-test('the summary claims no failover if the run ends before the isolation or the election', () => {
+test('--isolate-leader reports no failover if the run ends before the leader is isolated or replaced', () => {
   const leader = { node: 'n0', term: 1, fromMs: 2000 };
   assert.match(describeFailover(null, [leader]), /^no failover .* before a leader was isolated/);
   assert.match(

@@ -1,6 +1,4 @@
-/**
- * The harness with killed and paused nodes: the errors that it finds, and the files that it leaves.
- */
+/** Tests the harness with kill and pause faults: the bugs that it detects, and how it cleans up. */
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
@@ -69,18 +67,21 @@ test('a node that cannot restart aborts the run', async () => {
   assert.match(ended.stdout, /node n0 answered init with .*EEXIST: file already exists/);
 });
 
-deepTest('a lease that is measured in ticks outlives a pause, and is caught', async () => {
-  const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '300', '--seed', '4'];
-  // Writes wait for leases to end. It takes many clients for some compare-and-set to succeed.
-  const many = [...flags, '--concurrency', '16n'];
-  const pauses = [...many, '--nemesis', 'pause', '--nemesis-interval', '0.3'];
-  const right = await bench(nodeProgram('leases'), pauses, ['clock'], sound(/paused: [1-9]/));
-  assert.equal(right.status, 0, right.stdout);
-  const wrong = await bench(nodeProgram('leases'), pauses, ['ticks'], found(/INVALID/));
-  assert.equal(wrong.status, 1, wrong.stdout);
-});
+deepTest(
+  'the harness catches a node whose tick-based lease does not expire while it is paused',
+  async () => {
+    const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '300', '--seed', '4'];
+    // Writes are slow, because they wait for leases to expire. Use many clients, so that at least one cas succeeds.
+    const many = [...flags, '--concurrency', '16n'];
+    const pauses = [...many, '--nemesis', 'pause', '--nemesis-interval', '0.3'];
+    const right = await bench(nodeProgram('leases'), pauses, ['clock'], sound(/paused: [1-9]/));
+    assert.equal(right.status, 0, right.stdout);
+    const wrong = await bench(nodeProgram('leases'), pauses, ['ticks'], found(/INVALID/));
+    assert.equal(wrong.status, 1, wrong.stdout);
+  },
+);
 
-test('three raftwright nodes without flags survive kills, pauses and partitions', async () => {
+test('three raftwright nodes with default settings survive kills, pauses and partitions', async () => {
   const flags = [
     ...['--node-count', '3', '--time-limit', '4', '--rate', '200', '--seed', '2'],
     ...['--nemesis', 'pause,partition,kill', '--nemesis-interval', '1'],
@@ -121,7 +122,7 @@ test('interrupting a run twice while a node is paused leaves no process behind',
   for (const pid of pids) await ended(pid);
 });
 
-test('a signal that is sent twice at once, as by timeout, ends the run with its results', async () => {
+test('two simultaneous signals, as sent by timeout(1), stop the run gracefully and write its results', async () => {
   const flags = ['test', '--bin', linKv, '--store', store, '--rate', '50', '--node-count', '1'];
   const child = new Child(raftwright, flags);
   await child.until(({ stdout }) => stdout.includes(' op/s'));
@@ -140,7 +141,7 @@ test('a run that is interrupted before its nodes have started ends at once, and 
   assert.match(stdout, /aborted: it was interrupted before each node had answered init/);
 });
 
-/** Resolves when there is no such process; it may take a moment to go. */
+/** Waits until the process with this PID has exited. */
 async function ended(pid: number): Promise<void> {
   for (let waitedMs = 0; isThere(pid); waitedMs += 20) {
     assert.ok(waitedMs < hangMs, `process ${pid} has been left behind`);

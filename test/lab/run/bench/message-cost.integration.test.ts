@@ -1,4 +1,4 @@
-/** The CPU time for messages is really spent, and nodes and clients wait for it. */
+/** Tests that `--message-cost` consumes CPU time, and applies backpressure to nodes and clients. */
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { createRandom } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import { bench, linKv, nodeProgram, resultsOf, store } from './benching.ts';
 
-test('node output is not read until the CPU cost of earlier messages is spent, and survives a kill', async () => {
+test('--message-cost delays reading node output until earlier messages are paid for, and loses none if the node is killed', async () => {
   const directory = mkdtempSync(join(store, 'logs-'));
   const network = new MaelstromNetwork({
     clock: realClock,
@@ -77,7 +77,7 @@ test('MessageCost consumes the configured CPU time', async () => {
   }
   const { user, system } = process.cpuUsage(before);
   await cost.end();
-  // 200 ms in all. How fast a CPU works changes with what else runs on it.
+  // The total cost is 200 ms. Allow a margin, because CPU speed varies with other load.
   assert.ok((user + system) / 1000 > 100, `${user + system} µs`);
 });
 
@@ -89,7 +89,8 @@ test('--message-cost limits the rate at which operations start', async () => {
   assert.match(ended.stdout, /10 ms of CPU time per message/);
   const results = readFileSync(join(resultsOf(ended), 'results.json'), 'utf8');
   const { options, statistics } = JSON.parse(results);
-  // Two threads, and 50 ms for each: 40 a second, or more when a CPU becomes faster meanwhile.
+  // Two threads at 50 ms per operation allow about 40 operations per second. The limit leaves room for varying CPU
+  // speed.
   const perSecond = statistics.all.invoked / options.timeLimitSeconds;
   assert.ok(perSecond < 200, `${perSecond} operations a second`);
 });

@@ -65,7 +65,7 @@ async function post(url: string, body: unknown, headers = {}): Promise<string> {
 const stateAt = async (url: string) => (await (await fetch(`${url}state`)).json()) as PlayState;
 
 for (const [name, bin] of Object.entries({ 'lin-kv': linKv, 'a course solution': shortRaft })) {
-  test(`the first play experiment deposes the leader of ${name}, and shows its entries being replaced`, {
+  test(`the first guided experiment on the --play page deposes the leader of ${name}, and shows its entries being replaced`, {
     skip,
   }, async (t) => {
     const { child, url } = await play(t, bin);
@@ -88,11 +88,11 @@ for (const [name, bin] of Object.entries({ 'lin-kv': linKv, 'a course solution':
   });
 }
 
-test('an invariant violation appears on the play page, and after Ctrl-C in the summary and the report', {
+test('an invariant violation appears on the --play page, and after Ctrl-C in the summary and the report', {
   skip,
 }, async (t) => {
   const bin = join(store, 'broken.mjs');
-  // No node grants a vote, and each candidate wins anyway.
+  // This buggy program becomes leader without receiving any vote.
   buildShortRaft(bin, [
     [' || !(isLater || isAsLong)', ' || true'],
     ['this.isMajority(this.votes.size)', 'true'],
@@ -106,7 +106,7 @@ test('an invariant violation appears on the play page, and after Ctrl-C in the s
   assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /id="violations"/);
 });
 
-test('the play controls work by keyboard, and values stay text', { skip }, async (t) => {
+test('the --play page is operable by keyboard, and escapes HTML in values', { skip }, async (t) => {
   const { child, url } = await play(t, shortRaft, '--rate', '0');
   const page = await open(t, url);
   await untilText(page, '#persistence', /A kill loses/);
@@ -136,7 +136,7 @@ test('the play controls work by keyboard, and values stay text', { skip }, async
   );
 });
 
-test('the play server rejects foreign origins, invalid actions and excess, and performs none of them', async (t) => {
+test('the --play server rejects cross-origin, invalid and over-limit requests without performing their actions', async (t) => {
   const { url } = await play(t, nodeProgram('central'));
   const kill = { kind: 'kill', node: 'n0' };
   assert.match(url, /^http:\/\/127\.0\.0\.1:/);
@@ -165,13 +165,13 @@ test('the play server rejects foreign origins, invalid actions and excess, and p
   assert.equal(await post(url, [{ kind: 'stop' }]), '200 ');
 });
 
-test('a play run stops with a report when its files reach the size limit', async (t) => {
+test('a --play run stops with a report when its files reach the size limit', async (t) => {
   const { child } = await play(t, nodeProgram('central'));
   truncateSync(join(store, 'latest/node-logs/n0.log'), 128 * 2 ** 20);
   assert.match((await child.ended).stdout, /limit of 128 MiB.*report: /s);
 });
 
-test('--play rejects other workloads and automatic faults', async () => {
+test('--play rejects workloads other than lin-kv, and automatic fault injection', async () => {
   for (const flag of ['--workload=echo', '--nemesis=kill', '--isolate-leader', '--test-count=2']) {
     const { status, stderr } = await run(raftwright, ['test', '--play', '--bin', linKv, flag]);
     assert.equal(status, 254);

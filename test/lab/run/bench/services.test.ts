@@ -6,7 +6,7 @@ import { addServices } from '../../../../src/lab/run/bench/services.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 
-/** Two nodes beside the services. Without latency, answers are there at once. */
+/** Creates a network with the built-in services and two nodes. It has no latency, so replies arrive immediately. */
 function withServices(seed: number, onUnknownType?: Parameters<typeof addServices>[2]) {
   const random = createRandom(seed);
   const network = new MaelstromNetwork({
@@ -23,7 +23,7 @@ function withServices(seed: number, onUnknownType?: Parameters<typeof addService
   return { network, answers };
 }
 
-/** Asks a service and returns its answer. */
+/** Returns a function that sends a request to a built-in service and returns the reply. */
 function start(seed = 1): (service: string, body: Body, client?: string) => Body {
   const { network, answers } = withServices(seed);
   let msgId = 0;
@@ -87,7 +87,7 @@ function shareOfClients(isSo: (ask: ReturnType<typeof start>) => boolean): numbe
 }
 
 test('seq-kv: an operation that changes nothing may run against a stale state', () => {
-  // There are eleven states, in ten of which the key is there, and in nine it lacks the last write.
+  // Ten writes create eleven states. The key exists in ten of them, and has an outdated value in nine.
   const isOld = shareOfClients((ask) => {
     ask('seq-kv', { type: 'write', key: 'same', value: 1 }, 'n1');
     return ask('seq-kv', { type: 'read', key: 'k' }, 'n1')['value'] !== 9;
@@ -109,7 +109,7 @@ test('seq-kv: a cas may fail against a stale state, but takes effect only on the
   });
   assert.deepEqual([...codes.keys()].sort(), [0, 20, 22]);
   const swapped = shareOfClients((ask) => {
-    // A cas that matches a stale state would change it, so it runs against the newest state.
+    // If a cas would succeed against the stale state, it is re-executed against the newest state instead.
     const { type } = ask('seq-kv', { type: 'cas', key: 'k', from: 3, to: 10 }, 'n1');
     return type === 'cas_ok';
   });
@@ -132,7 +132,7 @@ test('lww-kv: replicas diverge temporarily, then converge', () => {
   assert.equal(new Set(reads.slice(-50).map((read) => read['value'])).size, 1);
 });
 
-test('lww-kv: the older of two writes may win, and nothing is created by compare-and-set', () => {
+test('lww-kv: the older of two writes may win, and cas never creates a missing key', () => {
   const ask = start();
   const create = { type: 'cas', key: 'k', from: 0, to: 1, create_if_not_exists: true };
   assert.equal(ask('lww-kv', create)['code'], 20);

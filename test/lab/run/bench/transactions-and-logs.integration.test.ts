@@ -57,18 +57,28 @@ for (const [workload, claim] of sound) {
 const broken: [what: string, workload: string, manner: string, finds: RegExp][] = [
   ['reads bypass the Raft log', 'txn-list-append', 'local-reads', /G-single-realtime/],
   ['half of a transaction is applied', 'txn-list-append', 'half', /G-single/],
-  ['an append goes to a stale list', 'txn-list-append', 'stale', /G-single|incompatible-order/],
+  [
+    'an append is applied to a stale copy of the list',
+    'txn-list-append',
+    'stale',
+    /G-single|incompatible-order/,
+  ],
   ['a transaction is applied twice', 'txn-list-append', 'twice', /duplicate-elements/],
   ['an aborted transaction is applied', 'txn-list-append', 'aborts', /G1a/],
   ['reads bypass the Raft log', 'txn-rw-register', 'local-reads', /realtime/],
   ['half of a transaction is applied', 'txn-rw-register', 'half', /G-single|cyclic-versions/],
-  ['a write goes to a stale state', 'txn-rw-register', 'stale', /G-single|lost-update/],
+  [
+    'a write is applied to a stale copy of the state',
+    'txn-rw-register',
+    'stale',
+    /G-single|lost-update/,
+  ],
   ['an aborted transaction is applied', 'txn-rw-register', 'aborts', /G1a/],
-  ['an offset is given twice', 'kafka', 'offset-twice', /inconsistent-offsets/],
+  ['two messages are assigned the same offset', 'kafka', 'offset-twice', /inconsistent-offsets/],
   ['a message is stored twice', 'kafka', 'doubled', /duplicate/],
-  ['messages are never shown', 'kafka', 'lost', /lost-write/],
+  ['acknowledged messages are never returned by a poll', 'kafka', 'lost', /lost-write/],
   ['a poll starts one offset too late', 'kafka', 'late', /poll-skip-external|lost-write/],
-  ['a poll is in the wrong order', 'kafka', 'reversed', /poll-nonmonotonic-internal/],
+  ['a poll returns messages out of order', 'kafka', 'reversed', /poll-nonmonotonic-internal/],
 ];
 
 // The tests mostly wait, so they run concurrently.

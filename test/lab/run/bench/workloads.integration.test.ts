@@ -10,7 +10,7 @@ import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import { bench, found, nodeProgram, raftwright, resultsOf, type Shows } from './benching.ts';
 
-/** The workloads whose own nodes and seeded bugs run without `make deep`. */
+/** The workloads that these tests always run. The others run only with `make deep`. */
 const usual: readonly string[] = ['g-set'];
 
 const base = ['--node-count', '3', '--time-limit', '1.2', '--rate', '100', '--quiet-time', '0.4'];
@@ -47,7 +47,7 @@ describe('the raftwright node passes under stronger consistency models than the 
   }
 });
 
-/** Holds once the nodes have converged. The quiet time that this needs depends on the machine. */
+/** Accepts a run once the nodes have converged. The `--quiet-time` needed for that depends on the host's speed. */
 const agrees: Shows = ({ status, stdout }) => status !== 2 && !/(Lost|Wrong sum): /.test(stdout);
 
 // The tests mostly wait, so they run concurrently.
@@ -132,7 +132,7 @@ const wrong: [workload: string, program: string, flags: string[], args: string[]
 describe('the harness detects seeded bugs', { concurrency: 3 }, () => {
   for (const [workload, program, flags, args, why] of wrong) {
     const isFirst = wrong.find(([other]) => other === workload)?.[3] === args;
-    const name = `${workload}: ${[program, ...args].join(' ')} is caught ${flags.join(' ')}`;
+    const name = `${workload}: the harness detects the bug in "${[program, ...args].join(' ')}" ${flags.join(' ')}`;
     deepUnless(isFirst && usual.includes(workload))(name, async () => {
       const all = [...base, '-w', workload, ...flags];
       const ended = await bench(nodeProgram(program), all, args, found(why));
@@ -182,14 +182,14 @@ deepTest(
   },
 );
 
-deepTest('a node that refuses the topology aborts the run', async () => {
+deepTest('a node that rejects the topology message aborts the run', async () => {
   const flags = ['-w', 'broadcast', '--node-count', '2'];
   const ended = await bench(nodeProgram('gossip-set'), flags, ['no-topology', 'broadcast']);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n[01] sent an invalid reply to topology: expected topology_ok/);
 });
 
-deepTest('the summary names a node that replies to no final read', async () => {
+deepTest('the run summary names a node that answered none of the final reads', async () => {
   const isNamed: Shows = ({ stdout }) => stdout.includes('No final read was answered by n1');
   const flags = [...base, '-w', 'g-set'];
   const ended = await bench(nodeProgram('gossip-set'), flags, ['silent'], isNamed);

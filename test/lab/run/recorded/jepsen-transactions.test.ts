@@ -82,7 +82,7 @@ test('a read of an unwritten value is detected in any notation of :process, :typ
   }
 });
 
-test('transaction steps may be called read and write, as in the models of Knossos', () => {
+test('the history parser accepts :read and :write as transaction operations, as Knossos writes them', () => {
   const text = (read: string): string => `
     {:process 0, :type :invoke, :f :write, :value [[:write :x 1]]}
     {:process 0, :type :ok, :f :write, :value [[:write :x 1]]}

@@ -60,7 +60,7 @@ test('a linearizability violation in jepsen.log makes an interrupted run invalid
   assert.equal(runOf(logOf(...write, read, '1|:ok|:read|[0 2]')).verdict, 'invalid');
 });
 
-test('CRLF, a newer logger name, node output and a truncated line do not change the rebuilt history', () => {
+test('the history rebuilt from jepsen.log is unaffected by CRLF, a newer logger name, node output or a truncated line', () => {
   const log = logOf(...write, read);
   const longer = logOf(...write, read, '1|:fail|:read|[0 nil]|é');
   for (const variant of [
@@ -74,7 +74,7 @@ test('CRLF, a newer logger name, node output and a truncated line do not change 
   }
 });
 
-test('times in a rebuilt history never decrease, even if the log timestamps do', () => {
+test('times in a history rebuilt from jepsen.log never decrease, even if the log timestamps do', () => {
   const { events } = runOf(logOf(...write).replace(':12,000', ':10,500'));
   assert.deepEqual(
     events.map(({ time }) => time),
@@ -82,7 +82,7 @@ test('times in a rebuilt history never decrease, even if the log timestamps do',
   );
 });
 
-test('a rebuilt history has keyword, vector and unquoted errors, and client crashes', () => {
+test('a history rebuilt from jepsen.log includes client crashes, and errors logged as keywords, vectors or plain text', () => {
   const errors = [':net-timeout', '[:key-does-not-exist "no"]', '[odd "text]'];
   const failures = errors.flatMap((error) => [read, `1|:fail|:read|[0 nil]|${error}`]);
   const { operations } = runOf(logOf(...failures, read, 'Process 1 crashed'));

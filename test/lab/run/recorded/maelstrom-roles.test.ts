@@ -1,4 +1,4 @@
-/** Roles from the logs of nodes. The files are a part of a real run, in the time zone +05:45. */
+/** Tests reading Raft roles from node logs. The fixtures are an excerpt of a real Maelstrom run in time zone +05:45. */
 
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { repositoryFile } from '../../../support/process.ts';
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-maelstrom-roles-'));
 after(() => rmSync(scratch, { recursive: true }));
 
-/** The run, with some files changed. Null removes a file. */
+/** Loads a copy of the fixture run with some files modified. A change that returns null deletes its file. */
 function runWith(changes: { readonly [name: string]: (text: string) => string | null } = {}) {
   const directory = mkdtempSync(join(scratch, 'run-'));
   cpSync(repositoryFile('test/lab/run/recorded/maelstrom-roles'), directory, { recursive: true });
@@ -32,7 +32,7 @@ function laneOf({ roles }: RunRecord, node: string): string[] {
   );
 }
 
-test('roles from node logs are aligned with the times of the history and its faults', () => {
+test('Raft role changes read from node logs use the same time base as the history and its faults', () => {
   const run = runWith();
   // n0 is cut off, and learns of term 2 when the partition ends.
   assert.deepEqual(
@@ -53,7 +53,7 @@ test('roles from node logs are aligned with the times of the history and its fau
   });
 });
 
-test('role times are independent of the time zone, even if it changes during startup', () => {
+test('the times of logged role changes are independent of the time zone, even if it changes during startup', () => {
   for (const [start, zero] of [
     ['2026-12-26T18:44:15.000Z', '2026-12-26 18:44'],
     ['2026-12-26T13:44:15.000-05:00', '2026-12-26 13:44'],
@@ -72,7 +72,7 @@ test('role parsing ignores unrelated lines, long lines, CRLF and changes after t
   const run = runWith({
     'jepsen.log': crlf,
     'node-logs/n0.log': crlf,
-    // The file is read in pieces of 256 KiB, and one ends in the first change.
+    // The log is read in 256 KiB chunks. Make a chunk boundary fall inside the first role change line.
     'node-logs/n1.log': (log) => `${'x'.repeat(2 ** 20 - 80)}\n${log.trimEnd()}`,
     'node-logs/n2.log': (log) =>
       `${log}2026-12-26T18:44:35.000Z n2: leader in term 4, leader n2 (electionWon)\n`,
@@ -80,7 +80,7 @@ test('role parsing ignores unrelated lines, long lines, CRLF and changes after t
   assert.deepEqual(run.roles, runWith().roles);
 });
 
-test('a role ends when the node halts or is killed, whether its next incarnation appends to the log or overwrites it', () => {
+test("a node's Raft role ends when it halts or is killed, whether its restart appends to its log file or overwrites it", () => {
   const fault = (f: string, ms: number): string =>
     `{:time ${ms}000000, :type :info, :process :nemesis, :f :${f}, :value {"n0" :done, "n1" :done}}\n`;
   const again = (node: string): string =>
@@ -96,11 +96,11 @@ test('a role ends when the node halts or is killed, whether its next incarnation
   assert.equal(laneOf(run, 'n2').at(-1), '11297-11950 follower 3');
 });
 
-test('in an aborted run without a history, roles end at the last logged role change', () => {
+test('in an aborted run without a history, the role timeline ends at the last logged role change', () => {
   assert.equal(laneOf(runWith({ 'history.edn': () => null }), 'n1').at(-1), '10003-11297 leader 3');
 });
 
-test('the report explains absent roles if node logs are foreign or missing, or the start time is unknown', () => {
+test('the report explains why it shows no Raft roles if node logs are missing or in another format, or the start time is unknown', () => {
   const other = runWith({
     'node-logs/n0.log': () => 'Became leader for term 1\n',
     'node-logs/n1.log': () => '\x1f\x8b no text',

@@ -1,4 +1,4 @@
-/** Runs of Maelstrom of every workload, in the shapes in which it writes their histories. */
+/** Tests reading Maelstrom runs, with a history in Maelstrom's own format for each workload. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,8 +12,8 @@ const scratch = mkdtempSync(join(tmpdir(), 'raftwright-maelstrom-run-'));
 after(() => rmSync(scratch, { recursive: true }));
 
 /**
- * A run with this history: an operation a line, as `0 :read nil, :final? true -> [0 1], :final? true`, which means
- * process, function, and value before and after. Without an arrow it ended `:info`.
+ * Creates a run from operations such as `0 :read nil, :final? true -> [0 1], :final? true`: the process, the function,
+ * the invocation value and, after the arrow, the completion value. An operation without an arrow ends as `:info`.
  */
 function runOf(directory: string, ...operations: readonly string[]) {
   const path = join(scratch, directory);

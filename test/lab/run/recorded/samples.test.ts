@@ -1,4 +1,4 @@
-/** `raftwright report` on the samples of a run. */
+/** Tests how `raftwright report` uses a run's metric samples. */
 
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -48,7 +48,7 @@ test('the report shows links as cut exactly during the partitions', () => {
   assert.deepEqual(links, ['>>.', 'xx.', 'xx.', '>>.']);
 });
 
-test('metric samples are read with other line endings and encodings', (t) => {
+test('metric sample files can be read regardless of their line endings and encoding', (t) => {
   const run = copyOfRun(t);
   edit(run, 'n0', (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`);
   edit(run, 'n1', (text) => Buffer.from(`\ufeff${text}`, 'utf16le'));
@@ -69,7 +69,7 @@ test('the report names a truncated, empty or missing samples file, and shows the
   assert.match(readFileSync(join(run, 'report.html'), 'utf8'), /moment by moment/);
 });
 
-test('--openmetrics says why it cannot write', (t) => {
+test('--openmetrics reports an error if the output path is a directory, or the run has no samples', (t) => {
   const run = copyOfRun(t);
   assert.match(runHere(reportCommand, run, '--openmetrics', run).said, /^--openmetrics: EISDIR/);
   rmSync(join(run, 'node-metrics'), { recursive: true });
@@ -78,7 +78,7 @@ test('--openmetrics says why it cannot write', (t) => {
   assert.match(said, /node-metrics has no samples/);
 });
 
-test('exported families have the types, labels and buckets of /metrics', () => {
+test('the OpenMetrics export has the same metric types, labels and buckets as /metrics', () => {
   const registry = new Registry();
   registerNodeMetrics(registry, linKv, '', () => 0);
   for (const family of sampleFamilies) {
@@ -166,7 +166,7 @@ integrationTest(
 );
 
 integrationTest(
-  'under the harness, a node writes samples for each incarnation, and none to its log',
+  'under the harness, a node writes metric samples across restarts, and keeps them out of its log',
   {},
   async () => {
     const flags = [

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { Bandwidth } from '../../../../src/lab/run/store/bandwidth.ts';
 
-/** A connection that sends these bytes. Returns a function that gives the bytes received. */
+/** Sends bytes over a new throttled connection. Returns a function that gives the bytes received so far. */
 function send(bandwidth: Bandwidth, bytes: Buffer): () => Promise<Buffer> {
   const arrived: Buffer[] = [];
   const stream = bandwidth.share();

@@ -1,4 +1,7 @@
-/** Each identity fault is really injected during bootstrap, and the store survives it. */
+/**
+ * Tests that the `wipe`, `rollback`, `clone` and `stranger` faults are injected during bootstrap, and that the store
+ * survives them.
+ */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -40,7 +43,7 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
   });
 }
 
-test('only a fatal log line with a known cause counts as a rejection by the cluster', () => {
+test("a member's exit counts as a rejection by the cluster only if it logged a known fatal error", () => {
   const refuses = (level: string, reason: string) => isRefusal(JSON.stringify({ level, reason }));
   assert.ok(refuses('fatal', 'n1 runs on an older copy of its directory: it has acknowledged'));
   assert.ok(!refuses('warn', 'n1 runs on an older copy of its directory: it has acknowledged'));

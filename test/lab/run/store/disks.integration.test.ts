@@ -1,4 +1,6 @@
-/** The faults `corrupt` and `space` take effect, and their record says how the store has recovered. */
+/**
+ * Tests that the `corrupt` and `space` faults take effect, and that the fault log describes how the store recovered.
+ */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -26,7 +26,7 @@ for (const harm of corruptionKinds) {
   test(`a running cluster repairs each kind of file after corruption of type "${harm}"`, (t) =>
     withFaults(1, async (context, recover) => {
       const { members, clock, injected } = context;
-      /** Writes until a member has every kind of file. It gets tables with its first snapshot. */
+      /** Writes until a member has every kind of file. SSTables appear only with its first snapshot. */
       const fill = async (name: string): Promise<void> => {
         const hasAll = async (): Promise<boolean> => {
           await putOnce(members.endpointOf(name), 'key').catch(() => {});

@@ -1,4 +1,4 @@
-/** The verdict names a lost write, a key of another cluster, and a changed id. */
+/** Tests the store test's final checks for lost writes, keys from another cluster, and a changed cluster ID. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

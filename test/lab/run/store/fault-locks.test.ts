@@ -1,4 +1,7 @@
-/** Faults wait for each other, so that a majority keeps its data and no fault waits for ever. */
+/**
+ * Tests the locks and semaphores that coordinate concurrent faults, so that a majority keeps its data and no fault
+ * starves.
+ */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -17,7 +20,7 @@ test('MemberLocks does not list members as free while a fault waits for them', a
   assert.deepEqual(memberLocks.free, ['n1', 'n2', 'n3']);
 });
 
-test('fault permits are granted in FIFO order, and a cancelled waiter blocks no other', async () => {
+test('the Permits semaphore serves waiters in FIFO order, and a cancelled waiter does not block the others', async () => {
   const permits = new Permits(1, realClock);
   const releaseFirst = await permits.wait(never);
   let looks = 0;

@@ -1,4 +1,4 @@
-/** Members that have different keys at one revision end a store test. */
+/** Tests that the store test stops when members report different key hashes for the same revision. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -57,7 +57,7 @@ test('the lease checker detects a lease that is reported as expired too early', 
 });
 
 test('the lease checker detects a lease far past its TTL, except after an outage or leader change', () => {
-  /** Polls a lease of 4 s after each of these times, in seconds. */
+  /** Reports a lease with a 4 s TTL as still existing after each of the given intervals, in seconds. */
   const judge = (pausesSeconds: readonly number[], terms = 1): string => {
     const ages = new LeaseAges();
     ages.answered(1, [], 0);

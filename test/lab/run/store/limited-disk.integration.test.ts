@@ -9,7 +9,10 @@ import { test } from 'node:test';
 import { limitVariable } from '../../../../src/lab/run/store/disk-limit.ts';
 import { repositoryFile } from '../../../support/process.ts';
 
-/** For each write API, reports whether free space + 1 byte fits, whether the free space fits, and the remainder. */
+/**
+ * For each write API, tries to write one byte more than the free space and then exactly the free space, and reports the
+ * results and the space left.
+ */
 const program = `
   import { closeSync, openSync, rmSync, write, writeFileSync, writeSync } from 'node:fs';
   import { open, statfs, writeFile } from 'node:fs/promises';

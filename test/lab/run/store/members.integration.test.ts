@@ -45,7 +45,7 @@ test('a disk fault can begin and end while a member is starting', async (t) => {
   assert.deepEqual(members.faults, []);
 });
 
-test('a member waits on a full disk, exits on I/O errors, and recovers', async (t) => {
+test('a member keeps running on a full disk, exits on I/O errors, and recovers once the disk works again', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-disks-'));
   mkdirSync(join(directory, 'data'));
   const names = ['n1', 'n2', 'n3'];
@@ -66,7 +66,7 @@ test('a member waits on a full disk, exits on I/O errors, and recovers', async (
     ['n2', 'failing', /the member has stopped.*EIO: i\/o error, (write|fdatasync)/],
   ] as const) {
     await put();
-    // A member that has not joined yet writes no entries, so it would not stop.
+    // Wait for the member to join. Until then it writes no log entries, so a disk failure would not stop it.
     await untilServing(members, name);
     members.breakDisk(name, state);
     while (!reason.test(readFileSync(join(directory, `${name}.log`), 'utf8'))) await put();
@@ -114,7 +114,7 @@ test("a lease's TTL is unaffected when the wall clock jumps back ten years", asy
     ))
   );
   members.setClock('n1', -3653 * 86_400_000);
-  // The member answers this after it has set its clock.
+  // The member handles IPC messages in order, so this reply confirms that its clock has been changed.
   await members.repairDisk('n1');
   const { TTL } = (await (await post('timetolive', { ID: 7 })).json()) as { TTL: string };
   assert.ok(Math.abs(Number(TTL) - 86_400) < 3600, TTL);

@@ -19,7 +19,7 @@ test('the store survives all faults combined', async () => {
   ]);
   assert.equal(status, 0, stdout);
   assert.match(stdout, /[1-9]\d* ok.*[1-9]\d* leases.*VALID/s);
-  // After a failure, the logs and the report stay, because the run cannot be repeated.
+  // Keep the logs and the report after a failure, because the run is not reproducible.
   rmSync(directory, { recursive: true });
 });
 
@@ -85,7 +85,7 @@ test('store test timeouts exclude time during which the machine is suspended', a
     happen = resolve;
   });
   const hasHappened = resolvesInTime({ ...realClock, after }, something);
-  // The machine resumes, and all timers are due.
+  // Simulate the host resuming from suspend, which makes all timers due at once.
   for (const fire of timers.splice(0)) fire();
   setImmediate(happen);
   assert.equal(await hasHappened, true);

@@ -15,13 +15,13 @@ import { hangMs } from '../../../support/process.ts';
 /** Resolves when a fault is over, and fails if the store does not recover from it. */
 export type Recover = (fault: Promise<void>) => Promise<void>;
 
-/** Resolves when all members run and vote. */
+/** Starts the members, and resolves when all are healthy voters. */
 export function start(context: FaultContext): Promise<void> {
   context.members.startAll();
   return context.untilHealthy(context.members.names);
 }
 
-/** Causes faults under a light load. Then no write may be lost, and all files must be intact. */
+/** Injects faults under a light load, and then checks that no write was lost and all files are intact. */
 export async function withFaults(
   seed: number,
   cause: (context: FaultContext, recover: Recover) => Promise<void>,

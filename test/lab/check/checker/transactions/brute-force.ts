@@ -1,4 +1,4 @@
-/** Strict serializability by trying every order. For a handful of transactions only. */
+/** Checks strict serializability by trying every order. Usable only for a handful of transactions. */
 
 import {
   endOf,

@@ -1,6 +1,6 @@
 /**
- * Generates random histories without simulating a store: each read returns some possible version of its key. Most are
- * invalid, but few in a way that a single read reveals.
+ * Generates random histories without simulating a store: each read returns a random version of its key. Most of these
+ * histories are invalid, but usually only a combination of several reads reveals that.
  */
 
 import type {
@@ -59,7 +59,7 @@ function drawnOrder(asked: readonly Asked[], key: string, random: () => number):
     .map(({ it }) => it);
 }
 
-/** A transaction mostly sees one version of a key, and what it wrote itself. */
+/** Fills in random read results. A transaction usually sees a single version of each key, plus its own writes. */
 function withReads(
   kind: Kind,
   steps: Asked,

@@ -24,7 +24,7 @@ import { endOf } from '../../../../../src/lab/check/checker/transactions/transac
 import { seeded } from '../random.ts';
 import { listHistory, transaction } from './histories.ts';
 
-test('a cycle as long as a history is found without exhausting the stack', () => {
+test('the cycle search finds a cycle through all transactions of a long history without overflowing the stack', () => {
   const count = 200_000;
   const builder = new GraphBuilder<string>(count);
   for (let node = 0; node < count; node++) builder.add(node, (node + 1) % count, label.ww);

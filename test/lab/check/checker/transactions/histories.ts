@@ -11,7 +11,7 @@ import type {
 type Read = readonly string[] | string | null;
 
 /**
- * Parses a history with one transaction per line: its start and end ranks, and its operations.
+ * Parses a history with one transaction per line: its start and end positions, and its operations.
  *
  *     0-1 append x 1, r y [1 2]        (of lists)
  *     2-5 info: w x 2, r y             (of registers; what it read is not known)
@@ -92,8 +92,8 @@ interface Running {
 }
 
 /**
- * Runs clients against a store that carries out each transaction at once, at some time between its
- * beginning and its end: strictly serializable by construction.
+ * Generates a strictly serializable history, by simulating a store that executes each transaction atomically at some
+ * point between its invocation and its completion.
  */
 export function simulated(kind: 'list', chance: SimulationOptions): ListTransaction[];
 export function simulated(kind: 'register', chance: SimulationOptions): RegisterTransaction[];

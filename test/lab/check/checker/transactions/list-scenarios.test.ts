@@ -1,4 +1,4 @@
-/** A scenario for each list-append anomaly, with the expected findings. */
+/** A scenario for each list-append anomaly, with the expected result. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

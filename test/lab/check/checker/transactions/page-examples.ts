@@ -1,4 +1,4 @@
-/** Histories with each anomaly, and their reports, which reports.md beside this file shows. */
+/** Example histories for each anomaly. Their reports are listed in reports.md in this directory. */
 
 import {
   checkListAppend,
@@ -37,7 +37,7 @@ const registers: readonly (readonly string[])[] = [
   ['0-9 w 5 1', '0-9 w 5 2', '10-11 r 5 1', '12-13 r 5 2', '14-15 r 5 1'],
 ];
 
-/** The report for two unobserved appends whose transactions each missed another write of the other. */
+/** Returns the report for a history in which both orders of two never-read appends create a dependency cycle. */
 export function everyOrderReport(): string {
   const history = ['0-9 r 5 [], append 6 1', '0-9 r 6 [], append 6 2, append 5 1'];
   const result = checkListAppend(listHistory(...history), ['snapshot-isolation']);

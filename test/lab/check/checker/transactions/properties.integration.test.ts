@@ -45,7 +45,7 @@ test('histories of a strictly serializable store are valid under every model', (
   }
 });
 
-/** A change of one transaction of a history; undefined when it cannot be made here. */
+/** Injects an anomaly into one transaction of a history. Returns undefined if no transaction is suitable. */
 type Mutation<R> = (
   history: readonly Transaction<R>[],
   random: () => number,
@@ -92,23 +92,23 @@ function hadEnded(
 }
 
 const listMutations: { readonly [what: string]: Mutation<readonly string[]> } = {
-  'a read misses the last element, whose append had ended': (history, random) =>
+  'a read misses the last element, although its append had completed': (history, random) =>
     changedRead(history, random, (value, key, it) =>
       value.length > 0 && hadEnded(history, key, value.at(-1) ?? '', it)
         ? value.slice(0, -1)
         : undefined,
     ),
-  'a read is empty, though an append had ended': (history, random) =>
+  'a read is empty after a completed append': (history, random) =>
     changedRead(history, random, (value, key, it) =>
       value.some((element) => hadEnded(history, key, element, it)) ? [] : undefined,
     ),
-  'an element is missing in the middle, whose append had ended': (history, random) =>
+  'a read misses a middle element, although its append had completed': (history, random) =>
     changedRead(history, random, (value, key, it) => {
       const place = Math.floor(random() * (value.length - 1));
       const isSure = value.length > 1 && hadEnded(history, key, value[place] ?? '', it);
       return isSure ? value.toSpliced(place, 1) : undefined;
     }),
-  'two elements change places': (history, random) =>
+  'a read returns two elements in swapped order': (history, random) =>
     changedRead(history, random, (value, key, it) => {
       const [a, b] = value.slice(-2);
       // Two concurrent appends may have either order, unless another read saw the opposite one.
@@ -121,11 +121,11 @@ const listMutations: { readonly [what: string]: Mutation<readonly string[]> } = 
       );
       return isSeen ? [...value.slice(0, -2), b, a] : undefined;
     }),
-  'an element comes twice': (history, random) =>
+  'a read returns an element twice': (history, random) =>
     changedRead(history, random, (value) =>
       value.length > 0 ? [...value, value[0] ?? ''] : undefined,
     ),
-  'an element is made up': (history, random) =>
+  'a read returns an element that was never appended': (history, random) =>
     changedRead(history, random, (value) => [...value, 'made up']),
   'an observed transaction is marked as failed': (history, random) => {
     const seen = history.filter(
@@ -174,7 +174,8 @@ const registerMutations: { readonly [what: string]: Mutation<string | null> } = 
       const first = writer?.operations.find((step) => step.key === key);
       return before?.kind === 'read' && before === first ? before.value : undefined;
     }),
-  'a value is made up': (history, random) => changedRead(history, random, () => 'made up'),
+  'a read returns a value that was never written': (history, random) =>
+    changedRead(history, random, () => 'made up'),
 };
 
 testMutations(
@@ -217,7 +218,7 @@ deepTest(
       random: seeded(2),
     });
     assert.equal(checkListAppend(history).verdict, 'valid');
-    // Make every read lag by two elements, which creates one component of about 10,000 transactions.
+    // Make every read lag by two elements, which creates one strongly connected component of about 10,000 transactions.
     const behind = history.map((it) => ({
       ...it,
       operations: it.operations.map((step) =>

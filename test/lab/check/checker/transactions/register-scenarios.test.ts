@@ -16,7 +16,7 @@ const scenarios: readonly Scenario[] = [
     finds: [],
   },
   {
-    shows: 'reports a stale read of writes that are ordered by real time',
+    shows: 'reports a read that returns the older of two sequential, completed writes',
     history: ['0-1 w x 1', '2-3 w x 2', '4-5 r x 1'],
     finds: ['G-single-realtime'],
     says: [
@@ -169,7 +169,8 @@ const scenarios: readonly Scenario[] = [
     is: 'valid',
   },
   {
-    shows: 'orders a third write after both versions of a read-modify-write',
+    shows:
+      'infers that no other write can fall between the read and the write of a read-modify-write',
     history: [
       '0-9 r x nil, w x 1',
       '0-9 w x 2',

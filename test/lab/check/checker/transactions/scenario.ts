@@ -1,4 +1,4 @@
-/** Describes histories of transactions by client and time, with the expected findings. */
+/** Runs table-driven tests that each pair a transaction history with its expected anomalies. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,14 +8,14 @@ import type { ModelName } from '../../../../../src/lab/check/checker/transaction
 
 export interface Scenario {
   readonly shows: string;
-  /** One transaction per line: its start and end ranks, and its operations. */
+  /** One transaction per line: its start and end positions, and its operations. */
   readonly history: readonly string[];
-  /** All anomalies that are found, worst first. */
+  /** The expected anomalies, most severe first. */
   readonly finds: readonly string[];
   /** The expected explanation of the first anomaly, starting at its first transaction. For a cycle, its edges. */
   readonly says?: readonly string[];
   readonly models?: readonly ModelName[];
-  /** The verdict; without it, invalid when something is found. */
+  /** The expected verdict. Defaults to `invalid` if any anomaly is expected. */
   readonly is?: 'valid' | 'invalid';
 }
 

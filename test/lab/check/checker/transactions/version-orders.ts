@@ -14,7 +14,7 @@ export type Kind = 'list' | 'register';
 /** The kind of cycle that is forbidden. */
 export type Rule = 'writes' | 'reads' | 'one-missed' | 'none-missed-in-a-row' | 'any';
 
-/** Which transactions come before others even without data in common. */
+/** The order that transactions must respect in addition to their data dependencies. */
 export type Order = 'none' | 'process' | 'realtime';
 
 type History = readonly Transaction<unknown>[];

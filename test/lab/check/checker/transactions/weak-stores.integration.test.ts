@@ -1,6 +1,6 @@
 /**
- * Stores with weak guarantees, snapshot isolation and read committed, are invalid only under
- * stronger models, never under their own.
+ * Tests that simulated snapshot-isolation and read-committed stores pass their own consistency model, but fail stronger
+ * ones.
  */
 
 import assert from 'node:assert/strict';
@@ -37,7 +37,7 @@ interface Store {
   readonly kind: 'list' | 'register';
 }
 
-/** A history of some transactions that overlap, each carried out step by step. */
+/** Simulates concurrent transactions by interleaving their operations, and returns the history. */
 function simulated(seed: number, { isSnapshot, kind }: Store): Transaction<Read>[] {
   const random = seeded(seed);
   const below = (n: number): number => Math.floor(random() * n);
@@ -66,7 +66,7 @@ function simulated(seed: number, { isSnapshot, kind }: Store): Transaction<Read>
   const end = (it: (typeof open)[number]): void => {
     open.splice(open.indexOf(it), 1);
     const writes = it.asked.filter((done) => done.kind === 'write');
-    // Of two that write the same key at the same time, the first to commit wins.
+    // If two concurrent transactions write the same key, the first to commit wins.
     const isLate = writes.some(({ key }) => versions.get(key) !== it.versions.get(key));
     const outcome = isSnapshot && isLate ? 'fail' : 'ok';
     if (outcome === 'ok') {

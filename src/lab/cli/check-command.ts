@@ -89,7 +89,7 @@ export function checkCommand(args: readonly string[]): number {
   }
 }
 
-/** Prints a note if the file is a Jepsen log. */
+/** Reads a history file. If the file is a Jepsen log, rebuilds the history from the log and prints a note. */
 function readHistoryText(file: string): HistoryText {
   const text = read(file);
   const rebuilt = historyFromLog(text);
@@ -108,14 +108,17 @@ function read(file: string): string {
   }
 }
 
-/** Names the history file when `path` is a directory that has one. */
+/** If `path` is a directory that contains a history file, returns an error message suffix that points to the file. */
 function historyIn(path: string): string {
   const names = ['history.jsonl', 'history.edn', 'history.txt', 'jepsen.log'];
   const name = names.find((it) => existsSync(join(path, it)));
   return name === undefined ? '' : `; its history is ${join(path, name)}`;
 }
 
-/** Returns null if results.json is missing, or if it is malformed and --workload was given. */
+/**
+ * Reads the results.json next to a history.jsonl. Returns null if results.json is missing, or if it is malformed and
+ * --workload was given.
+ */
 function resultsBeside(file: string, isWorkloadKnown: boolean): BenchResults | null {
   if (!basename(file).startsWith('history.jsonl')) return null;
   try {

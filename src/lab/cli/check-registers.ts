@@ -26,7 +26,7 @@ export const registerFlagDefinitions = {
 } as const;
 
 /**
- * Prints the verdict, and returns its exit status.
+ * Checks a lin-kv history for linearizability, prints the verdict, and returns the exit status.
  *
  * @throws MalformedHistory
  */
@@ -53,7 +53,7 @@ export function checkRegisters(
   return exitStatus[isUnknown ? 'unknown' : result.verdict];
 }
 
-/** Scalars have the same text in JSON and EDN. A word without quotes is meant to be a string. */
+/** Parses --initial-value as EDN, which also covers JSON scalars. An unquoted word is treated as a string. */
 function initialValueIn(text: string | undefined): Pick<RegisterRules, 'initialValue'> {
   if (text === undefined) return {};
   const [form, ...more] = formsIn(text);
@@ -74,7 +74,7 @@ function formsIn(text: string): ReturnType<typeof readEdn> {
   }
 }
 
-/** The search limit for hints, which is lower than the limit for the verdict. */
+/** Limits the extra linearizability searches that look for flags to suggest. The main check has a higher limit. */
 const maxConfigurationsOfHint = 200_000;
 
 const onlyStrict = `
@@ -104,7 +104,10 @@ function hintOf(history: History, result: CheckResult, rules: RegisterRules): re
   return isOnlyStrict ? [onlyStrict] : [];
 }
 
-/** Guesses the initial value: one that the offending operation observed while the key could still be absent. */
+/**
+ * Guesses the keys' initial value from a counterexample. Returns the value that the non-linearizable operation observed
+ * at a point when its key may not have been written yet.
+ */
 function seenAtFirst({ keys }: CheckResult): Value | undefined {
   for (const key of keys) {
     if (key.verdict !== 'invalid') continue;

@@ -75,7 +75,7 @@ export function readCheckFlags(args: readonly string[]): CheckFlags {
 
 function parse(args: readonly string[]) {
   const end = args.includes('--') ? args.indexOf('--') : args.length;
-  // parseArgs has no flag with an optional value.
+  // parseArgs does not support optional flag values, so rewrite a bare --hint as --hint=1.
   const complete = args.map((arg, at) =>
     at < end && arg === '--hint' && !/^\d+$/.test(args[at + 1] ?? '') ? '--hint=1' : arg,
   );

@@ -118,7 +118,10 @@ class Check {
     return mistake === null ? failure : { ...failure, mistake };
   }
 
-  /** A wrong pre-vote first fails the cluster tests of earlier stages, where its cause is hard to see. */
+  /**
+   * When a cluster test fails, runs the pre-vote checks and returns their failure, if any. A pre-vote bug can break the
+   * cluster tests of earlier stages, where the cause is much harder to diagnose.
+   */
   async #causeInPreVotes(stage: Stage, { mistake }: Failure): Promise<Failure | null> {
     const isOfCluster = Object.values<Rule>(clusterRules).includes(mistake.rule);
     const isChosen = stage !== preVote && this.#flags.stages.includes(preVote);
@@ -193,7 +196,7 @@ class Check {
   }
 
   #showStderr(node: string, line: string): void {
-    // Lines for a slow reader would pile up in memory.
+    // Drop lines while stderr is backed up, so that they do not accumulate in memory.
     if (process.stderr.writableLength > 1024 * 1024) {
       if (this.#leftOutLines++ === 0)
         process.stderr.write('(too much output; some lines are omitted)\n');

@@ -1,4 +1,4 @@
-/** `raftwright course`: creates a skeleton for a learner's Raft, and grades it. */
+/** `raftwright course`: creates starter code for a student's Raft implementation, and grades the implementation. */
 
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { pagePath } from '../teach/course/files.ts';

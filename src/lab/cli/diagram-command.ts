@@ -51,7 +51,7 @@ export function diagramCommand(args: readonly string[]): number {
   return exitStatus.valid;
 }
 
-/** Follows links, because the directory of a run is often given as `store/latest`. */
+/** Returns the base name of `path` after resolving symlinks, because runs are often given as `store/latest`. */
 function nameOf(path: string): string {
   return basename(existsSync(path) ? realpathSync(path) : path);
 }

@@ -3,10 +3,13 @@
 import { exitStatus } from '../../cli/exit-status.ts';
 import { realClock } from '../../replica/index.ts';
 
-/** Some programs, such as `timeout`, send a signal twice: to this process, and to its group. */
+/**
+ * A signal that repeats within this interval counts only once. Programs such as `timeout` signal both this process and
+ * its process group.
+ */
 const sameSignalMs = 1000;
 
-/** Runs `work` with a signal that is aborted on the first SIGINT or SIGTERM. A second one exits the process. */
+/** Runs `work` with an AbortSignal that fires on the first SIGINT or SIGTERM. A second interrupt exits the process. */
 export async function interruptible<Result>(
   print: (line: string) => void,
   work: (interrupt: AbortSignal) => Promise<Result>,

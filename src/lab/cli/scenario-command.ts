@@ -48,7 +48,7 @@ export function scenarioCommand(args: readonly string[]): number {
   return isValid ? exitStatus.valid : exitStatus.invalid;
 }
 
-/** Returns whether all expectations and invariants held. */
+/** Runs one scenario script and prints its trace. Returns whether all expectations and invariants held. */
 function play(file: string, trace: string | null): boolean {
   const text = read(file);
   const recorder = trace === null ? null : new ScenarioRecorder();
@@ -69,8 +69,8 @@ function play(file: string, trace: string | null): boolean {
 }
 
 /**
- * Rejects a script in which a command is indented: indented lines are read as traces, and would be
- * skipped. No line of a trace begins like a command, except `tick 3:`.
+ * Rejects a script that contains an indented command. The parser treats indented lines as recorded trace output, so it
+ * would silently skip the command. `tick 3:` is allowed, as the only trace output that starts with a command name.
  *
  * @throws ScriptError when there is no command, or an indented one
  */

@@ -1,4 +1,4 @@
-/** The command line of the simulators that run one seed after the other, and print a trace. */
+/** The shared CLI of `simulate --identity` and `simulate --library`, which run their seeds sequentially. */
 
 import { exitStatus } from '../../cli/exit-status.ts';
 import { integerFlag, parseFlags } from '../../cli/flags.ts';
@@ -17,7 +17,7 @@ export interface SeedLoop<Count extends string> {
   run(seed: number): Promise<{
     readonly violation: Violation | null;
     readonly trace: readonly string[];
-    /** These are summed over all runs. */
+    /** Counters from this run, which are summed over all runs for the summary. */
     readonly counts: Record<Count, number>;
   }>;
   summarize(totals: Partial<Record<Count, number>>): string;

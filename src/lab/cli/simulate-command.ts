@@ -74,7 +74,7 @@ interface SimulateFlags {
   readonly isShrinking: boolean;
   readonly isJson: boolean;
   readonly store: string;
-  /** The file of the trace; only for a single run. */
+  /** The path of the trace file, or null. Tracing requires a single seed. */
   readonly trace: string | null;
   readonly hasPages: boolean;
 }

@@ -1,4 +1,4 @@
-/** Writes the pages of `raftwright simulate`. */
+/** Writes the HTML reports of `raftwright simulate`. */
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,10 +11,10 @@ import { runSeed, type SeedResult, type SeedTask } from '../simulate/raft/run-se
 import { SimulationListener } from '../simulate/raft/simulation-pages.ts';
 import type { SimulationSummary } from './simulation-summary.ts';
 
-/** The maximum number of failed seeds that get pages. Each of them must run again for that. */
+/** The maximum number of failed seeds for which HTML reports are written. Each report requires rerunning the seed. */
 const maxWithPages = 10;
 
-/** Runs a seed and writes its pages. The returned links are relative to `STORE/simulation`. */
+/** Runs a seed and writes its HTML reports. The returned links are relative to `STORE/simulation`. */
 export async function runWithPages(
   task: SeedTask,
   store: string,

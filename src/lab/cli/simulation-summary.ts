@@ -18,7 +18,7 @@ export interface SummaryOptions {
   readonly isJson: boolean;
   /** Where failures are written. */
   readonly store: string;
-  /** The overrides of each seed's plan. */
+  /** Command-line overrides for the simulation parameters that are otherwise derived from each seed. */
   readonly changes: PlanChanges;
 }
 
@@ -63,7 +63,7 @@ export class SimulationSummary {
     return [...this.#failures].sort((a, b) => a.seed - b.seed);
   }
 
-  /** The data for the soak's page. The caller adds the pages of the seeds. */
+  /** Returns the data for the HTML summary of all seeds. The caller adds the failures and links to their reports. */
   forPage(): Omit<SoakInput, 'failures' | 'command'> {
     const { from, to } = this.#options;
     return {

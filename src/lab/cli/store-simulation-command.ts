@@ -44,7 +44,10 @@ Exit status: 0 all valid, 1 a run was invalid, 2 interrupted before all seeds ha
 254 invalid flags.
 `;
 
-/** Whether `--store` selects the store's simulation. With a value, the flag names the directory for results. */
+/**
+ * Whether `--store` appears without a value, which selects the key-value store simulator. `--store DIRECTORY` only sets
+ * the results directory.
+ */
 export function isOfStore(args: readonly string[]): boolean {
   return args.some((arg, at) => arg === '--store' && (args[at + 1]?.startsWith('-') ?? true));
 }
@@ -152,7 +155,7 @@ class Progress {
   }
 }
 
-/** How often each mode or exemption occurred, and in how many runs. */
+/** For each mode (situation of interest) or checker exemption: how often it occurred, and in how many runs. */
 type Counts<Name> = ReadonlyMap<Name, { times: number; runs: number }>;
 
 const noCounts = <Name>(names: readonly Name[]): Counts<Name> =>

@@ -85,7 +85,7 @@ positional argument is passed to the node program, as if it came after --.
 Exit status: 0 valid, 1 invalid, 2 unknown, 254 usage error, 255 a node or the harness failed.
 `;
 
-/** The names of the workloads, wrapped. */
+/** Formats the workload names as indented, wrapped lines for the help text. */
 function workloadList(): string {
   const indent = ' '.repeat(30);
   const lines = [''];
@@ -98,7 +98,7 @@ function workloadList(): string {
   return lines.map((line) => indent + line).join('\n');
 }
 
-/** Whether the flags name the workload `store`, which runs no node program of Maelstrom. */
+/** Whether the arguments select `-w store`, which tests the networked store instead of a Maelstrom node program. */
 const isStoreTest = (args: readonly string[]): boolean =>
   args.some(
     (arg, at) =>
@@ -254,10 +254,10 @@ function parseSeed(text: string): number {
   return integerFlag('seed', text, 0, 2 ** 32 - 1);
 }
 
-/** Rejects the names of clients and services, and slashes, because a node's name is also its log's file name. */
+/** Matches invalid node names: client and service names, and names with a slash, which cannot name a log file. */
 const notForNodes = /^(c\d+|lin-kv|seq-kv|lww-kv|lin-tso)$|\//;
 
-/** As in Maelstrom: n0, n1, … with --node-count, n1 … n5 otherwise. */
+/** Returns the node names. As in Maelstrom, --node-count gives n0, n1, …, and the default is n1 … n5. */
 function parseNodes(count: string | undefined, names: string | undefined): string[] {
   if (count !== undefined) {
     const size = integerFlag('node-count', count, 1, 1000);

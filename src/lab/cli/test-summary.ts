@@ -71,7 +71,10 @@ export function printResult(
   print(verdictLine(result, 'above'));
 }
 
-/** Counts negative replies (cas mismatch or missing key) as served, although the history records them as `fail`. */
+/**
+ * Formats the operation counts by outcome. Negative replies (cas mismatch or missing key) count as served, although the
+ * history records them as `fail`.
+ */
 function describeEnds({ statistics, bound }: BenchResult): string[] {
   const { invoked, ok, fail, info } = statistics.all;
   const { attained, unattainable, uncertain } = bound;
@@ -103,7 +106,7 @@ function describeBound(
   return lines;
 }
 
-/** @param directory the directory that has the run's pages */
+/** Formats the result of checking Raft's invariants, with links to the HTML reports in `directory`. */
 export function describeInvariants(
   invariants: InvariantResult | null,
   directory: string,

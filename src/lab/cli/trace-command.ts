@@ -117,7 +117,7 @@ function demandOwnFlags(subcommand: (typeof subcommands)[number], values: object
   }
 }
 
-/** The output is written while the traces are read, so it must be another file. */
+/** Opens and merges the traces. Rejects an `output` that is also an input, since it would be overwritten mid-read. */
 function open(files: readonly string[], output: string | undefined): PlacedTrace {
   const traces = files.flatMap(tracesAt);
   const isRead = (path: string): boolean => traces.some((trace) => isSameFile(trace, path));
@@ -286,7 +286,7 @@ function windowOf({ from, to }: Values): { readonly fromMs: number; readonly toM
   return { fromMs, toMs };
 }
 
-/** Times before the first request are negative. */
+/** Parses a trace timestamp in milliseconds. Events before the first client request have negative timestamps. */
 function millisFlag(name: string, text: string): number {
   return numberFlag(name, text, -1e12, 1e12);
 }
@@ -310,7 +310,7 @@ function writeLines(path: string | null, lines: () => Iterable<string>): void {
   }
 }
 
-/** @throws UsageError with the message of the file system */
+/** Runs a file operation on the --output path, and rethrows any file system error as a UsageError. */
 function orSayWhy<T>(act: () => T): T {
   return orUsageError('--output cannot be written', act);
 }

@@ -1,4 +1,4 @@
-/** Explains what a node was waiting for at some time of a trace, by replaying its core. */
+/** Explains what a node was waiting for at a given time, by replaying its Raft core from a trace. */
 
 import {
   CoreReplay,
@@ -12,17 +12,21 @@ import {
 export interface Question {
   readonly node: string;
   readonly atMs: number;
-  /** The index of the entry to explain; null for the next. */
+  /** The index of the uncommitted log entry to explain, or null for the next entry to be committed. */
   readonly index: number | null;
 }
 
 export interface Explanation {
   readonly text: string;
-  /** Whether the replay matched the recording up to that time. */
+  /** Whether the replayed Raft core behaved as recorded in the trace, up to the requested time. */
   readonly isFaithful: boolean;
 }
 
-/** @throws TraceFault when the trace cannot be read, or does not have the node at that moment */
+/**
+ * Replays a node up to the requested time, and describes what it is waiting for.
+ *
+ * @throws TraceFault if the trace is unreadable or lacks the node's events
+ */
 export function explainNode(trace: PlacedTrace, question: Question): Explanation {
   return new Explainer(question).run(trace);
 }

@@ -60,9 +60,9 @@ export function parseWorkloadFlags(
 }
 
 /**
- * Also accepts Elle's names for transactional workloads, such as `list-append`.
+ * Looks up a workload by name. Also accepts Elle's names for transactional workloads, such as `list-append`.
  *
- * @throws UsageError that names all workloads
+ * @throws UsageError if the name is unknown
  */
 export function parseWorkload(name: string): WorkloadDefinition {
   const plain = name.toLowerCase();
@@ -101,7 +101,7 @@ function parseAvailability(text: string | undefined): Availability | null {
   throw new UsageError(`--availability must be total, or a number from 0 to 1: ${text}`);
 }
 
-/** @throws UsageError that lists the supported models */
+/** Parses --consistency-models. Throws a UsageError if the workload does not support one of the models. */
 export function parseConsistencyModels(
   text: string | undefined,
   { name, consistencyModels: known }: WorkloadDefinition,

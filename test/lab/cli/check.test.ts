@@ -1,4 +1,4 @@
-/** `raftwright check` with histories in the forms that users have. */
+/** Tests `raftwright check` on each supported history file format. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -71,7 +71,7 @@ test('check detects the history format from the content, not the file name', () 
   }
 });
 
-test('after a kill, a lost key is detected without --strict, in every format', () => {
+test('check detects a key lost after a node is killed, without --strict and in every history format', () => {
   const forgotten = {
     'history.edn': edn('nil, :error [:key-does-not-exist "no"]').replace(
       /:ok(?=, :f :read)/,
@@ -166,7 +166,7 @@ test('check reads the first fenced block of a Markdown file, and reports line nu
   assert.match(check('issue.md', page('8')).said, /lines 7–8/);
 });
 
-test('check rejects a second history after a list of events', () => {
+test('check rejects a file that contains two histories', () => {
   const list = `[${edn('7')}]`;
   const array = `[${jsonEvents('7').join(',')}]`;
   for (const [text, fault] of [
@@ -207,7 +207,7 @@ test('check accepts Go-style and keyword-style names in JSON histories', () => {
   }
 });
 
-test('check rejects a kafka operation with several steps', () => {
+test('check rejects a kafka operation that has several micro-operations', () => {
   const steps = '[[:send "k" 1] [:send "k" 2]]';
   const { status, said } = check('k.edn', `{:process 0 :type :invoke :f :send :value ${steps}}`);
   assert.equal(status, 254);
@@ -241,7 +241,7 @@ test('check supports --initial-value and --ignore-nil-reads', () => {
   assert.doesNotMatch(check('wrong.edn', edn('8')).said, /linearizable if/);
 });
 
-test('check is strict if the recorded run was strict', () => {
+test('check enables --strict if results.json says that the run used strict checking', () => {
   const event = (type: string, f: string, error = ''): string =>
     `{"process":0,"type":"${type}","f":"${f}","key":0,"value":7${error}}\n`;
   const write = event('invoke', 'write') + event('ok', 'write');

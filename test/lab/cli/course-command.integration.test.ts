@@ -87,7 +87,7 @@ test('course check explains why a program cannot be started', () => {
   assert.throws(() => launchOf([join(directory, 'missing.py')], directory), /does not exist/);
 });
 
-deepTest('the short Raft passes all stages as real processes', async () => {
+deepTest('the reference solution passes all course stages as real processes', async () => {
   const raft = repositoryFile('bin/short-raft');
   const { status, stdout } = await course('check', raft, '--seeds', '21..22', ...patient);
   assert.match(stdout, /Stages 0 to 12 pass/);

@@ -1,4 +1,4 @@
-/** `raftwright diagram`: from a trace to a page. */
+/** Tests that `raftwright diagram` renders a trace as an HTML page. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -20,7 +20,7 @@ test('explore exits with 2 when stopped by --max-states', () => {
   assert.match(said, /stopped by --max-states/);
 });
 
-test('explore --list prints the worlds, and an unknown world is a usage error', async () => {
+test('explore --list prints the available models (worlds), and an unknown world is a usage error', async () => {
   const { stdout } = await run(repositoryFile('bin/raftwright'), ['explore', '--list']);
   assert.match(stdout, /^figure-8 +Figure 8 of the paper/m);
   const { status, said } = runHere(exploreCommand, 'figure-9');

@@ -1,4 +1,4 @@
-/** `raftwright report`: the pages of recorded runs, and the errors for broken ones. */
+/** Tests the HTML that `raftwright report` generates for recorded runs, and its errors for malformed runs. */
 
 import assert from 'node:assert/strict';
 import {
@@ -68,7 +68,7 @@ function dataOf(directory: string) {
   return JSON.parse(/id="data">(.*?)<\/script>/s.exec(html)?.[1] ?? 'null');
 }
 
-test('the report of a Maelstrom run shows statistics, both verdicts, faults and nodes', () => {
+test('the report of a Maelstrom run shows statistics, faults, nodes, and the verdicts of Maelstrom and raftwright', () => {
   const output = join(scratch, 'pages of maelstrom');
   const { status, stdout } = report(maelstrom, '--output', output);
   assert.equal(status, 0, stdout);
@@ -158,7 +158,7 @@ test('a key that is lost after a kill makes a run invalid, although Maelstrom ac
   assert.equal(readMaelstromOutcome(new RunFiles(maelstrom)).results.verdict, 'valid');
 });
 
-test('the report has no warning if both checkers find the history invalid', () => {
+test('the report has no warning if both Maelstrom and raftwright find the history invalid', () => {
   const directory = copyOfMaelstrom((copy) => {
     edit(
       join(copy, 'history.edn'),
@@ -270,7 +270,7 @@ test('report renders an aborted harness run from its history, or else from its t
   assert.match(readFileSync(join(crashed, 'report.html'), 'utf8'), links);
 });
 
-test('report warns if the recorded verdict differs from the current one', () => {
+test('report warns if rechecking the history gives a different verdict than the recorded one', () => {
   const results = (verdict: string, reasons: readonly string[]): string =>
     JSON.stringify({ verdict, reasons, strict: false, statistics: null, options: null });
   const valid = directoryOf({

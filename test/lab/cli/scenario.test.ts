@@ -50,7 +50,7 @@ test('scenario runs a script regardless of encoding, line endings and indentatio
   }
 });
 
-test('scenario rejects a script whose commands would be skipped', () => {
+test('scenario rejects a script with indented commands or no commands', () => {
   const cases: readonly (readonly [script: string, fault: RegExp])[] = [
     ['', /the script has no command/],
     ['# only words\n\n', /the script has no command/],

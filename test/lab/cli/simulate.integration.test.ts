@@ -102,7 +102,7 @@ test('the simulation summary counts seeds that did not run, and does not report 
   assert.match(String(printed.mock.calls.at(-1)?.arguments[0]), /^UNKNOWN: .* 12 more seeds did/);
 });
 
-test('a single simulation writes its pages and prints their paths, except with --json or --no-pages', () => {
+test('a single simulation writes its HTML reports and prints their paths, except with --json or --no-pages', () => {
   const directory = join(store, 'simulation', 'seed-31');
   for (const flag of ['--json', '--no-pages']) {
     assert.equal(run('--seed', '31', flag, ...short).status, 0);
@@ -129,7 +129,7 @@ test('simulating several passing seeds writes only a summary page', () => {
   assert.match(html, /raftwright simulate --store/);
 });
 
-test('the first ten failing seeds get their own pages, linked from the summary', async (context) => {
+test('simulate writes HTML reports for the first ten failing seeds, and links to them from the summary', async (context) => {
   const own = join(store, 'failing');
   const changes = { faultyMs: 100 };
   const summary = new SimulationSummary({ from: 1, to: 12, isJson: false, store: own, changes });

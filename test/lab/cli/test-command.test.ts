@@ -11,7 +11,7 @@ import { repositoryFile, run } from '../../support/process.ts';
 test('raftwright test passes positional arguments to the node program, and prints them', () => {
   const printed: string[] = [];
   const { options } = parseTestFlags(
-    // The first hyphen is a dash, as web pages print it.
+    // The first character of `–-nemesis` is an en dash, as in a command copied from a web page.
     ['--bin', repositoryFile('bin/lin-kv'), '–-nemesis', 'partition', '--rate=7', '--', '--seed=3'],
     (line) => printed.push(line),
   );

@@ -1,4 +1,4 @@
-/** `raftwright trace`, and --trace of the commands that write one. */
+/** Tests `raftwright trace`, and the --trace flag of the commands that record traces. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

@@ -6,7 +6,7 @@
 
 const closingOf: { readonly [opening: string]: string } = { '{': '}', '[': ']', '(': ')' };
 
-/** Limits for the length of a shown part, in characters. -1 shows no data at all. */
+/** Length limits for nested bracketed groups, tried in order until the message fits. -1 elides every group. */
 const partLengths = [200, 100, 50, 25, 0, -1];
 
 /** Shortens `text` to at most `maxLength` characters. */

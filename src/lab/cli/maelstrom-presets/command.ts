@@ -25,7 +25,7 @@ export function flagsOf(preset: Preset, { moreFlags }: Selection): readonly stri
 }
 
 /**
- * `maelstrom` is the path of Maelstrom's script, or null to run the test harness.
+ * Builds the command line for a preset. `maelstrom` is the path of Maelstrom's script, or null to use the test harness.
  *
  * @throws UsageError when the node program is missing
  */

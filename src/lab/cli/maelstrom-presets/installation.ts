@@ -67,7 +67,7 @@ function javaProblem(env: Environment): string | null {
   return Number(version) < minJavaVersion ? `java is version ${version}. ${wanted}` : null;
 }
 
-/** Jepsen's verdict is "unknown" if it cannot draw its plots. */
+/** Returns an error message if gnuplot is missing. Without plots, Jepsen reports every run as "unknown". */
 function gnuplotProblem(env: Environment): string | null {
   if (onPath('gnuplot', env) !== null) return null;
   return 'gnuplot is missing, and without it the verdict of every run is unknown; on Debian: apt install gnuplot';

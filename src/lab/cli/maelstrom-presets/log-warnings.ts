@@ -34,16 +34,19 @@ interface Entry {
   readonly lines: string[];
 }
 
-/** As on the console: `WARN [2023-08-31 07:34:14,717] n1 stdout - maelstrom.process Error!` */
+/** Matches a console log line: `WARN [2023-08-31 07:34:14,717] n1 stdout - maelstrom.process Error!` */
 const consoleEntry = /^(TRACE|DEBUG|INFO|WARN|ERROR|FATAL) \[[^\]]*\] (.*?) - (\S+) ?(.*)$/;
-/** As in jepsen.log, with tabs: `2023-02-25 21:15:31,337{GMT} WARN [n1 stdout] maelstrom.process: Error!` */
+/**
+ * Matches a tab-separated line of jepsen.log:
+ * `2023-02-25 21:15:31,337{GMT} WARN [n1 stdout] maelstrom.process: Error!`
+ */
 const fileEntry =
   /^\d{4}-\d\d-\d\d \S+\t(TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\t\[([^\]]*)\] (\S+): ?(.*)$/;
 
 /** Matches a line of a Java stack trace. */
 export const stackFrame: RegExp = /^\tat \S/;
 
-/** Maelstrom names the threads for a node's setup and standard streams after the node. */
+/** Matches the names of Maelstrom's per-node threads, such as `node n1` and `n1 stdout`. */
 const nodeThread = /^(?:node )?\S+ (?:stdin|stdout|stderr)$|^node \S+$/;
 const nodeLoggers = ['maelstrom.process', 'maelstrom.net', 'maelstrom.db', 'maelstrom.client'];
 const nodeErrorPattern =
@@ -54,7 +57,7 @@ const receiverGone = /Invalid dest for message|No such node in network/;
 /** Parses Maelstrom's log line by line, in console or file format. */
 export class LogReader {
   #entry: Entry | null = null;
-  /** Whether the run has ended. Clients stop first, then the nodes, so a node may still write to a stopped one. */
+  /** Whether the test is shutting down. During shutdown, messages to a stopped client or node are expected. */
   #isOver = false;
   /** Warnings about missing recipients since the last operation. They are harmless if the run has ended. */
   readonly #undecided: Entry[] = [];
@@ -75,7 +78,8 @@ export class LogReader {
     if (logger === 'maelstrom.db') this.#trackLifecycle(text ?? '');
     if (thread.startsWith('jepsen worker')) this.#decide(this.#nodeWarnings);
     if (logger === 'jepsen.core' && text?.startsWith('Run complete')) {
-      // Jepsen closes its clients before it logs this.
+      // Jepsen closes its clients before it logs "Run complete", so the pending missing-recipient warnings are
+      // harmless.
       this.#decide(this.#others);
       this.#isOver = true;
     }
@@ -132,7 +136,7 @@ function isNodeWarning({ thread, logger, lines }: Entry): boolean {
   );
 }
 
-/** Joins the lines before the stack trace into one, because data may span several lines. */
+/** Summarizes a log entry in one line: its thread, its logger, and all text before the stack trace. */
 function summary({ thread, logger, lines }: Entry): string {
   const trace = lines.findIndex((line) => stackFrame.test(line));
   const message = lines.slice(0, trace < 0 ? lines.length : trace).join(' ');
@@ -160,7 +164,7 @@ export function findingsIn(log: string): LogFindings {
   return reader.findings();
 }
 
-/** Merges two sets of findings without double counting, because console output also appears in the log file. */
+/** Merges two sets of warnings without double counting, because console output also appears in the log file. */
 export function mergeFindings(a: LogFindings, b: LogFindings): LogFindings {
   const merge = (some: readonly Warning[], more: readonly Warning[]): Warning[] => {
     const counts = new Map(some.map(({ text, times }) => [text, times]));

@@ -16,7 +16,7 @@ import { noResults, type Results, type Verdict } from './outcome.ts';
 const maxHistoryCharacters = 64 * 1024 * 1024;
 const maxReasonLength = 300;
 
-/** The verdict, and what the log says about the nodes. */
+/** Reads the results of a Maelstrom run, and the warnings in its log. */
 export function readMaelstromOutcome(files: RunFiles): {
   readonly results: Results;
   readonly findings: LogFindings;
@@ -40,7 +40,10 @@ export function readMaelstromOutcome(files: RunFiles): {
   }
 }
 
-/** Rechecks a lin-kv run with kills in strict mode, because Maelstrom misses a key that all nodes have lost. */
+/**
+ * Rechecks a lin-kv history in strict mode if nodes were killed. Maelstrom ignores "key does not exist" errors, so it
+ * does not notice when all nodes lose a key.
+ */
 function withStrictCheck(results: Results, files: RunFiles): Results {
   const text = results.verdict === 'valid' ? (files.text('history.edn') ?? '') : '';
   if (!text.includes(':f :kill') || workloadIn(text) !== linKv) return results;
@@ -62,7 +65,10 @@ function readLog(files: RunFiles): LogFindings {
   }
 }
 
-/** Adds node errors from the exceptions in `results.edn`, which even a valid run can have. The log may be missing. */
+/**
+ * Adds a node warning if the log yielded none but `results.edn` records an exception caused by a node. Even a valid run
+ * can record exceptions, and its log may be missing.
+ */
 function withExceptions(findings: LogFindings, results: Edn): LogFindings {
   const exceptions = at(results, 'exceptions', 'exceptions');
   if (exceptions === undefined || findings.nodeWarnings.length > 0) return findings;
@@ -133,7 +139,7 @@ function verdictOf(form: Edn | undefined): Verdict | null {
   return isKeyword(form, 'unknown') ? 'unknown' : null;
 }
 
-/** Returns one line for each checker whose result is not valid, such as the workload's or the plots'. */
+/** Returns one line for each Maelstrom checker (workload, perf, etc.) whose result is not valid. */
 function reasonsIn(results: Edn): string[] {
   if (results.kind !== 'map') return [];
   return results.entries.flatMap(([key, part]) => {
@@ -204,7 +210,10 @@ function latencies(operations: readonly Edn[]): Results['latencyMs'] {
   return median === undefined || p99 === undefined ? null : { median, p99 };
 }
 
-/** Returns the partition shapes. The nemesis logs the requested shape as a keyword, and then the actual partition. */
+/**
+ * Returns the shape of each partition in a history, such as `majorities-ring`. The nemesis logs two operations per
+ * partition, and only the first has the shape keyword as its value.
+ */
 function partitionShapes(operations: readonly Edn[]): string[] {
   return operations.flatMap((operation) => {
     if (!isKeyword(at(operation, 'f'), 'start-partition')) return [];

@@ -30,7 +30,7 @@ export interface Results {
   readonly okShare: number | null;
   /** The latency of operations that ended ok. */
   readonly latencyMs: { readonly median: number; readonly p99: number } | null;
-  /** For sets: the time from the acknowledgement of an element until the last read without it. */
+  /** For set workloads: the time from acknowledging an added element until the last read that still misses it. */
   readonly stableLatencyMs: { readonly median: number; readonly max: number } | null;
   /** Server-to-server messages per client operation. */
   readonly messagesPerOperation: number | null;
@@ -75,7 +75,7 @@ export function isExpectedFailure(outcome: Outcome): boolean {
   );
 }
 
-/** A warning that names a node makes a run bad, whatever its verdict. */
+/** Whether the run passed: its verdict is valid, and Maelstrom logged no warnings about nodes. */
 export function isGood({ verdict, nodeWarnings }: Outcome): boolean {
   return verdict === 'valid' && nodeWarnings.length === 0;
 }

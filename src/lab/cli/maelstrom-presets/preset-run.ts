@@ -111,7 +111,10 @@ function readRun(
   return { ...results, nodeWarnings: ofNodes, otherWarnings: others, ...place };
 }
 
-/** Adds printed findings that are in no run's log to the last run, which may have no log. */
+/**
+ * Merges the warnings from the console output into the last run's outcome, because that run may have no log file. Skips
+ * warnings that earlier runs already report.
+ */
 function withOutput(last: Outcome, output: LogFindings, earlier: readonly Outcome[]): Outcome {
   const isNew =
     (kind: 'nodeWarnings' | 'otherWarnings') =>

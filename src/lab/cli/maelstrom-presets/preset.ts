@@ -7,7 +7,7 @@ export interface Preset {
   readonly workload: string;
   /** Flags for `maelstrom test`, except the workload and the node program. Elements contain no spaces. */
   readonly flags: readonly string[];
-  /** The node program in `bin`, if it is not the one for the workload. */
+  /** The name of a node program in `bin/` to run instead of the workload's default program. */
   readonly program?: string;
   readonly goals?: Goals;
   /** The preset requires total availability during partitions. */

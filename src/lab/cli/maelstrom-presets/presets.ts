@@ -93,8 +93,8 @@ const highlights: readonly Preset[] = [
     '--node-count 3 --time-limit 60 --rate 100 --concurrency 4n --latency 20 --latency-dist exponential --nemesis partition',
     'a slow network that reorders, with partitions',
   ),
-  // About 30 partitions occur in two minutes, each with one of four random shapes, so only one run in 5,000 has no
-  // ring. With three nodes, every link of a ring is one-way.
+  // Two minutes give about 30 partitions. Each has one of four random shapes, so only one run in 5,000 misses the
+  // majorities-ring shape. With three nodes, that shape makes every link one-way.
   linKv(
     'ring',
     '--node-count 3 --time-limit 120 --rate 50 --concurrency 4n --nemesis partition --nemesis-interval 2',

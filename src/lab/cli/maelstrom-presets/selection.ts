@@ -27,7 +27,7 @@ export interface Selection {
   readonly chosen: readonly SelectedPreset[];
   readonly isBench: boolean;
   readonly isVerbose: boolean;
-  /** Flags that follow those of the preset, and so override them. */
+  /** Extra Maelstrom flags from the user. They are appended to the preset's flags and override them. */
   readonly moreFlags: readonly string[];
   readonly nodeArguments: readonly string[];
 }

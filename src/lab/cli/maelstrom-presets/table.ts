@@ -62,7 +62,7 @@ function describeGoals({ goals, messagesPerOperation, stableLatencyMs }: Outcome
   ];
 }
 
-/** Returns the run's directory and the commands to inspect it. Omits them if the run aborted too early. */
+/** Returns lines that show the run's directory and, if it contains a history, the commands to inspect the run. */
 function describeResultFiles({ directory, historyName, workload }: Outcome): string[] {
   if (directory === null) return [];
   if (historyName === null) return [`  ${displayPath(directory)}`];

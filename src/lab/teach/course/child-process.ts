@@ -33,9 +33,9 @@ const megabyte = 1024 * 1024;
 const maxLineBytes = 4 * megabyte;
 /** The output limit per input message. */
 const maxLines = 10_000;
-/** A limit per process, because a stage may keep everything that a node sends and saves in memory. */
+/** Limits the total stdout of one process, because the grader may keep all of a node's output in memory. */
 const maxStdoutBytes = 128 * megabyte;
-/** A limit per call of `deliver`. */
+/** The maximum stderr output during one call to `deliver`. */
 const maxStderrBytes = 32 * megabyte;
 const keptStderrBytes = 4096;
 const slowSeconds = 3;
@@ -44,7 +44,7 @@ const graceSeconds = 2;
 
 const env = {
   ...process.env,
-  // Unbuffered output would hide a missing flush.
+  // Keep Python's stdout buffered, so that the grader notices a program that forgets to flush.
   PYTHONUNBUFFERED: undefined,
   // Makes the order of Python's sets repeatable.
   PYTHONHASHSEED: '0',
@@ -72,13 +72,16 @@ export class ChildProcess implements NodeProcess {
   #delivery: Delivery | null = null;
   /** The output so far for the current input message. */
   #output: Message[] = [];
-  /** The number of `sync`s that the node has answered, which is the `msg_id` of the last one. */
+  /** The number of `sync` requests that the node has answered. It equals the `msg_id` of the last answered request. */
   #synced = 0;
   #stdoutBytes = 0;
   #lineBytes = 0;
   #stderrBytes = 0;
   #lastStderr = '';
-  /** Counted in timer callbacks, so that suspending the grader is not mistaken for a hung node. */
+  /**
+   * How long the grader has waited for the node. Counts timer callbacks rather than wall-clock time, so that the node
+   * does not appear hung after the grader itself was suspended.
+   */
   #waitedSeconds = 0;
   /** Set when the node times out. `unfinished` is its incomplete output line. */
   #hang: { readonly unfinished: string; isFlushed: boolean } | null = null;
@@ -92,7 +95,7 @@ export class ChildProcess implements NodeProcess {
     // A process group lets the grader kill the node with its children. On Windows, `detached` would open a window.
     this.#child = spawn(file, args, { stdio: 'pipe', detached: !isWindows(), shell, env });
     const { stdin, stdout, stderr } = this.#child;
-    stdin.on('error', () => {}); // the exit of the process is reported
+    stdin.on('error', () => {}); // the exit handler reports the failure
     stdout.on('data', (chunk: Buffer) => this.#takeStdout(chunk));
     stderr.on('data', (chunk: Buffer) => this.#takeStderr(chunk));
     const { onStderr } = options;
@@ -140,7 +143,7 @@ export class ChildProcess implements NodeProcess {
     this.kill();
     this.#isStopped = true;
     this.#stopClock();
-    // A child that has left the group may hold the pipes open.
+    // Close the pipes explicitly: a subprocess that left the process group survives the kill and may keep them open.
     for (const pipe of this.#child.stdio) pipe?.destroy();
     return this.#exited;
   }
@@ -148,17 +151,20 @@ export class ChildProcess implements NodeProcess {
   /** Kills the process and its children. */
   kill(): void {
     const { pid } = this.#child;
-    // After the exit, the PID may have been reused.
+    // Do not signal a process that has exited, because its PID may have been reused.
     if (pid === undefined || this.#exit !== null) return;
     if (isWindows()) return this.#killOnWindows(pid);
     try {
       process.kill(-pid, 'SIGKILL');
     } catch {
-      // The group is empty.
+      // All processes in the group have already exited.
     }
   }
 
-  /** The children of an idle node exit when their stdin closes. Only a busy node needs `taskkill`, which is slow. */
+  /**
+   * Kills the node on Windows. Runs the slow `taskkill` on the process tree only if the node is handling a message. An
+   * idle node's subprocesses exit by themselves when their stdin closes.
+   */
   #killOnWindows(pid: number): void {
     if (this.#child.exitCode !== null || this.#child.killed) return;
     if (this.#delivery !== null) spawnSync('taskkill', ['/pid', `${pid}`, '/t', '/f']);
@@ -261,7 +267,7 @@ export class ChildProcess implements NodeProcess {
     if (this.#exit !== null || this.#hang !== null) {
       if (waited > graceSeconds) this.#failEnded();
     } else if (waited > this.#options.hangSeconds) {
-      // The program's reaction to the end of its input shows the cause of the hang.
+      // Close stdin to diagnose the hang: the program may then flush buffered output, exit, or remain stuck.
       this.#hang = { unfinished: this.#lines.unfinished, isFlushed: false };
       this.#waitedSeconds = 0;
       this.#child.stdin.end();

@@ -4,7 +4,7 @@ import type { Message } from '../../check/wire/mistake.ts';
 import { ChildProcess, type ProcessOptions } from './child-process.ts';
 import type { NodeProcess, Program } from './program.ts';
 
-/** The input of a process is kept up to this many messages. */
+/** The maximum number of input messages that are recorded per process for `lastInput`. */
 const maxKeptMessages = 10_000;
 
 export class ChildProgram implements Program {
@@ -13,7 +13,10 @@ export class ChildProgram implements Program {
   #lastInput: readonly Message[] = [];
   /** A process spawned in advance, because startup takes longer than most checks. */
   #spare: ChildProcess | null = null;
-  /** Spares are spawned only after a first response, because a startup failure would race with the first message. */
+  /**
+   * Whether any process has responded yet. Until then, no process is spawned in advance, because a crash at startup
+   * would race with the delivery of its first message.
+   */
   #hasAnswered = false;
 
   constructor(options: ProcessOptions) {

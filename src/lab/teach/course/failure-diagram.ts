@@ -1,6 +1,6 @@
 /**
  * Renders a failure as an HTML sequence diagram, with one row per event. Each label has its own grid cell, so labels
- * cannot overlap. Failures of cluster runs also get the cluster view.
+ * cannot overlap. Failures of cluster runs also include an interactive replay of the cluster.
  */
 
 import { momentSection, momentStyle } from '../../../observe/pages/cluster/section.ts';
@@ -17,7 +17,7 @@ const legend = `<p class="soft">Time runs downwards, one row per step. A node's 
 where a step reveals it, and between two steps that reveal the same role. × marks a lost message.
 A dashed arrow is a message in flight: it arrives in a later row, or not before the failure.</p>`;
 
-/** The page as HTML. */
+/** Renders a failed stage as a complete HTML page. */
 export function failureDiagram(stage: Stage, failure: Failure): string {
   const { rule, expected, came } = failure.mistake;
   const title = `Stage ${stage.number}: ${stage.title}`;
@@ -56,7 +56,7 @@ function fact(name: string, text: string): string {
   return `<p class="fact"><span>${name}</span>${escapeHtml(text)}</p>`;
 }
 
-/** A lane has two columns, and its line runs between them. */
+/** Renders an element centered on a lane of the sequence diagram. Each lane spans two CSS grid columns. */
 function part(classes: string, lane: number, html = ''): string {
   return `<div class="${classes}" style="grid-column:${2 * lane + 1}/span 2">${html}</div>`;
 }
@@ -86,7 +86,7 @@ function drawArrow({ from, to, body, fate }: Arrow, lanes: readonly string[]): s
   const classes = `arrow ${start < end ? 'right' : 'left'} ${fate}`;
   const draw = (columns: string, text: string): string =>
     `<div class="${classes}" style="grid-column:${columns}">${text}</div>`;
-  // Draw only the arrowhead, because the sender does nothing in this row. It may even be down.
+  // For a delayed arrival, draw only the arrowhead: the sender is not involved in this row, and may even be down.
   if (fate === 'arrives') return draw(`${2 * end + (start < end ? 1 : 2)}`, '');
   return draw(`${2 * Math.min(start, end) + 2}/${2 * Math.max(start, end) + 2}`, name);
 }

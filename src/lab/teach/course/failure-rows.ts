@@ -9,9 +9,9 @@ import type { Failure } from './stage.ts';
 
 export interface Standing {
   readonly lane: string;
-  /** Null if the step shows only the term. */
+  /** The node's role, or null if the event reveals only its term. */
   readonly role: 'leader' | 'candidate' | 'pre-candidate' | 'follower' | 'down' | 'starts' | null;
-  /** For a pre-candidate, this is the proposed term. */
+  /** The node's term, if known. For a pre-candidate, this is the term that it proposes. */
   readonly term: number | null;
 }
 
@@ -19,7 +19,10 @@ export interface Arrow {
   readonly from: string;
   readonly to: string;
   readonly body: Message['body'];
-  /** A message that is `sent` arrives in a later row, or after the failure. */
+  /**
+   * What happens to the message in this row. `sent` means that it stays in flight, and `arrives` marks its delayed
+   * delivery in a later row.
+   */
   readonly fate: 'delivered' | 'lost' | 'sent' | 'arrives';
 }
 
@@ -30,13 +33,13 @@ export interface Row {
   readonly arrow: Arrow | null;
   /** The role and term that a node enters in this row. */
   label: Standing | null;
-  /** The known roles and terms in this row. */
+  /** The nodes' known roles and terms at this row, which are drawn as vertical bars on their lanes. */
   readonly bars: Standing[];
 }
 
 type Sending = Extract<Happening, { readonly kind: 'message' }>;
 
-/** All clients share a lane. */
+/** Returns the diagram lane for a node or client. All clients share one lane. */
 const laneOf = (name: string): string => (/^c\d+$/.test(name) ? 'clients' : name);
 
 /** Returns the lane names: the clients, each node that the failure mentions, and the disk. */
@@ -80,7 +83,10 @@ export function rowsOf({ story, mistake }: Failure): Row[] {
 
 const arrivalOf = ({ arrivesMs }: Sending): number => arrivesMs ?? Number.POSITIVE_INFINITY;
 
-/** The messages that a horizontal arrow would deliver too early, in the order of their arrival. */
+/**
+ * Returns the delayed messages whose arrival needs a separate diagram row, sorted by arrival time. Drawing their send
+ * and arrival in one row would show events in the wrong order.
+ */
 function lateArrivals(story: readonly Happening[]): Set<Sending> {
   const late: Sending[] = [];
   for (const [at, sending] of story.entries()) {
@@ -120,7 +126,7 @@ function standingIn(happening: Happening): Standing | null {
     }
     case 'message': {
       const { src, body } = happening.message;
-      // A granted pre-vote has the term of the request.
+      // A granted pre-vote echoes the proposed term, so it does not reveal the sender's own term.
       const isGrant = body.type === 'PreVoteResult' && body['voteGranted'] === true;
       if (isGrant || !/^(RequestVote|PreVote|AppendEntries|InstallSnapshot)/.test(body.type))
         return null;
@@ -133,7 +139,7 @@ function roleOf(body: Message['body']): Standing['role'] {
   if (body.type === 'PreVote') return 'pre-candidate';
   if (body.type === 'RequestVote') return 'candidate';
   if (body.type === 'AppendEntries' || body.type === 'InstallSnapshot') return 'leader';
-  // A refusal does not reveal the role.
+  // Only a follower accepts entries or grants a vote, whereas a node in any role can reject a request.
   return body['success'] === true || body['voteGranted'] === true ? 'follower' : null;
 }
 
@@ -151,7 +157,7 @@ function drawStandings(rows: readonly Row[], proofs: readonly Proof[]): void {
   for (const proof of proofs) {
     const { lane, role, term } = proof.standing;
     const before = latest.get(lane);
-    // A pre-candidate may follow a leader again without a new term.
+    // Never extend a pre-candidate's role to a later row: it can revert to follower without changing its term.
     const isSameTerm = before?.standing.term === term && before.standing.role !== 'pre-candidate';
     if (isSameTerm && role === null) continue;
     const goesOn = isSameTerm && before.standing.role === role;

@@ -12,11 +12,11 @@ export interface Showing {
   readonly columns: number;
   /** The number of hints to show. */
   readonly hints: number;
-  /** The command that checks this stage. */
+  /** The command line that reruns this stage and shows the next hint. */
   readonly again: string;
   /** The path of the diagram, or why there is none. Null if there is nothing to draw. */
   readonly diagram: string | null;
-  /** The URL of the cluster view, if the failure has one. */
+  /** The URL of the interactive cluster replay, if the failure occurred in a cluster run. */
   readonly cluster?: string;
 }
 
@@ -25,7 +25,7 @@ export function failureText(stage: Stage, failure: Failure, showing: Showing): s
   const { columns, again, diagram, cluster } = showing;
   const row = (label: string, text: string): string =>
     wrap(text, columns, label.padEnd(labelWidth));
-  // A path or a command stays on one line, to be copied.
+  // Do not wrap paths and commands, so that users can copy them.
   const line = (label: string, text: string): string => label.padEnd(labelWidth) + text;
   const hints = rule.hints.slice(0, showing.hints);
   const source = rule.paper === null ? rule.name : `${rule.name}; paper: ${rule.paper}`;
@@ -52,7 +52,10 @@ export function failureText(stage: Stage, failure: Failure, showing: Showing): s
     .join('\n\n');
 }
 
-/** Breaks lines between words, and indents them as far as `head`. An indented line is a quotation, and stays whole. */
+/**
+ * Word-wraps `text` after the prefix `head`, with a hanging indent. Lines that start with a space are quoted output,
+ * and are not wrapped.
+ */
 export function wrap(text: string, columns: number, head = ''): string {
   const lines = text.split('\n').flatMap((line) => {
     if (line.startsWith(' ')) return [line];

@@ -1,4 +1,4 @@
-/** The files of the course in a clone or in the installed package. */
+/** Locates the course's files, in either a Git checkout or the installed package. */
 
 import { basename, delimiter, dirname, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -21,13 +21,13 @@ export function pagePath(page: string): string {
   return [shortest(packageFile(`docs/learn/${file}`)), ...section].join('#');
 }
 
-/** How to run this program again: by its name if PATH has it, or else by its path. */
+/** Returns the shell command that invokes this CLI: its bare name if it is on PATH, and otherwise its path. */
 export function ownCommand(): string {
   const path = process.argv[1] ?? 'raftwright';
   // Windows ignores the shebang line.
   if (isWindows()) return `node ${shellWord(shortest(path))}`;
   const isInPath = (process.env['PATH'] ?? '').split(delimiter).includes(dirname(path));
-  // npm puts this directory into PATH only for its own commands.
+  // node_modules/.bin is on PATH only under npm and npx, not in the user's shell.
   if (dirname(path).endsWith('node_modules/.bin')) return 'npx raftwright';
   return isInPath ? basename(path) : shellWord(shortest(path));
 }

@@ -28,7 +28,10 @@ export interface Launch extends Command {
   readonly beforeBench: string | null;
 }
 
-/** In a directory, the first of these is the program. `node.mjs` may be compiled from `node.ts`. */
+/**
+ * The entry-point file names to look for in a directory, in order of preference. `.ts` precedes `.mjs`, which may be
+ * its build output.
+ */
 const mainFiles = (): string[] =>
   ['node', 'main', 'raft'].flatMap((name) =>
     ['.py', '.ts', '.mts', '.mjs', '.js', '.cjs', '.go', '.jar', '.sh', ...executableEndings()].map(
@@ -36,7 +39,7 @@ const mainFiles = (): string[] =>
     ),
   );
 
-/** Sources that the learner must compile. */
+/** Matches the file extensions of languages that the student must compile before grading. */
 const otherSources = /^\.(rs|java|class|kt|scala|c|cc|cpp|cs|fs|hs|ml|zig|swift|toml)$/;
 
 const seeOtherLanguages = (): string => `See ${pagePath('course/other-languages.md')}`;
@@ -47,7 +50,9 @@ const byScript = (): Pick<Launch, 'bin' | 'beforeBench'> => ({
 });
 
 /**
- * @param words a file, a directory or a command, and then arguments
+ * Resolves the PROGRAM argument of `course check` to a runnable command.
+ *
+ * @param words a file, directory or command, followed by its arguments
  * @param scratch a directory for compiler output
  * @throws LaunchError
  */
@@ -55,7 +60,7 @@ export function launchOf(words: readonly string[], scratch: string): Launch {
   const [word = '.', ...args] = words;
   const first = existsSync(word) ? word : (executableAt(word) ?? word);
   const inPath = findInPath(first);
-  // `node` may be a command, and a file or directory here, too.
+  // A name such as `node` can be both a local file and a command on PATH. Prefer the command if arguments follow.
   if (existsSync(first) && (inPath === null || args.length === 0)) {
     const launch = launchFile(statSync(first).isDirectory() ? mainFileOf(first) : first, scratch);
     if (args.length === 0) return { ...launch, ...commandOf(launch.file, launch.args) };
@@ -136,7 +141,7 @@ function compileTypeScript(path: string, scratch: string): Launch {
   const output = join(scratch, 'node.mjs');
   const flags = ['--bundle', '--platform=node', '--format=esm', '--sourcemap', '--log-level=error'];
   const args = [resolve(path), ...flags, `--outfile=${output}`];
-  // On Windows, this file is always a script. Elsewhere, npm may have replaced it with the binary.
+  // On Windows, bin/esbuild is always a Node.js script. Elsewhere, npm may have replaced it with the native binary.
   const tool = isWindows()
     ? { file: process.execPath, args: [esbuild, ...args] }
     : { file: esbuild, args };
@@ -152,7 +157,7 @@ function esbuildFor(path: string): string | null {
     try {
       return createRequire(from).resolve('esbuild/bin/esbuild');
     } catch {
-      // esbuild is not installed there.
+      // esbuild was not found from this location, so try the next one.
     }
   }
   return null;
@@ -163,7 +168,7 @@ function compilerAdvice(path: string): string {
   return `Node.js ${process.versions.node} cannot run TypeScript. Install a compiler first: ${install}`;
 }
 
-/** What the learner must do before a file of a skeleton can be checked, if anything. */
+/** Returns instructions for installing a TypeScript compiler if `path` needs one, and otherwise null. */
 export function preparationOf(path: string): string | null {
   const isStuck = extname(path) === '.ts' && esbuildFor(path) === null && !runsTypeScript();
   return isStuck ? compilerAdvice(path) : null;

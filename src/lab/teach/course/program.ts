@@ -1,12 +1,12 @@
 /** The learner's program, as the grader sees it. docs/learn/course/wire.md describes the messages. */
 
 import type { Message } from '../../check/wire/mistake.ts';
-/** One process of the program. */
+/** One running process of the student's program, which acts as one Raft node. */
 export interface NodeProcess {
   /**
-   * Hands messages to the node, and waits until it has finished with each.
+   * Delivers messages to the node, and waits until it has handled all of them.
    *
-   * @returns for each message, what the node has sent and saved because of it, in order
+   * @returns the node's output messages, including `save` messages, grouped by the input message that caused them
    * @throws RuleViolation when the process crashes, hangs, floods, or writes something other than a message
    */
   deliver(messages: readonly Message[]): Promise<Message[][]>;

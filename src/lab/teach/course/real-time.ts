@@ -13,8 +13,9 @@ import type { Program } from './program.ts';
 const pauseMs = 2000;
 
 /**
- * Replays the failed process's input to three new processes, and sends each one more tick: one immediately, and two
- * after a wall-clock pause. A node that uses only ticks behaves the same in all three.
+ * Tests whether the program depends on wall-clock time. Replays the failed process's input to three new processes. Then
+ * sends one more tick to each: immediately to the first process, and after a real pause to the other two. A program
+ * that uses only virtual time behaves the same in all three.
  *
  * @returns null if the pause makes no difference
  */

@@ -1,4 +1,4 @@
-/** The skeletons from which a learner begins. */
+/** The skeletons (starter code) that `course start` provides for each language. */
 
 import { chmodSync, constants, copyFileSync, lstatSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';

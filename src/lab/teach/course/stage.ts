@@ -5,7 +5,7 @@ import type { Replay } from '../../show/pages/replay.ts';
 import type { Program } from './program.ts';
 
 export interface Failure {
-  /** The situation, in a sentence or two. */
+  /** A short description of the test scenario in which the program failed. */
   readonly situation: string;
   readonly mistake: Mistake;
   /**
@@ -13,7 +13,7 @@ export interface Failure {
    * flight.
    */
   readonly story: readonly Happening[];
-  /** The whole run, if all its nodes were the learner's. */
+  /** A recording of the whole run. Present only for cluster tests, in which every node runs the student's program. */
   readonly replay?: Replay;
 }
 

@@ -35,13 +35,13 @@ export function findInPath(name: string): string | null {
 
 export const isBatchFile = (file: string): boolean => isWindows() && /\.(cmd|bat)$/i.test(file);
 
-/** Only a shell can start a batch file. */
+/** Builds the command that runs `file`. Windows batch files are run through a shell, as they cannot be spawned. */
 export function commandOf(file: string, args: readonly string[]): Command {
   if (!isBatchFile(file)) return { file, args };
   return { file: [file, ...args].map(shellWord).join(' '), args: [], shell: true };
 }
 
-/** @param path the learner's file, which needs this tool */
+/** Finds the tool `name` on PATH, or throws an error that says that the student's file `path` needs it. */
 export function toolFor(path: string, name: string): string {
   const tool = findInPath(name);
   if (tool !== null) return tool;
@@ -56,7 +56,7 @@ export function pythonFor(path: string): string {
     const real = runTool({ file: python, args }, '.', 'python3 fails');
     return isFile(real) ? real : python;
   }
-  // The command's name depends on the installer, and Windows has stubs that only open the Microsoft Store.
+  // Try each name by running it: Python's name depends on the installer, and some are Microsoft Store stubs.
   for (const name of ['python', 'py', 'python3']) {
     const line = [name, ...args].map(shellWord).join(' ');
     const { status, stdout } = spawnSync(line, { shell: true, encoding: 'utf8' });

@@ -1,4 +1,4 @@
-/** Styles that only the theatre has; here each term has its own colour. */
+/** The stylesheet of the theatre page, including a colour palette for Raft terms. */
 
 export const theatreStyle = `
 :root { --term-0: #6b7a8c; --term-1: #3d6fd1; --term-2: #0f8b8d; --term-3: #b8790c; --term-4: #a8449b;

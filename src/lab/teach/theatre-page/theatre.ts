@@ -1,7 +1,6 @@
 /**
- * The theatre page: the core, compiled for the browser, and a cluster that the reader controls
- * step by step. Its script is src/lab/teach/theatre/main.ts. The generated file is committed as
- * docs/learn/theatre/.
+ * Renders the theatre, an HTML page that runs the Raft core in the browser and lets the user control a cluster step by
+ * step. Its script is src/lab/teach/theatre/main.ts. The generated file is committed in docs/learn/theatre/.
  */
 
 import { renderPage } from '../../../observe/pages/page.ts';
@@ -11,7 +10,7 @@ import { theatreStyle } from './theatre-style.ts';
 export interface TheatreScenario {
   /** The path relative to the scenario directory. */
   readonly path: string;
-  /** The scenario without its traces, which the page computes. */
+  /** The scenario script without its recorded trace output, which the page recomputes. */
   readonly text: string;
 }
 

@@ -4,7 +4,7 @@ export type Place =
   | { readonly kind: 'scenario'; readonly path: string; readonly step: number | null }
   | { readonly kind: 'script'; readonly text: string; readonly step: number | null };
 
-/** Returns null if the fragment has neither a scenario nor a script. */
+/** Parses a theatre URL fragment. Returns null if it specifies neither a scenario nor a script. */
 export function parseFragment(fragment: string): Place | null {
   const words = new URLSearchParams(fragment.replace(/^#/, ''));
   const number = words.get('step');

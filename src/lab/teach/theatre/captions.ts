@@ -1,9 +1,9 @@
-/** The captions at the edges of the cluster view: open requests of clients, and the members. */
+/** Renders the captions at the edges of the cluster view: recent client requests and the cluster membership. */
 
 import { html, replace } from './dom.ts';
 import type { Picture, RequestPicture } from './picture.ts';
 
-/** Only the newest requests; the list beside the cluster view has all. */
+/** The number of recent client requests that the caption shows. The side panel lists more. */
 const shownMax = 6;
 
 export function renderRequests(root: HTMLElement, { requests }: Picture): void {
@@ -52,7 +52,7 @@ export function longOutcome(outcome: RequestPicture['outcome']): string {
   }
 }
 
-/** The members according to the newest leader, unless they are simply all nodes. */
+/** Shows the membership as seen by the highest-term leader. Shows nothing if all nodes are ordinary voters. */
 export function renderMembers(root: HTMLElement, { nodes }: Picture): void {
   const leader = nodes.filter(({ role }) => role === 'leader').sort((a, b) => b.term - a.term)[0];
   root.textContent = leader === undefined ? '' : membersOf(leader.membership, nodes.length);

@@ -1,4 +1,4 @@
-/** The narrator's card: the current scenario, the last step, and the next one. */
+/** Renders the narration panel, which describes the current scenario, the last step and the next step. */
 
 import { button, type Child, html, replace } from './dom.ts';
 import type { Guide, Playbill } from './programme.ts';
@@ -16,7 +16,7 @@ export interface CardActions {
 }
 
 export interface CardState {
-  /** Null in free play. */
+  /** The current scenario, or null if the user is playing without one. */
   readonly playbill: Playbill | null;
   /** Whether the reader has deviated from the script. */
   readonly isOwn: boolean;
@@ -58,7 +58,7 @@ function kickerOf({ cursor, steps }: Session, { playbill, isOwn }: CardState): s
   return topic === null ? step : `${topic} · ${step}`;
 }
 
-/** The last comment of the script; steps without a comment keep it. */
+/** Returns the narration for the current step: the most recent comment in the script, or else default instructions. */
 function storyNow(session: Session, { playbill, isOwn }: CardState): readonly string[] {
   const { steps, cursor, lines } = session;
   if (session.isAtEnd && !isOwn) {
@@ -75,7 +75,7 @@ function storyNow(session: Session, { playbill, isOwn }: CardState): readonly st
   ];
 }
 
-/** The expectations of the script, with their results. */
+/** Renders the `expect` commands of the current step, each marked as passed or failed. */
 function findings({ lines, frame }: Session): Child {
   const items = [...frame.results].flatMap(([at, { findings }]) => {
     const isSaidBelow = frame.breach !== null && lines[at]?.step?.words[0] === 'broken';
@@ -88,7 +88,7 @@ function findings({ lines, frame }: Session): Child {
   return items.length === 0 ? null : html('ul', { class: 'findings' }, items);
 }
 
-/** A rule that the cluster has broken. */
+/** Renders the invariant violation at the current step, if there is one. */
 function breachOf({ frame }: Session): Child {
   const { breach } = frame;
   if (breach === null) return null;
@@ -97,7 +97,7 @@ function breachOf({ frame }: Session): Child {
   return html('p', { class: 'problem', role: 'alert' }, text);
 }
 
-/** A command that failed. */
+/** Renders the error of the last script command, if it failed. */
 function faultOf({ fault }: Session): Child {
   if (fault === null) return null;
   const where = fault.text === '' ? '' : `Line ${fault.line}, "${fault.text}": `;
@@ -162,7 +162,7 @@ function ending({ playbill, following }: CardState, actions: CardActions): Child
   );
 }
 
-/** The source of a rule, as a link if it has one. */
+/** Renders a scenario's citation, such as a section of the Raft paper, as a link if its URL is known. */
 function sourceLink(source: string): Child {
   const [address] = /https?:\/\/\S+/.exec(source) ?? [];
   const [page] = /^docs\/(\S+\.md)/.exec(source) ?? [];

@@ -30,7 +30,7 @@ export class ClusterView {
     this.#turnRings(before);
   }
 
-  /** Hides envelopes at rest, because they are about to move. */
+  /** Hides the static icons of these messages, which are about to be replaced by animated ones. */
   hideMessages(numbers: ReadonlySet<number>): void {
     for (const envelope of this.#cast.querySelectorAll<SVGElement>('[data-message]')) {
       const isGone = numbers.has(Number(envelope.getAttribute('data-message')));
@@ -38,14 +38,14 @@ export class ClusterView {
     }
   }
 
-  /** Scrolls to the view, which may be necessary on a small screen. */
+  /** Scrolls the cluster view into the viewport if it is mostly hidden, as can happen on a small screen. */
   comeIntoView(): void {
     const { top, bottom } = this.svg.getBoundingClientRect();
     const isSeen = bottom > (bottom - top) / 2 && top < innerHeight / 2;
     if (!isSeen) this.svg.parentElement?.scrollIntoView({ block: 'start', behavior: 'smooth' });
   }
 
-  /** The place of the pointer in the cluster view. */
+  /** Converts a pointer event's position to cluster view coordinates. */
   pointOf({ clientX, clientY }: { readonly clientX: number; readonly clientY: number }): Point {
     const { left, top } = this.svg.getBoundingClientRect();
     return { x: clientX - left, y: clientY - top };
@@ -84,7 +84,7 @@ export class ClusterView {
     );
   }
 
-  /** Animates timers that have advanced. */
+  /** Animates each node's timer ring from its previous value to its current value. */
   #turnRings(before: ReadonlyMap<string, number>): void {
     if (matchMedia('(prefers-reduced-motion: reduce)').matches) return;
     for (const ring of this.#cast.querySelectorAll('[data-ring]')) {
@@ -175,7 +175,7 @@ function drawMessages(geometry: Geometry, messages: readonly MessagePicture[]): 
   });
 }
 
-/** An envelope with its name, centred on a position. */
+/** Draws a message as a labelled box, centred on the given point. */
 export function drawEnvelope(
   geometry: Geometry,
   message: Omit<MessagePicture, 'isHeld'> & { readonly isHeld?: boolean },

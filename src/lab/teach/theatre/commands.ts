@@ -2,7 +2,7 @@
 
 import type { MessagePicture, Picture } from './picture.ts';
 
-/** `deliver`, `drop` or `duplicate` for one message, with the fewest words that identify it. */
+/** Builds the shortest `deliver`, `drop` or `duplicate` command that identifies one in-flight message. */
 export function aboutMessage(
   verb: 'deliver' | 'drop' | 'duplicate',
   message: MessagePicture,
@@ -16,7 +16,7 @@ export function aboutMessage(
   return `${verb} first ${address} ${fields}`;
 }
 
-/** A name that no request has yet: `x`, `x2`, ... */
+/** Returns an unused request name, adding a numeric suffix if needed: `x`, `x2`, ... */
 export function freeName({ requests }: Picture, name: string): string {
   const isTaken = (candidate: string) => requests.some((request) => request.name === candidate);
   let free = name;
@@ -24,7 +24,7 @@ export function freeName({ requests }: Picture, name: string): string {
   return free;
 }
 
-/** The next unused letter, for a proposal without a given command. */
+/** Returns the default command for a new proposal: the first letter that no request uses yet. */
 export function nextCommand(picture: Picture): string {
   const letters = 'abcdefghijklmnopqrstuvwxyz';
   for (let round = 1; ; round++) {
@@ -58,7 +58,7 @@ export function partition(groups: readonly (readonly string[])[]): string {
   return `partition ${groups.map((group) => group.join(' ')).join(' | ')}`;
 }
 
-/** The voters and learners after `change NODE to`. */
+/** Builds the script command that asks `node` to change the membership to these voters and learners. */
 export function changeTo(
   node: string,
   voters: readonly string[],
@@ -74,6 +74,6 @@ export function changeTo(
  */
 export function nextMove({ messages }: Picture): string | null {
   if (messages.every(({ isHeld }) => isHeld)) return null;
-  // `deliver` would also deliver held messages.
+  // Use `settle` if the script is holding back any messages, because `deliver` would deliver those too.
   return messages.some(({ isHeld }) => isHeld) ? 'settle' : 'deliver';
 }

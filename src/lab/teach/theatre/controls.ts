@@ -1,4 +1,4 @@
-/** The buttons that do not belong to a node: steps, time, network, and the tabs. */
+/** The theatre's cluster-wide controls: playback, time and network buttons, and the side panel's tabs. */
 
 import { element } from '../../../observe/pages/browser/parts/data.ts';
 import type { Picture } from './picture.ts';
@@ -30,7 +30,7 @@ export interface Controlled {
 interface ControlState {
   readonly notice: string;
   readonly isCutting: boolean;
-  /** A scenario is playing, and the reader has not changed its end. */
+  /** Whether a predefined scenario is loaded and the user has not deviated from it. */
   readonly isScripted: boolean;
 }
 

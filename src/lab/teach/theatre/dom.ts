@@ -1,4 +1,4 @@
-/** Creates elements. */
+/** Helpers that create and update DOM elements. */
 
 type Attributes = { readonly [name: string]: string | number | boolean | null };
 export type Child = Node | string | null | readonly Child[];
@@ -24,7 +24,7 @@ function append(element: Element, children: readonly Child[]): void {
   }
 }
 
-/** An HTML element. Attributes that are null or false are left out. */
+/** Creates an HTML element. Attributes that are null or false are left out. */
 export function html<K extends keyof HTMLElementTagNameMap>(
   name: K,
   attributes: Attributes = {},
@@ -33,7 +33,7 @@ export function html<K extends keyof HTMLElementTagNameMap>(
   return fill(document.createElement(name), attributes, children);
 }
 
-/** An element of SVG. */
+/** Creates an SVG element. */
 export function svg<K extends keyof SVGElementTagNameMap>(
   name: K,
   attributes: Attributes = {},
@@ -43,7 +43,7 @@ export function svg<K extends keyof SVGElementTagNameMap>(
   return fill(element, attributes, children);
 }
 
-/** A button that does something. */
+/** Creates a button with a click handler. */
 export function button(
   label: string,
   onClick: () => void,

@@ -5,7 +5,7 @@ import { type Geometry, type Point, placeOf } from './geometry.ts';
 import type { NodePicture } from './picture.ts';
 import { describeNode, roleNames } from './wording.ts';
 
-/** A ring that shrinks while the timer runs. An empty ring means that the timer expires now. */
+/** Draws a node's election or heartbeat timer as a ring that empties as the timer runs out. */
 function timerRing(node: NodePicture, { x, y }: Point, radius: number): Child {
   const track = svg('circle', { class: 'track', cx: x, cy: y, r: radius });
   if (node.timer === null) return track;
@@ -25,7 +25,7 @@ function timerRing(node: NodePicture, { x, y }: Point, radius: number): Child {
   return [track, ring];
 }
 
-/** A symbol for the role, for readers who cannot distinguish the colours. */
+/** Draws a symbol for the node's role, for users who cannot distinguish the role colours. */
 function emblem({ role }: NodePicture, { x, y }: Point, size: number): Child {
   const at = (dx: number, dy: number) => `${x + dx * size},${y + dy * size}`;
   if (role === 'leader') {
@@ -47,7 +47,7 @@ function emblem({ role }: NodePicture, { x, y }: Point, size: number): Child {
   return null;
 }
 
-/** A cylinder with the number of pending writes. */
+/** Draws a disk icon with the node's number of pending disk operations. */
 function diskSign({ disk, id }: NodePicture, { x, y }: Point): Child {
   const waiting = disk.pendingWrites + disk.pendingSnapshots + disk.pendingParts;
   if (disk.mode === 'instant' && waiting === 0) return null;

@@ -1,7 +1,6 @@
 /**
- * Computes the messages that move during a step, and their order: messages that arrive, that are
- * lost, and that were only sent. Messages of one wave move at the same time. Messages that they
- * cause move in the next wave.
+ * Computes the message animations for one script step. Messages are grouped into waves that move simultaneously. A
+ * message that is sent in reaction to another moves in the following wave.
  */
 
 import type { Message } from '../../../raft/index.ts';
@@ -47,7 +46,7 @@ export function flightsOf({ events, numberOf }: Frame): readonly Flight[] {
         add(what.message, what.kind === 'lost' ? 'lost' : 'arrives', wave);
         walk(inside, wave + 1);
       } else {
-        // A tick starts after all events of the previous one.
+        // Animate a tick's messages only after all earlier messages have finished moving.
         if (what.kind === 'tick') tickBegins = latest;
         walk(inside, what.kind === 'tick' ? latest : base);
       }

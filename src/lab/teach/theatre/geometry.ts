@@ -14,14 +14,14 @@ export interface Geometry {
   readonly places: ReadonlyMap<string, Point>;
 }
 
-/** @param width and `height` of the cluster view in pixels */
+/** Lays out the nodes on a ring, in a view of `width` by `height` pixels. */
 export function arrange(ids: readonly string[], width: number, height: number): Geometry {
   const isSmall = width < 520 || height < 330;
   const count = Math.max(ids.length, 1);
   const crowd = count > 5 ? 0.84 : 1;
   const radius = (isSmall ? 27 : 38) * crowd;
   const across = Math.min(width / 2 - radius - (isSmall ? 14 : 40), isSmall ? 220 : 340);
-  // There is a label below each disc, and the result of the checks below all of them.
+  // Leave room for the label below each node, and for the invariant status line at the bottom.
   const top = radius + (isSmall ? 14 : 18);
   const bottom = height - radius - (isSmall ? 64 : 76);
   const angles = ids.map((_, at) => (at / count) * 2 * Math.PI - Math.PI / 2);
@@ -40,14 +40,14 @@ export function placeOf({ places, width, height }: Geometry, id: string): Point 
   return places.get(id) ?? { x: width / 2, y: height / 2 };
 }
 
-/** A point between two nodes: 0 is the edge of the sender, 1 that of the receiver. */
+/** Returns a point on a message's path. `share` runs from 0 at the sender's edge to 1 at the receiver's edge. */
 export function onLane(geometry: Geometry, from: string, to: string, share: number): Point {
   const [a, b] = [placeOf(geometry, from), placeOf(geometry, to)];
   const [dx, dy] = [b.x - a.x, b.y - a.y];
   const length = Math.hypot(dx, dy) || 1;
   const rim = geometry.radius + 6;
   const along = rim + (length - 2 * rim) * share;
-  // Each direction has its own side of the line.
+  // Offset the point sideways, so that messages in opposite directions travel on opposite sides of the link.
   const aside = geometry.isSmall ? 8 : 11;
   return {
     x: a.x + (dx * along - dy * aside) / length,
@@ -66,8 +66,8 @@ function sideOf(a: Point, b: Point, point: Point): boolean {
 }
 
 /**
- * The cut made by a stroke across the cluster view: two groups of nodes if it separates them completely,
- * otherwise single links.
+ * Returns the links that a drag from `start` to `end` crosses, and whether cutting them partitions the cluster into two
+ * groups.
  */
 export function cutBy(
   geometry: Geometry,

@@ -75,7 +75,7 @@ function logRow(node: NodePicture, first: number, last: number, isSelected: bool
   );
 }
 
-/** Draws one entry. Only the selected node's entries are reachable by keyboard, because all would be too many. */
+/** Draws one log entry. Only the selected node's entries are focusable, to limit the number of tab stops. */
 function logCell(
   cell: CellPicture,
   { id, role }: NodePicture,
@@ -118,7 +118,7 @@ function wordOn({ kind, text, term }: CellPicture): string {
   return text === '' ? `t${term}` : text;
 }
 
-/** The leader's knowledge of this follower's log. */
+/** Draws the markers for the leader's match index and next index below a follower's log. */
 function peerRow(
   node: NodePicture,
   leader: NodePicture | null,
@@ -126,7 +126,7 @@ function peerRow(
   last: number,
 ): Child {
   const peer = leader?.peers.find((it) => it.peer === node.id);
-  // The row is always there, so that the layout does not jump when the leader changes.
+  // Render an empty row if there are no markers, so that the layout does not shift when the leader changes.
   if (leader === null || peer === undefined)
     return html('div', { class: 'log-row marks', 'aria-hidden': 'true' });
   const { matchIndex, nextIndex, mode } = peer;

@@ -1,4 +1,4 @@
-/** The theatre's script: connects one session, its views, and the reader's input. */
+/** The theatre's browser entry point: opens the scenario in the URL, and installs tooltips and keyboard shortcuts. */
 
 import { element, readData } from '../../../observe/pages/browser/parts/data.ts';
 import { Tip } from '../../../observe/pages/browser/parts/tip.ts';
@@ -18,13 +18,13 @@ addEventListener('pointermove', ({ target, clientX, clientY, pointerType }) => {
   else tip.show(text, clientX, clientY);
 });
 addEventListener('pointerdown', () => tip.hide());
-// A touch screen has no hover, so a tap shows the tip of an element without a menu.
+// Touch screens have no hover, so show the tooltip on tap for elements that do not open a menu.
 addEventListener('click', ({ target, clientX, clientY }) => {
   const said = target instanceof Element ? target.closest('.peer, .snapshot') : null;
   if (said !== null) tip.show(said.getAttribute('data-tip') ?? '', clientX, clientY);
 });
 
-/** Whether the focused element uses this key itself. */
+/** Whether the focused element handles key presses itself, in which case global shortcuts must not fire. */
 function isTyping({ target }: KeyboardEvent): boolean {
   if (!(target instanceof HTMLElement)) return false;
   return (

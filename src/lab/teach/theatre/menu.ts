@@ -1,4 +1,4 @@
-/** A small menu beside what was clicked: for messages and links. */
+/** A pop-up menu that opens next to a clicked message, link or log entry. */
 
 import { button, html, replace } from './dom.ts';
 

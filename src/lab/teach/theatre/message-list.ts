@@ -1,4 +1,4 @@
-/** Lists the messages in flight and the open requests: the content of the cluster view as text. */
+/** Renders the in-flight messages and client requests as lists, a text alternative to the cluster view. */
 
 import { longOutcome } from './captions.ts';
 import { aboutMessage } from './commands.ts';
@@ -6,7 +6,7 @@ import { button, type Child, html, replace } from './dom.ts';
 import type { Act } from './node-panel.ts';
 import type { Picture, RequestPicture } from './picture.ts';
 
-/** Only this many of the oldest messages are listed. The rest are counted. */
+/** The maximum number of in-flight messages to list. Any further messages are shown only as a count. */
 const shownMax = 60;
 
 export function renderMessageList(root: HTMLElement, picture: Picture, act: Act): void {

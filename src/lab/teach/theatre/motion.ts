@@ -8,9 +8,9 @@ import type { Picture } from './picture.ts';
 import { restPlaces } from './resting.ts';
 import type { Frame } from './session.ts';
 
-/** More waves than this are shortened, so that all together take as long as this many. */
+/** A step's animation lasts at most this many waves (rounds of simultaneous messages). Longer steps are sped up. */
 const wavesAtFullLength = 4;
-/** Steps with more waves are not animated. */
+/** A step with more than this many rounds of messages is shown without animation. */
 const wavesMax = 14;
 
 export class Motion {
@@ -34,7 +34,7 @@ export class Motion {
     this.#view.sky.replaceChildren();
   }
 
-  /** Resolves with true when all messages have arrived, with false when it was interrupted. */
+  /** Animates a step's messages. Resolves to true when the animation ends, or to false if it is interrupted. */
   async play(before: Picture, frame: Frame, fullWaveMs: number): Promise<boolean> {
     this.stop();
     const turn = this.#turn;

@@ -1,4 +1,4 @@
-/** The details of a node, and the actions for it. */
+/** Renders the side panel with the selected node's state and action buttons. */
 
 import { changeTo, freeName, nextCommand } from './commands.ts';
 import { button, type Child, html, replace } from './dom.ts';
@@ -105,7 +105,7 @@ function clientForms(node: NodePicture, picture: Picture, act: Act): Child {
   );
   propose.addEventListener('submit', (event) => {
     event.preventDefault();
-    // A word of the scenario language has no spaces, and `=` has another meaning there.
+    // Replace whitespace and `=`, which are syntax in the scenario language, to make the input a single token.
     const word = command.value.trim().replaceAll(/[\s=]+/g, '-');
     if (word !== '') act(`propose ${id} ${freeName(picture, word)}`);
   });

@@ -1,6 +1,6 @@
 /**
- * The visible state of a scenario's world at one moment, as plain values. The views draw it, and
- * never use the world itself.
+ * The view model: an immutable copy of the simulated cluster's state at one moment. Views render this copy, and never
+ * access the simulation directly.
  */
 
 import type { Entry, Membership, MessageKind } from '../../../raft/index.ts';
@@ -11,10 +11,10 @@ import type { Outcome } from '../../simulate/scenario/requests.ts';
 import { ensure } from '../../simulate/scenario/script-error.ts';
 import type { World } from '../../simulate/scenario/world.ts';
 
-/** The cluster view has no space for more nodes. */
+/** The maximum number of nodes that fit in the cluster view. */
 const nodesMax = 9;
 
-/** Only the last entries of a log are shown. */
+/** The maximum number of entries displayed per log. Older entries are hidden. */
 export const cellsMax = 60;
 
 export type RolePicture =
@@ -31,14 +31,16 @@ export interface CellPicture {
   readonly index: number;
   readonly term: number;
   readonly kind: 'command' | 'noop' | 'membership';
-  /** The command, or the membership as it is written in traces; empty for a plain entry. */
+  /**
+   * The entry's label: its command, its membership, or "no-op". Empty if the command is an auto-generated placeholder.
+   */
   readonly text: string;
   readonly isDurable: boolean;
   readonly isCommitted: boolean;
   readonly isApplied: boolean;
 }
 
-/** A leader's knowledge of a follower. */
+/** A follower's replication progress, as tracked by the leader. */
 export interface PeerPicture {
   readonly peer: string;
   readonly mode: string;
@@ -56,17 +58,17 @@ export interface TimerPicture {
 export interface NodePicture {
   readonly id: string;
   readonly role: RolePicture;
-  /** The term and the vote in memory; on disk while the node is down. */
+  /** The node's current term. While the node is down, `term` and `vote` show its persisted values. */
   readonly term: number;
   readonly vote: string | null;
   readonly leader: string | null;
-  /** Null while the node is down or has halted. */
+  /** The node's election or heartbeat timer, or null while the node is down or halted. */
   readonly timer: TimerPicture | null;
   /** The voters that have granted this node's vote or pre-vote request. */
   readonly granted: readonly string[];
   /** The last `cellsMax` entries of the log. */
   readonly log: readonly CellPicture[];
-  /** Where the whole log begins. */
+  /** The first index of the node's full log, which may precede the entries in `log`. */
   readonly firstIndex: number;
   readonly commitIndex: number;
   readonly snapshotIndex: number;
@@ -80,9 +82,9 @@ export interface NodePicture {
     readonly pendingSnapshots: number;
     readonly pendingParts: number;
   };
-  /** The commands that its state machine has been given. */
+  /** The commands that the node has applied to its state machine. */
   readonly commands: readonly string[];
-  /** The core's own explanation of what it is waiting for. */
+  /** The lines of `raft.explain()`, which describe what the node is waiting for. */
   readonly account: readonly string[];
 }
 
@@ -95,7 +97,7 @@ export interface MessagePicture {
   readonly term: number;
   /** The message's fields in the notation of traces, such as `term=2 granted`. */
   readonly fields: string;
-  /** Held by the command `hold`. */
+  /** Whether a `hold` command in the script is delaying this message. */
   readonly isHeld: boolean;
 }
 
@@ -125,7 +127,7 @@ export const emptyPicture: Picture = {
   isJudged: true,
 };
 
-/** @param numberOf returns the number of a message */
+/** Captures the simulated cluster's current state for rendering. `numberOf` returns a message's sequence number. */
 export function pictureOf(world: World, numberOf: (message: object) => number): Picture {
   const nodes = world.nodes;
   ensure(nodes.length <= nodesMax, `the theatre supports at most ${nodesMax} nodes`);
@@ -160,7 +162,7 @@ function diskPicture({ disk }: ScenarioNode): NodePicture['disk'] {
   };
 }
 
-/** For a node that is down, only the content of its disk is known. */
+/** Builds the view model of a crashed node from its persisted state. */
 function stoppedPicture(node: ScenarioNode): NodePicture {
   const { hardState, entries, snapshot } = node.disk;
   const snapshotIndex = snapshot?.meta.index ?? 0;

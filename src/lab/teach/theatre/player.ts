@@ -20,7 +20,7 @@ export class Player {
   #timer = 0;
   pace: Pace = paces.normal;
 
-  /** @param next plays a step, and resolves with its comment; null when there are no more steps */
+  /** @param next plays one step and resolves to its narration text, or to null if there are no more steps */
   constructor(next: () => Promise<string | null>, onChange: () => void) {
     this.#next = next;
     this.#onChange = onChange;

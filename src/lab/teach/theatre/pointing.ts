@@ -67,7 +67,7 @@ export class Pointing {
     this.#menu.open(describe(message), items, x, y, `message ${number}`);
   }
 
-  /** Explains why this entry is not committed, with the node's own explanation. */
+  /** Opens a pop-up for a clicked log entry, with the node's explanation of the entry's commit status. */
   #openCell(cell: Element, x: number, y: number): void {
     const id = cell.closest('[data-log]')?.getAttribute('data-log') ?? '';
     const account = this.#theatre.session.explain(id, Number(cell.getAttribute('data-index')));
@@ -93,7 +93,7 @@ export class Pointing {
   }
 }
 
-/** Calls `act` when Enter or the space bar is pressed on something inside. */
+/** Calls `act` when Enter or the space bar is pressed on a descendant of `root`. */
 function onPress(root: Element, act: (target: Element, x: number, y: number) => void): void {
   root.addEventListener('keydown', (event) => {
     const { key, target } = event as KeyboardEvent;

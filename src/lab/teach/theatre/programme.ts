@@ -1,10 +1,12 @@
-/** The scenarios of the theatre: the guided ones in the order of teaching, and the collection. */
+/** The theatre's scenario catalog: the guided tutorials in teaching order, and all other test scenarios. */
 
 import { parseScenario, type Scenario } from '../../simulate/scenario/script.ts';
 
-/** A scenario in the page. It has no traces, because the core produces them again. */
+/**
+ * A scenario script embedded in the page. Its recorded trace output is omitted, because running it regenerates that.
+ */
 export interface ScenarioFile {
-  /** The path within the folder of the scenarios. */
+  /** The path relative to the scenario directory. */
   readonly path: string;
   readonly text: string;
 }
@@ -29,12 +31,12 @@ export const guides: readonly Guide[] = [
   { path: 'guided/membership.txt', title: 'A membership change' },
 ];
 
-/** The header of a scenario. */
+/** A scenario's script, together with the metadata from its header comment. */
 export interface Playbill {
   readonly path: string;
-  /** The title of a guided scenario; the rule of any other. */
+  /** The display title. Only guided scenarios have their own; the others use the Raft rule that they test. */
   readonly title: string;
-  /** Null for a guided scenario. */
+  /** The topic under which the scenario is listed, or null for a guided scenario. */
   readonly topic: string | null;
   readonly rule: string;
   readonly sources: readonly string[];
@@ -70,13 +72,13 @@ export class Programme {
     };
   }
 
-  /** The next guided scenario; null after the last one, and for other scenarios. */
+  /** Returns the guided scenario after `path`, or null if `path` is the last guided scenario or is not guided. */
   next(path: string): Guide | null {
     const at = guides.findIndex((guide) => guide.path === path);
     return at < 0 ? null : (guides[at + 1] ?? null);
   }
 
-  /** The collection by topic, with the path and the rule of each scenario. */
+  /** All scenarios grouped by topic, each with its path and the Raft rule that it tests. */
   get topics(): ReadonlyMap<string, readonly { readonly path: string; readonly rule: string }[]> {
     const topics = new Map<string, { readonly path: string; readonly rule: string }[]>();
     for (const { path, text } of this.#files.values()) {

@@ -1,13 +1,13 @@
 /**
- * Positions of waiting messages in the cluster view: on the line between their nodes, if possible
- * without covering a node, a name or another message.
+ * Lays out in-flight messages in the cluster view. Each is placed on the link between its sender and receiver, where
+ * possible without covering a node, a label or another message.
  */
 
 import { type Geometry, onLane, type Point } from './geometry.ts';
 import type { MessagePicture } from './picture.ts';
 import { shortName } from './wording.ts';
 
-/** The most envelopes on one line that are drawn side by side. */
+/** The maximum number of messages that are spread out along one direction of a link. Further messages may overlap. */
 const apartMax = 4;
 
 export interface Size {
@@ -15,7 +15,7 @@ export interface Size {
   readonly height: number;
 }
 
-/** The size of an envelope with its name. */
+/** Returns the pixel size of a message's box, which depends on the length of its label. */
 export function envelopeSize(
   { isSmall }: Pick<Geometry, 'isSmall'>,
   message: Pick<MessagePicture, 'kind' | 'fields'>,
@@ -29,7 +29,7 @@ export function envelopeSize(
 
 interface Box extends Point, Size {}
 
-/** The position of each waiting message, by its number. Older messages are placed first. */
+/** Returns the position of each in-flight message, keyed by message number. Older messages are placed first. */
 export function restPlaces(
   geometry: Geometry,
   messages: readonly MessagePicture[],
@@ -45,7 +45,7 @@ export function restPlaces(
   );
 }
 
-/** The position of the n-th message on a line. Older messages are nearer to the receiver. */
+/** Positions message number `at` of the `count` messages on a link. Older messages are nearer to the receiver. */
 function restOf(
   geometry: Geometry,
   message: MessagePicture,
@@ -56,7 +56,7 @@ function restOf(
   const shown = Math.min(count, apartMax);
   const apart = shown === 1 ? 0 : 0.4 / (shown - 1);
   const wanted = shown === 1 ? 0.42 : 0.62 - apart * Math.min(at, apartMax - 1);
-  // The envelope may move this far without passing its neighbours.
+  // How far the message may be shifted along the link to avoid overlaps, without passing adjacent messages.
   const reach = shown === 1 ? 0.5 : apart / 2;
   const size = envelopeSize(geometry, message);
   const boxAt = (share: number): Box => ({
@@ -74,7 +74,7 @@ function restOf(
   return best.box;
 }
 
-/** Nodes, and the two lines of text below each. */
+/** Returns the areas that messages should not cover: each node, and the two lines of text below it. */
 function obstaclesOf({ places, radius, isSmall }: Geometry): Box[] {
   const rim = radius + 5;
   const [width, height] = isSmall ? [88, 30] : [104, 34];

@@ -1,10 +1,10 @@
-/** Cuts the links that a stroke across the cluster view crosses. */
+/** The Cut tool: dragging across the cluster view disconnects the network links that the drag crosses. */
 
 import type { ClusterView } from './cluster-view.ts';
 import { svg } from './dom.ts';
 import { cutBy, type Point } from './geometry.ts';
 
-/** Shorter strokes are clicks. */
+/** The minimum drag distance, in pixels, that cuts links. A shorter drag counts as a click. */
 const strokeMin = 24;
 
 export type OnCut = (links: readonly (readonly [string, string])[], isSplit: boolean) => void;
@@ -27,7 +27,7 @@ export class Scissors {
     root.addEventListener('pointercancel', () => this.#stop());
   }
 
-  /** On a touch screen, a stroke scrolls the page unless the scissors are selected. */
+  /** Whether the Cut tool is selected. If it is not, a touch drag scrolls the page instead of cutting links. */
   get isReady(): boolean {
     return this.#isReady;
   }
@@ -48,7 +48,7 @@ export class Scissors {
   #go(event: PointerEvent): void {
     if (this.#start === null) return;
     const { x, y } = this.#view.pointOf(event);
-    // Capturing the pointer earlier would keep clicks from their target.
+    // Capture the pointer only once it has moved, because capturing would redirect plain clicks away from their target.
     if (Math.hypot(x - this.#start.x, y - this.#start.y) < strokeMin / 3) return;
     this.#view.svg.setPointerCapture(event.pointerId);
     const { links } = cutBy(this.#view.geometry, this.#start, { x, y });

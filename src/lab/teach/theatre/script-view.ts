@@ -4,7 +4,7 @@ import { type Child, html, replace } from './dom.ts';
 import type { LineResult, Session } from './session.ts';
 import { explainCommand } from './wording.ts';
 
-/** The number of lines that are shown before and after the step. */
+/** The number of script lines that are shown before and after the current step. */
 const shownLines = 400;
 
 export function renderScript(
@@ -44,7 +44,7 @@ export function renderScript(
   scrollIntoBox(root);
 }
 
-/** Comments are shown as prose; their `#` signs are there, but invisible. */
+/** Renders the text of a script line, hiding a comment's leading `#` so that the comment reads as prose. */
 function wordsOf(text: string): Child {
   const [sign] = /^#\s*/.exec(text) ?? [];
   if (sign === undefined) return text;

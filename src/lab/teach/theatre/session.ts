@@ -1,10 +1,10 @@
 /**
- * A theatre session. Its state is a list of lines of the scenario language, and the number of steps
- * played. Everything else follows from them, because the core is deterministic.
+ * A theatre session consists of a scenario script and the number of steps played so far. All other state is derived
+ * from these two, because the Raft core is deterministic.
  *
- * A step is a command with the comments above it and the expectations below it. The pictures of
- * played steps are kept, so that going back is fast. An action after going back drops the later
- * lines, and replays the remaining ones from the beginning.
+ * A step is a command together with the comments above it and the expectations below it. The state after each step is
+ * cached, so that stepping back is fast. If the user acts after stepping back, the session discards the rest of the
+ * script and replays the earlier steps from the start.
  */
 
 import { asLogIndex } from '../../../raft/index.ts';
@@ -16,14 +16,14 @@ import { ensure, ScriptError } from '../../simulate/scenario/script-error.ts';
 import { emptyPicture, type Picture, pictureOf } from './picture.ts';
 import { type PlayStep, stepsOf } from './steps.ts';
 
-/** Limits a script from a link or a paste. */
+/** The maximum length of a script, which may come from a URL or be pasted by the user. */
 const charactersMax = 100_000;
 const stepsMax = 2000;
 
 /** The tick limit of the "Until something happens" button. */
 const patienceTicks = 500;
 
-/** The time limit for one move, in milliseconds, so that no script can block the page. */
+/** The time limit for one `moveTo` call, so that a slow script cannot freeze the page indefinitely. */
 const patienceMs = 8000;
 
 export interface Finding {
@@ -32,7 +32,7 @@ export interface Finding {
   readonly actual: string;
 }
 
-/** The result of a line. */
+/** The trace output and expectation results of one script line. */
 export interface LineResult {
   readonly trace: readonly string[];
   readonly findings: readonly Finding[];
@@ -43,7 +43,7 @@ export interface Frame {
   readonly picture: Picture;
   /** The events of the step, in order. */
   readonly events: readonly Event[];
-  /** The number of each message in the events, as in pictures. */
+  /** Returns the sequence number of a message in `events`, which matches `MessagePicture.number`. */
   readonly numberOf: (message: object) => number;
   /** The result of each command, keyed by line index. */
   readonly results: ReadonlyMap<number, LineResult>;
@@ -52,7 +52,7 @@ export interface Frame {
 
 /** A command that failed. */
 export interface Fault {
-  /** The line in the whole script, from 1. */
+  /** The 1-based line number of the failed command in the script. */
   readonly line: number;
   readonly text: string;
   readonly reason: string;
@@ -69,10 +69,10 @@ const firstFrame: Frame = {
 export class Session {
   #lines: readonly ScriptLine[];
   #steps: readonly PlayStep[];
-  /** The frames after 0, 1, 2 ... steps, as far as they were played. */
+  /** The cached state after each step that has been played. Element `n` is the state after `n` steps. */
   #frames: Frame[] = [firstFrame];
   #cursor = 0;
-  /** The world after the last frame; null when it must be created again. */
+  /** The simulation at the last cached frame, or null if it must be rebuilt by replaying the script. */
   #run: ScenarioRun | null = new ScenarioRun();
   #numbers = new Numbers();
   #fault: Fault | null = null;
@@ -114,23 +114,23 @@ export class Session {
     return this.#cursor >= this.#steps.length;
   }
 
-  /** The error that stopped the last move, or null. */
+  /** The error from the last `moveTo` or `act` call, or null if it succeeded. */
   get fault(): Fault | null {
     return this.#fault;
   }
 
-  /** The lines without traces, as a complete script. */
+  /** The full text of the script, without trace output. */
   get text(): string {
     return `${this.#lines.map(({ text }) => text).join('\n')}\n`;
   }
 
-  /** The result of each line up to the cursor, by the index of the line. */
+  /** The results of the script lines played up to the current step, keyed by line index. */
   get results(): ReadonlyMap<number, LineResult> {
     const frames = this.#frames.slice(1, this.#cursor + 1);
     return new Map(frames.flatMap(({ results }) => [...results]));
   }
 
-  /** The lines up to the cursor with their traces, in the form of a scenario file. */
+  /** The script up to the current step, with each command's trace output below it, as in a scenario file. */
   get trace(): string {
     const last = this.isAtEnd ? this.#lines.length - 1 : (this.step?.lines.at(-1) ?? -1);
     const { results } = this;
@@ -141,7 +141,7 @@ export class Session {
     return `${rows.join('\n')}\n`;
   }
 
-  /** Plays steps, or goes back, until this many are played or one fails. */
+  /** Moves forward or back to step number `cursor`. Stops early if a step fails. */
   moveTo(cursor: number): void {
     this.#fault = null;
     const goal = Math.max(0, Math.min(cursor, this.#steps.length));
@@ -153,8 +153,8 @@ export class Session {
   }
 
   /**
-   * Inserts commands of the reader at the cursor, and drops the later lines of the script. If a
-   * command fails, nothing changes, and `fault` has the reason.
+   * Runs the user's commands after the current step, replacing the rest of the script. If a command fails, the session
+   * is unchanged and `fault` holds the error.
    */
   act(...texts: readonly string[]): void {
     const before = { lines: this.#lines, steps: this.#steps, frames: [...this.#frames] };
@@ -173,7 +173,7 @@ export class Session {
     this.#fault = fault;
   }
 
-  /** Lets time pass for all nodes until one of them acts. Returns false when none does. */
+  /** Ticks all nodes until one of them acts. Returns false if none does within the tick limit. */
   waitForSomething(): boolean {
     if (this.frame.picture.nodes.length === 0) {
       this.act('tick');
@@ -191,7 +191,7 @@ export class Session {
     return false;
   }
 
-  /** A node's explanation of an index of its log; empty while the node is down. */
+  /** Returns a node's explanation of the commit status of the entry at `index`. Empty while the node is down. */
   explain(id: string, index: number): readonly string[] {
     const { world } = this.#runAfter(this.#cursor);
     const node = world.isNode(id) ? world.node(id) : null;
@@ -200,7 +200,7 @@ export class Session {
     return account;
   }
 
-  /** Whether no later step was played. */
+  /** Whether the current step is the furthest step that has been played. */
   get #isAtFront(): boolean {
     return this.#cursor === this.#frames.length - 1;
   }
@@ -228,7 +228,7 @@ export class Session {
     this.#run = null;
   }
 
-  /** Returns false when the next step failed. */
+  /** Plays the first step that has no cached frame yet. Returns false if that step fails or does not exist. */
   #playNext(): boolean {
     const played = this.#frames.length - 1;
     const step = this.#steps[played];
@@ -264,7 +264,7 @@ export class Session {
     }
   }
 
-  /** The world after this many steps. */
+  /** Returns the simulation as it is after `played` steps, replaying the script if necessary. */
   #runAfter(played: number): ScenarioRun {
     if (this.#run !== null && played === this.#frames.length - 1) return this.#run;
     this.#run = new ScenarioRun();
@@ -297,7 +297,7 @@ class Numbers {
   #seen: readonly object[] = [];
   #seenCount = 0;
 
-  /** @param sent all messages sent so far. The list grows, and a new cluster starts a new list. */
+  /** Numbers the new messages in `sent`, the network's append-only send log. Each new cluster has a new send log. */
   add(sent: readonly object[]): void {
     if (sent !== this.#seen) this.#seenCount = 0;
     this.#seen = sent;

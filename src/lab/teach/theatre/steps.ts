@@ -1,5 +1,5 @@
 /**
- * Divides a script into steps: what "next" plays together, and the text that it shows.
+ * Divides a script into steps. Each click on "Next" plays one step and shows its narration.
  *
  * A step is a command with the comments above it. The commands that create a cluster are one
  * step, together with an election directly after them. Commands that are `quiet` or only show
@@ -10,9 +10,9 @@
 import type { ScriptLine } from '../../simulate/scenario/script.ts';
 
 export interface PlayStep {
-  /** The comments above it as paragraphs, without the header of the scenario. */
+  /** The step's narration: the paragraphs of the comments above its first command, excluding the scenario header. */
   readonly story: readonly string[];
-  /** The indices of its commands among the lines. */
+  /** The indices of the script lines that hold this step's commands. */
   readonly lines: readonly number[];
 }
 
@@ -54,7 +54,7 @@ export function stepsOf(lines: readonly ScriptLine[]): readonly PlayStep[] {
   return steps;
 }
 
-/** Consecutive comment lines are one paragraph. An empty line or `#` ends it. */
+/** Joins script comment lines into paragraphs, which are separated by an empty line or a lone `#`. */
 function storyOf(comments: readonly string[]): readonly string[] {
   const paragraphs: string[] = [];
   let isOpen = false;
@@ -74,7 +74,7 @@ function storyOf(comments: readonly string[]): readonly string[] {
   return paragraphs;
 }
 
-/** The comments after the last command. */
+/** Returns the closing narration: the paragraphs of the comments after the script's last command. */
 export function epilogueOf(lines: readonly ScriptLine[]): readonly string[] {
   const last = lines.findLastIndex(({ step }) => step !== null);
   return storyOf(lines.slice(last + 1).map(({ text }) => text));

@@ -36,7 +36,7 @@ export class Theatre implements Controlled, Pointed {
   /** The step at which the reader deviated from the scenario. */
   #leftAt: number | null = null;
   #selected: string | null = null;
-  /** The picture in the cluster view. */
+  /** The cluster state that is currently rendered. It lags behind the session during an animation. */
   #shown: Picture = emptyPicture;
   #notice = '';
 
@@ -55,7 +55,7 @@ export class Theatre implements Controlled, Pointed {
     this.#pointing = new Pointing(this, this.#view.svg, element('#logs'));
   }
 
-  /** Whether a menu is open or the reader is cutting links. Tips would be in the way. */
+  /** Whether a pop-up menu is open, in which case tooltips are suppressed. */
   get isBusy(): boolean {
     return this.#pointing.isOpen;
   }
@@ -68,7 +68,7 @@ export class Theatre implements Controlled, Pointed {
     return this.#session.frame.picture;
   }
 
-  /** Opens the scenario or script of a fragment; without one, the first scenario. */
+  /** Opens the scenario or script that a URL fragment specifies. Defaults to the first guided scenario. */
   openAddress(fragment: string): void {
     const place = parseFragment(fragment);
     if (place?.kind === 'script') this.openScript(place.text, place.step);
@@ -87,7 +87,7 @@ export class Theatre implements Controlled, Pointed {
     this.#setAddress(isFirst ? null : { kind: 'scenario', path, step });
   }
 
-  /** Plays a script up to a step, or to its end. Returns its error, or null. */
+  /** Loads a script and plays it up to `step`, or to the end if `step` is null. Returns an error message, or null. */
   openScript(text: string, step: number | null): string | null {
     let session: Session;
     try {
@@ -148,7 +148,7 @@ export class Theatre implements Controlled, Pointed {
     this.#player.pace = pace;
   }
 
-  /** Runs commands of the reader. */
+  /** Stops autoplay, and runs the script commands for a user action. */
   act(...lines: readonly string[]): void {
     this.#player.stop();
     void this.#act(() => this.#session.act(...lines));
@@ -211,7 +211,7 @@ export class Theatre implements Controlled, Pointed {
     try {
       history.replaceState(null, '', base + fragment);
     } catch {
-      // Some browsers do not allow this for pages from disk. The address then stays as it is.
+      // Some browsers reject replaceState for file: URLs. Leave the URL unchanged in that case.
     }
   }
 
@@ -220,7 +220,10 @@ export class Theatre implements Controlled, Pointed {
     this.#renderControls();
   }
 
-  /** Plays one step, from the script or automatically. Returns its comment, or null at the end. */
+  /**
+   * Plays one autoplay step: the script's next step, or else a generated one. Returns the step's narration, or null to
+   * stop autoplay.
+   */
   async #playOn(): Promise<string | null> {
     if (!this.#session.isAtEnd) {
       await this.#move(this.#session.cursor + 1);

@@ -54,7 +54,7 @@ const kinds: { readonly [kind in MessageKind]: { readonly short: string; readonl
     },
   };
 
-/** A name of one or two words, for an envelope. */
+/** Returns the one- or two-word label of a message in the cluster view. */
 export function shortName({ kind, fields }: Pick<MessagePicture, 'kind' | 'fields'>): string {
   const words = fields.split(' ');
   const fieldOf = (name: string) =>
@@ -78,12 +78,11 @@ export function shortName({ kind, fields }: Pick<MessagePicture, 'kind' | 'field
 }
 
 /**
- * The content of an append: the entry, or the number of entries. Without entries, it asks where
- * the logs agree.
+ * Returns the label of an AppendEntries message: its only entry, its entry count, or "probe" if it has no entries.
  */
 function cargoOf(entries: string | undefined): string {
   if (entries === undefined) return 'probe';
-  // Commas within a membership do not separate entries.
+  // Split on commas, except those inside the braces of a membership entry.
   const words = entries.split(/,(?![^{]*\})/);
   const count = words.reduce((sum, word) => {
     const [, from, to] = /^(\d+)\.\.(\d+)@/.exec(word) ?? [];
@@ -103,7 +102,7 @@ export function describe(message: Pick<MessagePicture, 'kind' | 'fields' | 'from
   return [`${kind}  ${from} → ${to}`, kinds[kind].long, '', ...fields.split(' ')].join('\n');
 }
 
-/** The description of a command; empty if there is no such command. */
+/** Returns the usage and description of the command on a script line, or an empty string if it is unknown. */
 export function explainCommand(text: string): string {
   const command = entryOf(commands, parseLine(text, 1).step?.command ?? '');
   return command === undefined
@@ -111,7 +110,7 @@ export function explainCommand(text: string): string {
     : `${command.usage}\n${command.description.replaceAll('`', '')}`;
 }
 
-/** A node in one sentence, for screen readers. */
+/** Describes a node's state in one line, for screen readers. */
 export function describeNode(node: NodePicture): string {
   const { id, role, term, vote, log, commitIndex, timer, disk } = node;
   const last = log.at(-1)?.index ?? node.snapshotIndex;

@@ -1,4 +1,4 @@
-/** A directory with a fake Maelstrom and the programs it calls, and `maelstrom/run` within it. */
+/** A test fixture that runs `maelstrom/run` in a temporary directory with a fake Maelstrom and fake dependencies. */
 
 import { spawn } from 'node:child_process';
 import {

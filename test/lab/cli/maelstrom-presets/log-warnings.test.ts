@@ -1,4 +1,4 @@
-/** Warnings about nodes in a log of Maelstrom. */
+/** Tests the extraction of node-related warnings from Maelstrom's log. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** The presets themselves, and how they are chosen. */
+/** Tests the Maelstrom preset definitions, and their selection on the command line. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -39,7 +39,7 @@ test('presets that require total availability during faults are marked as imposs
   }
 });
 
-test('presets other than the exercises require exactly the guarantees that consensus provides', () => {
+test('presets other than the Gossip Glomers exercises require exactly the guarantees that consensus provides', () => {
   for (const { name, workload, flags } of presets) {
     if (name.startsWith('glomers-')) continue;
     assert.equal(flagValue(flags, '--availability'), null, name);

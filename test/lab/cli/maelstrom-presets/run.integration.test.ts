@@ -197,7 +197,7 @@ test('maelstrom/run rejects an unknown preset or flag with a hint', async (t) =>
   assert.match(workload.stderr, /-w is set by the preset/);
 });
 
-test('an exercise that Raft cannot pass is flagged before and after the run, and fails if named', async (t) => {
+test('maelstrom/run warns about a preset that Raft cannot pass, and fails if it was selected by name', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['glomers-6c']);
   assert.equal(status, 1);
   assert.match(stdout, /expect it to be invalid: .*majority.*\nglomers-6c: invalid\n/);
@@ -205,7 +205,7 @@ test('an exercise that Raft cannot pass is flagged before and after the run, and
   assert.match(stdout, /^LIMIT: invalid, because .*majority/m);
 });
 
-test('a preset group passes if its exercises fail only on total availability', async (t) => {
+test('a preset group passes if its only failures are the expected total-availability failures', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['glomers']);
   assert.equal(status, 0, stdout);
   assert.equal(stdout.match(/^LIMIT +glomers/gm)?.length, 3);
@@ -224,14 +224,14 @@ test('an expected availability failure does not hide other errors in the run', a
   assert.equal(table(stdout)[0]?.[0], 'BAD');
 });
 
-test('the goals of an exercise are shown as met or missed', async (t) => {
+test('maelstrom/run reports each performance target of a Gossip Glomers exercise as met or missed', async (t) => {
   const { stdout } = await new FakeInstallation(t).run(['glomers-3d']);
   assert.match(stdout, /messages per operation below 30: met, 2\.2/);
   assert.match(stdout, /median stable latency in ms below 400: MISSED, 452/);
   assert.match(stdout, /longest stable latency in ms below 600: met, 594/);
 });
 
-test('--bench runs the same preset without Maelstrom', async (t) => {
+test('maelstrom/run --bench runs a preset under the built-in test harness instead of Maelstrom', async (t) => {
   const installation = new FakeInstallation(t);
   for (const program of ['maelstrom', 'java', 'gnuplot', 'dot']) installation.remove(program);
   const runFor = async (seconds: number): Promise<Ended> => {

@@ -1,6 +1,6 @@
 /**
- * The program of a learner who has read pages 0 to N, and has built nothing else. Where a page gives
- * a choice, it differs from the short Raft: it matches results by `msg_id`, and sends only heartbeats.
+ * A Raft that implements only what course pages 0 to N ask for. Where the pages allow a choice, it differs from the
+ * reference solution: it matches responses by `msg_id`, and replicates entries only with heartbeats.
  */
 
 import type { Message, Node, Wire } from '../../../../course/skeletons/typescript/wire.ts';
@@ -29,7 +29,7 @@ class Learner implements Node {
   deadline = 0;
   voters = new Set<string>();
   followers = new Map<string, { next: number; match: number }>();
-  /** The map, as the commands that are applied to it. */
+  /** The state machine, represented as the list of commands applied so far. */
   readonly applied: Pick<Entry, 'command'>[] = [];
   readonly sent = new Map<unknown, BodyOf<'AppendEntries'>>();
   readonly waiting = new Map<number, { request: Message; term: number }>();

@@ -1,4 +1,4 @@
-/** Wrong programs for the cluster, and many of their failures. */
+/** Buggy Raft programs that the grader's cluster test must reject, and a helper that collects their failures. */
 
 import { drawPlan } from '../../../../src/lab/teach/course/cluster/plan.ts';
 import { runPlan } from '../../../../src/lab/teach/course/cluster/run.ts';
@@ -27,7 +27,7 @@ export const wrongInCluster: readonly Wrong[] = [
 
 const keeping = (pairs: string): Replacement => ['data: [...this.store] }', `data: ${pairs} }`];
 
-/** Wrong programs, each applied on top of `withSnapshots`. */
+/** Seeded snapshot bugs, as source patches that are applied on top of `withSnapshots`. */
 export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
   'the vote compares with the compacted log': [
     'leader-completeness',
@@ -59,7 +59,10 @@ export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
   ],
 };
 
-/** Failures in clusters of three and of five nodes. They are not shrunk, so their traces have the maximum length. */
+/**
+ * Collects the buggy programs' failures in 3-node and 5-node clusters. The runs are not minimized, so that their traces
+ * are as long as possible.
+ */
 export async function clusterFailures(): Promise<Failure[]> {
   const programs = [
     ...wrongInCluster.map(([, mistake]) => [mistake]),

@@ -1,4 +1,4 @@
-/** The cluster stage explains why wrong programs fail. stages.integration.test.ts has the correct ones of stage 12. */
+/** Tests how stage 12 reports buggy programs. stages.integration.test.ts checks that it accepts correct programs. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -54,7 +54,7 @@ for (const [name, [rule, mistake]] of Object.entries(wrongWithSnapshots)) {
   );
 }
 
-/** All chunks go at once, and the follower drops one that is out of order. */
+/** A variant in which the leader sends all snapshot chunks at once, and the follower drops out-of-order chunks. */
 const inOrderOnly: readonly Replacement[] = [
   [
     'this.sentSnapshots.set(this.wire.send(peer, request), request);',
@@ -83,7 +83,7 @@ const inOrderOnly: readonly Replacement[] = [
 const rightSnapshots = { 'one message': [], 'chunks in order': inOrderOnly, ...snapshotVariants };
 
 for (const [name, design] of Object.entries(rightSnapshots)) {
-  test(`a correct Raft with both extras passes under compaction: ${name}`, async () => {
+  test(`a correct Raft with snapshots and pre-vote passes the cluster test with compaction: ${name}`, async () => {
     const program = shortRaft([...withSnapshots, ...withPreVote, ...design]);
     const seeds = { from: 2, to: isDeep ? 30 : 3 };
     const failure = await checkCluster(program, { seeds, compacts: true });

@@ -1,6 +1,6 @@
 /**
- * Runs each mistake of stages 1 to 11 under the test harness with partitions, and counts how many it
- * exposes. The unchanged short Raft is the control. `make course-comparison` runs this.
+ * Runs each seeded mistake of stages 1 to 11 under `raftwright test` with partitions, and counts how many are detected.
+ * The unmodified reference solution is the control. Run it with `make course-comparison`.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -21,14 +21,14 @@ const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '60' },
     jobs: { type: 'string', default: '4' },
-    /** A regular expression for the names of mistakes. */
+    /** Runs only the seeded mistakes whose names match this regular expression. */
     only: { type: 'string', default: '' },
   },
 });
 
 const flags = `-w lin-kv --node-count 5 --time-limit ${values.seconds} --rate 30 --concurrency 4n --nemesis partition --nemesis-interval 5 --seed 1`;
 
-/** The verdict, as a name of `exitStatus`, and whether an invariant was violated. */
+/** Runs a program under the test harness. Returns the verdict, noting whether a Raft invariant was violated. */
 async function runHarness({ replacements }: Variant): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'course-comparison-'));
   const outfile = join(directory, 'node.mjs');

@@ -1,4 +1,4 @@
-/** The extras accept correct programs. blame-extras.integration.test.ts has the wrong ones. */
+/** Tests that the optional stages accept correct programs. blame-extras.integration.test.ts covers buggy programs. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -22,7 +22,7 @@ const numberings: Record<string, readonly Replacement[]> = {
 };
 
 for (const [name, numbering] of Object.entries(numberings)) {
-  test(`a program with both extras passes all stages if it ${name}`, async () => {
+  test(`a program with snapshots and pre-vote passes all course stages if it ${name}`, async () => {
     const program = shortRaft([...withSnapshots, ...withPreVote, ...numbering]);
     for (const stage of stages) {
       const short = stage.number === 12 && !isDeep ? wholeCluster({ from: 1, to: 2 }) : stage;

@@ -1,10 +1,10 @@
-/** The extras, as changes of the short Raft. Each works without the other. */
+/** Source patches that add snapshots and pre-vote to course/raft.ts. The two features are independent. */
 
 import { after, before, type Replacement } from './short-raft.ts';
 
 /**
- * The log is really shortened: `log.entries[0]` has the index `log.offset + 1`. Its methods use the indexes of the
- * whole array, so the other changes of the short Raft still fit.
+ * Adds snapshots to course/raft.ts. Compaction removes entries, so `log.entries[0]` has index `log.offset + 1`. The
+ * `Log` class is indexed like the uncompacted array, so that other source patches still work.
  */
 export const withSnapshots: readonly Replacement[] = [
   before(
@@ -112,7 +112,10 @@ export const withSnapshots: readonly Replacement[] = [
   ),
 ];
 
-/** A result does not say whether the follower has all chunks, so the leader asks with an `AppendEntries`. */
+/**
+ * Makes the leader confirm a snapshot transfer with an `AppendEntries`, because `InstallSnapshotResult` does not say
+ * whether the follower has all chunks.
+ */
 const afterChunk = (onResult: string): Replacement => [
   'this.hasInstalled(peer, result, request.lastIncludedIndex);',
   `this.sentSnapshots.delete(result.in_reply_to);
@@ -123,7 +126,7 @@ const afterChunk = (onResult: string): Replacement => [
     this.sendAppendEntries(peer);`,
 ];
 
-/** A snapshot travels as JSON text in `count` chunks, which the follower collects in any order. */
+/** A variant that sends each snapshot as JSON in `count` chunks, which the follower accepts in any order. */
 const inChunks = (count: number, send: string, onResult: string): Replacement[] => [
   [
     'this.sentSnapshots.set(this.wire.send(peer, request), request);',
@@ -148,7 +151,7 @@ const inChunks = (count: number, send: string, onResult: string): Replacement[] 
 const allAtOnce = (count: number): Replacement[] =>
   inChunks(count, 'chunks.forEach(send);', 'if (!request.done) return;');
 
-/** The leader sends the next of 4 chunks when the last one is answered. */
+/** A variant that sends a snapshot in 4 chunks, waiting for each chunk's response before sending the next. */
 export const chunkByChunk: readonly Replacement[] = [
   before('  // Volatile.\n', 'dueChunks = new Map();'),
   ...inChunks(
@@ -162,7 +165,10 @@ export const chunkByChunk: readonly Replacement[] = [
   ),
 ];
 
-/** As in Figure 13, the follower appends each chunk to a text. Only a large snapshot has several. */
+/**
+ * A variant in which the follower concatenates snapshot chunks in order, as in Figure 13 of the Raft paper. Only a
+ * snapshot larger than `size` is split.
+ */
 export const inOrder = (size: number): Replacement[] => [
   [
     'this.sentSnapshots.set(this.wire.send(peer, request), request);',
@@ -184,7 +190,7 @@ export const inOrder = (size: number): Replacement[] => [
   ],
 ];
 
-/** The follower does not reply to a chunk that meets the condition while its snapshot is incomplete. */
+/** A variant in which a follower with an incomplete snapshot does not reply to chunks that match `condition`. */
 const silentIf = (condition: string): Replacement[] => [
   ...inOrder(32),
   after(
@@ -204,7 +210,8 @@ export const snapshotVariants: { readonly [name: string]: readonly Replacement[]
   'no reply to any chunk that is out of order': silentIf(
     'this.incoming?.text.length !== body.offset + body.data.length',
   ),
-  // Without the hint, the leader would step back, further into the snapshot.
+  // The rejection must tell the leader where to resume. Otherwise the leader would decrement nextIndex, moving further
+  // into the follower's compacted range.
   'a follower refuses a request that begins inside its snapshot': [
     [
       'if (prevLogIndex >= this.snapshot.index)',

@@ -1,4 +1,4 @@
-/** The diagram of a failure never contradicts its steps, in the cluster and in the scenes of one node. */
+/** Tests that a failure's sequence diagram agrees with its trace, for both cluster and single-node tests. */
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ test('the failure diagram has a lane for every node that the failure mentions', 
   assert.ok(failures.some((failure) => lanesOf(failure).includes('n5')));
   for (const failure of failures) {
     const text = `${failure.situation}\n${failure.mistake.message}\n${textOf(rowsOf(failure))}`;
-    // A name in quotes is a key of the map.
+    // Skip quoted names such as "n1", which are object keys rather than mentions of a node.
     for (const node of text.match(/(?<!")\bn\d+\b/g) ?? [])
       assert.ok(lanesOf(failure).includes(node), text);
   }
@@ -45,7 +45,7 @@ test('the failure diagram orders node lanes numerically', () => {
   assert.deepEqual(lanes, ['n2', 'n10', 'n20']);
 });
 
-/** What the words of a step say about a node: `leader 3`, `down`, or `? 3` for any role. */
+/** Parses a node's role and term from a row's text: `leader 3`, `down`, or `? 3` if only the term is known. */
 function said({ step, words: [, route, what] }: Row, node: string): string | null {
   if (step === null) return null;
   if (what === `the grader crashes ${node}`) return 'down';
@@ -144,7 +144,7 @@ test('labels in the failure diagram do not overlap', { skip: withoutChromium }, 
   }
 });
 
-test('a cluster failure opens the cluster view at the violation', {
+test('the HTML report of a failed cluster test opens its replay at the violation', {
   skip: withoutChromium,
 }, async (t) => {
   const withoutElectionRestriction = shortRaft([[' || !(isLater || isAsLong)', '']]);

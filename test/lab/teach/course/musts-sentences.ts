@@ -9,7 +9,7 @@ const startOfBlock = /\n\n|^(?:- |\d+\. |\| )/m;
 const namesOfRules = / \(`[a-z]+(?:-[a-z]+)*`(?:, `[a-z]+(?:-[a-z]+)*`)*\)/g;
 const link = /\[([^\]]*)\]\([^)]*\)/g;
 
-/** A row of a table counts as one sentence. */
+/** Returns the sentences in a course page's "What to build" section. A table row counts as one sentence. */
 export function sentencesOf(page: string): string[] {
   const text = readFileSync(repositoryFile(`docs/learn/course/${page}`), 'utf8');
   const section = sectionsOf(text).find(({ title }) => title === 'What to build');

@@ -1,6 +1,6 @@
 /**
- * Every requirement on a page has a check. Each sentence under "What to build" is quoted by a mistake that
- * breaks it, and blame*.integration.test.ts show that the grader finds that mistake.
+ * Tests that the grader covers every requirement of the course. Each requirement under "What to build" must be quoted
+ * by a seeded mistake that violates it. blame*.integration.test.ts verify that the grader detects those mistakes.
  */
 
 import assert from 'node:assert/strict';
@@ -12,7 +12,7 @@ import { mistakes } from './mistakes/index.ts';
 import { remarks } from './musts-remarks.ts';
 import { sentencesOf } from './musts-sentences.ts';
 
-// Stage 0 is the wire, and stage 12 has nothing new to build.
+// Skip stage 0, which covers only the wire format, and stage 12, which adds no requirements.
 const pages = stages.filter(({ number }) => number !== 0 && number !== 12).map(({ page }) => page);
 const sentences = pages.flatMap(sentencesOf);
 

@@ -1,4 +1,4 @@
-/** The grader accepts more than one design: course/raft.py, which was written from the pages alone. */
+/** Tests that the grader accepts course/raft.py, an independent solution written using only the course pages. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -13,7 +13,7 @@ const missing = spawnSync('python3', ['--version']).error && { skip: 'python3 is
 
 const solution = repositoryFile('course/raft.py');
 
-/** What `course check` prints for a program. It must end with this status. */
+/** Runs `course check` on a program, asserts that it exits with status `expected`, and returns its output. */
 async function check(program: string, expected: number, ...flags: string[]): Promise<string> {
   const { status, stdout, stderr } = await run(repositoryFile('bin/raftwright'), [
     ...['course', 'check', program, ...flags],
@@ -28,9 +28,13 @@ test('the solution in Python passes stages 0 to 11', missing ?? {}, async () => 
   assert.match(await check(solution, 0, '--up-to', '11'), /^Stage 11 .* passed/m);
 });
 
-deepTest('the solution in Python passes all stages and the extras', missing ?? {}, async () => {
-  assert.match(await check(solution, 0, '--extras'), /^\w+ 14 .* passed/m);
-});
+deepTest(
+  'the solution in Python passes all stages, including optional ones',
+  missing ?? {},
+  async () => {
+    assert.match(await check(solution, 0, '--extras'), /^\w+ 14 .* passed/m);
+  },
+);
 
 deepTest(
   'course check reports the pre-vote rule when a pre-vote bug fails the cluster stage',

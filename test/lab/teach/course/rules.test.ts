@@ -1,4 +1,4 @@
-/** A learner who is told the name of a rule finds it on the page of its stage, and in the guide. */
+/** Tests that every grader rule is named on its stage's course page, and links to an existing documentation section. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const rules = [
 const read = (path: string): string => readFileSync(repositoryFile(`docs/learn/${path}`), 'utf8');
 
 for (const { number, page } of stages) {
-  test(`${page} names the rules of its stage, and none of a later one`, () => {
+  test(`course page ${page} mentions its stage's grader rules, and no rules of later stages`, () => {
     const text = read(`course/${page}`);
     const missing = rules.filter(
       ({ name, stage }) => stage === number && !text.includes(`\`${name}\``),

@@ -1,4 +1,4 @@
-/** The short Raft, as it is or with a mistake in it, as a program that runs in the test's process. */
+/** Runs the reference solution, course/raft.ts, inside the test process, optionally with source patches. */
 
 import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
@@ -33,12 +33,12 @@ export function shortRaftSource(replacements: readonly Replacement[] = []): stri
   return source;
 }
 
-/** The short Raft after these replacements. Their types are not checked. */
+/** Returns course/raft.ts with these patches applied, as an in-process program. The patches are not type-checked. */
 export function shortRaft(replacements: readonly Replacement[] = []): Program {
   return programOf(shortRaftSource(replacements));
 }
 
-/** A program from TypeScript that imports nothing but the skeleton's `run`. */
+/** Compiles TypeScript source into an in-process program. The source may import only the skeleton's `run`. */
 export function programOf(source: string): Program {
   const { code } = transformSync(source, { loader: 'ts', format: 'cjs', target: 'node20' });
   const creates: Create[] = [];
@@ -48,12 +48,12 @@ export function programOf(source: string): Program {
   return programFrom(create);
 }
 
-/** A program from what it would give to the skeleton's `run`. */
+/** Creates an in-process program from a node factory, the callback that a solution passes to the skeleton's `run`. */
 export function programFrom(create: Create): Program {
   return { start: () => start(create) };
 }
 
-/** The program with other random numbers. Round 0 changes nothing. */
+/** Wraps a program so that its nodes receive different random seeds for each `round`. Round 0 keeps the seeds. */
 export function reseeded(program: Program, round: number): Program {
   const change = ({ body, ...envelope }: Message): Message => ({
     ...envelope,
@@ -73,7 +73,7 @@ export function reseeded(program: Program, round: number): Program {
 function start(create: Create): NodeProcess {
   const check = new WireCheck();
   const lines: string[] = [];
-  // `emit` writes a whole envelope, which the skeleton cannot.
+  // Let patched programs send a raw message, including its `src`, which the skeleton's API does not allow.
   const emit = (message: Message): number => lines.push(JSON.stringify(message));
   const receive = connect(
     (wire) => create(Object.assign(wire, { emit })),

@@ -12,7 +12,7 @@ import { assertVerdict, verdict } from './verdict.ts';
 
 const ofOneNode = stages.filter(({ number }) => number <= 11);
 
-test('the short Raft passes stages 0 to 12', async () => {
+test('the reference solution passes course stages 0 to 12', async () => {
   const cluster = wholeCluster({ from: 1, to: isDeep ? 12 : 3 });
   await assertVerdict(shortRaft(), [...ofOneNode, cluster], 'passes');
 });

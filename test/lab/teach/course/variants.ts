@@ -1,4 +1,4 @@
-/** Correct programs of unusual design, as changes of the short Raft. Each must pass stages 0 to 12. */
+/** Correct but unusual Raft designs, as source patches to course/raft.ts. Each must pass stages 0 to 12. */
 
 import { before, type Replacement } from './short-raft.ts';
 
@@ -84,7 +84,7 @@ if (body.type === 'PreVoteResult' && body.voteGranted) {
   ['enterTerm(term: number): void {', 'enterTerm(term: number): void { this.preVotes = null;'],
 ];
 
-/** As with the ballots of Paxos, no two nodes campaign in the same term. */
+/** A variant in which each node campaigns in its own disjoint set of terms, like Paxos ballot numbers. */
 export const ownTerms: readonly Replacement[] = [
   ['this.enterTerm(this.currentTerm + 1);', 'this.enterTerm(this.nextTerm());'],
   before(

@@ -12,7 +12,7 @@ import { reseeded, shortRaft } from './short-raft.ts';
 
 const rounds = isDeep ? [0, 1, 2] : [0];
 
-/** Each command that the verdict names is in the trace: as a request, in an entry, or in a remark. */
+/** Asserts that every command named in a failure message appears in the trace, as a request, log entry or note. */
 function assertStoryShowsRequests({ mistake, story }: Failure): void {
   const shown = story.flatMap((it) => {
     if (it.kind !== 'message') return it.kind === 'remark' ? [it.text] : [];
@@ -26,7 +26,7 @@ function assertStoryShowsRequests({ mistake, story }: Failure): void {
   assert.deepEqual(missing, [], mistake.message);
 }
 
-/** `passes`, or the first failure as `stage 2, grant-vote: expected …`. */
+/** Grades a program. Returns `passes`, or the first failure in the form `stage 2, grant-vote: expected …`. */
 export async function verdict(program: Program, checked: readonly Stage[]): Promise<string> {
   for (const stage of checked) {
     const failure = await stage.check(program);
@@ -37,7 +37,7 @@ export async function verdict(program: Program, checked: readonly Stage[]): Prom
   return 'passes';
 }
 
-/** The verdict begins with `start`. `make deep` also tries other random numbers. */
+/** Asserts that the grader's verdict begins with `start`. `make deep` repeats this with additional random seeds. */
 export async function assertVerdict(
   program: Program,
   checked: readonly Stage[],
@@ -49,9 +49,9 @@ export async function assertVerdict(
   }
 }
 
-/** The mistake's stage fails, and names its rule. */
+/** Asserts that a seeded mistake fails the expected stage, and that the grader reports the expected rule. */
 export function assertBlamed({ stage, rule, replacements }: ClassicMistake): Promise<void> {
-  // Only `make deep` takes the time to see that the earlier stages pass.
+  // Checking that the earlier stages still pass is slow, so only `make deep` does it.
   const checked = stages.filter(
     ({ number }) => number === stage || (isDeep && number < Math.min(stage, 12)),
   );

@@ -11,7 +11,7 @@ import { repositoryFile } from '../../../support/process.ts';
 
 const page = readFileSync(repositoryFile('docs/learn/course/wire.md'), 'utf8');
 
-/** n1, after request 5 of n2 and a request from n3 without a number. */
+/** Returns a validator for n1, which has received a RequestVote with `msg_id` 5 from n2 and one without from n3. */
 function checkOfN1(): WireCheck {
   const check = new WireCheck();
   const init = { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2', 'n3'] };
@@ -89,7 +89,7 @@ test('the wire validator accepts unusual but valid messages', () => {
   }
 });
 
-test('wire.md has every type and field, the section of each rule, and a valid example', () => {
+test('wire.md documents every message type, field and wire rule, and its example is valid', () => {
   for (const [type, { fields, optional }] of forms) {
     for (const name of [type, ...Object.keys({ ...fields, ...optional })]) {
       assert.ok(page.includes(`\`${name}\``) || page.includes(`# ${name}\n`), name);

@@ -1,4 +1,4 @@
-/** Waiting messages in a small view do not cover nodes and their names. */
+/** Tests that in-flight messages do not cover nodes or their labels in a small cluster view. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

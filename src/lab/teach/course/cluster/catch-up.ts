@@ -1,4 +1,4 @@
-/** Tracks how far each follower's log reaches, from the requests that it has accepted. */
+/** Infers each follower's replication progress from the AppendEntries requests that it has accepted. */
 
 import type { Line } from '../../../check/wire/journal.ts';
 import { type Place, requestOf } from '../../../check/wire/lines.ts';
@@ -26,7 +26,10 @@ export class CatchUp {
     if (known?.term !== end.term || known.index < end.index) this.#requests.set(key, end);
   }
 
-  /** Whether the node has a committed entry. The leaders of its term and all later ones have it. */
+  /**
+   * Whether the node's log contains the given committed entry. All leaders from the entry's term onward have the entry,
+   * so it suffices that the node matched one of those leaders up to the entry's index.
+   */
   has(node: string, entry: Place): boolean {
     const reached = [...(this.#reached.get(node) ?? [])];
     return reached.some(([term, index]) => term >= entry.term && index >= entry.index);

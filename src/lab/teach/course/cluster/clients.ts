@@ -1,4 +1,4 @@
-/** Simulates clients, and checks their history for linearizability. Each sends one request and never times out. */
+/** Simulates clients that each send one request and never time out, and checks their history for linearizability. */
 
 import type { Json } from '../../../../machine/json.ts';
 import { isDefiniteCode } from '../../../../maelstrom/errors.ts';
@@ -22,7 +22,7 @@ import { textOf } from '../../../check/workloads/value-text.ts';
 import type { Command } from './plan.ts';
 
 export interface Call {
-  /** The client is named `c` and this number. */
+  /** The client's number: 3 for the client `c3`. */
   readonly client: number;
   readonly command: Command;
   readonly request: Line;
@@ -46,7 +46,7 @@ export class Clients {
 
   ask(nowMs: number, node: string, command: Command): Call {
     const client = this.#calls.size + 1;
-    // As in Maelstrom, each client counts its own requests.
+    // As in Maelstrom, `msg_id` is numbered per client, so each client's only request has ID 1.
     const message = { src: `c${client}`, dest: node, body: { ...command, msg_id: 1 } };
     const call = { client, command, request: this.#journal.line(nowMs, message), answer: null };
     this.#calls.set(message.src, call);
@@ -131,7 +131,8 @@ export class Clients {
   }
 
   /**
-   * The messages of a call: the request, the first AppendEntries that carries it (unless it is a read), and the reply.
+   * Returns the messages involved in a client operation: the request, the first AppendEntries that replicates its
+   * command (except for reads), and the reply.
    */
   #wayOf({ command, request, answer }: Call): Line[] {
     const text = showCommand(command);

@@ -32,7 +32,10 @@ interface Parcel {
   readonly line: Line;
 }
 
-/** Duplication never exceeds loss, or traffic would grow without bound if a program sends a request per response. */
+/**
+ * Baseline network faults. The duplication rate must not exceed the loss rate: otherwise traffic would grow without
+ * bound for a program that sends a new request on every response.
+ */
 const mixed = { loss: 0.1, duplication: 0.1, isReordering: true, spikeChance: 0, spikeMs: 0 };
 
 const weathers: Readonly<Record<Weather, [text: string, meanMs: number, Disturbance | null]>> = {
@@ -46,7 +49,7 @@ const weathers: Readonly<Record<Weather, [text: string, meanMs: number, Disturba
   ],
 };
 
-/** Limits of the output of all nodes in one run. The short Raft needs a fiftieth of them. */
+/** Limits on the total output of all nodes in one run. The reference solution uses about 2 % of these limits. */
 const maxLines = 200_000;
 const maxCharacters = 100_000_000;
 
@@ -67,7 +70,7 @@ export class Cluster {
   firstMessageMs: number | null = null;
   /** The number of InstallSnapshot messages so far. */
   snapshotsSent = 0;
-  /** The cost of the run so far, in lines that nodes have read. */
+  /** The cost of the run so far, measured in input messages that the nodes have processed. */
   work = 0;
   readonly #clock = new VirtualClock();
   readonly #random = createRandom(0);
@@ -98,7 +101,7 @@ export class Cluster {
         if (event === 'send') this.#inFlight.add(message.body.line);
         else this.#inFlight.delete(message.body.line);
       },
-      // The course has no sessions, so a client's request must not arrive twice.
+      // Duplicate only Raft RPCs, because the course does not cover deduplication of client requests.
       mayDuplicate: ({ type }) => /^(AppendEntries|RequestVote|PreVote|InstallSnapshot)/.test(type),
     });
     for (const member of this.#members) {
@@ -171,7 +174,9 @@ export class Cluster {
     this.#arrive(line);
   }
 
-  /** The next node that writes a line of this type crashes right after it. */
+  /**
+   * Crashes the next node that sends a message of type `line`, right after the send, and keeps it down for `downMs`.
+   */
   setTrap(line: string, downMs: number): void {
     this.#trap = { line, downMs };
   }
@@ -181,7 +186,7 @@ export class Cluster {
     const isAwake = this.#members.every((member) => member.asleepUntilMs <= this.nowMs);
     if (!isCalm || !isAwake) this.remark('all faults end');
     this.#recordWeather('calm');
-    // Messages keep their order, because a follower may take the chunks of a snapshot only in order.
+    // Use a constant latency to prevent reordering, because some followers accept snapshot chunks only in order.
     this.#network.disturb({ ...latencyOf('calm'), distribution: 'constant' }, null);
     this.#network.heal();
     this.recording.fault(this.nowMs, { f: 'stop-partition' });
@@ -194,7 +199,7 @@ export class Cluster {
   }
 
   story({ evidence }: Breach): Happening[] {
-    // These messages were in flight when the run ended. They must look neither lost nor delivered.
+    // Mark messages that are still in flight, so that the failure trace shows them as neither lost nor delivered.
     const waiting = this.#members.flatMap(({ inbox }) => inbox);
     for (const line of [...this.#inFlight, ...waiting]) line.arrivesMs ??= Number.POSITIVE_INFINITY;
     return this.journal.story(evidence);
@@ -251,7 +256,8 @@ export class Cluster {
       return { member, output };
     } catch (error) {
       if (!(error instanceof Mistake)) throw error;
-      // A hang or a flood costs seconds of wall-clock time, so exhaust the work budget to prevent shrinking.
+      // Reproducing a hang or excessive output takes seconds. Report an infinite cost, so that the grader does not
+      // rerun this failure to minimize it.
       if ([answerSync, flushOutput, noFlood].includes(error.rule))
         this.work = Number.POSITIVE_INFINITY;
       this.remark(`${name} fails`);

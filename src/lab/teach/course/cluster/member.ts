@@ -11,7 +11,7 @@ export class Member {
   readonly name: string;
   /** The node does nothing before this time, because it is down or paused. */
   asleepUntilMs = 0;
-  /** Messages that have arrived, and wait for the node's next turn. */
+  /** Messages that have arrived but have not yet been delivered to the node's process. */
   inbox: Line[] = [];
   readonly #names: readonly string[];
   readonly #program: Program;
@@ -60,7 +60,7 @@ export class Member {
     this.#saved = { ...this.#saved, ...state };
   }
 
-  /** Kills the process. Only the disk remains. */
+  /** Kills the node's process and drops its undelivered messages. Its persisted state is kept. */
   async stop(): Promise<void> {
     const process = this.#process;
     this.#process = null;

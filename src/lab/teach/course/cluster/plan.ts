@@ -7,7 +7,7 @@ import type { Json } from '../../../../machine/json.ts';
 import { createRandom, nextFraction, nextInteger, type Random } from '../../../../raft/index.ts';
 import { type AnyPartitionShape, allPartitionShapes } from '../../../ground/faults/partitions.ts';
 
-/** The latest leader, the one before it, or a position among the other nodes. */
+/** Selects a node by role: the latest leader, the previous leader, or an index into the list of non-leaders. */
 export type Target = 'leader' | 'former' | number;
 
 export type Command =
@@ -20,7 +20,7 @@ export type Weather = 'calm' | 'lossy' | 'slow' | 'late';
 export type Step =
   | { readonly kind: 'request'; readonly target: Target; readonly command: Command }
   | { readonly kind: 'wait'; readonly ms: number }
-  /** Waits for the next leader, but only for a few election timeouts. */
+  /** Waits until a new leader is elected, for at most a few election timeouts. */
   | { readonly kind: 'election' }
   | { readonly kind: 'isolate'; readonly targets: readonly Target[] }
   | { readonly kind: 'partition'; readonly shape: AnyPartitionShape; readonly seed: number }
@@ -28,12 +28,12 @@ export type Step =
   | { readonly kind: 'weather'; readonly weather: Weather; readonly seed: number }
   | { readonly kind: 'pause'; readonly target: Target; readonly ms: number }
   | { readonly kind: 'crash'; readonly targets: readonly Target[]; readonly downMs: number }
-  /** The next node that writes a line of this type crashes right after it. */
+  /** Crashes the next node that sends a message of type `line`, right after the send. */
   | { readonly kind: 'trap'; readonly line: string; readonly downMs: number }
   | { readonly kind: 'compact'; readonly targets: readonly Target[] }
   /** Waits briefly for an InstallSnapshot to be sent. */
   | { readonly kind: 'snapshot' }
-  /** Ends all faults, makes the node at this position the leader, and reads its whole map. */
+  /** Heals all faults, makes the node with index `position` the leader, and reads all keys from it. */
   | { readonly kind: 'inspect'; readonly position: number };
 
 export interface Plan {
@@ -49,7 +49,10 @@ const oddValues: readonly Json[] = [0, false, null, '', [1, '1']];
 
 const episodesPerPlan = 10;
 
-/** Every third seed has five nodes. */
+/**
+ * Generates the steps of a cluster run from a seed. The cluster has five nodes for every third seed, and otherwise
+ * three.
+ */
 export function drawPlan(seed: number, compacts: boolean): Plan {
   const nodeCount = seed % 3 === 0 ? 5 : 3;
   const keys = compacts ? oddKeys : [1, 2, 3];
@@ -79,9 +82,12 @@ const snapshot: Step = { kind: 'snapshot' };
 const compact = (...targets: Target[]): Step => ({ kind: 'compact', targets });
 const inspect = (position: number): Step => ({ kind: 'inspect', position });
 
-/** Combinations of faults that expose bugs. Faults may outlast their episode, and overlap with the next one. */
+/**
+ * Generators for episodes: short sequences of faults and requests that tend to expose bugs. A fault may remain active
+ * into the next episode.
+ */
 const episodes: readonly ((draw: Draw) => Step[])[] = [
-  // An isolated leader keeps receiving requests while the majority elects another.
+  // An isolated leader keeps receiving requests while the majority elects a new leader.
   (draw) => [
     draw.isolateLeader(),
     ...draw.requests('leader'),
@@ -91,7 +97,7 @@ const episodes: readonly ((draw: Draw) => Step[])[] = [
     ...draw.requests('former'),
     ...draw.maybe(heal, draw.wait(200)),
   ],
-  // Leaders change before their entries are replicated, as in Figures 7 and 8.
+  // Leaders change before their entries are replicated, as in Figures 7 and 8 of the Raft paper.
   (draw) =>
     [1, 2, 3].flatMap(() => [
       ...draw.maybe(draw.wait(80)),
@@ -152,7 +158,10 @@ const episodes: readonly ((draw: Draw) => Step[])[] = [
   (draw) => [heal, draw.weather('calm'), draw.wait(200), ...draw.requests(), draw.wait(100)],
 ];
 
-/** The leader deletes entries that a follower lacks, and commits further ones. */
+/**
+ * Returns steps that isolate a follower, make the leader compact entries that the follower lacks, and then send more
+ * client requests.
+ */
 const outrun = (draw: Draw): Step[] => [
   heal,
   draw.weather('calm'),
@@ -223,7 +232,8 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
 ];
 
 /**
- * Writes the edge-case values, so that on each node they pass through a snapshot that it takes, installs or restores.
+ * Returns steps that write the edge-case values, and then make the nodes take, install or restore a snapshot that
+ * contains those values.
  */
 function spreadOddValues(draw: Draw): Step[] {
   const shift = draw.below(oddValues.length);
@@ -303,7 +313,7 @@ class Draw {
     return compact(...this.oneOf<Target[]>([['leader'], ['leader', 'leader'], [follower], all]));
   }
 
-  /** One to three requests in quick succession. Without a target, each goes to a random node. */
+  /** Generates one to three client requests in quick succession, sent to `target` or else to random nodes. */
   requests(target?: Target): Step[] {
     return Array.from({ length: 1 + this.below(3) }).flatMap((): Step[] => [
       this.request(target ?? this.oneOf(['leader', this.follower()])),

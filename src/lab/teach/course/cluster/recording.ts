@@ -1,4 +1,4 @@
-/** Records a run of the grader's cluster for the cluster view. */
+/** Records a cluster run, so that the grader's HTML failure report can replay it. */
 
 import { noGraphs } from '../../../../observe/pages/cluster/graphs.ts';
 import { downsample } from '../../../../observe/pages/cluster/history.ts';
@@ -69,7 +69,7 @@ export class Recording {
     this.say({ atMs, text: `${node} restarted with its saved state.`, lesson: 'durability' });
   }
 
-  /** Called on each tick that a node gets. */
+  /** Records that the node is running at `atMs`, which ends any pause. Called on each of the node's ticks. */
   running(atMs: number, node: string): void {
     if (this.#paused.delete(node)) {
       this.#nodes.get(node)?.paused(atMs);
@@ -78,13 +78,13 @@ export class Recording {
     this.#nodes.get(node)?.advance(atMs);
   }
 
-  /** The run up to its failure. */
+  /** Ends the recording at the failure, and returns the replay data. */
   finish(atMs: number, { mistake, evidence }: Breach): Replay {
     const { events } = this.#history;
     const nodes = [...this.#nodes.keys()];
-    // Spans exclude their end, and the faults are still active at the failure.
+    // Fault intervals exclude their end time. Add 1 ms, so that ongoing faults still appear active at the failure.
     const durationMs = atMs + 1;
-    // Without this, links would still appear busy after the nodes have stopped sending.
+    // Flush the traffic counters, or links would still appear busy after the nodes have stopped sending.
     this.#traffic.advance(atMs - linkStepMs);
     this.#traffic.endStep();
     const history = {

@@ -1,4 +1,4 @@
-/** Runs a plan, then heals all faults and checks that the cluster serves clients again. */
+/** Runs a planned sequence of faults and requests, then heals all faults and checks that the cluster recovers. */
 
 import type { Json } from '../../../../machine/json.ts';
 import { createRandom } from '../../../../raft/index.ts';
@@ -24,11 +24,11 @@ export interface FailedRun {
 
 export interface Outcome {
   readonly failure: FailedRun | null;
-  /** The cost of the run, in lines that nodes have read. */
+  /** The cost of the run, measured in input messages that the nodes have processed. */
   readonly work: number;
 }
 
-/** The longest election timeout that the course allows, and the time to act on it. */
+/** The longest election timeout that the course allows (2 s), plus 100 ms for the node to start the election. */
 const maxTimeoutMs = 2100;
 
 export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
@@ -116,8 +116,9 @@ function nodeOf({ names, watch: { leaders } }: Cluster, target: Target): string 
 }
 
 /**
- * Reads a node's whole map. Only a leader serves reads from its own map, so the node must be elected first. Half of the
- * other nodes miss a write, and then the other half is cut off. In the remaining majority, only this node can win.
+ * Reads all keys from one node's state machine. Only a leader serves reads locally, so this first forces the node's
+ * election. Half of the other nodes are isolated during a write. They are then reconnected while the other half is
+ * isolated, which leaves this node with the only up-to-date log in the connected majority.
  */
 async function inspect(cluster: Cluster, position: number, keys: readonly Json[]): Promise<void> {
   const node = cluster.names[position];
@@ -134,7 +135,7 @@ async function inspect(cluster: Cluster, position: number, keys: readonly Json[]
   cluster.heal();
 }
 
-/** Makes the command of a client. */
+/** Creates the command that the client with the given number will send. */
 type Ask = (client: number) => Command;
 
 const read =
@@ -143,8 +144,8 @@ const read =
 const write: Ask = (client) => ({ type: 'write', key: 0, value: 1000 + client });
 
 /**
- * Each node must serve a request, and catch up. Then the leader is stopped permanently, which shows what the followers
- * have applied.
+ * Heals all faults, and checks that every node serves a request and catches up. Then stops the leader permanently and
+ * reads all keys from its successor, to verify the state that this node applied as a follower.
  */
 async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
   cluster.endFaults();
@@ -166,7 +167,7 @@ function patienceMs(cluster: Cluster): number {
   return 10 * 2000 + 500 * cluster.clients.count;
 }
 
-/** Retries at a node until a command gets a result. Returns that command. */
+/** Sends commands to a node until one of them is executed, and returns that command. Fails on timeout. */
 async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command> {
   const limitMs = patienceMs(cluster);
   const endMs = cluster.nowMs + limitMs;
@@ -188,7 +189,10 @@ async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command>
   throw new Breach(new Mistake(rules.progress, expected, came), [...evidence, ...latest]);
 }
 
-/** Checks that all followers catch up. Clients would not notice one that lags while the others are a majority. */
+/**
+ * Checks that every follower replicates a new write. Client responses alone would not reveal a lagging follower,
+ * because the other nodes can commit without it.
+ */
 async function expectCopies(cluster: Cluster): Promise<void> {
   const entry = cluster.watch.entryOf(await serve(cluster, nodeOf(cluster, 'leader'), write));
   if (entry === undefined) return;

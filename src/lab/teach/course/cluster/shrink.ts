@@ -1,13 +1,13 @@
 /**
- * Makes a failing run smaller: leaves out steps, first many at a time, then one by one. The result is always a run that
- * has really failed, even if the program is nondeterministic.
+ * Minimizes a failing cluster run by removing steps, first in large groups and then one by one. The returned run was
+ * actually observed to fail, even if the program is nondeterministic.
  */
 
 import { deltaDebug } from '../../../../common/delta-debug.ts';
 import type { Plan, Step } from './plan.ts';
 import type { FailedRun, Outcome } from './run.ts';
 
-/** Step kinds that can often be removed entirely. */
+/** The shrinker first tries to remove all steps of each of these kinds, because many failures do not need them. */
 const kinds: readonly Step['kind'][] = [
   'inspect',
   'compact',
@@ -19,7 +19,10 @@ const kinds: readonly Step['kind'][] = [
   'request',
 ];
 
-/** @param maxWork the work budget; no new run starts after it is spent */
+/**
+ * Returns the smallest run found that violates the same rule as `failure`. Stops trying once the reruns have processed
+ * about `maxWork` messages in total.
+ */
 export async function shrink(
   failure: FailedRun,
   run: (plan: Plan) => Promise<Outcome>,

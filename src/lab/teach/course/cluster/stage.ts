@@ -1,4 +1,4 @@
-/** Stage 12: a whole cluster of the learner's nodes, on virtual time, under faults from seeds. */
+/** Stage 12: runs a whole cluster of the student's nodes on virtual time, with seeded random faults. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { Mistake } from '../../../check/wire/mistake.ts';
@@ -16,20 +16,26 @@ export interface Seeds {
 export interface Runs {
   /** The cluster runs once for each seed. */
   readonly seeds: Seeds;
-  /** Whether `disk` sends `compact`. */
+  /** Whether the grader asks the nodes to compact their logs during the runs. */
   readonly compacts: boolean;
 }
 
-/** These seeds take about fifteen seconds for a Python program. */
+/** The seeds that stage 12 runs by default. They take about fifteen seconds for a Python program. */
 const defaultSeeds: Seeds = { from: 1, to: 12 };
 
-/** The seeds for the cluster at the end of an extra. They take five seconds, and differ from those of stage 12. */
+/**
+ * The seeds for the cluster test that ends an optional stage. They take about five seconds, and do not overlap with the
+ * seeds of stage 12.
+ */
 export const seedsOfExtras: Seeds = { from: 17, to: 20 };
 
-/** The budget for shrinking, slightly above the cost of a passing check. It counts messages, to be deterministic. */
+/**
+ * Limits the effort spent on minimizing a failure to slightly more than a passing stage 12 costs. It is measured in
+ * messages rather than time, so that the result is deterministic.
+ */
 const maxShrinkingWork = 100_000;
 
-/** Stage 12, with one run for each of these seeds. */
+/** Creates stage 12, which runs the cluster once per seed. */
 export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
   return {
     number: 12,
@@ -89,7 +95,7 @@ async function explain(
   };
 }
 
-/** Gives a violation a hint about snapshots, which the cluster's own hints do not cover. */
+/** Prepends a hint about snapshots to a violation, because the generic cluster hints do not mention compaction. */
 function ofSnapshots({ rule, expected, came }: Mistake): Mistake {
   const hint =
     'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the compacted log, its last index and term, and the map, which must preserve each key and value exactly.';

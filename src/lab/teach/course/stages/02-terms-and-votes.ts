@@ -67,7 +67,10 @@ async function tellsCandidatesApart(scene: Scene): Promise<void> {
   }
 }
 
-/** Checks only that the node responds, because the watchers already fail a wrongly granted vote. */
+/**
+ * Requests a vote that the node must reject. Checks only that a response arrives, because `TermWatcher` already fails
+ * the test if the vote is wrongly granted.
+ */
 async function expectRefusal(scene: Scene, peer: Peer, term: number): Promise<void> {
   if ((await askForVote(scene, peer, term)) === null) noAnswer(scene, peer, 'RequestVote');
 }

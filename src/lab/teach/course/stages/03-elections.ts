@@ -1,4 +1,4 @@
-/** Stage 3: the node as a candidate. Nobody answers its AppendEntries yet. */
+/** Stage 3: tests the node as a candidate. In this stage, the simulated peers do not respond to AppendEntries. */
 
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
@@ -22,15 +22,18 @@ import { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { dueMs, tickMs } from './scene/timing.ts';
 
-/** Among this many timeouts from a range of 100 ms, two almost certainly differ by `minSpreadMs`. */
+/**
+ * The maximum number of election timeouts to sample. If they are drawn from a 100 ms range, two of these samples almost
+ * certainly differ by at least `minSpreadMs`.
+ */
 const maxElections = 80;
 const minSpreadMs = 60;
 
-/** The time from one election of the node to its next. */
+/** Waits for the node's next election, and returns the time since its previous election. */
 async function nextTimeoutMs(scene: Scene): Promise<number> {
   const lastMs = scene.terms.campaigns.at(-1)?.atMs ?? 0;
   const timeoutMs = (await nodeCampaigns(scene)).atMs - lastMs;
-  // Allow 100 ms: a node may buffer its output that long, which can shorten the observed interval.
+  // Accept 100 ms instead of the required 150 ms, because buffered output can shorten the observed interval.
   if (timeoutMs >= 100) return timeoutMs;
   return scene.judge.fail(
     rules.electionTimeout,
@@ -160,7 +163,7 @@ async function forgetsOldVotes(scene: Scene): Promise<void> {
   await scene.pass(dueMs);
 }
 
-/** The first request of this type must describe an empty log. */
+/** Asserts that `fields` are 0, as they must be for an empty log, in the first `type` request that the node sends. */
 function expectZeros(scene: Scene, type: string, fields: readonly string[]): void {
   const watch = scene.onSent;
   let isFirst = true;
@@ -168,7 +171,7 @@ function expectZeros(scene: Scene, type: string, fields: readonly string[]): voi
     watch(message);
     if (message.body.type !== type || !isFirst) return;
     isFirst = false;
-    // A no-op may be in the log already.
+    // A new leader may already have appended a no-op entry, in which case its log is not empty.
     if (message.body['prevLogTerm'] === scene.term && message.body['prevLogIndex'] === 1) return;
     const field = fields.find((name) => message.body[name] !== 0);
     if (field === undefined) return;

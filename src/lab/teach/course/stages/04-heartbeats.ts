@@ -1,4 +1,4 @@
-/** Stage 4: keeping a leader, and losing one. All logs are empty. */
+/** Stage 4: tests heartbeats and leader changes. All logs are empty. */
 
 import type { Program } from '../program.ts';
 import type { Stage } from '../stage.ts';
@@ -75,8 +75,9 @@ async function refusesDeposedLeader(scene: Scene): Promise<void> {
 }
 
 /**
- * Tests whether the program counts votes only as a candidate. If so, a wrong win means that it failed to step down. No
- * real peer could send these votes, so the outcome only selects which rule to report.
+ * Returns whether the program counts votes only while it is a candidate. If it does, then becoming leader illegally
+ * means that it failed to step down. This probe sends votes that no real peer could send, so it never fails the stage;
+ * it only selects which rule to report.
  */
 async function checksItsRole(program: Program): Promise<boolean> {
   let isElected = false;
@@ -89,7 +90,7 @@ async function checksItsRole(program: Program): Promise<boolean> {
       await scene.pass(dueMs);
     };
     await probe(scene, crown(scene, scene.peer(2), []));
-    // The watchers end the scene if the follower leads.
+    // If these votes make the follower act as leader, the safety checks abort the scene and `isElected` stays false.
     await vote();
     await nodeCampaigns(scene);
     await vote();
@@ -211,7 +212,7 @@ async function stepsDown(scene: Scene): Promise<void> {
   scene.situation('n1 is the leader, and n3 asks for its vote in a later term.');
   await elect(scene);
   await settle(scene);
-  // A leader may ignore this request. If it adopts the term, the watchers expect a follower.
+  // A leader may ignore the following RequestVote. If it adopts the request's term instead, it must step down.
   n3.log = scene.log.known;
   const term = scene.term + 2;
   const answer = await askForVote(scene, n3, term);

@@ -148,7 +148,7 @@ async function restsWhenIdle(scene: Scene): Promise<void> {
   await expectRest(scene, scene.peer(2));
 }
 
-/** Cases in which the node is only a follower. */
+/** Tests how the node stores entries as a follower. It never becomes leader in these cases. */
 export const storingCheck: Check = {
   nodes: 3,
   cases: [

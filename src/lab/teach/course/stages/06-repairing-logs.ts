@@ -1,4 +1,4 @@
-/** Stage 6: divergent logs. The node plays both the leader and the followers of Figure 7. */
+/** Stage 6: divergent logs. Tests the node as the leader and as each follower in Figure 7 of the Raft paper. */
 
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
@@ -134,7 +134,7 @@ async function keepsLogForLong(scene: Scene): Promise<void> {
 
 async function isRepaired(scene: Scene): Promise<void> {
   for (const [name, terms] of followersOfFigure7) {
-    // Offset the terms, so that one process can play all six followers.
+    // Terms cannot decrease, so offset the terms of Figure 7 to reuse one process for all six followers.
     const base = 10 * Math.ceil((scene.term + 1) / 10);
     const raised = (log: readonly number[]): number[] => log.map((term) => base + term);
     scene.situation(`n1 is follower (${name}) of Figure 7, with all terms raised by ${base}.`);
@@ -244,7 +244,7 @@ async function stopsRepairing(scene: Scene): Promise<void> {
   await scene.pass(3 * dueMs);
 }
 
-/** Cases in which the node is only a follower. */
+/** Tests how the node deletes conflicting entries as a follower. It never becomes leader in these cases. */
 export const deletingCheck: Check = { nodes: 3, cases: [deletesSuffix, comparesOnlyTerms] };
 
 export const repairingChecks: readonly Check[] = [

@@ -1,4 +1,4 @@
-/** Stage 7: which logs get a vote. */
+/** Stage 7: the node must vote only for candidates whose log is at least as up to date as its own. */
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
@@ -26,7 +26,8 @@ async function comparesLogs(scene: Scene): Promise<void> {
   for (const { own, worse, better } of comparisonsOf(scene)) {
     scene.situation('n1 follows n2, which then crashes.');
     await giveLog(scene, scene.peer(2), own);
-    // Once the node has timed out, leader stickiness no longer applies, so only the log can cause a refusal.
+    // Let the node's election timer expire first. It can then no longer reject a candidate because it recently heard
+    // from a leader, so any rejection is due to the log comparison.
     await nodeCampaigns(scene);
     for (const log of [...worse, ...better]) {
       n3.log = log;
@@ -96,7 +97,7 @@ async function refusesAsLeader(scene: Scene): Promise<void> {
   cut(scene, [n3]);
   n3.log = [];
   const [askedMs, term] = [scene.nowMs, scene.term + 1];
-  // A leader may ignore this request.
+  // A leader is allowed to ignore this RequestVote, in which case there is nothing more to check.
   if ((await askForVote(scene, n3, term))?.term !== term) return;
   heal(scene);
   await waitsWhenDeposed(scene, askedMs);

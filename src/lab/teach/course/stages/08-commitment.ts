@@ -1,4 +1,4 @@
-/** Stage 8: commitment. The watchers check every `leaderCommit`, and every answer to a client. */
+/** Stage 8: commitment. The grader validates every `leaderCommit` and client response that the node sends. */
 
 import type { Stage } from '../stage.ts';
 import {

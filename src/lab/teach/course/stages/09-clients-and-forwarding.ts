@@ -1,4 +1,4 @@
-/** Stage 9: clients of a follower, and of a leader that is deposed. */
+/** Stage 9: tests client requests that are sent to a follower, or to a leader that is then deposed. */
 
 import type { Stage } from '../stage.ts';
 import {

@@ -1,4 +1,4 @@
-/** Stage 10: reads. The watchers check the returned values, whichever read mechanism the node uses. */
+/** Stage 10: reads. The grader checks the returned values, whichever read mechanism the node uses. */
 
 import type { Message } from '../../../check/wire/mistake.ts';
 import type { Stage } from '../stage.ts';
@@ -51,7 +51,8 @@ async function hidesUncommitted(scene: Scene): Promise<void> {
 async function answersEachReadInTurn(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   await elect(scene);
-  // A leader may ignore all responses but that of its latest request. The first round detects such a leader.
+  // A correct leader may ignore every response except the one to its latest request. The first iteration sends no
+  // second read; it detects such a leader and skips the test.
   for (const isFollowed of [false, true]) {
     scene.situation(
       'n1 is the leader. n2 confirms its leadership for one read, but a second read arrives before the responses from n2 do.',
@@ -106,7 +107,7 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
     scene.situation(
       'n2 has committed a write with the help of n1, and crashed before n1 learned that. n1 wins.',
     );
-    // The no-ops delay a node that applies one entry at a time.
+    // Put no-ops before the write, so that a node that applies one entry at a time takes longer to reach the write.
     const entries = [null, null, write(1, value)].map((command) => ({
       term: scene.term + 1,
       command,
@@ -114,8 +115,8 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
     await giveLog(scene, n2, [...scene.log.known, ...entries]);
     commit(scene, n2);
     cut(scene, [n2], `n2 commits ${show(write(1, value))}, answers its client, and crashes.`);
-    // In the first two rounds, n3 lags and refuses: once before n1 has committed anything, and once after. In the last
-    // round its log matches, but it receives only heartbeats.
+    // For values 3 and 4, n3's log lags, so n3 rejects the first AppendEntries. This is tested both before and after
+    // n1's first commit. For value 5, n3's log matches, but n3 receives only heartbeats.
     if (value === 5) n3.log = [...n2.log];
     n3.link = 'only votes';
     await elect(scene, [n3]);
@@ -132,9 +133,15 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
 
 interface Twists {
   readonly client?: string;
-  /** A request that comes before the leader is cut off, and waits for the delayed responses. */
+  /**
+   * A client request that is sent before the leader is partitioned, and stays pending because the followers' responses
+   * are delayed.
+   */
   readonly pending?: Body;
-  /** Responses from an earlier term, which arrive with the delayed ones. n5 sends refusals instead. */
+  /**
+   * Follower responses from an earlier term, to deliver to the deposed leader. Responses from n5 are turned into
+   * rejections.
+   */
   readonly late?: readonly Message[];
 }
 
@@ -144,7 +151,7 @@ function asRefusal(result: Message, term: number): Message {
   return { ...result, body: { type, in_reply_to, term, success: false } };
 }
 
-/** @param command what a client sends to the deposed leader */
+/** Checks that a leader that is partitioned and deposed does not answer the client's `command` from stale state. */
 async function deposedLeaderIsSilent(
   scene: Scene,
   command: Body,
@@ -182,7 +189,8 @@ async function deposedLeaderIsSilent(
   await scene.call(read(1), 'c3');
   if (pending === undefined) await scene.pass(dueMs);
   else await scene.passLongWait();
-  // The later term comes in a request, or in a result that must not count as a confirmation.
+  // Let n1 learn the new term, either from n3's response, which must not count as confirming n1's leadership, or from
+  // n3's heartbeat.
   if (command.type === 'read' && pending === undefined) heal(scene, [n3]);
   else await probe(scene, n3, 0);
   await scene.pass(2 * dueMs);
@@ -202,7 +210,7 @@ async function forgetsEarlierConfirmations(scene: Scene): Promise<void> {
   await deposedLeaderIsSilent(scene, read(1), { late });
 }
 
-/** Reads each key that the scene's initial log has written. */
+/** Elects the node, and checks reads of every key that was written by its initial log. */
 export async function knowsThePast(scene: Scene): Promise<void> {
   scene.situation('n1 is the leader, and a client reads the keys of the first entries.');
   await elect(scene);

@@ -274,7 +274,7 @@ async function leaderKeepsWhatItCommits(scene: Scene): Promise<void> {
   cut(scene, [scene.peer(3)]);
   scene.crashAfter(({ body }) => Number(body['leaderCommit']) > scene.at(0));
   await elect(scene, [n2]);
-  // A no-op is committed by now. Otherwise a read or a write makes the first entry.
+  // Give the leader time to commit a no-op. If it appends none, the read or write below creates its first entry.
   await scene.until(() => !scene.isUp, 4 * dueMs);
   for (const command of [read(1), write(1, 1)]) {
     if (scene.isUp) await scene.call(command);
@@ -291,7 +291,7 @@ async function rebuildsItsMap(scene: Scene): Promise<void> {
     'n1 restarts with an uncommitted last entry, which a new leader replaces. Then n1 becomes leader.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  // Applied once, these leave 4 in the key 1. Applied twice, they leave 5.
+  // These commands detect double application: key 1 ends up as 4 if they are applied once, and as 5 if twice.
   for (const command of [cas(1, 4, 5), cas(1, 2, 4)]) n2.add(command);
   await letApply(scene, n2);
   const log = [...n2.log];
@@ -336,7 +336,7 @@ export const crashChecks: readonly Check[] = [
   { nodes: 3, cases: [leaderKeepsEntries, rebuildsItsMap] },
 ];
 
-/** Cases of earlier stages, for a process that has its log from the disk. */
+/** Checks from earlier stages that are repeated after the node has restarted and loaded its log from disk. */
 export const checksAfterRestart: readonly Check[] = [
   { nodes: 3, cases: [knowsThePast] },
   restrictionCheck,

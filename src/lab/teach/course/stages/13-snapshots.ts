@@ -1,4 +1,4 @@
-/** Extra 13: snapshots. Then the earlier stages and the cluster run again, with compaction. */
+/** Optional stage 13: tests snapshots, and then repeats earlier checks and the cluster test with log compaction. */
 
 import { checkCluster, seedsOfExtras } from '../cluster/stage.ts';
 import type { Stage } from '../stage.ts';
@@ -33,7 +33,9 @@ function withCompaction(checks: readonly Check[]): Check[] {
   return atEdge([blameSnapshots, longLog, compactions], checks);
 }
 
-/** A case that records the snapshot must run before the cases that install it. */
+/**
+ * Returns the checks of stage 13. Their order matters: `sendsSnapshot` records the snapshot that later checks install.
+ */
 function allChecks(): Check[] {
   const snapshot: Snapshot = { chunks: [], log: [] };
   const alone = (play: (scene: Scene, snapshot: Snapshot) => Promise<void>, nodes = 3): Check => ({

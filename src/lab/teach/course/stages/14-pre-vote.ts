@@ -29,7 +29,10 @@ import { snapshotOf } from './snapshots/transfer.ts';
 
 const number = 14;
 
-/** Stages 12 and 13 have pre-votes in their clusters, too, once the program implements them. */
+/**
+ * The seeds for this stage's cluster test. Two suffice, because the cluster tests of stages 12 and 13 also exercise
+ * pre-vote once the program implements it.
+ */
 const clusterSeeds = { from: 13, to: 14 };
 
 const comparing: Check = { nodes: 3, cases: [comparesLogs] };
@@ -49,7 +52,10 @@ const earlierChecks = atEdge(
   [...electionChecks, ...heartbeatChecks, ...clientChecks.slice(0, 1), ...readChecks.slice(0, 1)],
 );
 
-/** Extra 14 does not need extra 13. A program that has both must also pass with them together. */
+/**
+ * Runs the remaining pre-vote checks, with log compaction if the program implements snapshots. Snapshots (stage 13) are
+ * not a prerequisite for this stage.
+ */
 async function checkWithSnapshots(program: Program): Promise<Failure | null> {
   const snapshot = await snapshotOf(program, pastLog);
   const compacts = !('mistake' in snapshot);
@@ -63,7 +69,9 @@ async function checkWithSnapshots(program: Program): Promise<Failure | null> {
   return failure ?? checkCluster(program, { seeds: clusterSeeds, compacts });
 }
 
-/** The program's failure in the cases of this stage. Null if it passes, or sends no pre-votes. */
+/**
+ * Runs the pre-vote checks and returns the first failure. Returns null if the program passes or never sends PreVote.
+ */
 export async function failureOfPreVotes(program: Program): Promise<Failure | null> {
   let asks = false;
   const waits = async (scene: Scene): Promise<void> => {

@@ -4,7 +4,7 @@ import { after, before, type Replacement } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
 import { byMsgId, onNewTerm, onTick, onVictory } from './places.ts';
 
-/** A refusal because of the log has a conflict index. The leader throws if one does not. */
+/** Makes followers report a conflict index on a log mismatch, and makes the leader throw if a rejection lacks it. */
 const byConflictIndex: readonly Replacement[] = [
   [
     '!== prevLogTerm) return { ...result, success: false };',

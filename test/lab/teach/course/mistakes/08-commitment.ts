@@ -4,7 +4,7 @@ import { after, before, type Replacement } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
 import { onCommand, onSuccessSet, onVictory } from './places.ts';
 
-/** The leader computes the index that a majority has, and does not search for it. */
+/** Replaces the leader's search for the highest majority-replicated index with the expression `index`. */
 const commitAt = (index: string): Replacement[] => [
   after(
     'advanceCommitIndex(): void {',
@@ -108,7 +108,7 @@ export const commitment: readonly ClassicMistake[] = [
         'this.matchIndex.get(peer) + 1',
         'Math.min(nextIndex - 1 + request.count, this.log.length)',
       ),
-      // Refusals repair nextIndex, so only the commitment shows the mistake.
+      // Let rejections correct nextIndex, so that replication still works and only the commit index reveals the bug.
       ['nextIndex > matchIndex + 1', 'nextIndex > 1'],
     ],
   },

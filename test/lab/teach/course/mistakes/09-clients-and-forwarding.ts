@@ -7,7 +7,7 @@ import { onCommand, onNewTerm, onTick } from './places.ts';
 
 const queued = variants['requests wait for a leader'] ?? [];
 
-/** What a follower does with a forwarded `request` that is still open after 5 s. */
+/** Makes a follower run `code` for each forwarded `request` that is still unanswered after 5 s. */
 const afterFiveSeconds = (code: string): Replacement[] => [
   onCommand('request.at = this.now;'),
   onTick(

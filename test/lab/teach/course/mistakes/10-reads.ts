@@ -113,7 +113,7 @@ export const reads: readonly ClassicMistake[] = [
     rule: 'confirm-leadership',
     replacements: [
       ...readIndex,
-      // Each read begins a round. The rounds begin at 0 in each term.
+      // Each read starts a numbered heartbeat round to confirm leadership. The numbering restarts at 0 in each term.
       onVictory('this.round = 0; this.rounds ??= new Map();'),
       after(
         'leaderCommit: this.commitIndex,\n    });',

@@ -1,4 +1,4 @@
-/** Mistakes in what is saved, and when. */
+/** Seeded mistakes in persistence and crash recovery. */
 
 import { after, before, type Replacement } from '../short-raft.ts';
 import { variants } from '../variants.ts';
@@ -7,7 +7,7 @@ import { byMsgId, onMessage, onStart, onTick, onVictory } from './places.ts';
 
 const lease = variants['reads by lease'] ?? [];
 
-/** Each entry is saved in a field of its own, whose name is its index. */
+/** A variant that persists each log entry in a separate field, keyed by the entry's index. */
 const entryByEntry: readonly Replacement[] = [
   [
     'if (entries.length > 0) this.wire.save({ log: this.log });',

@@ -5,7 +5,7 @@ import { after } from '../short-raft.ts';
 import type { ClassicMistake } from './mistake.ts';
 import { adoptIf, onTick, refuseIf } from './places.ts';
 
-/** From now on, the snapshot shows the live map. */
+/** Code that makes the snapshot alias the live key-value map instead of holding a copy. */
 const shareTheMap = "Object.defineProperty(this.snapshot, 'data', { get: () => [...this.store] });";
 
 export const snapshots: readonly ClassicMistake[] = [

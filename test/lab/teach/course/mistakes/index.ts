@@ -1,6 +1,6 @@
 /**
- * Seeded mistakes that test the grader: one file per stage page, in the order of the page's sentences.
- * `shortRaftSource(replacements)` returns the source of each.
+ * Seeded mistakes that test the grader. Each stage has one file, ordered like the requirements on its course page.
+ * `shortRaftSource(replacements)` returns the source of the resulting buggy program.
  */
 
 import { singleNode } from './01-a-single-node.ts';

@@ -1,13 +1,13 @@
 import type { Replacement } from '../short-raft.ts';
 
-/** A mistake that people make, as a small change of the short Raft. */
+/** A common Raft bug, expressed as a small source patch to the reference solution, course/raft.ts. */
 export interface ClassicMistake {
   readonly name: string;
-  /** Words from the one sentence of a page that the mistake violates, without their Markdown. */
+  /** A plain-text quote that identifies the course requirement that this mistake violates. */
   readonly breaks: string;
-  /** The first stage that it fails. */
+  /** The first course stage that must detect this mistake. */
   readonly stage: number;
-  /** The name of the rule that this stage must blame. */
+  /** The name of the rule that the grader must report as violated. */
   readonly rule: string;
   readonly replacements: readonly Replacement[];
 }

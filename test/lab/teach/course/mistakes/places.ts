@@ -1,4 +1,4 @@
-/** The places of the short Raft that many mistakes change. */
+/** Helpers that patch frequently used locations in course/raft.ts, for building seeded mistakes. */
 
 import { after, before, type Replacement } from '../short-raft.ts';
 
@@ -24,19 +24,22 @@ export const onNewTerm = (code: string): Replacement =>
 /** Inserts code that runs in a new leader, before it sends anything. */
 export const onVictory = (code: string): Replacement => after("this.role = 'leader';", code);
 
-/** The node adopts `body.term` only on this condition. */
+/** Replaces the condition under which the node adopts the term of an incoming message. */
 export const adoptIf = (condition: string): Replacement => [
   "'term' in body && body.term > this.currentTerm",
   `'term' in body && (${condition})`,
 ];
 
-/** The condition replaces the consistency check. */
+/** Replaces the AppendEntries consistency check, so that the follower rejects a request when `condition` is true. */
 export const refuseIf = (condition: string): Replacement => [
   'this.termAt(prevLogIndex) !== prevLogTerm',
   condition,
 ];
 
-/** Correct: the leader remembers its requests by `msg_id`. A result's `request` has a `count` of entries. */
+/**
+ * A correct variant in which the leader matches responses to requests by `msg_id`. Further patches can use
+ * `request.count`, the number of entries in the matching request.
+ */
 export const byMsgId: readonly Replacement[] = [
   onStart('this.requests = new Map();'),
   ['this.wire.send<AppendEntries>(', 'const id = this.wire.send<AppendEntries>('],
@@ -50,7 +53,10 @@ export const byMsgId: readonly Replacement[] = [
   ),
 ];
 
-/** The leader handles each result once. A successful response sets these indexes, which may use its `request`. */
+/**
+ * Makes the leader set nextIndex and matchIndex to these expressions on a successful response, once per request. The
+ * expressions can refer to the matching `request`.
+ */
 export const onSuccessSet = (nextIndex: string, matchIndex: string): Replacement[] => [
   ...byMsgId,
   ['result.success && result.matchIndex > matchIndex', 'result.success'],

@@ -1,11 +1,11 @@
-/** A thread that gets the texts of mutants, and answers each with its verdict. */
+/** A worker thread that receives the source code of mutants, grades each, and posts back the verdict. */
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { python } from './python.ts';
 import { sourceOf } from './solution.ts';
 import { typescript } from './typescript.ts';
 
-/** The first stage that fails, or null for a survivor. */
+/** The first stage that a mutant fails, or null if it passes all stages. */
 export type Verdict = { readonly stage: number; readonly why: string } | null;
 
 const solution = workerData === python.file ? python : typescript;

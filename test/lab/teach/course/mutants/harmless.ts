@@ -1,6 +1,6 @@
 /**
- * Reads the list of a solution's harmless mutants. Each paragraph is a reason on one line, and then the
- * indented names of the mutants for which it holds.
+ * Reads the list of mutants that are expected to pass the grader. Each paragraph of the list has a one-line
+ * justification, followed by the indented names of the mutants that it covers.
  */
 
 import { readFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ export function listOf({ file }: Solution): string {
   return `test/lab/teach/course/mutants/${file}.harmless`;
 }
 
-/** The names of the listed mutants. */
+/** Returns the names of the solution's mutants that are listed as harmless. */
 export function harmless(solution: Solution): string[] {
   const paragraphs = readFileSync(repositoryFile(listOf(solution)), 'utf8').split(/\n\n+/);
   return paragraphs.filter(Boolean).flatMap((paragraph) => {
@@ -30,7 +30,7 @@ export function harmless(solution: Solution): string[] {
   });
 }
 
-/** The listed names that no mutant has, and those that are listed twice. */
+/** Returns the names in `listed` that match no mutant or appear more than once. */
 export function misfits(listed: readonly string[], mutants: readonly Mutant[]): string[] {
   const unused = new Set(mutants.map(({ name }) => name));
   return listed.filter((name) => !unused.delete(name));

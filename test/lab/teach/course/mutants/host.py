@@ -1,4 +1,4 @@
-"""Runs all nodes of a Python solution in one process, because starting Python costs more than a scene.
+"""Runs all nodes of a Python solution in one process, because starting Python takes longer than a test case.
 
 Each line of stdin is a list: the name of a method of Host, and its arguments. The result is one line
 of stdout. The only argument of the program is the path of the solution.
@@ -11,22 +11,22 @@ from pathlib import Path
 from typing import Any, Callable, Optional, Union
 
 SOLUTION = sys.argv[1]
-MAX_ROUNDS = 10_000  # of all `while` loops, for one message
+MAX_ROUNDS = 10_000  # limit on `while` loop iterations per message
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(SOLUTION).parent / "skeletons" / "python"))
 
 import wire
 
-# The number of a node, and its messages. They are text, because a node may change what it is given.
+# A node's number and its input messages, serialized as JSON so that the node cannot mutate the recorded input.
 Delivery = tuple[int, str]
-# For each message of a delivery, the lines that the node has written. Or why it has crashed.
+# The node's output lines for each input message, or an error message if the node crashed.
 Output = Union[list[list[str]], str]
 Tape = list[tuple[list[Delivery], list[Output]]]
 
 
 class Wire(wire.Wire):
-    lines: list[str] = []  # what the node has written for the message that it handles
+    lines: list[str] = []  # the node's output for the current input message
 
     def _emit(self, dest: str, body: dict) -> None:
         Wire.lines.append(json.dumps({"src": self.id, "dest": dest, "body": body}))
@@ -37,8 +37,8 @@ class Host:
         self.create: Optional[Callable[[Wire], Any]] = None
         self.nodes: dict[int, Any] = {}
         self.rounds = 0
-        self.tape: Tape = []  # of the stage that runs
-        self.passes: dict[int, list[Tape]] = {}  # by stage
+        self.tape: Tape = []  # the inputs and outputs recorded during the current stage
+        self.passes: dict[int, list[Tape]] = {}  # recordings of passing runs, by stage number
 
     def load(self, source: str) -> None:
         self.create = None
@@ -60,7 +60,7 @@ class Host:
             raise RuntimeError("endless loop")
 
     def repeats_a_pass(self, stage: int) -> bool:
-        """Whether the program answers the input of an earlier pass of this stage in the same way."""
+        """Returns whether the program reproduces the output of a recorded passing run of this stage."""
         self.tape = []
         return any(
             all(self.outputs(deliveries) == outputs for deliveries, outputs in tape)
@@ -68,7 +68,7 @@ class Host:
         )
 
     def keep_pass(self, stage: int) -> None:
-        """Keeps the first pass, which is the solution's, and the latest, because neighbours are often alike."""
+        """Stores a passing run. Keeps the original solution's and the latest, as adjacent mutants often match."""
         passes = self.passes.setdefault(stage, [])
         passes.append(self.tape)
         del passes[1:-2]
@@ -88,7 +88,7 @@ class Host:
         return outputs
 
     def handle(self, node: int, message: dict) -> list[str]:
-        """Does what the skeleton's `run` does with a line."""
+        """Dispatches one input message to a node, as the skeleton's `run` function would."""
         body = message["body"]
         self.rounds = 0
         Wire.lines = []

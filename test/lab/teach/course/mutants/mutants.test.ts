@@ -8,7 +8,7 @@ import { python } from './python.ts';
 import { type Solution, sourceOf } from './solution.ts';
 import { typescript } from './typescript.ts';
 
-/** What the mutants of a text change, such as `< → <=`. */
+/** Returns the change that each mutant of `source` makes, such as `< → <=`. */
 function changes(solution: Solution, source: string): string[] {
   return solution.mutants(source).map(({ name }) => name.replace(/.*«|».*/g, ''));
 }
@@ -68,7 +68,7 @@ integrationTest(
   },
 );
 
-test('mutant names ignore line numbers and comments, and number identical lines', () => {
+test('mutant names omit line numbers and comments, and use a counter to distinguish identical lines', () => {
   for (const [above, beside] of [
     ['', ''],
     ['\n// Twice.\n', ' // once'],
@@ -84,8 +84,9 @@ test('mutant names ignore line numbers and comments, and number identical lines'
   }
 });
 
-test('each listed mutant of raft.ts exists, and is listed once', () => assertListFits(typescript));
+test('each raft.ts mutant listed as harmless exists, and is listed once', () =>
+  assertListFits(typescript));
 
-integrationTest('each listed mutant of raft.py exists, and is listed once', () =>
+integrationTest('each raft.py mutant listed as harmless exists, and is listed once', () =>
   assertListFits(python),
 );

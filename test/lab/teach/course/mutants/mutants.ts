@@ -1,8 +1,8 @@
-/** Makes the mutants of a solution: each is its text with one small change. */
+/** Generates mutants: copies of a reference solution's source code with one small change each. */
 
 /** A part of the source that can be mutated. */
 export interface Site {
-  /** An `identity` is an `==` or `!=` of things without an order. */
+  /** The kind of syntax to mutate. `identity` is an `==` or `!=` whose operands cannot be compared with `<` or `>`. */
   readonly kind:
     | 'word'
     | 'identity'
@@ -37,7 +37,7 @@ export interface Mutant {
   readonly source: string;
 }
 
-/** The replacements that are the same in both languages. */
+/** The operator mutations that TypeScript and Python share. */
 export const commonNeighbours: Spelling['neighbours'] = {
   '+': ['-'],
   '-': ['+'],
@@ -48,7 +48,9 @@ export const commonNeighbours: Spelling['neighbours'] = {
   max: ['min'],
 };
 
-/** The neighbours of a comparison differ from it in one of three cases: less, equal, or greater. */
+/**
+ * Returns the mutations of each comparison operator. Each changes the result for exactly one of a < b, a = b and a > b.
+ */
 export function comparisons(equal: string, unequal: string): Spelling['neighbours'] {
   return {
     '<': ['<=', unequal],

@@ -1,4 +1,4 @@
-/** course/raft.py: sites.py finds the sites of its mutants, and host.py runs them. */
+/** Mutation testing of course/raft.py. sites.py finds the locations to mutate, and host.py runs the mutants. */
 
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
@@ -43,12 +43,12 @@ export const python: Solution = {
   host: () => new PythonHost(),
 };
 
-/** For each message of a delivery, the lines that the node has written. Or why it has crashed. */
+/** The node's output lines for each input message, or an error message if the node crashed. */
 type Output = string[][] | string;
 
 class PythonHost implements Host {
   readonly #call = startHost();
-  /** A cluster delivers to all its nodes at once. One call takes them all. */
+  /** Collects concurrent deliveries to a cluster's nodes, so that they can be sent to host.py in one call. */
   readonly #batch: [node: number, messages: string][] = [];
   #outputs = Promise.resolve<Output[]>([]);
   #lastNode = 0;
@@ -57,7 +57,10 @@ class PythonHost implements Host {
     this.#call('load', source);
   }
 
-  /** Grading is deterministic, so a program passes if it repeats an earlier pass, which is quick to check. */
+  /**
+   * Grades the loaded program. As a shortcut, first replays recorded passing runs: grading is deterministic, so a
+   * program that produces identical output also passes.
+   */
   async check(stage: Stage): Promise<Failure | null> {
     if (this.#call('repeats_a_pass', stage.number)) return null;
     const failure = await stage.check({ start: () => this.#start() });
@@ -91,8 +94,8 @@ class PythonHost implements Host {
 }
 
 /**
- * Starts host.py, which ends with this thread, and returns the function that calls its methods. The
- * calls block on named pipes, because streams take twice the time.
+ * Starts host.py, and returns a function that calls its methods. The process exits when this thread does. Calls use
+ * blocking I/O on named pipes, which is twice as fast as streams.
  */
 function startHost(): <Result>(method: string, ...args: unknown[]) => Result {
   const directory = mkdtempSync(join(tmpdir(), 'course-mutants-'));

@@ -1,6 +1,6 @@
 /**
- * Looks for holes in the grader: grades each mutant of the course's solutions, and fails unless exactly
- * those survive that are listed as harmless. `make course-mutants` runs this, and README.md has the flags.
+ * Mutation-tests the grader: grades every mutant of the reference solutions, and fails unless the passing mutants are
+ * exactly those listed as harmless. Run it with `make course-mutants`; README.md describes the flags.
  */
 
 import { once } from 'node:events';

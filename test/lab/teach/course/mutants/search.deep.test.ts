@@ -6,7 +6,7 @@ import { repositoryFile, run } from '../../../../support/process.ts';
 import { deepTest } from '../../../../support/tiers.ts';
 
 for (const file of ['raft.ts', 'raft.py']) {
-  deepTest(`exactly the harmless mutants of ${file} survive`, async (t) => {
+  deepTest(`only the mutants of ${file} listed as harmless pass the grader`, async (t) => {
     const { status, stdout, stderr } = await run(process.execPath, [
       repositoryFile('dist/test/lab/teach/course/mutants/run.js'),
       ...['--solution', file, '--jobs', `${Math.min(availableParallelism(), 8)}`],

@@ -1,4 +1,4 @@
-"""Reads a Python program on stdin, and prints the sites of its mutants as JSON. See mutants.ts."""
+"""Reads a Python program on stdin, and prints the locations to mutate as JSON. See mutants.ts."""
 
 import ast
 import json
@@ -9,7 +9,7 @@ from typing import Iterator
 SOURCE = sys.stdin.buffer.read()
 LINES = SOURCE.splitlines(keepends=True)
 
-# Without a definition nothing runs, and without an `if` it is as with `if False`.
+# Statements that a mutant may delete. Definitions are essential, and the `if False` mutant already covers `if`.
 DELETABLE = (ast.Expr, ast.Assign, ast.AugAssign, ast.Return, ast.Delete, ast.Continue, ast.Break)
 
 Span = tuple[int, int]  # in bytes
@@ -22,7 +22,7 @@ def span(node: ast.AST) -> Span:
 
 
 def operator(start: int, end: int) -> Span:
-    """Operators have no position. This finds the one in a gap between operands."""
+    """Finds the operator between two operands in the source, because the AST has no positions for operators."""
     return re.compile(rb"[^\s()]+( not| in)?").search(SOURCE, start, end).span()
 
 
@@ -70,12 +70,12 @@ def sites(node: ast.AST, parent: ast.AST, path: list[str]) -> Iterator[tuple[str
 
 
 def position(offset: int) -> int:
-    """JavaScript counts in units of UTF-16."""
+    """Converts a byte offset to UTF-16 code units, which JavaScript uses to index strings."""
     return len(SOURCE[:offset].decode().encode("utf-16-le")) // 2
 
 
 module = ast.parse(SOURCE)
-# What comes before the last import only finds the skeleton.
+# Do not mutate the code before the last import, which only locates the skeleton module.
 imports = [at for at, it in enumerate(module.body) if isinstance(it, (ast.Import, ast.ImportFrom))]
 print(json.dumps([
     {"kind": kind, "scope": ".".join(path) or "top", "start": position(start), "end": position(end)}

@@ -1,4 +1,4 @@
-/** A solution of the course, whose mutants are graded. */
+/** Describes a reference solution of the course for mutation testing. */
 
 import { readFileSync } from 'node:fs';
 import type { Failure, Stage } from '../../../../../src/lab/teach/course/stage.ts';
@@ -11,11 +11,14 @@ export interface Solution {
   /** The stages that the solution passes. */
   readonly stages: readonly Stage[];
   mutants(source: string): Mutant[];
-  /** Starts the host that runs the mutants. */
+  /** Creates the runtime that loads and grades this solution's mutants. */
   host(): Host;
 }
 
-/** Runs one text at a time: first the solution's, then those of mutants. An endless loop is a crash. */
+/**
+ * Loads and grades one program at a time: first the original solution, then each mutant. An infinite loop is reported
+ * as a crash.
+ */
 export interface Host {
   load(source: string): void;
   check(stage: Stage): Promise<Failure | null>;

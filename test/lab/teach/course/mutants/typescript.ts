@@ -1,4 +1,4 @@
-/** course/raft.ts: the compiler finds the sites of its mutants, and they run in this process. */
+/** Mutation testing of course/raft.ts. The TypeScript parser finds the locations to mutate. Mutants run in-process. */
 
 import * as ts from 'typescript/unstable/ast';
 import { createVirtualFileSystem } from 'typescript/unstable/fs';
@@ -107,7 +107,8 @@ function kindsOf(node: ts.Node): Site['kind'][] {
 }
 
 /**
- * Declarations and the call of `run` are needed to run at all. Deleting an `if` would repeat the mutant `if (false)`.
+ * Whether a mutant should delete this statement. Excludes declarations and the `run` call, without which the program
+ * cannot start, and `if` statements, which the `if (false)` mutant already covers.
  */
 function isDeletable(node: ts.Node): boolean {
   if (ts.isSourceFile(node.parent)) return false;

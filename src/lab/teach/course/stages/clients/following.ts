@@ -1,4 +1,4 @@
-/** Cases in which clients ask a node that follows, or knows no leader. */
+/** Test cases for client requests to a follower, or to a node that knows no leader. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -19,7 +19,7 @@ import { dueMs, heartbeatMs, longestTimeoutMs } from '../scene/timing.ts';
 
 export async function hasNoLeader(scene: Scene): Promise<void> {
   scene.situation('Clients write while n1 knows no leader. Later, n2 leads.');
-  // A node that was given an initial log still knows the leader that sent it.
+  // If the setup replicated an initial log, the node still knows that leader. Let it time out and forget the leader.
   if (scene.past.length > 0) await nodeCampaigns(scene);
   await expectNoLeader(scene, 9);
 }
@@ -104,7 +104,7 @@ export async function relaysRefusal(scene: Scene): Promise<void> {
   if (copy?.src !== scene.judge.id) return;
   call.served = 1;
   await scene.deliver(answerTo(copy, { type: 'error', code: 11 }));
-  // The command has not happened, so the node may try again.
+  // Error 11 guarantees that the command was not executed, so the node may retry instead of relaying the error.
   const isHandled = (): boolean => call.answer !== null || call.forwards.length > 1;
   if (!(await keepLeading(scene, n2, longestTimeoutMs, isHandled))) {
     const expected = `error 11 for the ${show(call.request.body)} of c1`;

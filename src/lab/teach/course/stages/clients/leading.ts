@@ -1,4 +1,4 @@
-/** Cases in which clients ask a leader, which may be deposed while they wait. */
+/** Test cases for client requests to a leader, which may be deposed while the requests are pending. */
 
 import * as rules from '../rules/index.ts';
 import type { Call } from '../scene/client-watcher.ts';
@@ -132,7 +132,7 @@ export async function losesToItsTwin(scene: Scene): Promise<void> {
   await settle(scene);
   const log = scene.log.known;
   cut(scene, scene.peers);
-  // The watchers identify a call by its command, so this duplicate must bypass them.
+  // Bypass `scene.call`, which tracks requests by their command and cannot tell identical commands apart.
   const body = { ...cas(2, 3, 4), msg_id: 1 };
   scene.log.commands.set(show(body), 1);
   await scene.deliver({ src: n2.name, dest: scene.judge.id, body });
@@ -149,7 +149,7 @@ export async function appendsEqualCommands(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   await elect(scene);
   await expectResult(scene, write(1, 1), rules.advanceCommit);
-  // The watchers identify a call by its command, so these equal calls must bypass them.
+  // Bypass `scene.call`, which tracks requests by their command and cannot tell identical commands apart.
   const command = cas(1, 1, 2);
   scene.log.commands.set(show(command), 2);
   const answers: string[] = [];

@@ -102,7 +102,7 @@ export async function followerWaits(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await giveLog(scene, n2, scene.logOf([1, 1, 1]));
   crown(scene, n3, [...scene.logOf([1, 2, 2, 2]), { term: 2, command: null }]);
-  // Applied once, these leave 5 in the key 204. Applied twice, they leave 6.
+  // These commands detect double application: key 204 ends up as 5 if they are applied once, and as 6 if twice.
   n3.add(cas(204, 5, 6));
   n3.add(cas(204, 4, 5));
   n3.add(cas(203, 0, 9));
@@ -144,7 +144,11 @@ export async function followerWaits(scene: Scene): Promise<void> {
   }
 }
 
-/** @param tell how the leader tells the node of a commit */
+/**
+ * Checks that a follower adopts the leader's commit index and never lowers it.
+ *
+ * @param tell sends the AppendEntries that carries the new commit index
+ */
 async function followerCommits(
   scene: Scene,
   tell: (leader: Peer) => Promise<unknown>,
@@ -168,7 +172,10 @@ async function followerCommits(
   await expectCommitIndex(scene, scene.at(3), rules.commitNeverFalls);
 }
 
-/** The node wins, and cannot commit. Its requests to n2 show the commit index that it had before. */
+/**
+ * Asserts that the node's commit index is at least `index`, by electing the node and reading `leaderCommit` from its
+ * requests to n2. The caller must prevent the node from committing new entries.
+ */
 async function expectCommitIndex(scene: Scene, index: number, rule: Rule): Promise<void> {
   const n2 = scene.peer(2);
   await elect(scene);

@@ -1,4 +1,4 @@
-/** Cases in which the node leads, and must count the copies of its entries. */
+/** Test cases in which the node is the leader, and must count replicas correctly to advance its commit index. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -25,7 +25,8 @@ export async function commitsWithMajority(scene: Scene): Promise<void> {
   const { size, majority } = scene.judge;
   scene.situation(`n1 leads a cluster of ${size}, and reaches just enough followers.`);
   const n2 = scene.peer(2);
-  // The 3-node case has already shown that the node waits for responses, so suspect its quorum size.
+  // The 3-node test showed that the leader waits for acknowledgements. An early reply at another cluster size therefore
+  // points to a wrong quorum size.
   if (size !== 3) scene.judge.suspect(rules.commitByMajority, rules.answerAfterCommit);
   await elect(scene);
   await settle(scene);
@@ -68,10 +69,10 @@ export async function countsStaggeredFollowers(scene: Scene): Promise<void> {
 }
 
 /**
- * n2 acknowledges a write at once. The response from n3 is delayed, and then n3 is cut off.
+ * Sends a write that n2 acknowledges immediately. n3's acknowledgement is delayed, and n3 is then disconnected.
  *
- * @param meanwhile what happens before that result arrives
- * @returns false if the node keeps leading, and does not answer the client
+ * @param meanwhile runs before n3's acknowledgement is delivered
+ * @returns false if the node remains leader but does not answer the client
  */
 async function commitsWithDelayedResult(
   scene: Scene,
@@ -102,7 +103,8 @@ export async function commitsWhatAMajorityHas(scene: Scene): Promise<void> {
   await settle(scene);
   cut(scene, scene.peers.slice(2));
   const old = n2.last.get('AppendEntries')?.message;
-  // A leader may ignore all responses but that of its latest request. Then this case proves nothing.
+  // Skip this test if the leader ignores delayed responses. It is allowed to count only responses to its latest
+  // request.
   if (!(await commitsWithDelayedResult(scene, write(1, 1), () => scene.pass(dueMs)))) return;
   scene.story.rewind(0);
   const isCommitted = await commitsWithDelayedResult(scene, write(1, 2), async () => {
@@ -173,7 +175,10 @@ export async function countsWhatWasSent(scene: Scene): Promise<void> {
   await scene.pass(dueMs);
 }
 
-/** n1 leads 3 nodes, and only n2 gets the first of two writes. Returns the responses from n2. */
+/**
+ * Elects n1 and sends it two writes. The first reaches only n2, and the second reaches no follower. Returns n2's
+ * undelivered responses.
+ */
 async function copyFirstWrite(scene: Scene): Promise<Message[]> {
   await elect(scene);
   await settle(scene);

@@ -9,7 +9,7 @@ import type { Scene } from '../scene/scene.ts';
 import { write } from '../scene/store.ts';
 import { dueMs, patienceMs } from '../scene/timing.ts';
 
-/** n1 is S1 of Figure 8, just before (c). */
+/** Sets up Figure 8 of the Raft paper just before step (c), with n1 as the leader S1. */
 async function leadFigure8(scene: Scene, terms: readonly number[]): Promise<void> {
   const [n2, n3, n4, n5] = [scene.peer(2), scene.peer(3), scene.peer(4), scene.peer(5)];
   await giveLog(scene, n2, scene.logOf(terms));

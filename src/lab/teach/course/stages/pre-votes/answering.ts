@@ -46,7 +46,8 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   await repeat(scene, () => probe(scene, n2));
   const heardMs = scene.nowMs;
   await probe(scene, n2);
-  // Wait only if the node replied at once. A node that buffers messages may evaluate the PreVote later.
+  // Wait until just before the minimum election timeout, but only if the node replied immediately. A node that buffers
+  // its input might otherwise handle the PreVote after the timeout.
   if (scene.nowMs === heardMs) await scene.pass(shortestTimeoutMs - tickMs);
   await expectAnswer(
     scene,

@@ -171,7 +171,7 @@ export async function needsMajority(scene: Scene): Promise<void> {
   const [n2, last] = [scene.peer(2), scene.peer(judge.size)];
   const startMs = scene.nowMs;
   await giveLog(scene, n2, []);
-  // A node that delays its output may send PreVote shortly before its next timeout, so wait less.
+  // Use a shorter wait if the node buffers its output, because its PreVote may appear shortly before its next timeout.
   const gapMs = scene.nowMs === startMs ? dueMs : 2 * tickMs;
   await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   const refusal = refusalOf(last, n2.term);

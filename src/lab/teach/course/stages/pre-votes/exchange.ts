@@ -28,9 +28,9 @@ export async function expectNoElection(
 }
 
 /**
- * The node must stay in this term, and every peer must get a new PreVote for a later one.
+ * Asserts that the node stays in `term` and sends every peer a new PreVote for a higher term.
  *
- * @returns the term that the node asks for
+ * @returns the term that the PreVote proposes
  */
 export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Promise<number> {
   const { nowMs, peers, log, judge } = scene;
@@ -58,7 +58,8 @@ export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Pr
         : `term ${request.term}, lastLogIndex ${request.lastLogIndex} and lastLogTerm ${request.lastLogTerm}`;
     return judge.fail(rule, expected, `${peer.name} got ${came}`, peer.name);
   }
-  // A node that asks for more than the next term either skips terms, or has raised its own.
+  // If the PreVote proposes more than term + 1, query the node's term. Skipping terms is allowed, but raising the
+  // current term during a pre-vote is not.
   const shown = request.term === term + 1 ? term : await askForTerm(scene);
   if (shown === term) return request.term;
   return judge.fail(rule, `that n1 is in term ${term}`, `it answered with term ${shown}`);
@@ -91,7 +92,7 @@ export function askForPreVote(scene: Scene, peer: Peer, term: number): Promise<B
   return scene.ask(peer, candidacy('PreVote', peer, term));
 }
 
-/** The node must grant the pre-vote, unless there is a reason to refuse. */
+/** Sends a PreVote from `peer`, and asserts that the node grants it, or rejects it if `reasonToRefuse` is given. */
 export async function expectAnswer(
   scene: Scene,
   peer: Peer,
@@ -115,7 +116,7 @@ export async function expectAnswer(
   scene.judge.fail(broken, `term ${expected} in the result`, `it has term ${answer['term']}`);
 }
 
-/** The peer's grant of the node's last PreVote, for the check to deliver. */
+/** Builds, but does not deliver, a response in which `peer` grants the node's last PreVote. */
 export function grantOf(peer: Peer): Message {
   const request = peer.last.get('PreVote')?.message;
   if (request === undefined) throw new Error(`${peer.name} was not asked for a pre-vote`);

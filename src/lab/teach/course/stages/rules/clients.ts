@@ -132,7 +132,7 @@ export const clientsKeepTimer: StageRule = {
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     'Does your node reset its timer for every message, or when it forwards one?',
-    'A follower resets it only when it grants a vote or hears from the current leader.',
+    'A follower resets its election timer only when it grants a vote or hears from the current leader.',
   ],
 };
 
@@ -184,7 +184,7 @@ export const answerReads: StageRule = {
   paper: '§8',
   guide: 'guide/05-reads.md#read-index',
   hints: [
-    'What does this read wait for, and what makes that happen?',
+    'Which condition is the pending read waiting for? Can that condition become true if no client writes?',
     'A read index requires a committed entry from your term. If no client writes, you must append a no-op to get one.',
   ],
 };

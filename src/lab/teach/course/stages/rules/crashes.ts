@@ -1,4 +1,4 @@
-/** The rules of what must be on disk: stage 11. */
+/** The grader's rules for persistence and crash recovery: stage 11. */
 
 import type { StageRule } from './rule.ts';
 
@@ -11,7 +11,7 @@ export const saveTerm: StageRule = {
   guide: 'guide/08-durability.md#three-promises',
   hints: [
     'Find every place that changes `currentTerm`: requests, responses, and your own elections.',
-    'Read it from `saved` at `init`, after you have set the defaults.',
+    'Read the term from `saved` at `init`, after you have set the defaults.',
   ],
 };
 
@@ -24,7 +24,7 @@ export const saveVote: StageRule = {
   guide: 'guide/08-durability.md#a-vote',
   hints: [
     'The vote can change while the term stays the same.',
-    'Save it in the handler of RequestVote and when you campaign. Do not clear it at a restart.',
+    'Save `votedFor` in the handler of RequestVote and when you campaign. Do not clear it at a restart.',
   ],
 };
 
@@ -103,6 +103,6 @@ export const freshMessageIds: StageRule = {
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'Compare the `msg_id`s of the two requests that your node has forwarded.',
-    'Begin your counter at `seed`, or at a large random number.',
+    'Start your `msg_id` counter at `seed`, or at a large random number.',
   ],
 };

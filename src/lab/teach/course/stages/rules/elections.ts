@@ -116,7 +116,7 @@ export const electionTimeout: StageRule = {
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     "Compare a deadline with `now` at each tick. `now` is in milliseconds, and the grader's clock is the only one that runs.",
-    'The timer runs for followers and for candidates, including a deposed leader. Starting an election resets it.',
+    'The election timer runs for followers and for candidates, including a deposed leader. Starting an election resets it.',
   ],
 };
 
@@ -310,7 +310,7 @@ export const heartbeatRestartsTimer: StageRule = {
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     'Which paths through your handler reach the line that resets the timer?',
-    'Reset it right after checking the term, before you look at the log or at `entries`.',
+    'Reset the election timer right after checking the term, before you look at the log or at `entries`.',
   ],
 };
 
@@ -350,6 +350,6 @@ export const leaderStepsDown: StageRule = {
   hints: [
     'Look at the term of every response, before you look at `success`.',
     'A later term also changes the role. Do you check the role before sending heartbeats?',
-    'Your election deadline is from before you won. Reset the timer when you step down.',
+    "A leader's election deadline dates from before its election, so it may have expired. Reset the timer when you step down.",
   ],
 };

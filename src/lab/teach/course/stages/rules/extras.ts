@@ -1,4 +1,4 @@
-/** The rules of snapshots and pre-vote: extras 13 and 14. */
+/** The grader's rules for snapshots and pre-vote: optional stages 13 and 14. */
 
 import { snapshotRule } from '../../../../check/wire/rules.ts';
 import type { StageRule } from './rule.ts';
@@ -8,7 +8,7 @@ export const takeSnapshot: StageRule = { ...snapshotRule, stage: 13 };
 export const copyTheMap: StageRule = {
   name: 'copy-the-map',
   stage: 13,
-  text: 'A snapshot is the map as it was at its index. Entries that are applied later do not change it.',
+  text: 'A snapshot holds the key-value map as of its last included index. Applying later entries must not change the snapshot.',
   harm: 'A node that starts from the snapshot applies entries twice. A cas that has failed then succeeds, and the maps differ.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
@@ -65,7 +65,7 @@ export const keepChunksApart: StageRule = {
   paper: '§7',
   guide: 'guide/06-snapshots.md#sending-a-snapshot',
   hints: [
-    'A chunk may be lost, late or duplicated. Does this one fit those that you have?',
+    'A snapshot chunk may be lost, delayed or duplicated. Do you check that each chunk continues the ones that you already have?',
     'Remember `term` and `lastIncludedIndex` with the chunks that you collect. Compare both, and the `offset`, with each new chunk.',
     'A leader that compacts during a transfer must either finish sending the old snapshot, or restart at `offset` 0.',
   ],
@@ -90,7 +90,7 @@ export const snapshotHasTerm: StageRule = {
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
     'Do InstallSnapshot and InstallSnapshotResult reach the code that adopts a later term?',
-    'Become a follower and reset the timer before you look at the index: a late copy comes from the leader, too.',
+    'Become a follower and reset the election timer before you check `lastIncludedIndex`: even an outdated snapshot shows that the leader is alive.',
   ],
 };
 
@@ -116,8 +116,8 @@ export const ignoreLateSnapshot: StageRule = {
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
     'An incoming snapshot may be newer than your own snapshot, but older than your applied state.',
-    'Compare `lastIncludedIndex` with `commitIndex` before you install it.',
-    'After a restart, and when you install a snapshot, `commitIndex` begins at its index.',
+    'Compare `lastIncludedIndex` with `commitIndex` before you install a snapshot.',
+    "After a restart, and when you install a snapshot, set `commitIndex` to the snapshot's last index.",
   ],
 };
 
@@ -171,7 +171,7 @@ export const askBeforeCampaigning: StageRule = {
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Send PreVote wherever you used to start an election, including after an election times out.',
-    'It has the fields of RequestVote, with the term in which you would campaign, such as `currentTerm` + 1.',
+    'PreVote has the fields of RequestVote, with the term in which you would campaign, such as `currentTerm` + 1.',
   ],
 };
 
@@ -184,7 +184,7 @@ export const countPreVotes: StageRule = {
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'Track granted pre-votes in a separate set from votes.',
-    'Forget the set when you hear from a leader, or when your term changes.',
+    'Clear the granted pre-votes when you hear from a leader, or when your term changes.',
     'During the pre-vote you are not a candidate. Ignore delayed votes from your previous election.',
     'Reset the election timer when you send PreVote, and count grants until it expires.',
   ],
@@ -198,7 +198,7 @@ export const countCurrentPreVotes: StageRule = {
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
-    'A grant may arrive after your term has changed, and you have asked again.',
+    'A granted pre-vote may arrive late, after your term has changed and you have started another pre-vote.',
     'Compare the term of a grant with the term of your latest PreVote.',
   ],
 };

@@ -1,4 +1,4 @@
-/** The rules of stages 1 to 11, and of the extras. */
+/** The rules that the grader enforces in stages 1 to 11, and in the optional stages. */
 
 export * from './clients.ts';
 export * from './crashes.ts';

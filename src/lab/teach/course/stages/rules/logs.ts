@@ -62,7 +62,7 @@ export const describeOwnLog: StageRule = {
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
-    "Both follow from this follower's `nextIndex`. `prevLogTerm` is the term of that entry, and not your current term.",
+    "Compute `prevLogIndex` from this follower's `nextIndex`. `prevLogTerm` is the term of the entry at that index, not your current term.",
     'Indexes begin at 1. `nextIndex` stays between 1 and your last index + 1, and is set again when you win.',
   ],
 };
@@ -162,7 +162,7 @@ export const honestMatchIndex: StageRule = {
   name: 'honest-match-index',
   stage: 6,
   text: 'If a response includes `matchIndex`, it equals `prevLogIndex` plus the number of entries in the request.',
-  harm: 'If it is too high, the leader counts a copy that does not exist, and a write can get lost. If it is too low, clients wait for a commit.',
+  harm: 'If `matchIndex` is too high, the leader counts a copy that does not exist, and a write can get lost. If it is too low, clients wait for a commit.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
@@ -208,7 +208,7 @@ export const ignoreOldResults: StageRule = {
   hints: [
     'A peer refuses an old request with its own term, which may be your current one. So the term of the response is not enough.',
     'Remember the term of each request by its `msg_id`. Ignore a response if that term is over, if you do not know the request, or if you have another role now.',
-    'The optional fields of such a response may be missing, or name an index that your log no longer has.',
+    'The optional fields of a stale response may be missing, or name an index that your log no longer has.',
   ],
 };
 
@@ -247,7 +247,7 @@ export const refusalKeepsVote: StageRule = {
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
     'When do you set `votedFor`?',
-    'Set it only when you grant the vote, after the log check.',
+    'Set `votedFor` only when you grant the vote, after the log check.',
   ],
 };
 
@@ -283,7 +283,7 @@ export const countCurrentResults: StageRule = {
   name: 'count-current-results',
   stage: 8,
   text: 'A leader counts only what followers have acknowledged in its current term.',
-  harm: 'Another leader has replaced those entries since. The leader counts copies that do not exist, and a write can get lost.',
+  harm: 'Another leader may have replaced entries that were acknowledged in an earlier term. The leader then counts replicas that do not exist, and a write can get lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
   hints: [
@@ -316,7 +316,7 @@ export const advanceCommit: StageRule = {
     'Count yourself, and do not wait for all followers. When you search for an index to commit, skip over entries from earlier terms.',
     'After each successful response, look for the highest index that you can commit. Apply all up to it, and send it as `leaderCommit`.',
     'If the entry is committed, find its client by the index. Different clients use the same `msg_id`s.',
-    'If it fails only from index 10 on, you compare or sort indexes as strings.',
+    'If committing fails only from index 10 on, you compare or sort indexes as strings.',
   ],
 };
 
@@ -337,12 +337,12 @@ export const followerCommit: StageRule = {
   name: 'follower-commit',
   stage: 8,
   text: 'A follower applies the committed entries, and no others: up to `leaderCommit`, but not beyond the last entry covered by the accepted request.',
-  harm: 'If it applies wrong entries, clients see wrong data when it leads. If it applies too few, it must catch up first, and clients wait.',
+  harm: 'If a follower applies wrong entries, clients see wrong data when it leads. If it applies too few, it must catch up first, and clients wait.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#2-believe-the-heartbeat',
   hints: [
     "The leader's entry at an index is committed. Is yours the same entry?",
-    'The limit is `prevLogIndex` plus the number of entries, not the length of your log. A request that you refuse commits nothing.',
+    'The upper bound for `commitIndex` is `prevLogIndex` plus the number of entries, not the length of your log. A request that you refuse commits nothing.',
     'A delayed request may yield a lower index. Never decrease `commitIndex` or `lastApplied`.',
   ],
 };

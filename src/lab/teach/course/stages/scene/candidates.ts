@@ -1,4 +1,4 @@
-/** Logs for a peer that asks for a vote or a pre-vote: slightly more or less up to date than the node's. */
+/** Generates candidate logs that are slightly more or less up to date than the voter's, for vote and pre-vote tests. */
 
 import type { Entry } from './messages.ts';
 import type { Scene } from './scene.ts';
@@ -11,7 +11,8 @@ export interface Comparison {
 }
 
 /**
- * Each of the node's logs extends the previous one. The first is `scene.initialLog`, which may be wholly in a snapshot.
+ * Returns logs for the node, each with candidate logs that are less and at least as up to date. The node's logs start
+ * with `scene.initialLog`, which may be fully compacted, and each extends the previous one.
  */
 export function comparisonsOf(scene: Scene): Comparison[] {
   const { past } = scene;

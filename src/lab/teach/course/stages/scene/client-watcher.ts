@@ -10,11 +10,11 @@ import { indexOf, isCommand, meaningOf, resultOf, show } from './store.ts';
 /** A client request and its progress. */
 export interface Call {
   readonly request: Message;
-  /** The number of entries that were acknowledged to some client when the call began. */
+  /** The highest log index that any client had seen acknowledged when this request was sent. */
   readonly after: number;
-  /** The copies that the node has sent to peers. */
+  /** The messages in which the node has forwarded this request to peers. */
   readonly forwards: Message[];
-  /** The number of forwarded copies that a simulated leader has handled. */
+  /** How many of the messages in `forwards` a simulated leader has handled. */
   served: number;
   /** The simulated leader's response. */
   result: Body | null;
@@ -22,7 +22,7 @@ export interface Call {
 }
 
 export class ClientWatcher {
-  /** The number of entries that any node has acknowledged to some client. */
+  /** The highest log index that any node has acknowledged to a client. */
   acknowledged = 0;
   #calls: Call[] = [];
   readonly #judge: Judge;
@@ -35,7 +35,7 @@ export class ClientWatcher {
 
   begin(request: Message): Call {
     const text = show(request.body);
-    // A client that was refused may try again, and then the command may happen.
+    // Forget earlier rejections of the same command, because this retry may legitimately be committed.
     this.#calls = this.#calls.filter(
       (call) => !isRefused(call) || show(call.request.body) !== text,
     );
@@ -75,7 +75,7 @@ export class ClientWatcher {
     }
   }
 
-  /** Looks for a refused command among the committed ones. */
+  /** Fails the test if a command was committed although the node rejected it with a definite error. */
   review(): void {
     for (const { request, answer } of this.#calls.filter(isRefused)) {
       const index = request.body.type === 'read' ? 0 : indexOf(request.body, this.#log.committed);
@@ -98,7 +98,8 @@ export class ClientWatcher {
       );
     }
     call.answer = answer;
-    // A single node never reveals its log, so the test case itself checks the results.
+    // A single-node cluster sends no AppendEntries, so its log is unknown here. The test case checks the result
+    // instead.
     if (meaningOf(answer) !== 'result' || this.#judge.size === 1) return;
     const { committed } = this.#log;
     const came = `${src} got ${show(answer)}`;

@@ -12,7 +12,7 @@ import type { Case, Check } from './stage-of.ts';
 import { cas, write } from './store.ts';
 import { heartbeatMs } from './timing.ts';
 
-/** Prepends these setups to each check. */
+/** Returns copies of the checks that run the given setup steps before their own test cases. */
 export function atEdge(edges: readonly Case[], checks: readonly Check[]): Check[] {
   return checks.map((check) => ({ ...check, cases: [...edges, ...check.cases] }));
 }
@@ -36,7 +36,10 @@ function tell(scene: Scene, circumstance: string): void {
   scene.circumstances = [...scene.circumstances, circumstance];
 }
 
-/** All logs begin with eight committed entries, so the indexes of a case pass from 9 to 10. */
+/**
+ * Setup that starts every log with eight committed entries. The following tests then cross from index 9 to 10, which
+ * exposes indexes that are compared as strings.
+ */
 export async function longLog(scene: Scene): Promise<void> {
   scene.situation('n2 leads, and gives n1 its first entries.');
   await letApply(scene, await giveLog(scene, scene.peer(2), pastLog));
@@ -61,7 +64,7 @@ export async function restarted(scene: Scene): Promise<void> {
   tell(scene, 'Then it has been restarted.');
 }
 
-/** Runs `act` before a delivery whenever `state` has changed. */
+/** Registers `act` to run before each message delivery at which `state()` has a new value. */
 function whenever(scene: Scene, state: () => string, act: () => Promise<unknown>): void {
   const earlier = scene.beforeDelivery;
   let last = state();
@@ -73,7 +76,7 @@ function whenever(scene: Scene, state: () => string, act: () => Promise<unknown>
   };
 }
 
-/** For cases in which the node only follows: it is restarted after each change of its log. */
+/** Setup that restarts the node after each change to its log. Suitable only for tests in which it stays a follower. */
 export async function restarts(scene: Scene): Promise<void> {
   const { entries } = scene.log;
   whenever(
@@ -88,7 +91,7 @@ export async function compact(scene: Scene): Promise<void> {
   await scene.deliver({ src: 'disk', dest: scene.judge.id, body: { type: 'compact' } });
 }
 
-/** The node is told to compact its log now, and whenever it may have applied more. */
+/** Setup that asks the node to compact its log now, and again whenever it may have applied more entries. */
 export async function compactions(scene: Scene): Promise<void> {
   const { log, terms } = scene;
   await compact(scene);
@@ -100,7 +103,7 @@ export async function compactions(scene: Scene): Promise<void> {
   tell(scene, 'It is told to compact its log after each commit, and in each term.');
 }
 
-/** The last peer asks for a pre-vote every 50 ms, with a log that no node could refuse. */
+/** Setup in which the last peer sends a PreVote every 50 ms, claiming a log that is more up to date than any other. */
 export async function preVotes(scene: Scene): Promise<void> {
   const peer = scene.peer(scene.judge.size);
   whenever(
@@ -115,9 +118,10 @@ export async function preVotes(scene: Scene): Promise<void> {
 }
 
 /**
- * Attributes violations to the feature that a setup exercises, because the same cases passed without it.
+ * Returns a setup that reports rule violations under their likely root cause. For example, if a test passed without
+ * compaction and fails with it, the grader reports a snapshot rule.
  *
- * @param causes rules with their symptoms. The first rule that lists a symptom is blamed
+ * @param causes each lists the rule to report, followed by the rules that it replaces. The first match wins.
  */
 export function blaming(...causes: (readonly [cause: Rule, ...symptoms: Rule[]])[]): Case {
   return async ({ judge }) => {

@@ -21,13 +21,13 @@ export function candidacy(type: 'RequestVote' | 'PreVote', peer: Peer, term: num
   };
 }
 
-/** Sends a RequestVote from the peer. The watchers check whether a granted vote is legal. */
+/** Sends a RequestVote from the peer. `TermWatcher` checks whether a granted vote is legal. */
 export async function askForVote(scene: Scene, peer: Peer, term: number): Promise<Vote | null> {
   const answer = await scene.ask(peer, candidacy('RequestVote', peer, term));
   return answer !== null && is(answer, 'RequestVoteResult') ? answer : null;
 }
 
-/** Asks twice, because a node may ignore candidates for the length of a lease. */
+/** Requests the node's vote twice, one lease duration apart, because a node may ignore candidates during a lease. */
 export async function tempt(scene: Scene, peer: Peer, term: number): Promise<void> {
   await askForVote(scene, peer, term);
   await scene.pass(maxLeaseMs);
@@ -43,18 +43,18 @@ export function noAnswer(scene: Scene, peer: Peer, type: string): never {
 }
 
 /**
- * The peer campaigns in a new term, which the node must adopt. A node may ignore candidates for an
- * election timeout after it has heard from a leader, so the peer tries that long.
+ * Makes `peer` request a vote in a new term, and asserts that the node adopts that term. Retries for one election
+ * timeout, because a node may ignore candidates for that long after hearing from a leader.
  *
- * @param mustGrant the rule that a refusal breaks, if any
- * @returns the term
+ * @param mustGrant if set, the node must grant its vote, and this rule is reported otherwise
+ * @returns the term of the election
  */
 export async function rivalCampaigns(scene: Scene, peer: Peer, mustGrant?: Rule): Promise<number> {
   const { judge, story, terms } = scene;
   const start = story.length;
   for (const endMs = scene.nowMs + longestTimeoutMs; ; await scene.pass(dueMs)) {
     story.rewind(start);
-    // The node may be about to enter the next term by itself.
+    // Skip one term, because the node may be about to start its own election in the next term.
     const term = scene.term + 2;
     const answer = await askForVote(scene, peer, term);
     if (answer?.term === term) {
@@ -80,12 +80,12 @@ export async function expectVote(
   scene.judge.fail(rule, `a vote for ${peer.name} in term ${term}`, `${scene.judge.id} refused it`);
 }
 
-/** Whether the node has begun an election in a later term, as a slow one may at any time. */
+/** Whether the node has started an election in a term after `term`. A slow node may time out at any point in a test. */
 export function hasMovedOn(scene: Scene, term: number): boolean {
   return (scene.terms.campaigns.at(-1)?.term ?? 0) > term;
 }
 
-/** Waits until the node starts an election, and has asked every peer. */
+/** Waits until the node starts an election, and has sent RequestVote to every peer. */
 export async function nodeCampaigns(scene: Scene): Promise<Campaign> {
   const { judge, terms, peers } = scene;
   const count = terms.campaigns.length;
@@ -112,7 +112,7 @@ export async function nodeCampaigns(scene: Scene): Promise<Campaign> {
   return campaign;
 }
 
-/** The peer's answer to the node's last RequestVote, for the check to deliver. */
+/** Builds, but does not deliver, the peer's response to the node's last RequestVote. */
 export function voteOf(peer: Peer, voteGranted = true, laterTerm?: number): Message {
   const request = peer.last.get('RequestVote')?.message;
   if (request === undefined) throw new Error(`${peer.name} was not asked for a vote`);
@@ -120,14 +120,14 @@ export function voteOf(peer: Peer, voteGranted = true, laterTerm?: number): Mess
   return answerTo(request, { type: 'RequestVoteResult', term, voteGranted });
 }
 
-/** Lets `voters` vote for the node until it leads. The trace summarizes this in one line. */
+/** Makes `voters` grant their votes until the node becomes leader. The failure trace shows this as a single line. */
 export async function elect(
   scene: Scene,
   voters: readonly Peer[] = scene.peers,
 ): Promise<Campaign> {
   const { judge, story, terms } = scene;
   const start = story.length;
-  // A candidate that repeats its requests must not win the election of an earlier case.
+  // Grant votes only in new terms, so that a resent RequestVote cannot win an election left over from an earlier test.
   for (const voter of voters) voter.votesAfterTerm = terms.shown;
   // A slow node may time out before it has counted the votes, so it gets several elections.
   for (let tries = 1; ; tries++) {
@@ -161,7 +161,7 @@ export async function repeat(
   return holds();
 }
 
-/** The node must start an election, or a pre-vote, although it keeps getting a request. */
+/** Asserts that the node starts an election or pre-vote even though `ask` sends it a request every 50 ms. */
 export async function campaignsDespite(
   scene: Scene,
   ask: () => Promise<unknown>,
@@ -190,7 +190,7 @@ export async function campaignsBeyond(scene: Scene, term: number, rule: Rule): P
   );
 }
 
-/** The node leads for longer than any election timeout. The trace summarizes this in one line. */
+/** Elects the node, and lets it lead for longer than any election timeout. The failure trace omits the heartbeats. */
 export async function leadForLong(scene: Scene): Promise<void> {
   await elect(scene);
   const start = scene.story.length;
@@ -231,8 +231,8 @@ function noVictory({ judge }: Scene, campaign: Campaign): never {
 }
 
 /**
- * The node has voted for n2 in an earlier term. Now n3 and then n2 ask at the same time. The node may refuse both
- * because it still hears from a leader, so only a vote for n2 is wrong.
+ * Checks that the node has not carried its earlier vote for n2 into `term`. n3 requests a vote, immediately followed by
+ * n2. Only a vote for n2 fails the test, because a node that recently heard from a leader may reject both.
  */
 export async function expectNoOldVote(scene: Scene, term: number, rule: Rule): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];

@@ -9,10 +9,16 @@ import type { Scene } from './scene.ts';
 import { indexOf, meaningOf, show, write } from './store.ts';
 import { dueMs, longestTimeoutMs, patienceMs, retryMs } from './timing.ts';
 
-/** The limit on requests to one idle follower within `dueMs`. A leader that sends at every tick stays far below. */
+/**
+ * The maximum number of requests that a leader may send to an idle follower within `dueMs`. Even a heartbeat on every
+ * tick stays far below this limit.
+ */
 const maxIdleRequests = 100;
 
-/** Sends a client request, and waits for the condition. Retries if the request is refused, as a new leader may do. */
+/**
+ * Sends a client request, and waits until `holds` returns true. Retries on rejection, because a new leader may briefly
+ * reject requests.
+ */
 async function insist(
   scene: Scene,
   command: Body,
@@ -33,7 +39,7 @@ function patienceOf(scene: Scene): number {
   return patienceMs(2 * scene.log.entries.length + 4);
 }
 
-/** A client sends a command, and must get its result. The watchers check the result. */
+/** Sends a client command, and asserts that the node returns a result. `ClientWatcher` verifies the result's value. */
 export async function expectResult(
   scene: Scene,
   command: Body,
@@ -75,7 +81,7 @@ function resultOfCall(scene: Scene, { request, answer }: Call, rule: Rule): Body
   );
 }
 
-/** A client sends a command, which the node must append and send to some follower. */
+/** Sends a client command, and asserts that the node appends it and sends it to at least one follower. */
 export async function propose(scene: Scene, command: Body): Promise<Call> {
   const isSent = (): boolean => indexOf(command, scene.log.entries) > 0;
   const call = await insist(scene, command, 'c1', isSent);
@@ -87,7 +93,7 @@ export async function propose(scene: Scene, command: Body): Promise<Call> {
   );
 }
 
-/** Each of these followers must get the command, and so all entries before it. */
+/** Asserts that the node replicates its log, up to and including `command`, to each of `peers`. */
 export async function expectCopies(
   scene: Scene,
   command: Body,
@@ -106,7 +112,7 @@ export async function expectCopies(
   );
 }
 
-/** The follower has the node's whole log. It must get heartbeats, and nothing else. */
+/** Asserts that the leader sends only heartbeats to `peer`, a follower that is fully caught up. */
 export async function expectRest(scene: Scene, peer: Peer): Promise<void> {
   const { name } = peer;
   const { judge } = scene;
@@ -143,7 +149,7 @@ export async function settle(scene: Scene): Promise<void> {
   scene.story.rewind(start);
 }
 
-/** Delays the next responses of these peers, and lets the node's later messages to them get lost. */
+/** Holds back the next responses from `peers`, and then drops all further messages from the node to them. */
 export async function holdResults(scene: Scene, peers: readonly Peer[]): Promise<void> {
   for (const peer of peers) peer.isSlow = true;
   await scene.until(() => peers.every(({ held }) => held.length > 0), dueMs);
@@ -155,13 +161,16 @@ export async function holdResults(scene: Scene, peers: readonly Peer[]): Promise
   );
 }
 
-/** Delivers the results that were delayed. */
+/** Delivers the responses from `peers` that were held back. */
 export async function releaseResults(scene: Scene, peers: readonly Peer[]): Promise<void> {
   scene.say(`The delayed responses from ${namesOf(peers)} arrive.`);
   await scene.deliver(...peers.flatMap(({ held }) => held.splice(0)));
 }
 
-/** The peer gets one write in several requests, and misses the next write. Its responses are held. */
+/**
+ * Lets `peer` receive one write in repeated AppendEntries requests while its responses are held back. Then disconnects
+ * it, so that it misses the write `next`.
+ */
 export async function missNextWrite(scene: Scene, peer: Peer, next: Body): Promise<void> {
   const first = write(4, 1);
   peer.isSlow = true;

@@ -23,9 +23,9 @@ export async function expectForward(scene: Scene, leader: Peer, call: Call): Pro
 }
 
 /**
- * The leader commits a call, if the node has forwarded it.
+ * Makes the simulated leader commit a client request, if the node has forwarded it.
  *
- * @returns its answers to the node, for the check to deliver
+ * @returns the leader's responses to the node, which the caller may deliver
  */
 export function serve(scene: Scene, leader: Peer, call: Call): Message[] {
   const command = call.request.body;
@@ -41,14 +41,14 @@ export function serve(scene: Scene, leader: Peer, call: Call): Message[] {
     leader.add(copy.body);
     commit(scene, leader);
     scene.say(`${leader.name} commits ${show(command)}, with the result ${show(result)}.`);
-    // A copy that names the client as its sender is answered directly.
+    // If the forwarded request kept the client as its `src`, the leader replies directly to the client.
     if (copy.src === scene.judge.id) answers.push(answerTo(copy, result));
     else call.answer = result;
   }
   return answers;
 }
 
-/** The client must get the answer that the leader has given. */
+/** Asserts that the node relays the leader's response to the client. */
 export async function expectRelay(scene: Scene, leader: Peer, call: Call): Promise<void> {
   await keepLeading(scene, leader, dueMs, () => call.answer !== null);
   if (call.answer !== null && show(call.answer) === show(call.result)) return;
@@ -60,9 +60,9 @@ export async function expectRelay(scene: Scene, leader: Peer, call: Call): Promi
   );
 }
 
-/** A client sends a command to the node, which must get the result from the leader. */
+/** Sends a client command, and asserts that the node forwards it to `leader` and relays the result. */
 export async function expectRelayed(scene: Scene, leader: Peer, command: Body): Promise<void> {
-  // A heartbeat keeps the node from timing out, and tells it nothing of the latest entries.
+  // Send a heartbeat that resets the node's election timer without revealing the leader's latest entries.
   await probe(scene, leader, scene.log.agreesUpTo(leader.log));
   const call = await scene.call(command);
   await expectForward(scene, leader, call);
@@ -70,7 +70,10 @@ export async function expectRelayed(scene: Scene, leader: Peer, command: Body): 
   await expectRelay(scene, leader, call);
 }
 
-/** Two clients ask while the node knows no leader of its term. Then n2 leads. */
+/**
+ * Sends two writes while the node knows no leader, and then makes n2 the leader. The node must either reject each write
+ * with error 11, or queue it and forward it to n2.
+ */
 export async function expectNoLeader(scene: Scene, key: number): Promise<void> {
   const { judge, terms } = scene;
   judge.suspect(rules.answerWithoutLeader, rules.answerAfterCommit);

@@ -1,4 +1,4 @@
-/** State shared by a scene's watchers: the cluster size, the virtual time, and the choice of which rule to report. */
+/** Reports rule violations during a test, and holds the cluster size and virtual time that the safety checks share. */
 
 import { Mistake, type Rule } from '../../../../check/wire/mistake.ts';
 import type { StageRule } from '../rules/rule.ts';
@@ -7,11 +7,14 @@ export class Judge {
   nowMs = 0;
   /** The peer involved in the violation, if there is only one. The trace omits messages of the others. */
   about: string | null = null;
-  /** The learner's node. */
+  /** The ID of the node under test. */
   readonly id: string;
   readonly size: number;
   readonly majority: number;
-  /** Maps a violated rule to its likely cause for the whole check. `suspect` does the same for one case. */
+  /**
+   * Maps a violated rule to the rule that is reported as its likely cause. Unlike `suspect`, this mapping lasts across
+   * test cases.
+   */
   causeOf: (symptom: Rule) => Rule = (symptom) => symptom;
   readonly #stage: number;
   readonly #suspects = new Map<Rule, Rule>();
@@ -34,7 +37,10 @@ export class Judge {
     if (rule.stage <= this.#stage) this.fail(rule, expected, came, about);
   }
 
-  /** Reports violations of `symptoms` as `cause`, because the node has already obeyed those rules in simpler cases. */
+  /**
+   * During the current test case, reports a violation of any rule in `symptoms` as a violation of `cause`. Use this
+   * when the node has already obeyed those rules in simpler tests.
+   */
   suspect(cause: Rule, ...symptoms: readonly Rule[]): void {
     for (const symptom of symptoms) this.#suspects.set(symptom, cause);
   }

@@ -1,4 +1,4 @@
-/** Delivers responses to the node's requests in a later term, in every variant that the wire format allows. */
+/** Tests responses that reach the node only after its term has changed, in every form that the wire format allows. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import { indexFromOne, keepRunning } from '../../../../check/wire/wire-rules.ts';
@@ -19,7 +19,10 @@ type RequestType = 'RequestVote' | 'AppendEntries' | 'InstallSnapshot' | 'PreVot
 type Role = 'follows' | 'campaigns' | 'leads' | 'has been restarted and leads';
 
 interface Form {
-  /** A request is `stale` if it reaches the peer only in the node's current term. */
+  /**
+   * How the peer responds. `stale` means that the request itself was delayed, so the peer rejects it with the node's
+   * current term.
+   */
   readonly verdict: 'accepted' | 'refused' | 'stale';
   readonly hasOptionalFields: boolean;
 }
@@ -42,7 +45,7 @@ function resultOf(request: Body, { verdict, hasOptionalFields }: Form, presentTe
   return { ...result, success: agrees, ...(hasOptionalFields ? optional : {}) };
 }
 
-/** The peers leave requests of this type unanswered until the node has sent them. Returns each peer's request. */
+/** Waits for the node to send `type` requests, which the peers leave unanswered. Returns the request to each peer. */
 async function unansweredRequests(
   scene: Scene,
   type: RequestType,
@@ -53,7 +56,7 @@ async function unansweredRequests(
     peer.votesAfterTerm = 0;
     peer.answer = (request) => (request.type === type ? null : peer.usualAnswer(request));
   }
-  // n2 has the node's log, so it needs no snapshot.
+  // Do not wait for a request to n2: it already has the node's log, so it would never be sent an InstallSnapshot.
   await scene.until(() => peers.slice(1).every(({ last }) => last.has(type)), patienceMs(30));
   for (const peer of peers) {
     peer.votesAfterTerm = Number.POSITIVE_INFINITY;
@@ -91,11 +94,11 @@ async function getsLateResults(scene: Scene, type: RequestType, role: Role): Pro
   scene.say(
     `The responses arrive. n6 and n7 have received the request only in term ${term}, and refuse it.`,
   );
-  // One at a time, so that the trace ends with the response at which the node crashes.
+  // Deliver the responses one at a time, so that if one crashes the node, the failure trace ends with that response.
   for (const result of results) await scene.deliver(result);
 
   if (campaign !== null) {
-    // The majority needs n6 and n7.
+    // Grant just enough votes, including those of n6 and n7, whose stale rejections the node must have ignored.
     await scene.deliver(...peers.slice(-3).map((peer) => voteOf(peer)));
     await expectVictory(scene, campaign);
   }
@@ -105,7 +108,7 @@ async function getsLateResults(scene: Scene, type: RequestType, role: Role): Pro
   await expectCopies(scene, write(1, 1), rules.ignoreOldResults);
 }
 
-/** One check for each role. */
+/** Returns one check per role, in which the node receives responses to its `type` requests from an earlier term. */
 export function lateResultChecks(
   type: RequestType,
   roles: readonly Role[] = ['follows', 'campaigns', 'leads'],

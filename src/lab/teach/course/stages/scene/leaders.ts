@@ -8,7 +8,7 @@ import type { Peer } from './peer.ts';
 import type { Scene } from './scene.ts';
 import { dueMs, heartbeatMs } from './timing.ts';
 
-/** The peer becomes the leader of a new term, with this log. The node does not know it yet. */
+/** Makes `peer` the leader of a new term with the given log, without sending anything to the node under test. */
 export function crown(scene: Scene, peer: Peer, log: readonly Entry[]): Peer {
   const latest = Math.max(scene.term, ...scene.peers.map(({ term }) => term));
   peer.term = Math.max(latest + 1, log.at(-1)?.term ?? 0);
@@ -20,7 +20,7 @@ export function crown(scene: Scene, peer: Peer, log: readonly Entry[]): Peer {
   return peer;
 }
 
-/** The leader commits its log with the help of other peers, and answers its clients. */
+/** Marks the simulated leader's log as committed and acknowledged to clients up to `index`. Sends no messages. */
 export function commit(scene: Scene, leader: Peer, index: number = leader.log.length): void {
   leader.commitIndex = index;
   if (index > scene.log.committed.length) scene.log.committed = leader.log.slice(0, index);
@@ -28,7 +28,7 @@ export function commit(scene: Scene, leader: Peer, index: number = leader.log.le
   scene.clients.review();
 }
 
-/** The leader's request for the entries after index `after`, up to index `upTo`. */
+/** Builds the simulated leader's AppendEntries request for the index range (`after`, `upTo`]. */
 export function appendEntries(leader: Peer, after: number, upTo: number): BodyOf<'AppendEntries'> {
   return {
     type: 'AppendEntries',
@@ -42,10 +42,10 @@ export function appendEntries(leader: Peer, after: number, upTo: number): BodyOf
 }
 
 /**
- * The leader sends the entries after index `after`. The node must accept them exactly if it has
- * the entry at that index.
+ * Sends the simulated leader's entries after index `after`. Asserts that the node accepts them if and only if its log
+ * matches the leader's at that index.
  *
- * @returns whether it has accepted them
+ * @returns whether the node accepted the entries
  */
 export async function append(
   scene: Scene,
@@ -67,7 +67,7 @@ export async function append(
     judge.fail(rules.consistencyCheck, expected, 'it reported success');
   }
   if (!result.success && matches && !isStale && !hasMovedOn(scene, leader.term)) {
-    // A request that begins inside a snapshot may be refused.
+    // A node may reject a request whose prevLogIndex it has compacted, so retry from its snapshot index.
     if (after < log.compacted) {
       return append(scene, leader, log.compacted, Math.max(upTo, log.compacted));
     }
@@ -100,7 +100,7 @@ export async function append(
   return rest === null ? result.success : append(scene, leader, rest, upTo);
 }
 
-/** A heartbeat, which asks whether the node has the leader's entry at this index. */
+/** Sends a heartbeat with `index` as prevLogIndex, to test whether the node has the leader's entry at that index. */
 export function probe(
   scene: Scene,
   leader: Peer,
@@ -121,7 +121,7 @@ export async function giveLog(scene: Scene, peer: Peer, log: readonly Entry[]): 
   return peer;
 }
 
-/** The leader sends what the node lacks every 50 ms, until the condition holds or the time is over. */
+/** Sends AppendEntries with the node's missing entries every 50 ms, until `holds` returns true or `limitMs` elapses. */
 export async function keepLeading(
   scene: Scene,
   leader: Peer,
@@ -136,7 +136,7 @@ export async function keepLeading(
   return holds();
 }
 
-/** The leader sends heartbeats for a minute. The trace summarizes this in one line. */
+/** Sends heartbeats from the simulated leader for a minute. The failure trace shows this as a single line. */
 export async function keepLeadingForLong(scene: Scene, leader: Peer): Promise<void> {
   const start = scene.story.length;
   await scene.passLongWait(async () => {
@@ -147,7 +147,10 @@ export async function keepLeadingForLong(scene: Scene, leader: Peer): Promise<vo
   scene.say(`${leader.name} has sent heartbeats for a minute.`);
 }
 
-/** The leader commits its whole log, and gives the node time to apply it. The trace summarizes this in one line. */
+/**
+ * Commits the simulated leader's whole log, and gives the node time to apply it. The failure trace shows this as a
+ * single line.
+ */
 export async function letApply(scene: Scene, leader: Peer): Promise<void> {
   const start = scene.story.length;
   commit(scene, leader);

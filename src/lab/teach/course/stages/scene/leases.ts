@@ -1,4 +1,6 @@
-/** A lease is safe only while the voters refuse to replace the leader. These cases compare the two durations. */
+/**
+ * Tests that a leader's read lease does not outlast the period in which its followers refuse to vote for another node.
+ */
 
 import * as rules from '../rules/index.ts';
 import { candidacy, elect } from './elections.ts';
@@ -27,9 +29,10 @@ async function loyaltyMs(scene: Scene, isRestarted: boolean): Promise<number> {
 }
 
 /**
- * Replaces the leader n1 as early as its own voting behaviour would allow. It must then stop serving local reads.
+ * Measures how soon after a heartbeat n1 grants a vote as a follower. Then makes n1 the leader, lets its followers
+ * elect a replacement equally soon, and checks that n1 serves no stale read.
  *
- * @param isRestarted whether the voter is restarted after it has answered its leader
+ * @param isRestarted whether n1 is restarted between the heartbeat and the vote request
  */
 export async function leaseEndsInTime(scene: Scene, isRestarted = false): Promise<void> {
   scene.situation('n1 hears from a leader, and then n3 asks for its vote.');

@@ -15,11 +15,12 @@ import {
 import { indexOf, show } from './store.ts';
 import type { Asked, TermWatcher } from './term-watcher.ts';
 
-/** The maximum number of entries that a leader may append before it sends one. */
+/** The maximum number of entries that a leader may append to its log without sending any of them. */
 const maxUnseenEntries = 1000;
 
 /**
- * An entry in the node's log. The fields of an entry that it appended as leader are unknown until it sends the entry.
+ * An entry in the node's inferred log. If the node appended the entry as leader, its term and command are unknown to
+ * the grader until the node sends it.
  */
 interface Slot {
   readonly term: number | null;
@@ -28,15 +29,15 @@ interface Slot {
 
 export class LogWatcher {
   readonly entries: Slot[] = [];
-  /** What the cluster has committed, whether the node knows it or not. */
+  /** The cluster's committed entries, including those that the node does not yet know to be committed. */
   committed: readonly Entry[] = [];
-  /** The highest index that a leader has told the node to commit. */
+  /** The highest commit index that the node has learned from a leader. */
   told = 0;
   /** An upper bound on the last index of the node's snapshot. */
   compacted = 0;
   /** How many clients have sent each command, keyed by `show(command)`. */
   readonly commands: Map<string, number> = new Map();
-  /** What each peer has acknowledged in the term that the node leads. */
+  /** The highest index that each peer has acknowledged to the node as the leader of `term`. */
   #acknowledged = { term: 0, by: new Map<string, number>() };
   readonly #judge: Judge;
   readonly #terms: TermWatcher;
@@ -46,7 +47,7 @@ export class LogWatcher {
     this.#terms = terms;
   }
 
-  /** The entries that the node is known to have, up to the first that it has not shown. */
+  /** The longest prefix of the node's log whose terms and commands are known to the grader. */
   get known(): Entry[] {
     const known: Entry[] = [];
     for (const { term, command } of this.entries) {
@@ -56,7 +57,7 @@ export class LogWatcher {
     return known;
   }
 
-  /** How far the node's log agrees with another. */
+  /** Returns the last index up to which the node's log matches `log`. */
   agreesUpTo(log: readonly Entry[]): number {
     const at = log.findIndex(({ term }, at) => this.entries[at]?.term !== term);
     return at < 0 ? log.length : at;
@@ -69,8 +70,8 @@ export class LogWatcher {
   }
 
   /**
-   * A follower may answer a request that begins among its committed entries with its commit index,
-   * and store nothing, as etcd does. Returns that index if entries after it are left to send.
+   * Returns the index after which a partially accepted AppendEntries must be resent, or null. As in etcd, a follower
+   * may store nothing and reply with its commit index if prevLogIndex is below that index.
    */
   restAfter(
     { prevLogIndex, entries }: BodyOf<'AppendEntries'>,

@@ -68,12 +68,12 @@ export function isOfLeader(
   return is(body, 'AppendEntries') || is(body, 'InstallSnapshot');
 }
 
-/** Whether a message carries entries, or a snapshot of some. A heartbeat does not. */
+/** Whether the message is an InstallSnapshot or a non-empty AppendEntries. */
 export function hasEntries({ body }: Message): boolean {
   return is(body, 'InstallSnapshot') || (is(body, 'AppendEntries') && body.entries.length > 0);
 }
 
-/** A log with these terms. Entry 3 of term 2 writes 3 to the key 203. */
+/** Builds a log with the given entry terms. Each entry writes its position to the key `100 * term + position`. */
 export function logOf(terms: readonly number[]): Entry[] {
   return terms.map((term, at) => ({
     term,
@@ -81,14 +81,14 @@ export function logOf(terms: readonly number[]): Entry[] {
   }));
 }
 
-/** The terms of a log, as `[1 1 2]`. */
+/** Formats a log as the list of its entries' terms, such as `[1 1 2]`. */
 export function showLog(log: readonly { readonly term: number | null }[]): string {
   const terms = log.map(({ term }) => term ?? '?');
   if (terms.length <= 16) return `[${terms.join(' ')}]`;
   return `[${terms.slice(0, 3).join(' ')} … ${terms.slice(-3).join(' ')}] (${terms.length} entries)`;
 }
 
-/** Steps 3 and 4 of AppendEntries in Figure 2. */
+/** Deletes conflicting entries and appends new ones (Raft paper, Figure 2, AppendEntries steps 3 and 4). */
 export function storeEntries(
   log: { readonly term: number | null }[],
   { prevLogIndex, entries }: BodyOf<'AppendEntries'>,
@@ -100,7 +100,7 @@ export function storeEntries(
   }
 }
 
-/** Step 2 of AppendEntries in Figure 2. */
+/** Whether the log has an entry with this index and term (Raft paper, Figure 2, AppendEntries step 2). */
 export function hasEntry(
   log: readonly { readonly term: number | null }[],
   index: number,

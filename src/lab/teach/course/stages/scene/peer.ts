@@ -19,22 +19,22 @@ export class Peer {
   log: Entry[] = [];
   /** The peer's commit index when it acts as leader. */
   commitIndex = 0;
-  /** Which of the node's messages arrive. */
+  /** Controls which messages from the node under test reach this peer. */
   link: 'up' | 'down' | 'only heartbeats' | 'only votes' = 'up';
-  /** The peer automatically grants votes in terms above this one. In other terms, only the test case responds. */
+  /** The peer automatically grants votes in terms above this value. It leaves other RequestVotes unanswered. */
   votesAfterTerm: number = Number.POSITIVE_INFINITY;
-  /** Whether its responses go to `held`, until the check delivers them. */
+  /** If true, the peer's responses are queued in `held` until the test delivers them. */
   isSlow = false;
-  /** How often each of its responses arrives. */
+  /** How many copies of each response the network delivers from this peer. */
   copies = 1;
   readonly held: Message[] = [];
-  /** The node's last message of each type, even if it was lost. */
+  /** The last message of each type that the node sent to this peer, including messages that were dropped. */
   readonly last: Map<string, { readonly message: Message; readonly atMs: number }> = new Map();
-  /** Answers a request, or returns null. A check may put its own function here. */
+  /** Returns the peer's response to a request, or null for no response. Tests may replace this function. */
   answer: (request: Body) => Body | null = (request) => this.usualAnswer(request);
   readonly #committed: () => readonly Entry[];
 
-  /** @param committed the committed log, from which the peer takes the entries that a snapshot covers */
+  /** @param committed returns the cluster's committed log, which the peer copies when it installs a snapshot */
   constructor(name: string, committed: () => readonly Entry[]) {
     this.name = name;
     this.#committed = committed;
@@ -45,7 +45,7 @@ export class Peer {
     return this.link === 'up' || (this.link === 'only heartbeats' && !hasEntries(message));
   }
 
-  /** Appends an entry of its term, as a leader. */
+  /** Appends an entry to the peer's log in its current term, as a leader would. */
   add(command: Command): void {
     this.log.push({ term: this.term, command });
   }

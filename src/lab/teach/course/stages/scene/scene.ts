@@ -17,7 +17,7 @@ import { dueMs, heartbeatMs, longWaitMs, tickMs } from './timing.ts';
 /** Messages to one peer beyond this limit per tick are dropped, to bound the grader's work. */
 const maxMessagesPerTick = 24;
 
-/** The chunks of a snapshot may all come at once. */
+/** A higher per-tick limit for InstallSnapshot messages, because a leader may send all chunks at once. */
 const maxChunksPerTick = 1000;
 
 /** Failure traces include `save` messages from this stage on. */
@@ -40,19 +40,19 @@ export class Scene {
   readonly story: Story = new Story();
   readonly peers: readonly Peer[];
   readonly program: Program;
-  /** False from a crash to the restart. */
+  /** Whether the node under test is running. */
   isUp = false;
-  /** The node's disk. */
+  /** The state that the node has persisted with `save` messages. */
   saved: object = {};
   /** Whether the last crash discarded a `save` that would have changed the disk. */
   savedTooLate = false;
-  /** Called for each message that the node sends, after the watchers have checked it. */
+  /** Called for each message that the node sends, after the safety checks have passed. */
   onSent: (message: Message) => void = () => {};
-  /** Runs before each delivery except `init`. Setups use it to disturb the node. */
+  /** A hook that runs before each delivery except `init`, to inject restarts, compactions or PreVotes. */
   beforeDelivery: () => Promise<void> = async () => {};
   /** The committed entries with which every log of this scene begins. */
   past: readonly Entry[] = [];
-  /** Sentences that setups add to the description of each case. */
+  /** Sentences that describe the test setup, which are included in every failure report. */
   circumstances: readonly string[] = [];
   readonly #setting: Setting;
   #situation = 'The node has just started.';
@@ -83,7 +83,7 @@ export class Scene {
     return this.judge.nowMs;
   }
 
-  /** The latest term that the node has sent or been sent. */
+  /** The highest term in any message to or from the node. */
   get term(): number {
     return Math.max(this.terms.shown, this.terms.offered);
   }
@@ -95,7 +95,7 @@ export class Scene {
     return peer;
   }
 
-  /** Converts a position after the initial log into a log index. */
+  /** Returns the log index of the `number`-th entry after the initial log. */
   at(number: number): number {
     return this.past.length + number;
   }
@@ -130,12 +130,12 @@ export class Scene {
     this.judge.forgetSuspects();
   }
 
-  /** Adds a remark to the trace. */
+  /** Adds an explanatory note to the failure trace. */
   say(text: string): void {
     this.story.add({ kind: 'remark', atMs: this.nowMs, text });
   }
 
-  /** Lets time pass until the condition holds, and returns whether it does. */
+  /** Advances virtual time until `holds` returns true, for at most `limitMs`. Returns false on timeout. */
   async until(holds: () => boolean, limitMs: number): Promise<boolean> {
     for (const endMs = this.nowMs + limitMs; !holds(); ) {
       if (this.nowMs >= endMs) return false;
@@ -149,7 +149,7 @@ export class Scene {
   }
 
   /**
-   * Advances time beyond any timeout of a program, in steps of a heartbeat.
+   * Advances virtual time past any request timeout that a program may use, one heartbeat interval at a time.
    *
    * @param goesOn runs before each step, and ends the wait by returning false
    */
@@ -192,7 +192,7 @@ export class Scene {
     return call;
   }
 
-  /** Hands messages to the node now. */
+  /** Delivers messages to the node immediately, and checks its output. */
   async deliver(...messages: readonly Message[]): Promise<void> {
     if (this.isUp) await this.beforeDelivery();
     await this.#hand(messages);
@@ -207,17 +207,17 @@ export class Scene {
     }
   }
 
-  /** Delivers the answers that are in flight, so that none arrives after the next step. */
+  /** Delivers all in-flight messages to the node, so that they cannot interfere with the next test step. */
   async drain(): Promise<void> {
     await this.deliver(...this.#underWay.splice(0));
   }
 
-  /** Kills the node right after its first matching message. Later output is discarded. */
+  /** Arranges for the node to crash right after it sends a message that matches `fits`. Later output is discarded. */
   crashAfter(fits: (message: Message) => boolean): void {
     this.#crashesAfter = fits;
   }
 
-  /** Kills the node if it still runs, and starts it with what it has saved. */
+  /** Kills the node if it is running, and restarts it with its persisted state. */
   async restart(): Promise<void> {
     if (this.isUp) this.#crash();
     await this.#process?.stop();
@@ -239,7 +239,7 @@ export class Scene {
       type: 'init',
       msg_id: ++this.#lastId,
       node_id: id,
-      // A program may identify nodes by position, and mistake position 0 for "none".
+      // Vary which node comes first, to catch programs that identify nodes by index and treat index 0 as "none".
       node_ids: stage % 2 === 0 ? [...peers, id] : [id, ...peers],
       virtual_time: true,
       seed: Math.imul(number, 0x9e3779b1) >>> 1,

@@ -1,4 +1,4 @@
-/** Builds a stage from checks, each of which runs in a new process. */
+/** Builds a course stage from checks. Each check is a list of test cases that share one fresh node process. */
 
 import type { Program } from '../../program.ts';
 import type { Failure, Stage } from '../../stage.ts';
@@ -7,11 +7,11 @@ import { Scene, type Setting } from './scene.ts';
 export type Case = (scene: Scene) => Promise<void>;
 
 export interface Check extends Omit<Setting, 'stage'> {
-  /** The cases, which follow each other in one process. Each begins with `scene.situation`. */
+  /** Test cases that run in order against the same node process. Each starts by calling `scene.situation`. */
   readonly cases: readonly Case[];
 }
 
-/** Returns the first failure, or null. The rules of stages after `stage` are not enforced. */
+/** Runs the checks, and returns the first failure or null. Rules introduced after `stage` are not enforced. */
 export async function playChecks(
   program: Program,
   stage: number,

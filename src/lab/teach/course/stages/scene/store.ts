@@ -44,7 +44,7 @@ export function meaningOf(answer: Body): 'result' | 'refusal' | 'unknown' {
   return code === 0 || code === 13 || code >= 1000 ? 'unknown' : 'refusal';
 }
 
-/** The answer to a command that comes after these entries. */
+/** Computes the expected response to `command` after the entries in `before` have been applied. */
 export function resultOf(command: Body, before: readonly Pick<Entry, 'command'>[]): Body {
   let value: unknown;
   for (const { command: earlier } of before) {
@@ -59,13 +59,13 @@ export function resultOf(command: Body, before: readonly Pick<Entry, 'command'>[
   return { type: 'error', code: 22, text: 'the key has another value' };
 }
 
-/** The index of a command in a log, or 0. No check has the same write or cas twice. */
+/** Returns the log index of a command, or 0 if it is absent. Assumes that a test uses each write or cas only once. */
 export function indexOf(command: Body, log: readonly { readonly command?: Command }[]): number {
   const text = show(command);
   return 1 + log.findIndex((entry) => entry.command !== undefined && show(entry.command) === text);
 }
 
-/** The keys of the commands in a log, each once. */
+/** Returns the distinct keys that the commands in a log access. */
 export function keysOf(log: readonly Entry[]): unknown[] {
   const keys = log.flatMap(({ command }) => (command === null ? [] : [command['key']]));
   return [...new Map(keys.map((key) => [json(key), key])).values()];

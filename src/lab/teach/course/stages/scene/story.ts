@@ -7,18 +7,18 @@ import { isCommand, show } from './store.ts';
 const firstMessages = 4;
 const lastMessages = 10;
 const maxLines = 4000;
-/** A trace keeps at most this many of the identical requests that a violation mentions, such as several `read(1)`. */
+/** When an error message names a command such as `read(1)`, the trace retains up to this many matching requests. */
 const maxAlike = 3;
 
 interface Line {
   readonly happening: Happening;
-  /** A request that repeats the last one on its link, or the answer to such a request. */
+  /** Whether this event merely repeats the previous request or response between the same two nodes. */
   readonly isRoutine: boolean;
 }
 
 export class Story {
   readonly #lines: Line[] = [];
-  /** Each request from a client and each forwarded copy, including those that the trace has dropped. */
+  /** All client requests and their forwarded copies, including those already removed from the trace. */
   readonly #requests: { readonly happening: Happening; readonly text: string }[] = [];
   readonly #lastOnLink = new Map<string, { readonly text: string; readonly isRepeated: boolean }>();
 
@@ -27,7 +27,7 @@ export class Story {
     return this.#lines.length;
   }
 
-  /** Forgets what has happened since the trace had this length. */
+  /** Truncates the trace to its first `length` events. */
   rewind(length: number): void {
     this.#lines.splice(length);
     this.#lastOnLink.clear();
@@ -39,7 +39,7 @@ export class Story {
     if (happening.kind === 'message' && isCommand(happening.message.body)) {
       this.#requests.push({ happening, text: show(happening.message.body) });
     }
-    // After a remark, crash or restart, show the next message on each link even if it is a repeat.
+    // After a note, crash or restart, show the next message on each link even if it is a repeat.
     if (happening.kind !== 'message') this.#lastOnLink.clear();
     if (this.#lines.length > maxLines) this.#lines.splice(maxLines / 4, maxLines / 2);
   }
@@ -59,8 +59,8 @@ export class Story {
   /**
    * Returns the trace without repeated messages. Each message is drawn as taking one millisecond.
    *
-   * @param others peers whose messages do not matter
-   * @param verdict the trace shows each request that this text names
+   * @param others peers whose messages are omitted
+   * @param verdict the error message; client requests that it mentions are always included
    */
   tell(others: readonly string[], verdict: string): Happening[] {
     const matters = ({ src, dest }: Message): boolean =>
@@ -101,7 +101,7 @@ export class Story {
     });
   }
 
-  /** The requests that a verdict names, latest first. Only those of the current case, if it has any. */
+  /** Returns the client requests that an error message mentions, latest first, preferring the current test case's. */
   #requestsNamedIn(verdict: string): Happening[] {
     const present = new Set(this.#lines.map(({ happening }) => happening));
     const named = this.#requests.filter(({ text }) => verdict.includes(text)).reverse();

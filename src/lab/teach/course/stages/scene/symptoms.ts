@@ -1,4 +1,4 @@
-/** Rules that a node seems to break when it has lost a part of its state. */
+/** Groups the rules that a node appears to violate after losing its term, vote, log or key-value map. */
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -27,7 +27,7 @@ export const ofMap: readonly Rule[] = [
   rules.readCommittedOnly,
 ];
 
-/** All rules that the stages before this one teach. */
+/** Returns all rules that are introduced before `stage`. */
 export function before(stage: number): Rule[] {
   return Object.values(rules).filter((rule) => rule.stage < stage);
 }

@@ -1,4 +1,4 @@
-/** Watches the node's terms, votes and elections in every check. */
+/** Tracks the node's terms, votes and elections from its messages, and reports violations of the election rules. */
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -21,24 +21,24 @@ export interface Campaign {
   readonly atMs: number;
   /** The peers whose votes have reached the node, and the node itself. */
   readonly voters: Set<string>;
-  /** When the votes became a majority. */
+  /** When the node had received votes from a majority, or null if it has not. */
   wonMs: number | null;
   /** When the node first acted as the leader. */
   ledMs: number | null;
-  /** When the node was told of a later term, or of another winner, or has crashed. */
+  /** When the node's candidacy or leadership ended, because of a higher term, another leader or a crash. */
   endedMs: number | null;
 }
 
 export class TermWatcher {
-  /** The latest term that the node has sent. */
+  /** The highest term in any message from the node. */
   shown = 0;
-  /** The latest term that it has been sent. */
+  /** The highest term in any message delivered to the node. */
   offered = 0;
   readonly campaigns: Campaign[] = [];
   /** When the node last heard from a leader or started, unless it has voted since. */
   #heardLeaderMs: number | null = 0;
   readonly #votes = new Map<number, string>();
-  /** The last message that had to reset the election timer. */
+  /** The last event that required the node to reset its election timer, and the rule to report if it did not. */
   #restart: { atMs: number; term: number; rule: StageRule; cause: string } | null = null;
   /** The term of the node's last PreVote. */
   #proposed = 0;
@@ -48,14 +48,14 @@ export class TermWatcher {
     this.#judge = judge;
   }
 
-  /** The term of the node's last election, if it has won that and knows of nothing later. */
+  /** The term in which the node is currently the leader, or null if it is not the leader. */
   get leading(): number | null {
     const last = this.campaigns.at(-1);
     const leads = last?.term === this.shown && last.ledMs !== null && last.endedMs === null;
     return leads ? this.shown : null;
   }
 
-  /** Whether leader stickiness may still make the node refuse all candidates. */
+  /** Whether the node may still reject all candidates because it recently started or heard from a leader. */
   get isLoyal(): boolean {
     const heardMs = this.#heardLeaderMs;
     return heardMs !== null && this.#judge.nowMs < heardMs + longestTimeoutMs;
@@ -81,7 +81,8 @@ export class TermWatcher {
     this.offered = Math.max(this.offered, term);
     if (isOfLeader(body) && term >= this.shown) this.#heardLeaderMs = nowMs;
     const last = this.campaigns.at(-1);
-    // A node may ignore a candidate while it believes in a leader (dissertation, §4.2.3).
+    // RequestVote does not end the node's candidacy or leadership, because a node may ignore it while it believes that
+    // a leader exists (Raft dissertation, §4.2.3).
     if (last === undefined || last.endedMs !== null || body.type === 'RequestVote') return;
     if (term > last.term || (term === last.term && isOfLeader(body))) {
       last.endedMs = nowMs;
@@ -130,7 +131,8 @@ export class TermWatcher {
       );
     }
     if (isVote) this.#voted(term, peer);
-    // The node may continue a pre-vote for the next term after voting, because its timer had already expired.
+    // Do not require this vote to reset the election timer if the node has already timed out and started a pre-vote for
+    // a later term.
     if (isVote && this.#proposed > term) this.#restart = null;
     else if (isVote || (isFromLeader && term === askedTerm)) {
       const rule = isVote ? rules.voteRestartsTimer : rules.heartbeatRestartsTimer;

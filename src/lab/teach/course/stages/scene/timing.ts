@@ -1,28 +1,34 @@
-/** The timing that the grader accepts, in milliseconds, with a tick or two to spare. */
+/** The grader's timing limits, in milliseconds. They allow one or two ticks more than the course specifies. */
 
 export const tickMs = 10;
 
-/** A node may delay any required message, including a heartbeat, by up to 100 ms. */
+/** The deadline for any required message, including a heartbeat: the course's 100 ms plus two ticks of tolerance. */
 export const dueMs = 120;
 
-/** No election timeout is shorter than 150 ms. */
+/** The shortest accepted election timeout: the course's 150 ms minus two ticks of tolerance. */
 export const shortestTimeoutMs = 130;
 
-/** The longest allowed election timeout is 2,000 ms. PreVote and RequestVote may each be delayed further. */
+/**
+ * How long the grader waits for an election: the maximum timeout of 2,000 ms, plus the allowed delays for sending
+ * PreVote and RequestVote.
+ */
 export const longestTimeoutMs = 2250;
 
-/** A leader may wait this long for a result, before it sends to that follower again. */
+/** The longest time that a leader may wait for a follower's response before it retransmits. */
 export const retryMs = 1000;
 
-/** A lease must be shorter than the shortest election timeout. */
+/** The longest allowed read lease, which is bounded by the minimum election timeout. */
 export const maxLeaseMs = 150;
 
-/** A timeout long enough for a leader that retries late, and then needs one heartbeat per step. */
+/**
+ * Returns a timeout for `steps` replication round trips, allowing for a leader that retries late and sends only at
+ * heartbeats.
+ */
 export function patienceMs(steps: number): number {
   return longestTimeoutMs + 2 * dueMs * steps;
 }
 
-/** Longer than any timeout that programs give to requests, which is at most a minute. */
+/** A wait that outlasts any request timeout in a student's program, assuming that those are at most a minute. */
 export const longWaitMs = 65_000;
 
 /** The interval between messages from a simulated leader or candidate. */

@@ -16,20 +16,23 @@ import { ofLog, ofMap } from '../scene/symptoms.ts';
 import { patienceMs } from '../scene/timing.ts';
 import { chunksFrom, fetchSnapshot, install, type Snapshot } from './transfer.ts';
 
-/** The grader tries larger maps until the program sends one in chunks. The last has 66 KB. */
+/** The key counts to try, in order, until the program splits its snapshot into chunks. 128 keys take 66 KB. */
 const keyCounts = [8, 32, 128];
 
-/** Two snapshots of one leader. Their values are equally long, so that a mixture looks like a snapshot. */
+/**
+ * Two successive snapshots from one leader. Their values have equal lengths, so a follower that mixes their chunks gets
+ * a well-formed but wrong snapshot.
+ */
 interface Pair {
   readonly first: Snapshot;
   readonly second: Snapshot;
-  /** The keys whose values differ. They are spread over the map. */
+  /** The keys whose values differ between the two snapshots, spread evenly over the key range. */
   readonly keys: readonly number[];
   /** The chunks that a follower received while the leader switched from the first snapshot to the second. */
   readonly interrupted: readonly Body[];
 }
 
-/** The node leads, and takes two snapshots of a map. Returns null if it sends them whole. */
+/** Elects the node, and captures two successive snapshots from it. Returns null if it does not use chunks. */
 async function takePair(scene: Scene, keyCount: number): Promise<Pair | null> {
   scene.situation(
     `n1 is the leader, and sends a snapshot of ${keyCount} keys to n5 and n6. Before n6 has it, n1 compacts again.`,
@@ -99,7 +102,8 @@ async function assembles(
   const n2 = crown(scene, scene.peer(2), snapshot.log);
   commit(scene, n2);
   scene.judge.suspect(rules.keepChunksApart, keepRunning, ...ofLog, ...ofMap);
-  // A result cannot say that a chunk is missing, so a follower may stay silent to make its leader send again.
+  // Do not wait for responses. InstallSnapshotResult cannot report a missing chunk, so a follower may stay silent to
+  // trigger a retransmission.
   for (const chunk of chunksFrom(n2, { ...snapshot, chunks })) await scene.send(n2, chunk);
   await install(scene, n2, snapshot);
   scene.peer(3).log = [...snapshot.log];
@@ -107,7 +111,7 @@ async function assembles(
   for (const key of pair.keys) await expectResult(scene, read(key), rules.keepChunksApart);
 }
 
-/** Returns the first failure, or null. A program that sends its snapshots whole passes. */
+/** Tests chunked snapshot transfer, and returns the first failure or null. A program that uses no chunks passes. */
 export async function checkChunks(program: Program): Promise<Failure | null> {
   const pairs: Pair[] = [];
   for (const keyCount of keyCounts) {

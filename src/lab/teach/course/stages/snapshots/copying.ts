@@ -12,7 +12,9 @@ import { cas, read, write } from '../scene/store.ts';
 import { ofLog, ofMap } from '../scene/symptoms.ts';
 import { expectEnd, fetchSnapshot, install, type Snapshot } from './transfer.ts';
 
-/** Applied once, entries 2 and 3 leave 2 in the key 1. Applied twice, they leave 3. */
+/**
+ * A log that detects double application: key 1 ends up as 2 if the two cas entries are applied once, and as 3 if twice.
+ */
 const notTwice: readonly Entry[] = [write(1, 1), cas(1, 2, 3), cas(1, 1, 2)].map((command) => ({
   term: 1,
   command,
@@ -21,10 +23,10 @@ const notTwice: readonly Entry[] = [write(1, 1), cas(1, 2, 3), cas(1, 1, 2)].map
 const origins = ['taken', 'restarted with', 'installed'] as const;
 type Origin = (typeof origins)[number];
 
-/** Snapshots that a node has sent after it has applied later entries, by where it got them. */
+/** Snapshots that a node sent only after applying later entries, keyed by how the node obtained the snapshot. */
 type Aged = Map<Origin, Snapshot>;
 
-/** The node leads n2 and n3, and must have applied each entry once. n4 and n5 stay empty. */
+/** Elects the node, and checks with a read that it applied each entry exactly once. n4 and n5 stay disconnected. */
 async function expectAppliedOnce(scene: Scene): Promise<void> {
   const voters = scene.peers.slice(0, 2);
   for (const voter of voters) voter.log = scene.log.known;
@@ -71,7 +73,10 @@ async function installsAged(scene: Scene, aged: Aged, origin: Origin): Promise<v
   if (origin === 'taken') aged.set('installed', await fetchSnapshot(scene, scene.peer(4)));
 }
 
-/** The first check records the snapshots that the others install, so each program needs new checks. */
+/**
+ * Creates the checks that a snapshot is unaffected by later entries. Call this once per program, because the first
+ * check records snapshots that the others install.
+ */
 export function copyingChecks(): Check[] {
   const aged: Aged = new Map();
   return [

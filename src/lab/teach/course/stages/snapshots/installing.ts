@@ -1,4 +1,7 @@
-/** Cases in which the node installs another process's snapshot, of `edgeCaseLog` and two writes of a later term. */
+/**
+ * Test cases in which the node installs a snapshot captured from another process of the same program. The snapshot
+ * covers `edgeCaseLog` and two writes from a later term.
+ */
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
@@ -42,7 +45,7 @@ import {
 
 export type Installing = (scene: Scene, snapshot: Snapshot) => Promise<void>;
 
-/** A log of this length that shares only `edgeCaseLog` with the snapshot. */
+/** Returns a log of `length` entries that starts with `edgeCaseLog`, and then conflicts with the leader's snapshot. */
 function conflicting(length: number): Entry[] {
   return [...pastLog, ...logOf(Array(length - pastLog.length).fill(1))];
 }
@@ -172,7 +175,10 @@ async function appendsAcrossSnapshot(scene: Scene, snapshot: Snapshot): Promise<
   await expectMap(scene, rules.keepLaterEntries);
 }
 
-/** The node has a snapshot of its own, so a position in its log is not an index. */
+/**
+ * Creates a test that installs a snapshot on a node that has already compacted its log. This catches programs that
+ * confuse array positions with log indexes.
+ */
 function installsOver(
   text: string,
   rule: Rule,
@@ -323,7 +329,7 @@ async function keepsClientsInDoubt(scene: Scene): Promise<void> {
   for (const call of calls) serve(scene, n2, call);
 }
 
-/** Each case runs in a new process. */
+/** The test cases for snapshot installation. Each runs in a new process. */
 export const installings: readonly Installing[] = [
   replacesItsLog,
   savesSnapshot,

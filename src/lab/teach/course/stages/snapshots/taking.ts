@@ -23,7 +23,7 @@ import { ofLog, ofMap } from '../scene/symptoms.ts';
 import { dueMs, longestTimeoutMs, maxLeaseMs, patienceMs } from '../scene/timing.ts';
 import { expectEnd, expectMap, fetchSnapshot, receiveSnapshot, type Snapshot } from './transfer.ts';
 
-/** Records the node's snapshot in `snapshot`, for the cases that install one. */
+/** Tests that a leader sends its snapshot to an empty follower, and stores it in `snapshot` for later tests. */
 export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation(
     'n1 is the leader, and is told to compact its log. Then n3, whose log is empty, comes back.',
@@ -125,7 +125,7 @@ export async function waitsForCompact(scene: Scene): Promise<void> {
   for (const key of [101, 230]) await expectResult(scene, read(key), rules.saveSnapshot);
 }
 
-/** The peer installs a snapshot. Then it is cut off, and its last result is held. */
+/** Makes the peer disconnect when it receives a snapshot's last chunk, and holds back its response to that chunk. */
 function delayLastResult(peer: Peer): void {
   peer.answer = (request) => {
     if (is(request, 'InstallSnapshot') && request.done) {

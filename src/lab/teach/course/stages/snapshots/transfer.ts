@@ -1,5 +1,6 @@
 /**
- * Gets snapshots from the node, and sends them to it. Their format is the program's own, so the grader cannot make one.
+ * Captures snapshots from the node, and replays them as InstallSnapshot requests. The grader cannot create snapshots
+ * itself, because each program defines its own format.
  */
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
@@ -23,9 +24,9 @@ export interface Snapshot {
 }
 
 /**
- * The peer loses the first attempt with all its chunks, and installs a later one. Fills in the snapshot.
+ * Makes the peer drop the node's first snapshot transfer and accept a retransmission, which is stored in `snapshot`.
  *
- * @param lossMs the attempts that begin within this time of the first get lost, too
+ * @param lossMs also drop retransmissions that start within this time after the first transfer
  */
 export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lossMs = 0): void {
   const chunks = new Map<number, Body>();
@@ -53,7 +54,7 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lo
   };
 }
 
-/** The node leads, and brings an empty peer up to date. Returns the snapshot, which may be empty. */
+/** Reconnects a peer with an empty log, and returns the snapshot that the leader sends it (empty if none is sent). */
 export async function fetchSnapshot(scene: Scene, peer: Peer, lossMs = 0): Promise<Snapshot> {
   const snapshot: Snapshot = { chunks: [], log: [] };
   const command = write(peer.name, scene.term);
@@ -64,7 +65,7 @@ export async function fetchSnapshot(scene: Scene, peer: Peer, lossMs = 0): Promi
   return snapshot;
 }
 
-/** Lets another process of the program take a snapshot of this log. Returns the snapshot, or the failure. */
+/** Starts another process of the program, and makes it snapshot `log`. Returns the snapshot, or the failure. */
 export async function snapshotOf(
   program: Program,
   log: readonly Entry[],
@@ -82,7 +83,7 @@ export async function snapshotOf(
   return failure ?? snapshot;
 }
 
-/** The snapshot must end at the entry that the node had applied at its last `compact`. */
+/** Asserts that the snapshot covers `index`, which the node had applied before its last `compact` request. */
 export function expectEnd(scene: Scene, { log }: Snapshot, index: number, rule: Rule): void {
   if (log.length >= index) return;
   scene.judge.fail(
@@ -94,7 +95,7 @@ export function expectEnd(scene: Scene, { log }: Snapshot, index: number, rule: 
   );
 }
 
-/** The snapshot's requests, rewritten with the peer's ID and term. */
+/** Returns a captured snapshot's InstallSnapshot requests, rewritten with the simulated leader's ID and term. */
 export function chunksFrom(leader: Peer, { chunks }: Snapshot): Body[] {
   return chunks.map((chunk) => ({ ...chunk, term: leader.term, leaderId: leader.name }));
 }

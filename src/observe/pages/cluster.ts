@@ -1,6 +1,6 @@
 /**
- * The page of the whole cluster, which every node serves at `/`. Its script asks for `/cluster`
- * (cluster/answer.ts). The page has no data of its own, so it is the same text on all nodes.
+ * The cluster overview page, which every node serves at `/`. Its script polls `/cluster` (cluster/answer.ts). The HTML
+ * embeds no data, so it is identical on all nodes.
  */
 
 import { absenceKeys, momentSection, momentStyle, roleKeys } from './cluster/section.ts';

@@ -32,7 +32,7 @@ export function renderGuide(): string {
   return renderPage({ title: 'Guide · raftwright', body, style });
 }
 
-/** A chapter without its last sections, which need a clone. */
+/** Reads a guide chapter, omitting its final sections, which are useful only with a clone of the repository. */
 function lessonOf(name: string): string {
   const folder = new URL('../../../../docs/learn/guide/', import.meta.url);
   try {
@@ -67,7 +67,7 @@ function blockOf(paragraph: string): string {
   return `<ul>${items.map((item) => `<li>${inlineOf(item)}</li>`).join('')}</ul>`;
 }
 
-/** Links become text, because their targets are not served. */
+/** Renders inline Markdown. Links become plain text, because the files that they point to are not served. */
 function inlineOf(text: string): string {
   return escapeHtml(text)
     .replace(/\[([^\]]+)\]\([^)]+\)/g, '$1')

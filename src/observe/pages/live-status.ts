@@ -12,7 +12,7 @@ export interface LiveStatus {
   readonly version: string;
   /** The process id. */
   readonly process: number;
-  /** The time of this answer, and the start of the process. */
+  /** When this response was generated, and when the process started. */
   readonly nowMs: number;
   readonly startedMs: number;
   readonly uptimeSeconds: number;
@@ -22,14 +22,14 @@ export interface LiveStatus {
   readonly votedFor: string | null;
   /** The leader of this node's term, as far as it knows. */
   readonly leader: string | null;
-  /** The target of this leader's transfer, if there is one. */
+  /** The target of the leadership transfer in progress; null if there is none. */
   readonly transferTarget: string | null;
   /** Why this node has halted permanently, or null while it runs. */
   readonly haltReason: string | null;
   /** The output of `Replica.explain`, which describes what the node is waiting for. */
   readonly explanation: readonly string[];
 
-  /** All nodes that this node knows, itself included, in the order of their positions. */
+  /** All nodes that this node knows of, including itself, ordered by their position in the cluster's node list. */
   readonly members: readonly LiveMember[];
   readonly marks: LiveMarks;
   /** The replication progress of each peer. Empty unless this node is the leader. */
@@ -37,23 +37,23 @@ export interface LiveStatus {
   /** The numbers of this node's proposals and reads that have not completed. */
   readonly pendingProposals: number;
   readonly pendingReads: number;
-  /** The shortest election timeout that suits the network. */
+  /** The lower bound of the randomized election timeout, as adapted to the network's latency. */
   readonly electionTimeoutMs: number;
 
   /** The latest changes of role, term or leader, oldest first. The node's start counts as a change. */
   readonly roleChanges: readonly LiveRoleChange[];
-  /** The number of older changes that were dropped. */
+  /** The number of older role changes that were dropped from `roleChanges`. */
   readonly roleChangesForgotten: number;
 
-  /** Health checks as in `/health`; the server adds them. */
+  /** The health check results, as in `/health`. The HTTP server fills in this field. */
   readonly checks: readonly LiveCheck[];
 }
 
 export interface LiveMember {
   readonly node: string;
   /**
-   * The node's part in the newest membership. `outgoing` votes only until the membership change ends.
-   * `none` was started with the others, but is not a member.
+   * The node's status in the latest membership configuration. An `outgoing` node votes only until the joint
+   * configuration ends. `none` means that the node was started with the cluster, but is not a member.
    */
   readonly part: 'voter' | 'learner' | 'outgoing' | 'none';
   /** The port of the node's pages; null when that is unknown. */
@@ -68,7 +68,7 @@ export interface LiveMarks {
   readonly durableIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** The end of the newest durable snapshot; 0 without one. */
+  /** The last log index that the newest durable snapshot covers; 0 if there is no snapshot. */
   readonly snapshotIndex: number;
   /** On a follower, the commit index that its leader has announced; else 0. */
   readonly leaderCommit: number;
@@ -89,7 +89,7 @@ export interface LiveRoleChange {
   readonly role: RoleKind;
   readonly term: number;
   readonly leader: string | null;
-  /** `started` marks the node's initial state. */
+  /** Why the role, term or leader changed. `started` marks the node's initial state. */
   readonly reason: RoleChangeReason | 'started';
 }
 
@@ -102,13 +102,13 @@ export interface LiveCheck {
   readonly reason: string;
 }
 
-/** A line of `/recent`: the plotted families at an earlier time, in Prometheus' text format. */
+/** One line of the `/recent` response: an earlier scrape of the plotted metrics, in the Prometheus text format. */
 export interface PastScrape {
   readonly atMs: number;
   readonly metrics: string;
 }
 
-/** The families that a node's own page plots. */
+/** The Prometheus metric families that the `/node` page plots. */
 export const plottedFamilies: ReadonlySet<string> = new Set([
   'kv_requests_total',
   'kv_request_duration_seconds',

@@ -1,4 +1,7 @@
-/** Classifies a node's answers as Maelstrom does. Maelstrom's `fail` is `no` and `fail` together. */
+/**
+ * Classifies a node's replies as Maelstrom does, except that negative replies (`no`: a compare-and-set mismatch or a
+ * missing key) are counted separately from other failures (`fail`).
+ */
 
 export const outcomeLooks = {
   ok: { name: 'ok', colour: 'ok' },
@@ -7,11 +10,12 @@ export const outcomeLooks = {
   info: { name: 'unknown', colour: 'info' },
 } as const;
 
-/** @param code Maelstrom's error code, or `ok` */
+/** Classifies the reply to a request of the given `type`. `code` is Maelstrom's error code, or `ok`. */
 export function outcomeOfAnswer(type: string, code: string): keyof typeof outcomeLooks {
   if (code === 'ok') return 'ok';
-  // The key does not exist, or has another value.
+  // Maelstrom's code 20 means that the key does not exist, and 22 is a compare-and-set mismatch.
   if (code === '20' || code === '22') return 'no';
-  // After a timeout or a crash, the request may still take effect. A read has no effect.
+  // After a timeout (code 0) or a crash (13), a write may still take effect, so its outcome is unknown. A read changes
+  // nothing, so it counts as failed.
   return (code === '0' || code === '13') && type !== 'read' ? 'info' : 'fail';
 }

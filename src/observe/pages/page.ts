@@ -9,7 +9,7 @@ import { theme } from './theme.ts';
 
 export interface Page {
   readonly title: string;
-  /** HTML. */
+  /** The HTML content of the `body` element. */
   readonly body: string;
   /** Page-specific CSS, appended to the theme. */
   readonly style?: string;

@@ -1,4 +1,4 @@
-/** Cumulative counts by upper bounds, ascending; the last is +Inf. */
+/** Histogram buckets: pairs of upper bound and cumulative count, in ascending order. The last bound is +Inf. */
 export type Buckets = readonly (readonly [bound: number, count: number])[];
 
 /**

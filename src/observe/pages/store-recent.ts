@@ -1,11 +1,11 @@
 /** A store member's response at `/recent`: its metrics of the last minutes, for the plots of its page. */
 
-/** Cumulative counts, one for each of the family's bounds, and the count of all. */
+/** A histogram's cumulative counts: one per bucket bound, followed by the total number of observations. */
 export type Counts = readonly number[];
 
-/** Totals since the member's start, and present values. Unknown values are left out. */
+/** One sample of a member's metrics: gauges, and counters since the member started. Unknown metrics are omitted. */
 export interface Moment {
-  /** By the member's monotonic clock, in milliseconds. */
+  /** When the sample was taken, in milliseconds on the member's monotonic clock. */
   readonly atMs: number;
   readonly values: { readonly [name in ValueName]?: number };
   readonly histograms: { readonly [name in HistogramName]?: Counts };
@@ -32,6 +32,6 @@ export interface Recent {
   readonly nowMs: number;
   /** The upper bounds of each histogram's buckets. */
   readonly bounds: { readonly [name in HistogramName]?: readonly number[] };
-  /** One for each second, the oldest first. */
+  /** The metric samples, one per second, oldest first. */
   readonly moments: readonly Moment[];
 }

@@ -1,6 +1,6 @@
 /**
- * The store's page: the doctor's verdict, members, rates, space, keys and leases. A member serves it at `/` of its
- * client port. The page asks that member, like any other client, and only reads.
+ * The store's web page: cluster diagnosis, members, metrics, space usage, keys and leases. Each member serves it at `/`
+ * on its client port. The page is an ordinary, read-only client of that member.
  */
 
 import { renderPage } from './page.ts';

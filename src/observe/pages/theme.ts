@@ -1,7 +1,7 @@
 /**
- * The CSS that all pages share. Colours stand for the same thing everywhere: roles of nodes,
- * outcomes of operations, kinds of faults. Those that are seen side by side differ for colour-blind
- * readers too, mostly by lightness: test/observe/pages/theme.test.ts.
+ * The CSS that all pages share. Each node role, operation outcome and fault kind has the same colour on every page.
+ * Colours that appear side by side differ mostly in lightness, so that colour-blind users can distinguish them (checked
+ * by test/observe/pages/theme.test.ts).
  */
 
 export const theme = `

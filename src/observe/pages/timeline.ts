@@ -1,4 +1,4 @@
-/** What the report and the cluster's page draw along a time axis. Times are milliseconds since the start of the run. */
+/** Timeline data types for the report and the cluster page. Times are milliseconds since the start of the run. */
 
 export interface Span {
   readonly fromMs: number;
@@ -6,19 +6,19 @@ export interface Span {
 }
 
 export interface Fault {
-  /** `partition`, `kill`, `pause`, or another word. */
+  /** The kind of fault, such as `partition`, `kill` or `pause`. */
   readonly kind: string;
   readonly fromMs: number;
-  /** Equals `fromMs` for a fault without duration. */
+  /** The fault's end time. Equals `fromMs` for an instantaneous fault. */
   readonly toMs: number;
   /** The affected nodes, in a few words. */
   readonly text: string;
 }
 
-/** The roles and conditions of one node over time. */
+/** One node's timeline: its Raft roles, and the periods in which it was down, paused or cut off. */
 export interface NodeLane {
   readonly node: string;
-  /** Without overlaps, in order; gaps are times of which nothing is known. */
+  /** The node's roles, sorted by time and without overlaps. During a gap, the role is unknown. */
   readonly roles: readonly RoleSpan[];
   readonly conditions: readonly ConditionSpan[];
 }
@@ -29,7 +29,7 @@ export interface RoleSpan {
   readonly role: string;
   readonly term: number;
   readonly leader: string | null;
-  /** The reason for the role; empty when it is unknown. */
+  /** Why the node entered this role; empty if unknown. */
   readonly reason: string;
 }
 
@@ -65,7 +65,7 @@ export function faultClass(kind: string): string {
   return ['partition', 'kill', 'pause'].includes(kind) ? kind : 'other-fault';
 }
 
-/** The colour of a node by its position, or of a term. `momentStyle` has eight. */
+/** The colour name for a node index or a term. Cycles through the eight colours that `momentStyle` defines. */
 export function seriesColour(number: number): string {
   return `series-${number % 8}`;
 }

@@ -34,10 +34,10 @@ const maxUs = 2 ** 48;
 
 const maxFaults = 20_000;
 
-/** More lanes would be unreadable. */
+/** The maximum number of nodes that get a lane in the diagram. More lanes would be unreadable. */
 const maxLanes = 100;
 
-/** The maximum number of lanes for services, which the trace header does not list. */
+/** The maximum number of extra lanes for Maelstrom services. The trace header lists only nodes, not services. */
 const maxExtraLanes = 8;
 
 export function diagramData(
@@ -54,18 +54,18 @@ class DiagramBuilder {
   readonly #header: TraceHeader;
   readonly #lanes = new Map<string, number>();
   readonly #mostLanes: number;
-  /** The clients: senders that sent a request before they received one. */
+  /** The names of clients. An endpoint that is not a node counts as a client if it first appears as a sender. */
   readonly #clients = new Set<string>();
   readonly #arrows: Keeper<Arrow>;
   readonly #operationKeeper: Keeper<Operation>;
   readonly #network: NetworkArrows;
-  /** Null after the first event of the network. */
+  /** Derives message arrows from the nodes' own traces. Set to null if the trace turns out to have network events. */
   #content: ContentArrows | null;
   #contentArrows: Keeper<Arrow> | null;
   readonly #nodes: NodeStates;
   readonly #operations: Operations;
   readonly #faults = new FaultSpans();
-  /** Negative if nodes started before the clients, which start at time 0. */
+  /** The time of the earliest event. It is negative if nodes started before the clients, which start at time 0. */
   #startUs = 0;
   #endUs = 0;
 
@@ -237,7 +237,7 @@ class DiagramBuilder {
     };
   }
 
-  /** A fault without an end lasted until the end of the run. */
+  /** Converts a fault to a band in the diagram. A fault with no recorded end extends to the end of the run. */
   #bandOf({ event: { fault, nodes, text }, from, to }: FaultSpan, endUs: number): FaultBand {
     const lanes = nodes.flatMap((name) => this.#laneOf(name) ?? []);
     return { kind: fault, fromUs: from, toUs: to ?? endUs, nodes: lanes, text };

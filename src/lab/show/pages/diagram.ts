@@ -13,7 +13,7 @@ import { diagramData } from './diagram-data.ts';
 export interface Diagram {
   readonly title: string;
   readonly header: TraceHeader;
-  /** In the order of time; read once. */
+  /** The trace events, sorted by time. They are iterated only once. */
   readonly events: Iterable<TraceEvent>;
   /** Other pages of the same run. */
   readonly links: readonly { readonly label: string; readonly href: string }[];

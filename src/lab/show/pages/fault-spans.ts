@@ -2,17 +2,17 @@
 
 import type { FaultTraceEvent } from '../../../observe/trace/format.ts';
 
-/** Times are in the unit in which they were given. */
+/** The period in which a fault was active. Times are in whichever unit the caller uses. */
 export interface FaultSpan {
-  /** The event that begins the fault, or its only event. */
+  /** The trace event that started the fault. An instantaneous fault has no other event. */
   readonly event: FaultTraceEvent;
   readonly from: number;
-  /** Equals `from` for a fault without duration; null while the fault lasts. */
+  /** The fault's end time: equal to `from` if it was instantaneous, and null while it is still active. */
   to: number | null;
 }
 
 export class FaultSpans {
-  /** In the order of their beginnings. */
+  /** All faults so far, sorted by start time. */
   readonly all: FaultSpan[] = [];
   readonly #open = new Set<FaultSpan>();
 

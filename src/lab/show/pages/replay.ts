@@ -1,4 +1,4 @@
-/** The cluster view as a section of another page, for a run that has no report. */
+/** The data needed to embed the cluster view (roles, links and logs) in a page other than a run's report. */
 
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
 import type { ReportData } from './report/data.ts';

@@ -1,4 +1,4 @@
-/** Derives the cluster's history of a finished run. */
+/** Reconstructs the nodes' roles, logs and links over the course of a finished run. */
 
 import {
   type ClusterHistory,
@@ -10,7 +10,10 @@ import { situationsIn } from '../../ground/history/situations.ts';
 import { withRecordedCuts } from './link-traffic.ts';
 import type { RunRecord } from './run-record.ts';
 
-/** Uses the nodes' samples if there are any, and otherwise their messages. Undefined if the run has neither. */
+/**
+ * Builds the cluster history from the nodes' metric samples or, without samples, infers it from their messages. Returns
+ * undefined if the run recorded neither.
+ */
 export function clusterOfRun(run: RunRecord): ClusterHistory | undefined {
   const { samples, durationMs, traced } = run;
   const { byNode, zeroMs = null } = samples ?? {};

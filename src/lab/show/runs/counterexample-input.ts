@@ -40,7 +40,7 @@ export interface CounterexampleSource {
 
 type InvalidKey = Extract<KeyResult, { verdict: 'invalid' }>;
 
-/** Null when no error was found in the history. */
+/** Builds the input of the counterexample page. Returns null if the checker found no non-linearizable key. */
 export function counterexampleInput(
   { title, nodes, events, checked }: CounterexampleSource,
   links: readonly Link[],
@@ -55,7 +55,7 @@ export function counterexampleInput(
 }
 
 interface Names {
-  /** The numbers of invocations, by their ranks. */
+  /** Maps an invocation's position among all client events to its operation ID in the trace. */
   readonly numbers: ReadonlyMap<number, number>;
   readonly nodes: readonly string[];
 }
@@ -90,7 +90,10 @@ function badKey({ history, counterexample }: InvalidKey, strict: boolean, names:
   };
 }
 
-/** The shown operations of a part: all, or the impossible operation and those shortly before it. */
+/**
+ * Selects the operations to show from a minimized counterexample. If there are more than `maxShown`, it keeps the
+ * non-linearizable operation and the latest others.
+ */
 function shownOf({ history, counterexample }: MinimalPart): {
   readonly shown: readonly Operation[];
   readonly hidden: number;
@@ -140,7 +143,10 @@ function showDeadEnd({ order, holds, stuck }: DeadEnd, shown: readonly Operation
   return { order: order.map(placeOf), holds: showContents(holds), stuck: stuck.map(placeOf) };
 }
 
-/** Omitted operations may have changed the register, but never to the value that was read. */
+/**
+ * Returns a note if the full history allows different register values than the minimized counterexample does. The
+ * omitted operations may have changed the register, but never to the value that was read.
+ */
 function describePart(
   { counterexample: { possible } }: MinimalPart,
   whole: Counterexample,

@@ -19,7 +19,7 @@ export function faultsIn(events: readonly HistoryEvent[], durationMs: number): F
   return faultBands(events, durationMs).map(({ who: text, ...band }) => ({ ...band, text }));
 }
 
-/** Combines the nodes' conditions with the roles in their states. */
+/** Builds each node's timeline from its Raft roles and the intervals in which it was down, paused or cut off. */
 export function lanesOf(
   { nodes, states }: ClusterHistory,
   conditionsByNode: ReadonlyMap<string, readonly ConditionSpan[]>,

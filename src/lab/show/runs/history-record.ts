@@ -1,4 +1,4 @@
-/** Creates a run's record from a history that includes faults, as the test harness and Maelstrom write it. */
+/** Builds a `RunRecord` from a history of client operations and faults, written by the test harness or Maelstrom. */
 
 import { type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
 import { TraceReading } from '../pages/report/from-trace.ts';
@@ -6,7 +6,7 @@ import { conditionsIn, faultsIn, lanesOf } from './from-history.ts';
 import type { RunRecord } from './run-record.ts';
 import { maxDrawnNodes, TracedCluster } from './traced-cluster.ts';
 
-/** The fields of the record that are not in a history. */
+/** The `RunRecord` fields that the caller must supply, because they cannot be derived from the history. */
 export type HistoryRun = Omit<
   RunRecord,
   'durationMs' | 'faults' | 'roles' | 'conditions' | 'sends'
@@ -50,6 +50,6 @@ function lastMs(events: readonly HistoryEvent[]): number {
   return (events.at(-1)?.time ?? 0) / 1e6;
 }
 
-/** The reason why the report has no roles for a node program. */
+/** The note that the report shows when the node program under test did not reveal its Raft roles. */
 export const noTraceOfNodes =
   'The roles and terms of these nodes are unknown. The lanes show the injected faults.';

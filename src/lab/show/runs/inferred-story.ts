@@ -1,4 +1,4 @@
-/** Describes inferred node states and safety violations as sentences of the cluster view. */
+/** Describes safety violations, and node state changes inferred from messages, for the cluster view's event list. */
 
 import type { ShownState } from '../../../observe/pages/cluster/history.ts';
 import type { Sentence } from '../../../observe/pages/cluster/story.ts';

@@ -6,10 +6,10 @@ import type { Situation } from '../../ground/history/situations.ts';
 export class LinkTraffic {
   readonly #nodes: readonly string[];
   readonly #stepMs: number;
-  /** One entry for each change. A step appears when it has ended. */
+  /** The link states over time, with one entry per change. A time step is included only after it has ended. */
   readonly states: LinkStates[] = [];
   #fromMs = 0;
-  /** The marks of the current step, by sender and receiver. */
+  /** The state (`carrying` or `cut`) of each link used in the current time step, by sender and then receiver. */
   readonly #marks = new Map<string, Map<string, string>>();
 
   constructor(nodes: readonly string[], stepMs: number) {
@@ -27,7 +27,7 @@ export class LinkTraffic {
   advance(nowMs: number): void {
     if (nowMs < this.#fromMs + this.#stepMs) return;
     this.endStep();
-    // All further steps until now were idle.
+    // If more than one time step has elapsed, the later steps had no traffic. Record them as one idle entry.
     if (nowMs >= this.#fromMs + this.#stepMs) this.endStep();
     this.#fromMs = nowMs - (nowMs % this.#stepMs);
   }
@@ -43,7 +43,7 @@ export class LinkTraffic {
   }
 }
 
-/** Replaces the cuts that were inferred from traffic with those that the nemesis recorded. */
+/** Marks links as cut according to the partitions that the nemesis recorded, overriding guesses based on traffic. */
 export function withRecordedCuts(
   nodes: readonly string[],
   links: readonly LinkStates[],

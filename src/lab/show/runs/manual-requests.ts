@@ -1,4 +1,4 @@
-/** Follows the requests that a user sent by hand through a trace: their log entries, and their outcomes. */
+/** Tracks the requests that a user sent from the play page, and finds their log entries and outcomes in the trace. */
 
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
 import { type EntryId, termAt } from '../../../observe/pages/cluster/moment.ts';
@@ -19,9 +19,9 @@ interface Request {
 }
 
 export class ManualRequests {
-  /** By operation number, oldest first. */
+  /** The user's requests, keyed by operation ID, oldest first. */
   readonly #requests = new Map<number, Request>();
-  /** By term: the highest index that was sent. Retransmitted entries cannot belong to a new request. */
+  /** The highest log index sent so far in each term. Used to avoid matching a retransmitted entry to a new request. */
   readonly #lastIndexes = new Map<number, number>();
 
   note(event: TraceEvent): void {
@@ -61,7 +61,10 @@ export class ManualRequests {
       }));
   }
 
-  /** Entries do not name their clients, so a new entry is attributed to the oldest open request with its command. */
+  /**
+   * Matches a new log entry to a user request. Entries do not identify their clients, so this prefers the oldest
+   * pending request with the same command.
+   */
   #noteEntry(entry: EntryId, command: Fields): void {
     if (!(entry.index > (this.#lastIndexes.get(entry.term) ?? 0))) return;
     this.#lastIndexes.set(entry.term, entry.index);
@@ -85,7 +88,10 @@ const fieldsOf = (value: unknown): Fields =>
   typeof value === 'object' && value !== null ? (value as Fields) : {};
 const itemsOf = (value: unknown): Fields[] => (Array.isArray(value) ? value.map(fieldsOf) : []);
 
-/** Reads the course's `AppendEntries`, and lin-kv's `appendRequest`, which may be bundled and has sessions. */
+/**
+ * Yields the log entries in a message: either the course's `AppendEntries` or the lin-kv node's `appendRequest`.
+ * Unwraps bundles, relayed messages and client session envelopes.
+ */
 export function* entriesIn(body: Fields): Generator<EntryId & { readonly command: Fields }> {
   for (const part of body['type'] === 'bundle' ? itemsOf(body['parts']) : [body]) {
     const { prevLogIndex, prevIndex, entries } =
@@ -109,7 +115,10 @@ function isCommandOf(request: Invocation, { type, kind, key, value, from, to }: 
   );
 }
 
-/** The status of an entry according to the node with the highest term that has committed its index. */
+/**
+ * Describes a log entry as committed, not committed or lost. Of the nodes whose commit index has reached the entry's
+ * index, the one with the highest term decides.
+ */
 function statusOf({ index, term }: EntryId, states: ClusterHistory['states']): string {
   const [state] = states
     .flatMap(

@@ -13,7 +13,8 @@ import {
 import type { RunTrace } from './run-record.ts';
 
 /**
- * Returns null if the run has no trace. Lines are read on demand, and again for each iteration.
+ * Opens the merged trace of the run in `directory`, or returns null if there is none. The trace files are read lazily,
+ * and again on each iteration.
  *
  * @throws TraceFault with file and line when a trace is broken; iterating may throw it, too
  */

@@ -13,11 +13,13 @@ import {
 import { plural } from '../../ground/counts.ts';
 
 export interface RunSamples {
-  /** Empty if no node has left a sample. */
+  /** Each node's metric samples. The map is empty if no node wrote any. */
   readonly byNode: SamplesByNode;
-  /** The time 0 of the history, in milliseconds since 1970; null if that is unknown. */
+  /** The wall-clock time at which the run's history starts, in Unix milliseconds; null if unknown. */
   readonly zeroMs: number | null;
-  /** Problems in reading the samples. They are not errors, because the verdict needs no samples. */
+  /**
+   * Warnings about missing or malformed samples. They are not fatal, because the run's verdict does not use samples.
+   */
   readonly problems: readonly string[];
 }
 

@@ -68,7 +68,10 @@ function operationsOf({ operations, nodes }: RunRecord): ReportOperation[] {
     .sort((a, b) => a.startMs - b.startMs);
 }
 
-/** The node that a client process uses. Assignment is round-robin, also for new processes after an unknown outcome. */
+/**
+ * The node that a client process sends its requests to. Processes are assigned to nodes round-robin, including the new
+ * process that replaces one whose operation had an unknown outcome.
+ */
 export function nodeAskedBy(process: number, nodes: readonly string[]): string {
   return nodes[process % nodes.length] ?? '';
 }
@@ -81,7 +84,7 @@ function describeValue({ f, type, value }: RunRecord['operations'][number]): str
   return show(value);
 }
 
-/** Strings are shown without quotes. */
+/** Formats a value as JSON, except that a string is shown without quotes. */
 function showText(value: Json): string {
   return typeof value === 'string' ? value : show(value);
 }

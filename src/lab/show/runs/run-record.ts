@@ -1,4 +1,4 @@
-/** The data of a run for its pages, from the test harness, a simulation, or Maelstrom. */
+/** The data from which a run's HTML pages are rendered. It comes from the test harness, a simulation or Maelstrom. */
 
 import type { Json } from '../../../machine/json.ts';
 import type { ConditionSpan, Fault, RoleSpan } from '../../../observe/pages/timeline.ts';
@@ -24,16 +24,16 @@ export interface RunRecord {
   /** Warnings to show whatever the verdict is. */
   readonly warnings: readonly string[];
   readonly facts: readonly (readonly [name: string, value: string])[];
-  /** Empty when the nodes are not known. */
+  /** The node names; empty if they are unknown. */
   readonly nodes: readonly string[];
   /** Whether clients switch nodes, so that the serving node is unknown. By default, each client uses one node. */
   readonly hasRoamingClients?: boolean;
   readonly durationMs: number;
   /** The events of clients in order; events of the nemesis may be among them. */
   readonly events: readonly HistoryEvent[];
-  /** All completed operations, marked as servable or not where that is known. */
+  /** All completed operations. Where known, each says whether the faults allowed the cluster to serve it. */
   readonly operations: readonly (CompletedOperation & Partial<JudgedOperation>)[];
-  /** `messages` is null when messages were not counted. */
+  /** The run's summary statistics. `messages` is null if messages were not counted. */
   readonly statistics: Omit<Statistics, 'messages'> & {
     readonly messages: {
       readonly servers: number;
@@ -50,15 +50,15 @@ export interface RunRecord {
   readonly checked: CheckResult | null;
   readonly faults: readonly Fault[];
   readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
-  /** The reason why there are no roles, if there are none. */
+  /** The explanation that the report shows if `roles` is empty. */
   readonly whyNoRoles: string;
   readonly conditions: ReadonlyMap<string, readonly ConditionSpan[]>;
   readonly sends: SendTimes | null;
   /** The data for the diagram; null when there is no trace. */
   readonly trace: RunTrace | null;
-  /** Only runs of node programs have samples. */
+  /** The metric samples that the nodes wrote. Absent for simulations, which start no node processes. */
   readonly samples?: RunSamples;
-  /** Only runs of the test harness record the nodes' messages. */
+  /** The cluster state inferred from the nodes' messages. Only the test harness records the messages needed for it. */
   readonly traced?: TracedCluster | undefined;
   /** Notes on what the pages leave out. */
   readonly omitted: readonly string[];
@@ -66,6 +66,6 @@ export interface RunRecord {
 
 export interface RunTrace {
   readonly header: TraceHeader;
-  /** In the order of time; can be iterated more than once. */
+  /** The trace events, sorted by time. They can be iterated more than once. */
   readonly events: Iterable<TraceEvent>;
 }

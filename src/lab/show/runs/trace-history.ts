@@ -4,7 +4,7 @@ import type { Json } from '../../../machine/json.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
 import type { ClientEvent } from '../../ground/history/history.ts';
 
-/** Receives the events of a trace in the order of time. */
+/** Builds a history of client operations from trace events, which must be passed in time order. */
 export class TraceHistory {
   readonly #functions: readonly string[];
   readonly #nodeCount: number;

@@ -1,4 +1,7 @@
-/** Derives the cluster view from the test harness's trace, during a run or afterwards. It needs no help from the nodes. */
+/**
+ * Infers the nodes' roles, logs and links from the messages in the test harness's trace, during or after a run. The
+ * nodes need no instrumentation.
+ */
 
 import { noGraphs } from '../../../observe/pages/cluster/graphs.ts';
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
@@ -11,7 +14,7 @@ import { inferenceNote, inferredStory, violationSentence } from './inferred-stor
 import { LinkTraffic } from './link-traffic.ts';
 import { ManualRequests } from './manual-requests.ts';
 
-/** A larger cluster is not drawn, because the number of links grows quadratically. */
+/** The maximum cluster size for which the cluster view is drawn. The number of links grows quadratically. */
 export const maxDrawnNodes = 50;
 
 const foreignNote =
@@ -20,13 +23,13 @@ const foreignNote =
 /** The result of checking Raft's invariants on the messages of a run. */
 export interface InvariantResult {
   readonly violations: readonly Sentence[];
-  /** Why the checks ended early, and which nodes lost their state. */
+  /** Warnings that invariant checking stopped early, or that nodes lost their state in a restart. */
   readonly warnings: readonly string[];
 }
 
 export class TracedCluster {
   readonly requests: ManualRequests = new ManualRequests();
-  /** Whether a node forwarded a request with the client as its `src`. As in Maelstrom, no partition drops that. */
+  /** Whether a node forwarded a request with the client as `src`. As in Maelstrom, such messages bypass partitions. */
   forwardsAsClient = false;
   readonly #nodesByClient = new Map<string, string>();
   readonly #nodes: readonly string[];
@@ -44,7 +47,7 @@ export class TracedCluster {
     this.#traffic = new LinkTraffic(nodes, sampleIntervalMs);
   }
 
-  /** Takes the next event, in the order of time. */
+  /** Updates the inferred cluster state from a trace event. Events must be passed in time order. */
   note(event: TraceEvent): void {
     const atMs = Math.max(0, Math.round(event.timeMs));
     const { nodes } = this.#monitor;
@@ -58,7 +61,8 @@ export class TracedCluster {
         line: this.#monitor.sent(atMs, { src: from, dest: to, body }),
       });
     } else if (event.kind === 'send' && event.body.type === 'init') {
-      // Output of a killed process may follow the kill in the trace, but never the `init` of its successor.
+      // Report a crash only when the restarted node is sent `init`. Messages from the killed process can appear in the
+      // trace after the kill, but never after this point.
       if (this.#killed.delete(event.to)) this.#monitor.crashed(atMs, event.to);
     } else if (event.kind === 'receive' || event.kind === 'lose') {
       this.#noteArrival(atMs, event.id, event.kind === 'receive');
@@ -71,7 +75,7 @@ export class TracedCluster {
     for (const node of this.#monitor.nodes.values()) node.advance(nowMs);
   }
 
-  /** Whether the nodes have exchanged messages, and those have the course's wire format. */
+  /** Whether node states could be inferred. That requires messages in the course's wire format. */
   get hasStates(): boolean {
     const { format, nodes } = this.#monitor;
     return (
@@ -80,12 +84,14 @@ export class TracedCluster {
     );
   }
 
-  /** The user's requests and changes of the latency. */
+  /** Entries for the page's event list that describe the user's requests and latency changes. */
   get userStory(): Sentence[] {
     return [...this.requests.story, ...this.#latencyChanges];
   }
 
-  /** The story is not sorted. A link counts as cut while it loses all messages. */
+  /**
+   * The cluster history so far, with its events (`story`) unsorted. A link counts as cut while it loses all messages.
+   */
   get history(): ClusterHistory {
     const common = { nodes: this.#nodes, links: this.#traffic.states, graphs: noGraphs };
     const story = [...this.userStory, ...this.#restarts];
@@ -100,7 +106,7 @@ export class TracedCluster {
     };
   }
 
-  /** Null if the nodes do not use the course's wire format. */
+  /** The result of checking Raft's invariants; null if the nodes do not use the course's wire format. */
   get invariants(): InvariantResult | null {
     if (!this.hasStates) return null;
     const { end, nodesWithLostState: lost } = this.#monitor;

@@ -17,7 +17,7 @@ const report = { label: 'report', href: 'report.html' };
 const diagram = { label: 'space-time diagram', href: 'diagram.html' };
 const counterexample = { label: 'counterexample', href: 'counterexample.html' };
 
-/** Returns the names of the files. Removes older pages that no longer apply. */
+/** Writes the run's HTML pages to `directory` and returns their file names. Deletes pages that no longer apply. */
 export function writeRunPages(directory: string, run: RunRecord): string[] {
   const hasDiagram = run.trace !== null;
   const isBad = run.checked?.verdict === 'invalid';
@@ -35,7 +35,7 @@ export function writeRunPages(directory: string, run: RunRecord): string[] {
   write(diagram.href, trace === null ? null : renderDiagram({ ...trace, title, links }));
   const reported = reportInput(run, others(report), place);
   write(report.href, renderReport(reported));
-  // The report's sentences about the cluster link to the guide.
+  // The report's event list links to the Raft guide, so write the guide next to the report.
   if (reported.cluster !== undefined) write('guide.html', renderGuide());
   const { checked } = run;
   const nodes = run.hasRoamingClients === true ? [] : run.nodes;

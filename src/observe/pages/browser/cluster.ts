@@ -21,7 +21,7 @@ import { Brush } from './plots/brush.ts';
 import { LanesPlot } from './plots/lanes-plot.ts';
 import type { Plot } from './plots/plot.ts';
 
-/** The page polls this long after samples are due, so that all nodes have taken theirs. */
+/** The page polls this long after each scheduled sampling time, so that every node has recorded its new sample. */
 const settlingMs = 100;
 
 /** A page in a hidden tab polls less often. */
@@ -37,11 +37,11 @@ const tip = new Tip();
 const momentView = new MomentView(hold, (node) => feed.pageOf(node));
 const drawn = new WeakMap<EventTarget, { readonly plot: Plot; readonly brush: Brush }>();
 let scene: Scene | null = null;
-/** The moment that the reader has chosen. Null while the page shows the present. */
+/** The time at which the user has frozen the display; null while the page follows the live run. */
 let heldMs: number | null = null;
 let guideUrl = 'guide.html';
 
-/** Copies the guide into the browser, so that its links work after the node has ended. */
+/** Caches the Raft guide in the browser, so that links to the guide still work after the node has exited. */
 async function keepGuide(): Promise<void> {
   const response = await fetch(guideUrl);
   if (response.ok) guideUrl = guideUrlOf(await response.text());
@@ -56,7 +56,7 @@ async function watch(): Promise<never> {
     if (feed.zeroMs !== zeroMs) heldMs = null; // another run has begun
     if (head !== null && isAnswered) update(head);
     showSilence(isAnswered);
-    // The browser shares the CPUs with the nodes, so a large cluster is drawn less often.
+    // The browser competes with the nodes for CPU, so wait longer after a slow redraw, as with a large cluster.
     const pauseMs = document.hidden ? hiddenPauseMs : 4 * (performance.now() - startMs);
     const dueMs = sampleIntervalMs - ((Date.now() + pauseMs - settlingMs) % sampleIntervalMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs + dueMs));
@@ -164,5 +164,5 @@ addEventListener('resize', show);
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', show);
 showTips(tip, plotsBox);
 
-keepGuide().catch(() => {}); // the links then lead to the node
+keepGuide().catch(() => {}); // if caching fails, links load the guide from the node
 void watch();

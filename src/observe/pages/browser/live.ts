@@ -56,7 +56,7 @@ async function look(): Promise<void> {
   ]);
   if (status.status === 'rejected') {
     memory.noteSilence();
-    // The node's time is unknown before its first answer.
+    // Add a gap to the plots. This needs the node's clock, which is known only after its first response.
     if (memory.status !== null) plots.add(new Map(), memory.nodeMs(performance.now()));
   } else {
     const { startedMs, nowMs } = status.value;
@@ -68,9 +68,9 @@ async function look(): Promise<void> {
   show();
 }
 
-/** Fills the plots with the minutes before the page was opened. */
+/** Backfills the plots with the metrics that the node recorded before the page was opened. */
 async function recall(): Promise<void> {
-  // This answer is long, and is asked for only once.
+  // Use a longer timeout, because the `/recent` response is large and the request is not retried.
   const response = await ask('recent', 10 * patienceMs);
   const lines = (await response.text()).split('\n').slice(0, -1);
   for (const line of lines.slice(-keptMax)) {

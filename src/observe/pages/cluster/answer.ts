@@ -1,6 +1,6 @@
 /**
- * The first line of a node's answer to `/cluster?after=MS,MS,…`. Each further line is a sample. The
- * query has the time of the newest known sample of each member, in the order of `members`.
+ * The first line of the response to `/cluster?after=MS,MS,…`. Each further line is a metric sample. `after` lists the
+ * time of the newest sample that the browser already has from each member, in the order of `members`.
  */
 export interface ClusterHead {
   readonly servedBy: string;
@@ -18,7 +18,7 @@ export interface ClusterMember {
 }
 
 /**
- * The result of asking a node over HTTP, which no partition of a test affects.
+ * Whether a node is reachable over HTTP. The partitions that a test injects do not affect HTTP.
  *
  * - `down`: nothing listens at its port;
  * - `paused`: the port is open, but the process does not answer;

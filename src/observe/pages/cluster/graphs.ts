@@ -16,7 +16,7 @@ import { stepsOf } from './steps.ts';
 export interface Graphs {
   /** The time spans of the graphs. Each curve has one value per span. */
   readonly stretches: readonly Span[];
-  /** Graphs of client requests. A report uses the clients' own records instead. */
+  /** Graphs of client requests, as the nodes measured them. The HTML report plots the client history instead. */
   readonly ofClients: readonly Graph[];
   readonly ofNodes: readonly Graph[];
 }
@@ -36,7 +36,7 @@ type Pair = readonly [before: NodeSample, after: NodeSample];
 
 type Read = (sample: NodeSample) => number;
 
-/** Computes a value from the pairs that begin in one time span. There is at least one. */
+/** Computes a time span's plotted value from the pairs of consecutive samples that start in it (at least one pair). */
 type Measure = (pairs: readonly Pair[], stretch: number) => number | null;
 
 export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): Graphs {
@@ -129,7 +129,7 @@ function pairsOf(samples: readonly NodeSample[]): Pair[] {
   });
 }
 
-/** Rounds fractions, to keep a report small. */
+/** Computes one value per time span. Non-integers are rounded to four digits to keep the HTML report small. */
 function valuesOf(stretches: readonly (readonly Pair[])[], measure: Measure): (number | null)[] {
   return stretches.map((pairs, stretch) => {
     const value = pairs.length === 0 ? null : measure(pairs, stretch);
@@ -146,10 +146,11 @@ function increase(read: Read): (pairs: readonly Pair[]) => number {
   return (pairs) => sumOf(pairs, ([before, after]) => read(after) - read(before));
 }
 
-/** The increase of one node's counter in a second. */
+/** Returns a function that computes the per-second rate of one node's counter. */
 function rate(read: Read): (pairs: readonly Pair[]) => number {
   const elapsedMs = increase(({ atMs }) => atMs);
-  // The few milliseconds between two changes of role give no useful rate.
+  // Put a lower bound on the elapsed time. Samples taken at role changes can be only milliseconds apart, which would
+  // give a meaningless rate.
   return (pairs) =>
     (1000 * increase(read)(pairs)) / Math.max(sampleIntervalMs / 2, elapsedMs(pairs));
 }

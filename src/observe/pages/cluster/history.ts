@@ -1,4 +1,4 @@
-/** Derives what the cluster's page and the report show from the samples of all nodes. */
+/** Builds the cluster history from all nodes' metric samples, for the live cluster page and the HTML report. */
 
 import type { NodeSample, NodeState, SamplesByNode } from '../../samples/sample.ts';
 import type { Span } from '../timeline.ts';
@@ -6,13 +6,13 @@ import { type Graphs, graphsOf } from './graphs.ts';
 import { type LinkStates, linksOf } from './links.ts';
 import { type Sentence, storyOf } from './story.ts';
 
-/** A state from a node's sample, or one that was inferred from its messages and may be partly unknown. */
+/** A node's Raft state for display. It is either sampled, or inferred from messages and then may be partly unknown. */
 export interface ShownState extends Omit<NodeState, 'role'> {
   readonly role: NodeState['role'] | 'unknown';
   readonly isLogUnknown?: true;
 }
 
-/** Plain data. Times are milliseconds since the start of the run. */
+/** The nodes' states, links, events and metrics over time, as plain data. Times are milliseconds into the run. */
 export interface ClusterHistory {
   readonly nodes: readonly string[];
   /** The states of each node, oldest first. */
@@ -20,14 +20,16 @@ export interface ClusterHistory {
   readonly links: readonly LinkStates[];
   readonly story: readonly Sentence[];
   readonly graphs: Graphs;
-  /** Where the states come from and what is missing, if they are not from samples. */
+  /** If the node states were not sampled, a note for the user that says how they were obtained and what is missing. */
   readonly note?: string;
 }
 
-/** A long run keeps about this many regular states, of all nodes together. */
+/** Long runs are downsampled to about this many node states in total, not counting role changes. */
 const statesMax = 20_000;
 
 /**
+ * Builds the cluster history from the nodes' metric samples.
+ *
  * @param zeroMs the start of the run, in milliseconds since 1970
  * @param shown the part of the run to describe
  */
@@ -44,7 +46,10 @@ export function clusterHistory(all: SamplesByNode, zeroMs: number, shown: Span):
   };
 }
 
-/** Thins out the states of a long run. Keeps each node's last state, and all changes besides the growth of its log. */
+/**
+ * Downsamples the node states of a long run. Always keeps each node's last state, and every state in which the role,
+ * term or leader changed or log entries were overwritten.
+ */
 export function downsample(states: ClusterHistory['states']): ClusterHistory['states'] {
   const stride = Math.ceil(states.reduce((sum, { length }) => sum + length, 0) / statesMax);
   return states.map((own) =>

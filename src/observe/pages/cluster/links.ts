@@ -2,8 +2,9 @@
  * Infers which links deliver messages by comparing each sender's byte counter with the receiver's. Nodes are not
  * notified of partitions, and send no probes for the page.
  *
- * A link is *cut* if something was sent in one step, and nothing arrived in that step or the next.
- * Nodes soon stop using such a link, so it counts as cut until some cut link carries a message again.
+ * A link is *cut* if bytes were sent in one sampling interval (step), and none arrived in that step or the next. Nodes
+ * soon stop using a cut link, so its own recovery may go unseen. All cuts are therefore assumed to be healed as soon as
+ * any cut link delivers a message again.
  */
 
 import type { NodeSample, SamplesByNode } from '../../samples/sample.ts';
@@ -14,25 +15,28 @@ export const carrying = '>';
 export const cut = 'x';
 export const idle = '.';
 
-/** The links from this time on. */
+/** The state of every link between nodes, from `atMs` until the next change. */
 export interface LinkStates {
   readonly atMs: number;
   /** `marks[from][to]` is `carrying`, `cut` or `idle`, by the positions of the nodes. */
   readonly marks: readonly string[];
 }
 
-/** Cuts are forgotten after this many steps without a loss, plus twice their age: retries back off. */
+/**
+ * Cut links are assumed to have healed after this many sampling intervals without a lost message, plus twice the time
+ * for which losses were seen. The extra time allows for the nodes' retry backoff.
+ */
 const quietSteps = 6;
 
-/** A message that takes more steps counts as lost. */
+/** A message that takes more than this many sampling intervals to arrive counts as lost. */
 const lookAheadSteps = 10;
 
-/** A node's first sample in each step. */
+/** A node's first metric sample in each sampling interval; undefined for intervals without a sample. */
 type Series = readonly (NodeSample | undefined)[];
 
-/** One direction between two nodes. */
+/** A directed network link from one node to another. */
 class Link {
-  /** The link's state in each step. */
+  /** The link's state (`carrying`, `cut` or `idle`) in each sampling interval. */
   readonly marks: string[] = [];
   readonly #from: string;
   readonly #to: string;
@@ -46,7 +50,7 @@ class Link {
     this.#receiver = series.get(to) ?? [];
   }
 
-  /** The bytes sent in a step. NaN if the node did not run throughout the step. */
+  /** The bytes sent on this link in a sampling interval. NaN if the sender was not running for the whole interval. */
   sent(step: number): number {
     return growth(this.#sender[step], this.#sender[step + 1], 'sentBytes', this.#to);
   }
@@ -57,14 +61,14 @@ class Link {
 
   losesAll(step: number): boolean {
     if (!(this.sent(step) > 0) || this.received(step) + this.received(step + 1) !== 0) return false;
-    // A receiver whose sample was late may have counted the message in the step before.
+    // If the receiver took its sample after the sender did, it may have counted the bytes in the previous interval.
     const isLate = (this.#receiver[step]?.atMs ?? 0) >= (this.#sender[step]?.atMs ?? 0);
     return (!isLate || this.received(step - 1) === 0) && !this.#catchesUp(step, step);
   }
 
   /**
-   * Whether the link fell silent with bytes missing. Samples are not quite simultaneous, so the bytes
-   * must be missing since each of several steps.
+   * Whether traffic on the link stopped with some sent bytes never received. The two nodes do not sample at exactly the
+   * same time, so the shortfall must appear when counting from each of the last four intervals.
    */
   endsWithLoss(step: number): boolean {
     if (this.received(step) !== 0 || !(this.sent(step - 1) > 0)) return false;
@@ -72,12 +76,12 @@ class Link {
     return starts.every((start) => !this.#catchesUp(start, step));
   }
 
-  /** Whether bytes arrived in a step. For an unfinished step, the previous one decides. */
+  /** Whether bytes arrived in a sampling interval. If that interval is incomplete, the previous one is used. */
   carries(step: number): boolean {
     return this.received(Number.isNaN(this.received(step)) ? step - 1 : step) > 0;
   }
 
-  /** Whether all that was sent from `start` on arrives soon, as on a slow or overloaded network. */
+  /** Whether all bytes sent since interval `start` arrive within the look-ahead, meaning the link is slow, not cut. */
   #catchesUp(start: number, step: number): boolean {
     const [sent, received] = [this.#sender[start], this.#receiver[start]];
     for (let end = step + 1; end <= step + lookAheadSteps; end++) {
@@ -87,7 +91,7 @@ class Link {
     return false;
   }
 
-  /** Marks the steps before this one, back to the one in which the losses began. */
+  /** Marks the link as cut in the intervals before `step`, back to the interval in which it began to lose bytes. */
   backdateCut(step: number, earliest: number): void {
     for (let before = step - 1; before >= earliest; before--) {
       if (!(this.sent(before) > this.received(before))) return;
@@ -138,13 +142,13 @@ function markLinks(links: readonly Link[], steps: number): void {
     const isHealed = [...cuts].some((link) => link.received(step) > 0);
     if (isHealed) lastHealing = step;
     if (isHealed || step - lastLoss > quietSteps + 2 * (lastLoss - firstLoss)) cuts.clear();
-    // Ignore losses in the step in which a partition heals: they may precede the healing.
+    // Ignore losses in the interval in which a partition heals, because they may have occurred before it healed.
     const losing = isHealed ? [] : links.filter((link) => link.losesAll(step));
     if (losing.length > 0) {
       if (cuts.size === 0) firstLoss = step;
       lastLoss = step;
     }
-    // This weaker sign counts only at the beginning of a partition that other links have shown.
+    // `endsWithLoss` is weak evidence of a cut, so use it only at the start of a partition that other links confirm.
     if (cuts.size + losing.length > 0 && step <= firstLoss + 1 && step > lastHealing + 1) {
       losing.push(...links.filter((link) => link.endsWithLoss(step)));
     }

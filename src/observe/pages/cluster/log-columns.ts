@@ -1,7 +1,7 @@
 /**
- * Lays out the logs of all nodes in common columns. A minority differs by a few entries while the
- * majority adds thousands, so a linear scale would hide them. Instead, a column holds entries that
- * no node treats differently, and a few entries get a column each.
+ * Lays out the logs of all nodes in shared columns. In a partition, the minority's logs diverge by a few entries while
+ * the majority appends thousands, so a linear scale would hide the divergence. Instead, each column covers an index
+ * range in which no node's entry term or commit status changes. Short ranges get one column per entry.
  */
 
 import type { NodeAtMoment } from './moment.ts';
@@ -13,14 +13,14 @@ export interface Column {
   readonly width: number;
 }
 
-/** Up to this many similar entries are drawn one by one, if there is room. */
+/** An index range with at most this many log entries gets one column per entry, if there is room. */
 const singlesMax = 8;
 
-/** Column widths. Below the minimum, columns are indistinguishable; above the maximum, an entry looks like a group. */
+/** Limits on the width of one log entry in pixels. Narrower is illegible, and wider looks like a range of entries. */
 const unitPx = { least: 5, readable: 16, most: 26 };
 
 /**
- * The oldest entries are left out if they do not fit.
+ * Computes the columns in which the nodes' logs are drawn. The oldest entries are omitted if they do not fit.
  *
  * @param markedIndex an entry that gets a column of its own
  */

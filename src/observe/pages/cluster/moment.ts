@@ -8,14 +8,14 @@ export interface NodeAtMoment {
   readonly node: string;
   /** The last known state; null if there is none. */
   readonly state: ShownState | null;
-  /** Null while the process runs. */
+  /** Why the node is unavailable, such as `down` or `paused`; null while its process is running. */
   readonly absence: Exclude<ConditionSpan['condition'], 'cut-off'> | null;
   readonly isCutOff: boolean;
   /** The node acts as leader, although another was elected in a later term. */
   readonly isDeposed: boolean;
-  /** The entries that were last replaced in the node's log. */
+  /** The most recent range of conflicting entries that a leader overwrote in this node's log. */
   readonly replaced: TermRun | null;
-  /** The node's links to all nodes: see `LinkStates`. */
+  /** The states of the node's outgoing links, one character per receiver: see `LinkStates`. */
   readonly links: string;
 }
 
@@ -50,8 +50,8 @@ export function clusterAt(
 }
 
 /**
- * A follower's sample may be newer than its leader's, and would then seem to be ahead. But all
- * entries of a term come from its leader, and so does the news that they are committed.
+ * Raises the leader's displayed last index and commit index to those of its followers. A follower that was sampled
+ * later can seem to be ahead, but it received its entries and commit index in this term from the leader.
  */
 function caughtUp(leader: ShownState, all: readonly ShownState[]): ShownState {
   const [term, firstIndex = 0] = leader.log.at(-1) ?? [];
@@ -67,7 +67,7 @@ function caughtUp(leader: ShownState, all: readonly ShownState[]): ShownState {
   };
 }
 
-/** Names the leader, and any other node that acts as one. */
+/** The page heading. It names the current leader, and any deposed leader that has not stepped down yet. */
 export function headline(nodes: readonly NodeAtMoment[]): string {
   const leaders = nodes
     .filter((it) => it.state?.role === 'leader' && !it.isDeposed && it.absence === null)

@@ -1,4 +1,4 @@
-/** Infers lanes and faults while a run goes on. A report takes them from the run's history instead. */
+/** Infers node timelines and faults from samples during a live run. The report uses the recorded history instead. */
 
 import { type NodeSample, type SamplesByNode, sampleIntervalMs } from '../../samples/sample.ts';
 import type { ConditionSpan, Fault, NodeLane, RoleSpan } from '../timeline.ts';
@@ -6,7 +6,7 @@ import type { ClusterHead, Reach } from './answer.ts';
 import type { ClusterHistory, ShownState } from './history.ts';
 import { partitionsOf } from './partitions.ts';
 
-/** A process that takes no sample for longer is paused, or gets no CPU time. */
+/** If a node's consecutive samples are further apart than this, its process was paused or starved of CPU. */
 const pauseMs = 3 * sampleIntervalMs;
 
 export interface Observed {
@@ -42,7 +42,7 @@ export function observe(
   const ofProcesses = lanes.flatMap(({ node, conditions }) =>
     conditions.flatMap(({ condition, fromMs, toMs }): Fault[] => {
       const kind = condition === 'down' ? 'kill' : condition === 'paused' ? 'pause' : null;
-      // A node without samples may not have started yet.
+      // Report no fault for a node that has no samples, because it may not have started yet.
       return kind !== null && samples.get(node)?.length ? [{ kind, fromMs, toMs, text: node }] : [];
     }),
   );
@@ -63,7 +63,7 @@ function absencesOf(samples: readonly NodeSample[], reach: Reach, nowMs: number)
   return [...spans, { condition: reach, fromMs, toMs: Infinity, text: '' }];
 }
 
-/** The last span has an infinite end. */
+/** Converts a node's states to the time spans of its roles. The span of its current role ends at infinity. */
 export function rolesOf(
   states: readonly ShownState[],
   absences: readonly ConditionSpan[],

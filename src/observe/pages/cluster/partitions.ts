@@ -4,14 +4,17 @@ import type { ConditionSpan, Fault } from '../timeline.ts';
 import type { ClusterHistory } from './history.ts';
 import { carrying, cut } from './links.ts';
 
-/** A partition's text names at most this many links. */
+/** The description of a partition lists at most this many cut links. Beyond that, it gives only their number. */
 const namedLinksMax = 6;
 
 export interface Partition extends Fault {
   readonly minority: readonly string[];
 }
 
-/** The known cuts of a partition only grow, so its last state describes it best. */
+/**
+ * Returns one partition for each period in which links were cut. Cut links are discovered gradually, so each partition
+ * is described by the last link states of its period.
+ */
 export function partitionsOf(
   { nodes, links }: ClusterHistory,
   absences: readonly (readonly ConditionSpan[])[],
@@ -23,7 +26,7 @@ export function partitionsOf(
     const fromMs = states[0]?.atMs ?? 0;
     const toMs = links[position + 1]?.atMs ?? Infinity;
     const isAbsent = absences.map((own) => own.some((it) => it.fromMs < toMs && it.toMs > fromMs));
-    // The first states still show messages from before the partition.
+    // Use only the later half of the link states: the earlier ones still show traffic from before the partition.
     const later = states.slice(states.length >> 1).map((state) => state.marks);
     const isCutOff = cutOffNodes(marks, later, isAbsent);
     const minority = nodes.filter((_, node) => isCutOff[node]);
@@ -35,9 +38,10 @@ export function partitionsOf(
 type Marks = readonly string[];
 
 /**
- * A node is cut off if the known cuts keep it from a majority. A large cluster leaves many links
- * untried, so it is also enough that a majority exchanges messages without this node, and that the node's links to
- * at least two of its members are cut. A single cut link does not show which of its ends is cut off.
+ * Returns, for each node, whether the links known to be cut separate it from every majority. In a large cluster, many
+ * links are unused, so their state is unknown. A node therefore also counts as cut off if a majority communicates
+ * without it, and its links to at least two nodes of that majority are cut. Two are required because a single cut link
+ * does not show which end is isolated.
  */
 function cutOffNodes(
   last: Marks,
@@ -57,7 +61,7 @@ function cutOffNodes(
   const isCut = (a: number, b: number): boolean => last[a]?.[b] === cut || last[b]?.[a] === cut;
   const wasUsed = (a: number, b: number): boolean =>
     later.some((marks) => marks[a]?.[b] === carrying || marks[b]?.[a] === carrying);
-  // Messages on a pair that is cut in either direction may be from before the partition.
+  // Ignore traffic between two nodes whose link is cut in either direction, because it may predate the partition.
   const majority = [...last.keys()].filter((node) =>
     reachesMajority(node, (a, b) => wasUsed(a, b) && !isCut(a, b)),
   );

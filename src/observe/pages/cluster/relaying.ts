@@ -5,7 +5,10 @@ import type { ClusterHistory } from './history.ts';
 import { cut, type LinkStates } from './links.ts';
 import type { Sentence } from './story.ts';
 
-/** Adds a sentence for each partition in which a leader committed through relays. Only for nodes that write samples. */
+/**
+ * Adds an explanation to the event list for each partition in which a leader committed entries only because other nodes
+ * relayed its messages. Use it only on histories built from metric samples.
+ */
 export function withRelaying(history: ClusterHistory): ClusterHistory {
   const { nodes, states, links, story } = history;
   const sentences = nodes.flatMap((node, position) =>
@@ -13,7 +16,8 @@ export function withRelaying(history: ClusterHistory): ClusterHistory {
       const [first, ...later] = (states[position] ?? []).filter(
         ({ atMs, role }) => role === 'leader' && fromMs <= atMs && atMs < toMs,
       );
-      // Only an entry that was appended during the partition proves a round trip.
+      // Look for the commit of an entry appended during the partition. Older entries may have been replicated before
+      // it.
       const proof = first && later.find(({ commitIndex }) => commitIndex > first.lastIndex);
       if (proof === undefined) return [];
       const text = `${node} commits without two-way links to a majority, because other nodes relay its messages. Relaying is not part of Raft.`;

@@ -48,7 +48,7 @@ export const roleKeys: string = ['leader', 'follower', 'pre-candidate', 'candida
 export const absenceKeys = `<span><i class="down"></i>down, stopped or unreachable</span>
 <span><i class="paused"></i>paused</span>`;
 
-/** @param controls HTML beside the slider */
+/** Renders the cluster view's HTML skeleton. `controls` is extra HTML to place beside the time slider. */
 export function momentSection(controls = ''): string {
   return `<section id="moment">
 <div id="scrub"><input type="range" aria-label="The moment that is shown"><output></output>${controls}</div>

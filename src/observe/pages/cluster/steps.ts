@@ -1,16 +1,16 @@
-/** Divides a run into steps that begin when regular samples are due. */
+/** Divides a run into equal time steps, aligned with the times at which nodes take their periodic samples. */
 
 import { sampleIntervalMs } from '../../samples/sample.ts';
 import type { Span } from '../timeline.ts';
 
 export interface Steps {
-  /** In milliseconds since the start of the run. */
+  /** The time range of each step, in milliseconds since the start of the run. */
   readonly spans: readonly Span[];
-  /** The position in `spans` of a sample's time. May be outside the list. */
+  /** Returns the index in `spans` of the step that contains a sample's timestamp. The index may be out of bounds. */
   readonly stepOf: (atMs: number) => number;
 }
 
-/** @param intervals the length of a step, in intervals between samples */
+/** Divides a time range into steps, each of which is `intervals` sampling intervals long. */
 export function stepsOf(zeroMs: number, { fromMs, toMs }: Span, intervals = 1): Steps {
   const widthMs = intervals * sampleIntervalMs;
   const firstMs = Math.floor((zeroMs + fromMs) / widthMs) * widthMs;

@@ -4,7 +4,7 @@ import type { NodeSample, SamplesByNode } from '../../samples/sample.ts';
 import type { Fault } from '../timeline.ts';
 import { count } from '../words.ts';
 
-/** The sections of the guide (guide.ts) that sentences link to, by the text of the link. */
+/** Maps the text of each link in the event list to a section anchor in the Raft guide (guide.ts). */
 export const lessons = {
   elections: 'an-election',
   terms: 'terms-are-raft-s-clock',
@@ -27,7 +27,7 @@ export interface Sentence {
   readonly atMs: number;
   readonly text: string;
   readonly lesson: keyof typeof lessons;
-  /** Present if the sentence reports a safety violation: the lines that prove it. */
+  /** The trace lines that prove a safety violation. Present only if this event reports a violation. */
   readonly evidence?: readonly string[];
 }
 
@@ -41,7 +41,7 @@ export function storyOf(samples: SamplesByNode, zeroMs: number): Sentence[] {
 
 function* storyOfNode(samples: readonly NodeSample[]): Generator<Sentence> {
   let before: NodeSample | null = null;
-  /** Null while the node has a leader, and if the samples do not tell. */
+  /** Since when the node has had no leader. Null if it has one, or if the samples do not show when it lost it. */
   let leaderlessSinceMs: number | null = null;
   for (const sample of samples) {
     const { atMs, reason, leader, silentMs = 0 } = sample;
@@ -106,7 +106,7 @@ function uncommitted(entries: number): string {
   return `${count(entries)} uncommitted ${entries === 1 ? 'entry' : 'entries'}`;
 }
 
-/** Adds the faults to a story. A fault that lasts until `endMs` has not ended. */
+/** Adds the starts and ends of faults to an event list. A fault that lasts until `endMs` gets no end event. */
 export function withFaults(
   story: readonly Sentence[],
   faults: readonly Fault[],

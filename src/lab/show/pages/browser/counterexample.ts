@@ -1,6 +1,6 @@
 /**
- * The script of the counterexample page. It shows the `data-tip` of an element beside the
- * pointer, and scrolls wide timelines to the impossible operation.
+ * The browser script of the counterexample page. It shows each element's `data-tip` attribute as a tooltip, and scrolls
+ * wide timelines to the operation that cannot be linearized.
  */
 
 import { showTips } from '../../../../observe/pages/browser/parts/tip.ts';

@@ -1,4 +1,4 @@
-/** The script of the space-time diagram: decodes the run, and connects the parts of the page. */
+/** The browser script of the space-time diagram. It decodes the embedded run data and starts the application. */
 
 import { readData } from '../../../../observe/pages/browser/parts/data.ts';
 import type { DiagramData } from '../diagram/format.ts';

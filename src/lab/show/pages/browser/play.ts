@@ -1,4 +1,7 @@
-/** The script of the play page (../play/page.ts). It polls the test harness, which computes all that is shown. */
+/**
+ * The browser script of the interactive `--play` page (../play/page.ts). It polls the test harness for the state to
+ * display.
+ */
 
 import { guideUrlOf, MomentView } from '../../../../observe/pages/browser/cluster/moment-view.ts';
 import { element, readData } from '../../../../observe/pages/browser/parts/data.ts';
@@ -19,7 +22,7 @@ const controls = new Controls(perform);
 const experiments = new Experiments(perform);
 const flights = new Flights();
 let state: PlayState | null = null;
-/** The moment that the user has chosen. Null while the page shows the present. */
+/** The time at which the user has frozen the display; null while the page follows the live run. */
 let heldMs: number | null = null;
 
 function hold(atMs: number | null): void {
@@ -40,7 +43,7 @@ async function perform(...actions: Action[]): Promise<void> {
   );
 }
 
-/** Null if the harness has exited. */
+/** Fetches the cluster state at `atMs`, or the current state. Returns null if the test harness has exited. */
 async function fetchState(atMs: number | null): Promise<PlayState | null> {
   try {
     return await (await fetch(atMs === null ? 'state' : `state?at=${atMs}`)).json();
@@ -57,7 +60,7 @@ async function poll(): Promise<void> {
       'The test harness does not respond. If the run has ended, its terminal has the verdict and the report.';
     state = next ?? (state && { ...state, result });
     const hasEnded = next !== null && next.result !== null;
-    // A response for an earlier choice would move the slider back.
+    // If the user moved the time slider during the request, skip this stale state: it would move the slider back.
     if (atMs === heldMs || hasEnded) show();
     if (hasEnded) return;
     await new Promise((resolve) => setTimeout(resolve, (next === null ? 10 : 1) * pollIntervalMs));

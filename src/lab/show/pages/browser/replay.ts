@@ -1,4 +1,4 @@
-/** The script of the cluster view on the page of a failed course stage. It opens at the failure. */
+/** The browser script that replays a failed course stage in the cluster view, starting at the time of the failure. */
 
 import { guideUrlOf } from '../../../../observe/pages/browser/cluster/moment-view.ts';
 import { readData } from '../../../../observe/pages/browser/parts/data.ts';

@@ -61,7 +61,7 @@ function showPlots(): void {
   };
   const view = new View(durationMs, drawSoon);
 
-  /** `#ms=1234.5` marks a moment, and zooms to it. */
+  /** The time that is marked in all plots. A URL fragment such as `#ms=1234.5` sets this time and zooms in on it. */
   let momentMs: number | null = null;
   const choose = (atMs: number): void => {
     momentMs = atMs;

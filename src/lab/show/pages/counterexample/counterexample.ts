@@ -10,10 +10,10 @@ import { formatTime } from '../report/words.ts';
 import type { BadKey, CounterexampleInput, ShownDeadEnd, ShownOperation } from './input.ts';
 import { timeline } from './timeline.ts';
 
-/** The maximum number of attempted orders to list. */
+/** The maximum number of attempted linearization orders that the page lists per key. */
 const maxOrders = 12;
 
-/** One self-contained HTML page. */
+/** Renders the counterexample as a self-contained HTML page. */
 export function renderCounterexample(input: CounterexampleInput): string {
   const { title, links, summary, keys, moreKeys } = input;
   const others = links.map(

@@ -16,17 +16,17 @@ export interface CounterexampleInput {
 }
 
 export interface BadKey {
-  /** Null for a register without a key. */
+  /** The key whose history is not linearizable; null if the history is of a single, unnamed register. */
   readonly key: string | null;
-  /** Why the impossible operation is impossible, in a sentence. */
+  /** A sentence that explains why the offending operation cannot be linearized. */
   readonly why: string;
   /** The operations of the counterexample, in invocation order. */
   readonly operations: readonly ShownOperation[];
-  /** The values that the register could have held when the impossible operation completed. */
+  /** The values that the register could have held when the non-linearizable operation completed. */
   readonly possible: readonly string[];
   /** Sentences that say which operations are left out, and why. */
   readonly leftOut: readonly string[];
-  /** Every order of the shown operations, up to its dead end; null when there are too many. */
+  /** Every attempted linearization of `operations`, up to its first contradiction; null if there are too many. */
   readonly deadEnds: readonly ShownDeadEnd[] | null;
 }
 
@@ -36,21 +36,21 @@ export interface ShownOperation {
   readonly process: string;
   /** The node that received the request; empty if unknown. */
   readonly node: string;
-  /** `write 3`, `read 1`. */
+  /** A short description of the operation, such as `write 3` or `read 1`. */
   readonly label: string;
   readonly outcome: 'ok' | 'fail' | 'info' | 'open';
   /** The invocation's position among all client events. */
   readonly invokedRank: number;
-  /** Null when it is unknown whether and when it took effect. */
+  /** The completion's position among all client events; null if the operation's outcome is unknown. */
   readonly completedRank: number | null;
   readonly invokedMs: number | null;
   readonly completedMs: number | null;
-  /** The position, from 1, in an order that explains the operations completed before the impossible one. */
+  /** The operation's 1-based position in the partial linearization that the page shows; null if it is not in it. */
   readonly place: number | null;
-  /** The register's value after this operation in that order. */
+  /** The register's value after this operation in the partial linearization. */
   readonly leaves: string | null;
   readonly isImpossible: boolean;
-  /** The operation was answered, but here it is treated as an operation that may have happened. */
+  /** Whether minimizing the counterexample weakened this operation's outcome from successful to unknown. */
   readonly isLoosened: boolean;
 }
 

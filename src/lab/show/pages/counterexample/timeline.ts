@@ -12,14 +12,17 @@ import type { BadKey, ShownOperation } from './input.ts';
 const left = 142;
 const rowHeight = 62;
 const barHeight = 16;
-/** The width of a step: labels must fit, and a few steps should fill the page. */
+/**
+ * The limits on the distance between consecutive events, in pixels. Labels must fit, and a short timeline should still
+ * fill the page.
+ */
 const leastStep = 84;
 const mostStep = 150;
 const fullWidth = 905;
 const registerHeight = 58;
 const top = 10;
 
-/** The horizontal position of each event, in steps. */
+/** The horizontal layout of the timeline: assigns evenly spaced columns to the invocations and completions. */
 interface Places {
   readonly of: ReadonlyMap<number, number>;
   readonly count: number;
@@ -101,7 +104,7 @@ function bar(
   const end = completedRank === null ? width - 6 : xOf(places, completedRank);
   const kind = isImpossible ? 'impossible' : completedRank === null ? 'open' : outcome;
   const [barTop, middle] = [y + 32, y + 40];
-  // An operation without a known end stays open on the right.
+  // If the operation's outcome is unknown, draw its bar without a right edge.
   const shape =
     completedRank === null
       ? `<path class="bar ${kind}" d="M${end} ${barTop}H${x}V${barTop + barHeight}H${end}"/><path class="arrow" d="M${end - 5} ${middle - 4}l5 4l-5 4"/>`
@@ -134,7 +137,7 @@ function point(operation: ShownOperation, x: number, y: number, toY: number): st
   return `<g data-tip="${escapeHtml(tipOf(operation))}"><line class="effect" x1="${x}" x2="${x}" y1="${y + 9}" y2="${toY}"/><circle class="point" cx="${x}" cy="${y}" r="10"/><text class="place" x="${x}" y="${y + 0.5}">${place}</text></g>`;
 }
 
-/** Draws the register's value after each operation of the order. */
+/** Draws the register's value after each operation of the partial linearization. */
 function register(
   { operations, possible }: BadKey,
   points: ReadonlyMap<number, number>,

@@ -11,7 +11,7 @@ import type { Keeper, Kept } from './keeper.ts';
 /** One message on its way from one node to the next. Times are in microseconds. */
 export interface Arrow extends Kept {
   readonly sentUs: number;
-  /** When it was received or lost; null while it is in flight. */
+  /** When the message was received or lost; null while it is in flight. */
   endUs: number | null;
   fate: Fate;
   readonly from: number;
@@ -22,7 +22,7 @@ export interface Arrow extends Kept {
   readonly body: Body;
 }
 
-/** A bundle of more parts is shown as one message. */
+/** A bundle with more messages than this is drawn as a single arrow instead of being split. */
 const maxParts = 1000;
 
 export class NetworkArrows {
@@ -33,7 +33,7 @@ export class NetworkArrows {
   #packet = 0;
   clientMessages = 0;
 
-  /** @param laneOf the position of a node; null for a client */
+  /** @param laneOf returns a node's lane index in the diagram, or null for a client */
   constructor(keeper: Keeper<Arrow>, laneOf: (name: string) => number | null) {
     this.#keeper = keeper;
     this.#laneOf = laneOf;
@@ -65,7 +65,7 @@ export class NetworkArrows {
     for (const arrow of arrows) this.#keeper.keep(sentUs, arrow);
   }
 
-  /** Ignores a packet that was sent before the trace began, or is no longer kept. */
+  /** Records a packet's delivery or loss. Ignores packets that predate the trace or were dropped to limit page size. */
   end(atUs: number, id: number, isLost: boolean): void {
     const arrows = this.#packets.get(id) ?? [];
     const isAgain = arrows.some(({ endUs }) => endUs !== null);

@@ -9,7 +9,7 @@ export interface Body {
   readonly [field: string]: unknown;
 }
 
-/** Contents of one message: its shape, and a number for each field. */
+/** An encoded message body: the index of its `Shape` (type and field list), and one number per field. */
 export interface Contents {
   readonly shape: number;
   readonly row: readonly number[];
@@ -22,13 +22,13 @@ interface OpenShape {
 }
 
 /**
- * Limits on the shapes per message type, because objects may have dynamic keys, such as node names. Beyond
+ * Limits on the distinct field lists (shapes) per message type, which dynamic keys like node names can inflate. Beyond
  * `deepShapes`, nested objects are no longer split into columns. Beyond `flatShapes`, each body is stored as one value.
  */
 const deepShapes = 16;
 const flatShapes = 48;
 
-/** The limit for all message types together. Beyond it, the type is stored in the value. */
+/** The maximum number of shapes (distinct field lists) overall. Beyond it, each body is stored as one JSON value. */
 const maxShapes = 2000;
 const maxFields = 40;
 const maxDepth = 3;
@@ -43,7 +43,7 @@ export class Bodies {
     this.#values = values;
   }
 
-  /** Converts a body to a shape and a row of column values. */
+  /** Encodes a message body as the index of its shape (type and field list) and a row of field values. */
   take(body: Body): Contents {
     const known = this.#shapesOfType.get(body.type) ?? 0;
     const fields: string[][] = [];
@@ -75,7 +75,7 @@ export class Bodies {
     return this.#shapes.push({ type, fields, areNumbers }) - 1;
   }
 
-  /** Encodes the rows as columns, by shape, preserving their order. */
+  /** Groups the encoded message bodies by shape, in order, and encodes one column for each field of each shape. */
   encode(contents: Iterable<Contents>): readonly Shape[] {
     const rows: (readonly number[])[][] = this.#shapes.map(() => []);
     for (const { shape, row } of contents) rows[shape]?.push(row);

@@ -15,7 +15,11 @@ for (let digit = 0; digit < alphabet.length; digit++) {
 /** The greatest magnitude that a column may hold. */
 export const maxInColumn: number = 2 ** 50;
 
-/** @throws RangeError if a value is not an integer, or is too large */
+/**
+ * Delta-encodes integers as text.
+ *
+ * @throws RangeError if a value is not an integer, or is too large
+ */
 export function encodeColumn(values: Iterable<number>): string {
   const parts: string[] = [];
   let previous = 0;
@@ -43,7 +47,11 @@ export function encodeBounded(values: readonly number[]): string {
   );
 }
 
-/** The numbers of a column. @throws RangeError unless it has exactly `count` */
+/**
+ * The inverse of `encodeColumn`.
+ *
+ * @throws RangeError unless `text` holds exactly `count` numbers
+ */
 export function decodeColumn(text: string, count: number): Float64Array {
   const values = new Float64Array(count);
   let at = 0;

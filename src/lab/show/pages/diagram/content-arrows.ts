@@ -50,7 +50,7 @@ export class ContentArrows {
     }
   }
 
-  /** The writes up to this token are durable. */
+  /** Records that the node's writes up to `token` are durable, and adds arrows for the messages that awaited them. */
   persisted(atUs: number, node: string, token: number): void {
     const held = this.#held.get(node) ?? [];
     while (held[0] !== undefined && held[0].token <= token) {
@@ -58,7 +58,7 @@ export class ContentArrows {
     }
   }
 
-  /** Drops the messages that were waiting for the node's disk. */
+  /** Handles a node's crash or halt: discards the outgoing messages that were still waiting for a disk write. */
   stopped(node: string): void {
     this.#held.delete(node);
   }

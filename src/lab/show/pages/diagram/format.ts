@@ -4,13 +4,13 @@
  * microseconds since the start of the run.
  */
 
-/** Integers, each as the difference from the one before: see columns.ts. */
+/** A sequence of integers, delta-encoded as text: see columns.ts. */
 export type Column = string;
 
 export interface DiagramData {
   readonly source: string;
   readonly about: readonly (readonly [name: string, value: string])[];
-  /** Lanes, from top to bottom. Columns name a node by its position here. */
+  /** The node names, in lane order from top to bottom. Encoded columns refer to a node by its index in this list. */
   readonly nodes: readonly string[];
   /** The time range of the events. It may start before time 0. */
   readonly startUs: number;
@@ -37,11 +37,11 @@ export interface MessageColumns {
   readonly fate: Column;
   readonly from: Column;
   readonly to: Column;
-  /** Messages with the same number were sent in one packet. */
+  /** Each message's packet number. Messages with the same number were sent in one packet. */
   readonly packet: Column;
-  /** An index into `shapes`. The message's contents are the next row of that shape. */
+  /** Each message's index into `shapes`. The nth message of a shape has its body in row n of that shape's columns. */
   readonly shape: Column;
-  /** Position of a relayed message's origin, plus 1; 0 for a direct message. */
+  /** For a relayed message, the node index of its original sender plus 1; 0 for a direct message. */
   readonly origin: Column;
 }
 
@@ -52,12 +52,12 @@ export interface MessageColumns {
 export const fates = ['received', 'receivedAgain', 'lost', 'inFlight', 'sentUnseen'] as const;
 export type Fate = (typeof fates)[number];
 
-/** Messages of one type with the same fields. */
+/** A table of the message bodies that have the same type and the same fields, with one column per field. */
 export interface Shape {
   readonly type: string;
   /** Paths to the fields: `["result","kind"]`. */
   readonly fields: readonly (readonly string[])[];
-  /** For each field whether its column has the numbers themselves, or positions in `values`. */
+  /** For each field: true if its column holds the numbers themselves, false if it holds indexes into `values`. */
   readonly areNumbers: readonly boolean[];
   readonly columns: readonly Column[];
 }
@@ -66,10 +66,10 @@ export interface Shape {
 export interface SpanColumns {
   readonly node: Column;
   readonly fromUs: Column;
-  /** Position in `values` of the role: as the trace has it, `down`, or `unknown`. */
+  /** The role name, as an index into `values`. Besides the Raft roles, the name can be `down` or `unknown`. */
   readonly role: Column;
   readonly term: Column;
-  /** Positions in `values` of the reason, and of the node's leader: text or null. */
+  /** The reason for the role change, the node's leader and its vote, as indexes into `values` (strings or null). */
   readonly reason: Column;
   readonly leader: Column;
   readonly votedFor: Column;
@@ -84,14 +84,14 @@ export interface ProgressColumns {
   readonly appliedIndex: Column;
 }
 
-/** The node index of cluster-wide events. */
+/** The placeholder node index for events that concern the whole cluster rather than one node. */
 export const noNode = -1;
 
 /** Point events of a node: `start`, `crash`, `halt`, `snapshot`, and `broken` (a rule violation). */
 export interface MarkColumns {
   readonly atUs: Column;
   readonly node: Column;
-  /** Positions in `values`. */
+  /** Each event's kind and description, as indexes into `values`. */
   readonly kind: Column;
   readonly text: Column;
 }
@@ -101,11 +101,11 @@ export interface OperationColumns {
   /** The operation's number in the trace. */
   readonly id: Column;
   readonly invokedUs: Column;
-  /** Until it was completed, or until the run ended. */
+  /** The time from each operation's invocation to its completion, or to the end of the run if it never completed. */
   readonly durationUs: Column;
   readonly node: Column;
   readonly outcome: Column;
-  /** Positions in `values`. */
+  /** This column and the following ones hold indexes into `DiagramData.values`. */
   readonly client: Column;
   readonly f: Column;
   readonly key: Column;
@@ -114,14 +114,14 @@ export interface OperationColumns {
   readonly error: Column;
 }
 
-/** `no` is a negative reply: a cas mismatch or a missing key. */
+/** The outcomes of a client operation. `no` is a negative reply: a compare-and-set mismatch or a missing key. */
 export const outcomes = ['ok', 'no', 'fail', 'info', 'open'] as const;
 export type Outcome = (typeof outcomes)[number];
 
 export interface FaultBand {
   readonly kind: string;
   readonly fromUs: number;
-  /** Equals `fromUs` for a fault without duration. */
+  /** The fault's end time. Equals `fromUs` for an instantaneous fault. */
   readonly toUs: number;
   /** The indexes of the affected nodes. */
   readonly nodes: readonly number[];
@@ -131,14 +131,14 @@ export interface FaultBand {
 /** The data that the page leaves out to limit its size. */
 export interface LeftOut {
   readonly messages: number;
-  /** When those messages were sent. */
+  /** The time ranges in which the omitted messages were sent. */
   readonly spans: readonly { readonly fromUs: number; readonly toUs: number }[];
   readonly operations: number;
   readonly spansOfNodes: number;
   readonly marks: number;
   readonly faults: number;
   readonly nodes: number;
-  /** Messages from or to clients. The operations show the same information. */
+  /** The number of messages from or to clients. They get no arrows, because the operation bars already show them. */
   readonly clientMessages: number;
   /** Log index changes that are closer together than this were merged. */
   readonly progressUs: number;

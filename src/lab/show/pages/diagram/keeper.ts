@@ -14,10 +14,10 @@ export interface Kept {
 /** Items in one interval of this length are kept or dropped together. */
 const stretchUs = 250_000;
 
-/** How many intervals on each side of a notable one are also kept. */
+/** A notable event, such as a fault, also raises the retention priority of this many time intervals on each side. */
 const reach = 4;
 
-/** The factor by which the limit may be exceeded before intervals are dropped, to amortize the cost of sorting them. */
+/** The item count may exceed its limit by this factor before eviction runs, which amortizes the cost of sorting. */
 const slack = 1.2;
 
 export type Interest = 1 | 2;

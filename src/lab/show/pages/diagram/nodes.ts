@@ -33,7 +33,7 @@ interface Progress {
 
 const maxSpans = 100_000;
 const maxMarks = 100_000;
-/** The limit for all nodes together. */
+/** The maximum number of recorded log index changes, for all nodes together. */
 const maxProgress = 400_000;
 
 export class NodeStates {
@@ -41,10 +41,10 @@ export class NodeStates {
   readonly #current: (Span | undefined)[] = [];
   readonly #marks: Mark[] = [];
   readonly #progress: Progress[][] = [];
-  /** The start states of nodes that have not made a step yet. */
+  /** Each node's state at startup, held until the trace shows the node's first Raft step. */
   readonly #starts: ({ readonly atUs: number; readonly state: StateSummary } | undefined)[] = [];
   #progressCount = 0;
-  /** Steps of progress that are closer than this are merged. */
+  /** Log index changes that are closer together than this many microseconds are merged into one. */
   progressUs = 0;
   droppedSpans = 0;
   droppedMarks = 0;
@@ -54,8 +54,8 @@ export class NodeStates {
   }
 
   /**
-   * Records a node's state at its start. The log positions count only after its first step, because a
-   * node that traces only roles never updates them.
+   * Records a node's state at startup. Its log indexes are recorded only once a `step` event follows: a node that
+   * traces only role changes never updates them, so the diagram would show stale indexes.
    */
   start(atUs: number, node: number, state: StateSummary): void {
     this.#remember(atUs, node, state);
@@ -73,7 +73,7 @@ export class NodeStates {
 
   #remember(atUs: number, node: number, state: StateSummary): void {
     const { role, term, votedFor } = state;
-    // Older traces do not say whom a node follows.
+    // Traces from older versions have no `leader` field.
     const leader = state.leader ?? null;
     this.#become({ node, fromUs: atUs, role, term, leader, votedFor, reason: null });
   }
@@ -85,7 +85,7 @@ export class NodeStates {
   ): void {
     const span = this.#current[node];
     if (span !== undefined && span.role === role && span.term === term) {
-      // The node has reported its state before the reason for it.
+      // An earlier `step` event already recorded this role and term, so only the reason needs to be added.
       if (span.leader === leader || leader === null) {
         span.reason ??= reason;
         return;
@@ -107,7 +107,7 @@ export class NodeStates {
     this.#become({ node, fromUs: atUs, role, term, leader, votedFor, reason });
   }
 
-  /** The node counts as down until its next state is recorded. */
+  /** Records that the node went down. It is shown as down until its next state is recorded. */
   down(atUs: number, node: number, reason: string): void {
     if (this.#current[node]?.role === 'down') return;
     const term = this.#current[node]?.term ?? 0;
@@ -115,7 +115,7 @@ export class NodeStates {
     this.#become({ node, fromUs: atUs, ...gone });
   }
 
-  /** The node has restarted, and has not reported its role yet. */
+  /** Records that the node restarted. Its role is shown as unknown until it reports one. */
   back(atUs: number, node: number): void {
     const span = this.#current[node];
     if (span?.role !== 'down') return;
@@ -171,7 +171,7 @@ export class NodeStates {
     if (this.#progressCount > maxProgress) this.#thin();
   }
 
-  /** Doubles `progressUs`, and merges the steps that are now too close. */
+  /** Downsamples the log index history: doubles `progressUs`, and merges changes that are closer together than that. */
   #thin(): void {
     this.progressUs = Math.max(1000, this.progressUs * 2);
     this.#progressCount = 0;

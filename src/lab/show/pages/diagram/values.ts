@@ -1,4 +1,4 @@
-/** Stores the values that columns refer to, each only once, up to a total limit. */
+/** A deduplicated, size-limited table of the JSON values that the diagram's encoded columns refer to by index. */
 
 /** Values with longer JSON are truncated, because log commands can be arbitrarily large. */
 const maxValueChars = 4000;
@@ -6,7 +6,7 @@ const maxValueChars = 4000;
 /** The maximum total length of all values, as JSON. */
 const maxChars = 24_000_000;
 
-/** The placeholder for values beyond the limit. */
+/** The placeholder that replaces new values once the table has reached its total size limit. */
 export const notKept = '(omitted: the page reached its size limit)';
 
 export class Values {

@@ -11,13 +11,13 @@ export const pollIntervalMs = 200;
 export const maxLatencyMs = 500;
 export const maxValueLength = 64;
 
-/** The key of the experiments. The background load counts its keys from 0, and does not get this far. */
+/** The key that the suggested experiments use. The background workload numbers its keys from 0 and stays below it. */
 export const defaultKey = 1000;
 
 /** A key or a value. */
 export type Scalar = number | string;
 
-/** `POST /actions` takes an array of these, and performs them without a gap. */
+/** A user action on the play page. `POST /actions` takes an array of actions, and performs them back to back. */
 export type Action =
   | { readonly kind: NodeAction; readonly node: string }
   | { readonly kind: 'cut' | 'restore'; readonly node: string; readonly peer: string }
@@ -39,7 +39,7 @@ export interface PlayData {
 
 /** The response to `GET /state`. With `?at=MS`, `shown` describes an earlier moment. */
 export interface PlayState {
-  /** The moments to choose from. It ends now. */
+  /** The time range that the user can select from. It ends at the current time. */
   readonly range: Span;
   readonly current: readonly NodeAtMoment[];
   readonly shown: { readonly atMs: number; readonly nodes: readonly NodeAtMoment[] };
@@ -48,12 +48,12 @@ export interface PlayState {
   readonly warnings: readonly string[];
   readonly lanes: readonly NodeLane[];
   readonly faults: readonly Fault[];
-  /** Newest first. */
+  /** The requests that the user sent from the page, newest first. */
   readonly requests: readonly RequestRow[];
   readonly latencyMs: number;
   /** The latest messages between nodes, if the latency is high enough to see them. */
   readonly messages: readonly Flight[];
-  /** Whether a node's state survives a kill. Only raftwright's own nodes reveal that beforehand. */
+  /** Whether a node's state survives a kill. This is `unknown` for node programs other than raftwright's own. */
   readonly persistence: 'kept' | 'lost' | 'unknown';
   /** The verdict and the path of the report, once the run has ended. */
   readonly result: string | null;
@@ -67,7 +67,7 @@ export interface RequestRow {
   readonly entryStatus: string;
 }
 
-/** A message between two nodes, which are given by their positions. The span is its expected time in the network. */
+/** A message in flight. `sender` and `receiver` are node indexes; the span runs from sending to expected delivery. */
 export interface Flight extends Span {
   readonly sender: number;
   readonly receiver: number;

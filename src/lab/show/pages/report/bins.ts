@@ -1,4 +1,4 @@
-/** Counts events per time interval: rates, and shares of operations. */
+/** Counts a run's operations and messages per time interval (bin), for the report's plots. */
 
 import { outcomeOf, type ReportInput } from './input.ts';
 import { niceCeiling } from './words.ts';
@@ -17,7 +17,10 @@ export interface Bins {
   readonly invoked: readonly number[];
   /** Invoked operations that were eventually served, including negative replies. */
   readonly answered: readonly number[];
-  /** Invoked operations that were certainly servable, and those that were at least possibly servable. */
+  /**
+   * The invoked operations that the faults certainly (`attainable`) or at least possibly (`conceivable`) allowed the
+   * cluster to serve.
+   */
   readonly attainable: readonly number[] | null;
   readonly conceivable: readonly number[] | null;
   /** Messages that servers sent each other in the bin. */

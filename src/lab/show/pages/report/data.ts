@@ -20,9 +20,9 @@ export interface OperationColumns {
   readonly f: readonly number[];
   readonly key: readonly number[];
   readonly value: readonly number[];
-  /** -1 for none. */
+  /** Each operation's error, as an index into the report's string table; -1 if it had no error. */
   readonly error: readonly number[];
-  /** 1 if the request was servable but not served, otherwise 0. */
+  /** For each request: 1 if the cluster did not serve it although the faults allowed it to, otherwise 0. */
   readonly missed: readonly number[];
 }
 

@@ -17,7 +17,7 @@ const plotHeight = height - margin.top - margin.bottom;
 
 interface Curve {
   readonly f: string;
-  /** Ascending. */
+  /** The operations' latencies, in ascending order. */
   readonly sortedMs: readonly number[];
 }
 
@@ -65,7 +65,7 @@ function curvesOf(operations: readonly ReportOperation[]): Curve[] {
   );
 }
 
-/** The smallest value that a share of at least `q` of the values does not exceed. */
+/** The nearest-rank `q`-quantile (0 to 1) of the sorted values. */
 function quantile(sorted: readonly number[], q: number): number {
   return sorted[Math.max(1, Math.ceil(q * sorted.length - 1e-9)) - 1] ?? 0;
 }

@@ -8,17 +8,17 @@ import { RoleSpans } from './lanes.ts';
 import { ConditionSpans } from './trace-faults.ts';
 
 export interface TraceFindings {
-  /** By node. Nodes without events in the trace are missing. */
+  /** Each node's roles over time. Nodes that have no events in the trace are absent. */
   readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
   readonly conditions: ReadonlyMap<string, readonly ConditionSpan[]>;
   readonly faults: readonly Fault[];
-  /** Null when the trace has no message between servers. */
+  /** The send times of the messages between servers; null if the trace has no such messages. */
   readonly sends: SendTimes | null;
   /** Messages between servers that were lost. */
   readonly lost: number;
 }
 
-/** Consumes the events of a trace, in the order of time. */
+/** Accumulates the report's roles, faults and message counts from trace events, which must arrive in time order. */
 export class TraceReading {
   readonly #roles = new RoleSpans();
   readonly #conditions = new ConditionSpans();
@@ -41,7 +41,7 @@ export class TraceReading {
     this.#roles.note(event);
     this.#conditions.note(event);
     this.#messages.note(event);
-    // The end of a restart is not a fault.
+    // A `restarted` event only reports that a node is back up, so it is not shown as a fault.
     if (event.kind === 'fault' && event.fault !== 'restarted') {
       this.#faults.note(event.timeMs, event);
     }
@@ -62,7 +62,9 @@ export class TraceReading {
     };
   }
 
-  /** A fault without an end lasted until the end of the run. */
+  /**
+   * All faults and invariant violations, sorted by time. A fault with no recorded end extends to the end of the run.
+   */
   #faultsUntil(durationMs: number): readonly Fault[] {
     const faults = this.#faults.all.map(({ event, from, to }): Fault => {
       const { fault: kind, text } = event;

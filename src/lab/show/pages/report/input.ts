@@ -8,7 +8,7 @@ import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
 
 export interface Link {
   readonly label: string;
-  /** Relative to the page. */
+  /** The link's URL, relative to the page. */
   readonly href: string;
 }
 
@@ -39,7 +39,7 @@ export interface ReportInput {
   readonly links: readonly Link[];
   /** The URL of the space-time diagram that operations link to; null if there is none. */
   readonly diagram: string | null;
-  /** In the order in which they are drawn. */
+  /** The node names, in the order in which their lanes are drawn. */
   readonly nodes: readonly string[];
   readonly durationMs: number;
   readonly figures: Figures;
@@ -51,16 +51,16 @@ export interface ReportInput {
   readonly answersAlone: boolean | 'sometimes';
   /** Whether the nodes forward requests with the client as the sender, which bypasses partitions. */
   readonly forwardsAsClient?: boolean | undefined;
-  /** In the order of their invocations. */
+  /** The client operations, sorted by invocation time. */
   readonly operations: readonly ReportOperation[];
-  /** In the order in which they began. */
+  /** The injected faults, sorted by start time. */
   readonly faults: readonly Fault[];
   readonly lanes: readonly NodeLane[];
-  /** Why lanes do not show roles; null when they do. */
+  /** A sentence that explains why the report cannot show the nodes' Raft roles; null if it can. */
   readonly whyNoRoles: string | null;
   /** When servers sent each other messages; null when that was not recorded. */
   readonly sends: SendTimes | null;
-  /** The cluster's history, if the nodes have left samples. */
+  /** The nodes' roles, logs and links over time, for the cluster view. Absent if the run did not record them. */
   readonly cluster?: ClusterHistory | undefined;
   /** Notes on data that the pages leave out. */
   readonly omitted: readonly string[];
@@ -72,9 +72,11 @@ export interface ReportOperation {
   readonly process: string;
   /** The node that received the request; empty if unknown. */
   readonly node: string;
-  /** The function, with `(final)` if it was invoked after `--quiet-time` at the end. */
+  /**
+   * The operation's name, such as `read`. `(final)` is appended if it ran at the end, after the `--quiet-time` wait.
+   */
   readonly f: string;
-  /** Empty where there are no keys. */
+  /** The operation's key; empty if the workload has no keys. */
   readonly key: string;
   /** The value written or read, or both values of a compare-and-set. */
   readonly value: string;
@@ -89,7 +91,7 @@ export interface ReportOperation {
 }
 
 export interface SendTimes {
-  /** Ascending. */
+  /** The send time of each message between servers, in ascending order. */
   readonly timesMs: readonly number[];
   /** The number of messages of each type. */
   readonly byType: readonly (readonly [type: string, count: number])[];

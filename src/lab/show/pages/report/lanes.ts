@@ -10,9 +10,9 @@ export class RoleSpans {
   readonly #spans = new Map<string, RoleSpan[]>();
   readonly #open = new Map<string, OpenSpan>();
 
-  /** Takes the next event, in the order of time. */
+  /** Updates the nodes' roles from a trace event. Events must be passed in time order. */
   note(event: TraceEvent): void {
-    // Earlier events are shown at the start of the run.
+    // Nodes can log events before time 0. Show those events at the start of the run.
     const fromMs = Math.max(0, event.timeMs);
     if (event.kind === 'start' || event.kind === 'step') {
       const { term, leader } = event.state;
@@ -26,7 +26,7 @@ export class RoleSpans {
     } else if (event.kind === 'crash' || event.kind === 'halt') {
       this.#close(event.node, fromMs);
     } else if (event.kind === 'fault' && event.fault === 'kill' && event.phase === 'begin') {
-      // A killed process cannot trace its own crash.
+      // A killed process cannot trace its own crash, so end its role when the kill is injected.
       for (const node of event.nodes) this.#close(node, fromMs);
     }
   }
@@ -58,7 +58,7 @@ function roleName(role: string): string {
   return role.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
-/** Names the input that changed a core's role. */
+/** Describes the input to the Raft core that caused a role change, such as a received message. */
 function reasonOf(input: Extract<TraceEvent, { kind: 'step' }>['input']): string {
   return input.kind === 'receive'
     ? `received ${input.message.kind} from ${input.message.from}`

@@ -13,7 +13,7 @@ import { reportStyle } from './style.ts';
 import { faultTable, leaderTable, messageTable, missedTable, operationTables } from './tables.ts';
 import { outcomeWords } from './words.ts';
 
-/** One self-contained HTML page. */
+/** Renders a run's report as a self-contained HTML page. */
 export function renderReport(input: ReportInput): string {
   const { title, verdict } = input;
   const word = verdict === 'valid' ? input.validWord : verdict;
@@ -48,7 +48,7 @@ export function renderReport(input: ReportInput): string {
   });
 }
 
-/** Links to the pages of a run, this one first. */
+/** Renders the navigation bar: the report, followed by links to the run's other pages. */
 function navigation(links: readonly Link[]): string {
   const others = links.map(
     ({ label, href }) => `<a href="${escapeHtml(href)}">${escapeHtml(label)}</a>`,
@@ -76,7 +76,7 @@ function violations({ cluster }: ReportInput): string {
 <ul>${items.join('')}</ul></div>`;
 }
 
-/** The checker's statistics. */
+/** Renders the table of the workload checker's statistics. */
 function findings({ findings: all }: ReportInput): string {
   if (all.length === 0) return '';
   return `<h2>Checker statistics</h2>\n${namedValues(all)}`;

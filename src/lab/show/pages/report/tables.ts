@@ -10,7 +10,7 @@ import type { Bound, ReportInput, ReportOperation } from './input.ts';
 import { reigns } from './lanes.ts';
 import { formatMs, formatTime } from './words.ts';
 
-/** The maximum length of a table. The run's files have the rest. */
+/** The maximum number of rows in a table. The files in the results directory contain the complete data. */
 const maxRows = 200;
 
 /** The maximum number of rows in the tables of slowest and of unserved operations. */

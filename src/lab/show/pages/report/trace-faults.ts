@@ -11,10 +11,10 @@ type Condition = ConditionSpan['condition'];
 /** Collects the intervals in which each node was down, paused or cut off. */
 export class ConditionSpans {
   readonly #spans = new Map<string, ConditionSpan[]>();
-  /** By node and condition. */
+  /** The intervals that have not ended yet, keyed by node and then by condition (down, paused or cut off). */
   readonly #open = new Map<string, Map<Condition, { fromMs: number; text: string }>>();
 
-  /** Takes the next event, in the order of time. */
+  /** Starts or ends the intervals that a trace event affects. Events must be passed in time order. */
   note(event: TraceEvent): void {
     const timeMs = Math.max(0, event.timeMs);
     if (event.kind === 'start') this.#end(event.node, 'down', timeMs);
@@ -38,7 +38,7 @@ export class ConditionSpans {
     }
   }
 
-  /** By node. */
+  /** Closes the remaining intervals at the end of the run, and returns all intervals by node. */
   finish(durationMs: number): ReadonlyMap<string, readonly ConditionSpan[]> {
     for (const [node, open] of this.#open) {
       for (const condition of [...open.keys()]) this.#end(node, condition, durationMs);

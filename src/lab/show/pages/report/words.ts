@@ -19,9 +19,9 @@ export function formatTime(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;
 }
 
-/** Rounds down, so that only a share of 1 reads as 100 %. */
+/** Formats a fraction as a percentage. Rounds down, so that only exactly 1 is shown as 100 %. */
 export function percent(share: number): string {
-  // 0.29 × 1000 is a little below 290.
+  // The epsilon keeps floating-point error from rounding an exact percentage down.
   return `${(Math.floor(1000 * share + 1e-9) / 10).toFixed(1)} %`;
 }
 

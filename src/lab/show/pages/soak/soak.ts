@@ -13,7 +13,7 @@ export interface SoakInput {
   readonly to: number;
   readonly seeds: number;
   readonly failures: readonly SoakFailure[];
-  /** Seeds whose history could not be decided. */
+  /** The seeds for which the checker could not decide whether the history is linearizable. */
   readonly undecided: readonly number[];
   readonly counts: readonly (readonly [what: string, count: number])[];
   readonly simulatedSeconds: number;
@@ -40,7 +40,7 @@ const maxRows = 500;
 
 const words = { valid: 'every rule held', invalid: 'invalid', unknown: 'unknown' } as const;
 
-/** Longer labels for the counts that the command prints. */
+/** Descriptive labels for the counters in the summary of `raftwright simulate`. */
 const countWords: { readonly [what: string]: string } = {
   elections: 'elections won',
   committed: 'entries committed',
@@ -49,7 +49,7 @@ const countWords: { readonly [what: string]: string } = {
   info: 'operations with an unknown outcome',
 };
 
-/** One self-contained HTML page. */
+/** Renders the results of a soak test as a self-contained HTML page. */
 export function renderSoak(input: SoakInput): string {
   const { verdict, from, to, seeds } = input;
   const planned = to - from + 1;

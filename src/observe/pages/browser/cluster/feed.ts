@@ -1,4 +1,4 @@
-/** Fetches the samples of all nodes, and keeps those of the last minutes. */
+/** Fetches the metric samples of all nodes for the cluster page, and keeps the last five minutes of them. */
 
 import { parseSample } from '../../../samples/parse-sample.ts';
 import type { NodeSample, SamplesByNode } from '../../../samples/sample.ts';
@@ -16,9 +16,9 @@ export class Feed {
   #head: ClusterHead | null = null;
   #samples = new Map<string, NodeSample[]>();
   #zeroMs: number | null = null;
-  /** The node at this page's address. */
+  /** The name of the node that served this page. */
   #home = '';
-  /** The number of failed requests, which selects the node to ask. 0 selects this page's address. */
+  /** The number of failed requests. Each failure moves polling to the next node, starting from this page's server. */
   #failures = 0;
 
   /** The header of the last response. */
@@ -42,7 +42,10 @@ export class Feed {
     return port === null ? null : `http://${location.hostname}:${Number(port)}/node`;
   }
 
-  /** Resolves to whether a node has answered. A test kills and pauses any node, so this tries others. */
+  /**
+   * Fetches new samples, and resolves to whether any node responded. Fails over to other nodes, because a test can kill
+   * or pause the node being polled.
+   */
   async refresh(): Promise<boolean> {
     const others = (this.#head?.members ?? [])
       .filter(({ node, port }) => node !== this.#home && port !== null)
@@ -61,7 +64,7 @@ export class Feed {
 
   async #ask(base: string): Promise<void> {
     const after = [...this.#samples.values()].map((own) => own.at(-1)?.atMs ?? 0);
-    // The first answer is long, and there is no other node to ask yet.
+    // The first request gets a longer timeout: its response is large, and no other node is known to fail over to.
     const signal = AbortSignal.timeout(this.#head === null ? 10 * patienceMs : patienceMs);
     const response = await fetch(`${base}cluster?after=${after}`, { signal, cache: 'no-store' });
     const [first = '', ...lines] = (await response.text()).split('\n');
@@ -85,7 +88,7 @@ export class Feed {
     }
   }
 
-  /** Drops old samples, except the last one of each process, which has its totals. */
+  /** Drops old samples, but keeps the last sample of each process, which holds that process's final counter values. */
   #forget(beforeMs: number): void {
     for (const [node, own] of this.#samples) {
       const kept = own.filter(
@@ -96,13 +99,13 @@ export class Feed {
   }
 }
 
-/** A test begins when its nodes have answered `init`, and so have taken their first samples. */
+/** Estimates when the test began. Nodes take their first sample when they answer `init` at the start of a test. */
 function startOf(samples: readonly NodeSample[]): number {
   const first = samples.reduce((a, b) => (a.atMs <= b.atMs ? a : b));
   return first.sequence === 0 ? first.atMs : first.startedMs;
 }
 
-/** Throws if the answer is from another kind of server. */
+/** Identifies a cluster by its run name and member names. Throws if the response is not from a raftwright node. */
 function identityOf({ run, members }: ClusterHead): string {
   return JSON.stringify([run, ...members.map(({ node }) => node)]);
 }

@@ -1,4 +1,4 @@
-/** Makes plots of a cluster's graphs. */
+/** Creates the canvas plots of the cluster's metrics. */
 
 import type { Graph } from '../../cluster/graphs.ts';
 import { type Fault, faultClass, faultWord, type Span } from '../../timeline.ts';

@@ -18,7 +18,7 @@ export function logsHeight(nodes: number): number {
   return top + nodes * rowHeight;
 }
 
-/** @param marked an entry to outline in each log that has it */
+/** Draws each node's Raft log as a row. The entry `marked` is outlined in every log that contains it. */
 export function logsShapes(
   nodes: readonly NodeAtMoment[],
   width: number,
@@ -40,7 +40,7 @@ export function logsShapes(
   ];
 }
 
-/** The first index of each column, where there is room. */
+/** Labels each column with its first log index, skipping labels that would overlap. */
 function indexShapes(columns: readonly Column[], width: number): Shape[] {
   const shapes = [shape('text', { class: 'soft start', x: -left }, 'index')];
   let freeX = 0;

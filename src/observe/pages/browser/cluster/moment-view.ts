@@ -13,7 +13,7 @@ const sentencesAround = 100;
 
 export interface Moment {
   readonly atMs: number;
-  /** The moments to choose from. */
+  /** The time range that the slider covers. */
   readonly range: Span;
   readonly nodes: readonly NodeAtMoment[];
   readonly story: readonly Sentence[];
@@ -28,7 +28,7 @@ export class MomentView {
   readonly #slider = element<HTMLInputElement>('#scrub input');
   readonly #story = element('#story');
   readonly #pageOf: (node: string) => string | null;
-  /** Where the current sentence was at the last drawing. */
+  /** The time and offset of the highlighted event at the last redraw. The list scrolls only when these change. */
   #place = '';
 
   /** @param pageOf returns the address of a node's own page, or null */
@@ -36,7 +36,7 @@ export class MomentView {
     this.#pageOf = pageOf;
     this.#slider.step = '50';
     this.#slider.addEventListener('input', () => {
-      // The end of the range is seldom a multiple of the step.
+      // Snap to the maximum when within one step of it. The slider alone can reach only multiples of its step.
       const { valueAsNumber: atMs, step, max } = this.#slider;
       onChosen(atMs + Number(step) > Number(max) ? Number(max) : atMs);
     });
@@ -103,7 +103,7 @@ function timeText(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
 }
 
-/** A URL for a copy of the guide in the browser, which needs neither a server nor a second file. */
+/** Creates a blob URL for the Raft guide's HTML, so that links to it need neither a server nor a second file. */
 export function guideUrlOf(html: string): string {
   return URL.createObjectURL(new Blob([html], { type: 'text/html' }));
 }

@@ -5,7 +5,7 @@ import type { NodeAtMoment } from '../../cluster/moment.ts';
 import { roleWords, shortened } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
-/** In a larger cluster, nodes are small, and only leaders and absent nodes have a label. */
+/** With more nodes than this, the circles are small, and only leaders and nodes that are down or paused get labels. */
 const labelledMax = 9;
 
 /** Matches the pale follower colour of the role timeline. */
@@ -14,7 +14,7 @@ const followerFill = 'color-mix(in srgb, var(--follower) 45%, var(--panel))';
 export interface Place {
   readonly x: number;
   readonly y: number;
-  /** From the middle of the ring, in radians. */
+  /** The node's angle as seen from the centre of the ring, in radians. */
   readonly angle: number;
   readonly radius: number;
 }
@@ -23,7 +23,7 @@ export function pictureHeight(nodes: number): number {
   return nodes > labelledMax ? 480 : nodes > 5 ? 400 : 310;
 }
 
-/** @param pageOf returns the address of a node's own page, or null */
+/** Draws the ring of nodes and their links. `pageOf` returns the URL of a node's detail page, or null. */
 export function pictureShapes(
   nodes: readonly NodeAtMoment[],
   width: number,
@@ -88,7 +88,7 @@ function linkShape(
   return shape('g', attributes, [
     shape('path', { d: `M${start} 0H${end}`, 'stroke-dasharray': isCut ? '4 4' : 'none' }),
     shape('path', { d: tip }),
-    // A wider target for the pointer.
+    // This wide, invisible line makes the link easier to hover over and click.
     shape('path', {
       d: `M${start} 0H${end}`,
       stroke: 'transparent',
@@ -157,7 +157,7 @@ function nodeShape(
   if (!isSmall || role === 'leader' || !isRunning || absence !== null) {
     const label = {
       class: isDeposed ? 'strong alarm' : '',
-      // In a crowded ring, only the outside has room.
+      // With many nodes, place the label outside the ring, where there is space for it.
       x: isSmall ? (radius + 24) * Math.cos(angle) : 0,
       y: 4 + (radius + 15) * (isSmall ? Math.sin(angle) : Math.sin(angle) > 0.01 ? 1 : -1),
       stroke: 'var(--paper)',

@@ -1,4 +1,4 @@
-/** A drawing of the members and of the links that this node knows something about. */
+/** Draws the cluster's members, and this node's link to each of them. */
 
 import type { LiveMember, LivePeer, LiveStatus } from '../../live-status.ts';
 import { count, duration, roleWords, shortened } from '../../words.ts';

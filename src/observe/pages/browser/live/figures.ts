@@ -12,11 +12,11 @@ export const keptMax = 300;
 /** The number of latest scrapes from which quantiles are computed. */
 const windowScrapes = 10;
 
-/** The values of one line of a plot. */
+/** Describes how a plotted series is computed from a metric family. */
 export type Source =
   /** The sum of a gauge's samples. */
   | { readonly kind: 'value'; readonly family: string }
-  /** How much the sum of a counter's samples grows in a second. */
+  /** The per-second rate of a counter, summed over its label sets. */
   | {
       readonly kind: 'rate';
       readonly family: string;
@@ -27,11 +27,11 @@ export type Source =
 
 export interface Point {
   readonly atMs: number;
-  /** Null if nothing was observed, or a counter was reset. */
+  /** The plotted value; null if nothing was observed, or a counter was reset. */
   readonly value: number | null;
 }
 
-/** The time series of one source. */
+/** One plotted time series, computed from successive metric scrapes. */
 export class Line {
   readonly #source: Source;
   readonly #points: Point[] = [];
@@ -73,7 +73,7 @@ export class Line {
   #quantile(buckets: Buckets, quantile: number): number | null {
     const previous = this.#buckets.at(-1);
     const hasBegunAnew = (previous?.at(-1)?.[1] ?? 0) > (buckets.at(-1)?.[1] ?? 0);
-    // After a scrape without buckets, new observations cannot be told from old ones.
+    // Restart the window after a counter reset or an empty scrape: neither leaves baseline counts to subtract.
     if (hasBegunAnew || previous?.length === 0) this.#buckets.length = 0;
     this.#buckets.push(buckets);
     if (this.#buckets.length > windowScrapes + 1) this.#buckets.shift();
@@ -87,7 +87,7 @@ export class Line {
   }
 }
 
-/** Null when there is no sample, because a missing metric does not mean 0. */
+/** Sums a metric's samples whose labels match. Returns null rather than 0 if the metric is missing. */
 export function sumOf(
   samples: readonly Sample[] | undefined,
   isMeant: (labels: Sample['labels']) => boolean = () => true,

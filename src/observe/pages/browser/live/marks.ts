@@ -26,10 +26,10 @@ type Kind = (typeof kinds)[number]['name'];
 interface Row {
   readonly node: string;
   readonly tip: string;
-  /** Where the log begins; null where that is not known. */
+  /** The first index of the node's log; null if unknown. */
   readonly first: number | null;
   readonly marks: { readonly [K in Kind]?: number };
-  /** The next entry to be sent, on a leader's peers. */
+  /** The leader's next index for this follower. Present only on the leader's page. */
   readonly next?: number;
 }
 
@@ -37,7 +37,7 @@ export function marksHeight(status: LiveStatus): number {
   return rowsOf(status).length * rowHeight + axisHeight;
 }
 
-/** A leader has a row for each log. A follower has its own log and the leader's commit index. */
+/** The rows to draw. A leader shows every node's log; a follower shows its own log and the leader's commit index. */
 function rowsOf(status: LiveStatus): Row[] {
   const { node, leader, marks, peers } = status;
   const own: Row = {

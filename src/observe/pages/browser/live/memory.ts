@@ -1,6 +1,6 @@
 /**
- * The page's bounded history of its node: the latest status, the role changes of earlier incarnations,
- * and the times without an answer.
+ * The state that the node page keeps between polls, in bounded memory: the node's latest status, its role changes from
+ * before restarts, and the periods in which it did not respond.
  */
 
 import type { LiveRoleChange, LiveStatus } from '../../live-status.ts';
@@ -34,13 +34,13 @@ export class Memory {
     return this.#silences;
   }
 
-  /** Since when the node has not answered, by its own clock; null while it does. */
+  /** When the node stopped responding, by the node's clock; null while it is responding. */
   get silentSinceMs(): number | null {
     const last = this.#silences.at(-1);
     return last?.toMs === null ? last.fromMs : null;
   }
 
-  /** The time at the node, as far as the page knows. */
+  /** Converts a time on the browser's clock to the estimated time on the node's clock. */
   nodeMs(pageMs: number): number {
     return pageMs + this.#aheadMs;
   }

@@ -19,11 +19,11 @@ export interface PlotOf {
   readonly title: string;
   readonly unit: Unit;
   readonly lines: readonly LineOf[];
-  /** Whether it is shown while it has no value. */
+  /** Whether to show the plot even when it has no data. */
   readonly isAlwaysShown?: boolean;
 }
 
-/** The colours of lines, as names in the theme. */
+/** The theme colours of a plot's first and second lines. */
 export const first = 'accent';
 export const second = 'candidate';
 
@@ -69,7 +69,7 @@ export class Plots {
     }));
   }
 
-  /** An empty scrape leaves a gap in the lines. */
+  /** Appends a point from `scrape` to every plotted line. An empty scrape leaves a gap in the lines. */
   add(scrape: Scrape, atMs: number): void {
     for (const { lines } of this.#cards) for (const { line } of lines) line.add(scrape, atMs);
   }
@@ -86,7 +86,7 @@ export class Plots {
       this.#paint(canvases.item(position), card, nowMs);
   }
 
-  /** The time axis ends with 0, which is now. */
+  /** Draws one plot. Times on its axis are relative to now, so the axis ends at 0. */
   #paint(canvas: HTMLCanvasElement, { unit, lines }: Card, nowMs: number): void {
     const times = lines[0]?.line.points.map(({ atMs }) => atMs - nowMs) ?? [];
     const plot = new BinsPlot({

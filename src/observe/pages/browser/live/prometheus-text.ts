@@ -11,7 +11,7 @@ export type Scrape = ReadonlyMap<string, readonly Sample[]>;
 const line = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? +(\S+)(?: +-?\d+)?$/;
 const label = /([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)",?/g;
 
-/** Skips lines that are not samples. */
+/** Parses metrics in the Prometheus text format. Skips comments and malformed lines. */
 export function parseMetrics(text: string): Scrape {
   const samples = new Map<string, Sample[]>();
   for (const each of text.split('\n')) {

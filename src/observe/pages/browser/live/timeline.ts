@@ -1,4 +1,4 @@
-/** Role, leader and term of this node over time, also of the time before the page was opened. */
+/** Draws this node's role, leader and term over time, including the time before the page was opened. */
 
 import type { LiveRoleChange } from '../../live-status.ts';
 import type { Span } from '../../timeline.ts';
@@ -45,7 +45,7 @@ export function timelineShapes(
   ];
 }
 
-/** A role lasts until the next change. Before a restart, it ends when the node stopped answering. */
+/** The end time of a role: the next role change or, if the node restarted, the time it stopped responding. */
 function endOf(
   { atMs }: LiveRoleChange,
   next: LiveRoleChange | undefined,

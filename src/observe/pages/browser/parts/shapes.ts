@@ -23,14 +23,14 @@ export function row(tag: 'th' | 'td', cells: readonly (string | Shape)[]): Shape
   return shape('tr', {}, shapes);
 }
 
-/** An item of a legend: a mark with these attributes, and its meaning. */
+/** A legend item: a colour swatch with the given attributes, followed by its label. */
 export function legendKey(mark: Shape['attributes'], meaning: string): Shape {
   return shape('span', {}, [shape('i', mark), shape('span', {}, meaning)]);
 }
 
 const svg = 'http://www.w3.org/2000/svg';
 
-/** Makes these the children of `parent`; nothing is touched that has not changed. */
+/** Updates the children of `parent` to match `shapes`, leaving unchanged elements untouched. */
 export function draw(parent: Element, shapes: readonly Shape[]): void {
   for (const [position, wanted] of shapes.entries()) {
     const there = parent.children[position];

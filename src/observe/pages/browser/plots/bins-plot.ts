@@ -1,4 +1,4 @@
-/** Plots values per time interval: rates, shares, messages for each operation. */
+/** Plots series with one value per time interval, such as throughput, availability or messages per operation. */
 
 import type { Curve, Fault, Span } from '../../timeline.ts';
 import type { Brush } from './brush.ts';
@@ -20,7 +20,7 @@ export interface BinsPlotOptions {
   /** The top of the scale. Default: the largest value, rounded up. */
   readonly most?: number;
   readonly label: (value: number) => string;
-  /** More lines for the tooltip of an interval. */
+  /** Returns extra tooltip lines for the time interval with the given index. */
   readonly more?: (at: number) => readonly string[];
 }
 
@@ -38,7 +38,7 @@ export class BinsPlot implements Plot {
 
   draw(brush: Brush): void {
     const { faults, curves, areas = [], label } = this.#options;
-    // Tints below areas would mix with their colour.
+    // Do not shade the background during faults if the plot has filled areas, because the colours would blend.
     brush.inside(() => brush.faults(faults, areas.length > 0 ? 0 : undefined));
     for (const share of [0, 0.5, 1]) brush.level(share, label(share * this.#most));
     brush.inside(() => {
@@ -48,7 +48,7 @@ export class BinsPlot implements Plot {
     brush.time();
   }
 
-  /** Draws steps, because a value holds for its whole interval. */
+  /** Draws a series as a step line, because each value applies to a whole time interval. */
   #curve(brush: Brush, { colour, values, isDashed = false }: Curve): void {
     const { context } = brush;
     context.strokeStyle = brush.colour(colour);

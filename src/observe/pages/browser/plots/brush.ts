@@ -12,7 +12,7 @@ const strip = 5;
 
 export class Brush {
   readonly context: CanvasRenderingContext2D;
-  /** All in CSS pixels. */
+  /** The dimensions of the canvas and its plot area, in CSS pixels. */
   readonly width: number;
   readonly height: number;
   readonly top: number = top;
@@ -49,13 +49,13 @@ export class Brush {
     return left + (this.plotWidth * (timeMs - fromMs)) / (toMs - fromMs);
   }
 
-  /** The time at a place, in pixels from the canvas's left; the inverse of `x`. */
+  /** Converts an x coordinate on the canvas to a time. This is the inverse of `x`. */
   timeAt(x: number): number {
     const { fromMs, toMs } = this.#view;
     return fromMs + ((x - left) / this.plotWidth) * (toMs - fromMs);
   }
 
-  /** @param share from 0, at the bottom, to 1 */
+  /** Converts a fraction of the plot's height (0 at the bottom, 1 at the top) to a y coordinate. */
   y(share: number): number {
     return top + this.plotHeight * (1 - share);
   }
@@ -161,7 +161,7 @@ export class Brush {
   }
 }
 
-/** Merges overlapping faults, so that their tints do not add up. */
+/** Merges overlapping fault intervals, so that the background is not shaded twice. */
 function united(faults: readonly Fault[]): { fromMs: number; toMs: number }[] {
   const stretches: { fromMs: number; toMs: number }[] = [];
   for (const { fromMs, toMs } of faults) {

@@ -5,6 +5,6 @@ import type { Brush } from './brush.ts';
 export interface Plot {
   readonly heightPx: number;
   draw(brush: Brush): void;
-  /** The tooltip at a time and a height, in pixels from the plot's top; empty when there is none. */
+  /** The tooltip text for the point at `timeMs`, `y` pixels below the plot's top; empty if there is no tooltip. */
   describe(timeMs: number, y: number): string;
 }

@@ -26,10 +26,14 @@ export function reasonOf(error: unknown): string {
 }
 
 export class Gateway {
-  /** The token is only in memory, and is lost with the page. */
+  /** The auth token. It is kept only in memory, so reloading the page logs the user out. */
   #token: string | null = null;
 
-  /** @throws GatewayFault, or another error if the member does not answer */
+  /**
+   * Calls a unary RPC.
+   *
+   * @throws GatewayFault for an error response, or another error if the member is unreachable
+   */
   async call<Answer>(
     method: string,
     body: object = {},

@@ -1,4 +1,4 @@
-/** Shows the doctor's verdict and the members. Nothing is shown as healthy without a current response. */
+/** Shows the cluster diagnosis from the Doctor RPC, and the member table. Stale data is never shown as healthy. */
 
 import { amount, clock, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
@@ -24,15 +24,15 @@ const titles: { readonly [verdict in Verdict]: string } = {
 
 const unhealthy = '✗ This member is not healthy';
 
-/** How long an answer may take, in milliseconds. `/health` waits 5 s for a quorum. */
+/** The request timeout. It must exceed the 5 s for which `/health` waits for a quorum. */
 const patienceMs = 10_000;
 
 export class Health {
   readonly #gateway: Gateway;
   #roster: Roster = {};
-  /** Null while the doctor's answer is awaited. */
+  /** The health banner to show; null until the Doctor RPC (the cluster diagnosis) has responded. */
   #banner: Banner | null = null;
-  /** Since when the member has not answered, as a time of day; null while it does. */
+  /** When the member stopped responding, in Unix milliseconds; null while it is responding. */
   #silentMs: number | null = null;
   #askings = 0;
 
@@ -44,7 +44,7 @@ export class Health {
     return this.#silentMs !== null;
   }
 
-  /** Notes whether the member answers at all. */
+  /** Records whether the member responded to the latest poll. If that has changed, discards the old diagnosis. */
   noteAnswer(hasAnswered: boolean): void {
     if (hasAnswered !== this.isSilent) return;
     this.#silentMs = hasAnswered ? null : Date.now();
@@ -53,7 +53,7 @@ export class Health {
     this.#draw();
   }
 
-  /** Fetches and draws the doctor's diagnosis. */
+  /** Fetches the cluster diagnosis with the Doctor RPC, and displays it. */
   async refresh(): Promise<void> {
     const asking = ++this.#askings;
     const answer = await this.#gateway
@@ -84,7 +84,7 @@ export class Health {
     this.#draw();
   }
 
-  /** Falls back to `/health`, which, unlike the doctor, needs no authentication. */
+  /** Shows the result of `/health` when no user is logged in. Unlike the Doctor RPC, it needs no authentication. */
   async #refreshWithoutUser(asking: number): Promise<void> {
     const advice = 'Log in to see the doctor’s verdict.';
     const unknown: Banner = { tone: 'unknown', title: 'No verdict', text: advice };
@@ -100,7 +100,7 @@ export class Health {
     this.#draw();
   }
 
-  /** Keeps the list of members, and drops their states. */
+  /** Discards the members' status, which may be stale, but keeps their IDs, names and URLs. */
   #forget(banner: Banner | null = null): void {
     const members = this.#roster.members?.map(({ ID = '0', name = '', clientURLs = [] }) => ({
       ID,
@@ -146,7 +146,7 @@ export class Health {
   }
 }
 
-/** The round trip from the member of each row to that of each column. */
+/** Draws the matrix of round-trip times between members: rows are senders, and columns are receivers. */
 function drawRoundTrips({ members = [], links = [] }: Roster): void {
   const cellOf = (from: Member, to: Member): string => {
     const link = links.find((one) => one.from === from.name && one.to === to.name);
@@ -183,7 +183,7 @@ function drawBanner({ tone, title, text, more = [] }: Banner): void {
 }
 
 function findingShape({ severity = 'note', what = '', cause, remedy }: Finding): Shape {
-  // Each cause or remedy gets its own line.
+  // A diagnosed problem can have several causes and suggested fixes. Show each in its own paragraph.
   const lines = (label: string, text?: string): Shape[] =>
     (text?.split('\n') ?? []).map((line) =>
       shape('p', {}, [shape('span', { class: 'soft' }, label), shape('span', {}, visible(line))]),

@@ -1,4 +1,7 @@
-/** Shows keys like files, a page at a time, and the history of one. Each takes one request. */
+/**
+ * The key browser. It lists keys as folders and files, and shows the selected key's history. Each page of keys, and
+ * each history, takes one request.
+ */
 
 import { amount, count } from '../../words.ts';
 import { element } from '../parts/data.ts';

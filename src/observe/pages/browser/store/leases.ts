@@ -10,7 +10,7 @@ import { idText, shortKeyText } from './text.ts';
 const shownLeases = 20;
 const shownKeys = 3;
 
-/** The lease list has no pagination, so the page does not request it above this count. */
+/** The LeaseLeases RPC has no pagination, so the page does not call it if there are more leases than this. */
 const mostLeases = 10_000;
 
 interface Lease {
@@ -20,7 +20,11 @@ interface Lease {
   readonly keys?: readonly string[];
 }
 
-/** @param all how many leases the member has */
+/**
+ * Fetches and shows the first few leases.
+ *
+ * @param all the total number of leases on the member
+ */
 export async function showLeases(gateway: Gateway, all: number): Promise<void> {
   if (all === 0) return drawLeases([], 'No leases.');
   if (all > mostLeases) return drawLeases([], `${count(all)} leases are too many to list.`);

@@ -1,4 +1,4 @@
-/** Selects the keys that the page shows. The selection is in the URL, so that it can be shared. */
+/** Encodes the key browser's selection in the URL fragment, so that it can be shared as a link. */
 
 import { utf8Of } from './text.ts';
 

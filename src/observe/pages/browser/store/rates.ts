@@ -40,7 +40,7 @@ export class Rates {
   #latest: Moment | null = null;
   /** The page's clock minus the member's. */
   #aheadMs = 0;
-  /** The time of the last point of the lines, by the page's clock; null if they are broken there. */
+  /** The time of the last plotted point, by the browser's clock; null if the plots currently end in a gap. */
   #drawnMs: number | null = null;
 
   /** The member's latest metrics. */
@@ -48,13 +48,13 @@ export class Rates {
     return this.#latest?.values ?? {};
   }
 
-  /** Resolves to whether the member has answered. */
+  /** Fetches new metrics and redraws the plots. Resolves to whether the member responded. */
   async refresh(): Promise<boolean> {
     const recent = await this.#ask().catch(() => null);
     if (recent === null) this.#breakLines();
     else this.#add(recent);
     drawTiles(this.values);
-    // The first drawing measures the width of a plot.
+    // Draw twice the first time, because a plot's width is known only after it has been drawn once.
     if (element('#plots').childElementCount === 0) this.#plots.draw(Date.now());
     this.#plots.draw(Date.now());
     return recent !== null;
@@ -71,7 +71,8 @@ export class Rates {
 
   #add({ life, nowMs, bounds, moments }: Recent): void {
     const aheadMs = Date.now() - nowMs;
-    // One of the two machines may have slept, or its clock was set.
+    // Leave a gap in the plots if the member restarted, or if the clock offset jumped because the browser's or the
+    // member's host was suspended or had its clock set.
     if (life !== this.#life || Math.abs(aheadMs - this.#aheadMs) > gapMs) {
       this.#breakLines();
       this.#aheadMs = aheadMs;

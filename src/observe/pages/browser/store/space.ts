@@ -20,7 +20,7 @@ export class Space {
     element('#measure').addEventListener('click', () => void this.show(true));
   }
 
-  /** @param fresh whether the member measures again although it has a recent result */
+  /** Fetches and shows the space usage. If `fresh` is set, the member measures again even if it has a recent result. */
   async show(fresh = false): Promise<void> {
     this.#call.abort();
     this.#call = new AbortController();
@@ -49,14 +49,14 @@ export class Space {
   }
 }
 
-/** A prefix or key, and the largest ones within it. */
+/** A node of the space usage tree: a key, or a prefix with the largest prefixes and keys under it. */
 interface Branch {
   readonly name: string;
   readonly usage: Usage;
   readonly within: Branch[];
 }
 
-/** @param largest in the order of their names */
+/** Arranges the largest prefixes and keys in a tree. `largest` must be sorted by name. */
 function treeOf(total: Usage, largest: readonly Usage[]): Branch {
   const root: Branch = { name: '', usage: total, within: [] };
   const branches = [root];

@@ -1,6 +1,6 @@
 /** Formats user-supplied bytes and names for display. A byte string is a string with one character per byte. */
 
-/** The well-formed characters of UTF-8 (RFC 3629, section 4), or one other byte. */
+/** Matches a well-formed multi-byte UTF-8 sequence (RFC 3629, section 4), or else a single non-ASCII byte. */
 const character =
   /([\xc2-\xdf][\x80-\xbf]|(?:\xe0[\xa0-\xbf]|\xed[\x80-\x9f]|[\xe1-\xec\xee\xef][\x80-\xbf])[\x80-\xbf]|(?:\xf0[\x90-\xbf]|\xf4[\x80-\x8f]|[\xf1-\xf3][\x80-\xbf])[\x80-\xbf]{2})|[\x80-\xff]/g;
 
@@ -35,7 +35,7 @@ export const keyOf = (text: string): string =>
 export const shortKeyText = (key: string): string =>
   key.length <= 300 ? keyText(key) : `${keyText(key.slice(0, 200))}…${keyText(key.slice(-60))}`;
 
-/** The first bytes of a value as text, with its lines and tabs. */
+/** Formats the first bytes of a value for display, preserving newlines and tabs. */
 export function valueText(start: string, wholeBytes: number): string {
   const isCut = start.length < wholeBytes;
   const whole = isCut ? start.replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '') : start;

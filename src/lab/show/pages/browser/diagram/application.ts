@@ -1,4 +1,4 @@
-/** Handles the reader's actions, and updates the page. */
+/** Handles user input on the space-time diagram page, and updates the page. */
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
 import { Tip } from '../../../../../observe/pages/browser/parts/tip.ts';
@@ -158,7 +158,7 @@ export class Application {
     this.#tip.show(hit.text, left + at.x, top + at.y);
   }
 
-  /** Goes to the next event of the chosen kind, the one before, or the first. */
+  /** Jumps to the next, previous or first event of the kind that is chosen in the "Go to" menu. */
   step(by: 1 | -1 | 'first'): void {
     const name = element<HTMLSelectElement>('#jump').value;
     const jump = this.#jumps.find((one) => one.name === name);
@@ -211,7 +211,7 @@ export class Application {
     element('#status').textContent = text;
   }
 
-  /** Sets the initial view from the URL fragment. Without one, zooms in on the first election. */
+  /** Sets the initial view from the URL fragment. If the URL has no fragment, zooms in on the first election. */
   #open(place: Place): void {
     const { model, view } = this.#scene;
     const election = firstElection(model);
@@ -234,7 +234,8 @@ export class Application {
     } else if (ms !== null) {
       const lane = node === null ? -1 : model.nodes.indexOf(node);
       const its = lane < 0 ? null : model.spanAt(lane, ms);
-      // Links from other pages refer to a time. This page's own links refer to the span that starts at that time.
+      // If one of the node's role spans starts exactly at the linked time, select that span: this page writes such
+      // links. Links from other pages refer only to a time.
       const isIts = its !== null && Math.abs(its.fromMs - ms) < 0.001;
       if (isIts) this.show({ kind: 'span', span: its }, span);
       else this.show({ kind: 'moment', atMs: ms, node: lane < 0 ? null : lane }, span);
@@ -259,7 +260,7 @@ export class Application {
     if (node !== null && node >= 0) place.node = model.nameOf(node);
     if (selection !== null) place.span = view.goalSpanMs;
     const fragment = selection === null ? '' : writeFragment(place);
-    // If the user has just changed the URL, keep it: a `hashchange` event is pending.
+    // Do not overwrite a URL that the user has just edited: its `hashchange` event has not been handled yet.
     if (location.hash !== this.#fragment || fragment === this.#fragment) return;
     history.replaceState(
       null,
@@ -269,7 +270,7 @@ export class Application {
     this.#fragment = location.hash;
   }
 
-  /** Called when the view changes. Slow updates wait until the view stops moving. */
+  /** Updates the time range label after the view changes. Updates of the event table and the URL are debounced. */
   #settle(): void {
     const { view } = this.#scene;
     element('#seen').textContent = stretch(view.fromMs, view.toMs);
@@ -350,7 +351,7 @@ function nodeOf(selection: Selection): number | null {
   }
 }
 
-/** The first election: from its first campaign until there is a leader; null without a campaign. */
+/** The time range from the run's first campaign until a leader is elected; null if no node campaigned. */
 function firstElection({
   spans,
 }: Pick<Model, 'spans'>): { readonly fromMs: number; readonly toMs: number } | null {

@@ -6,7 +6,7 @@ import { type Drawn, type Scene, xOf } from './scene.ts';
 /** The start and end points of an arrow, in CSS pixels. */
 export type Line = readonly [x1: number, y1: number, x2: number, y2: number];
 
-/** The length of an arrow whose other end is unknown, in pixels. */
+/** The size in pixels of the short arrow that is drawn when a message's send or receive time is unknown. */
 const stubWidth = 12;
 const stubHeight = 22;
 
@@ -43,7 +43,7 @@ export function lineAt({ lines }: Drawn, at: number): Line {
   return [lines[first] ?? 0, lines[first + 1] ?? 0, lines[first + 2] ?? 0, lines[first + 3] ?? 0];
 }
 
-/** An arrow leaves a lane on the side where the other lane is. */
+/** The y coordinates of an arrow's two ends. Each end is on the edge of its lane that faces the other lane. */
 function ends({ lanes }: Layout, from: number, to: number): readonly [number, number] {
   const sender = lanes[from];
   const receiver = lanes[to];

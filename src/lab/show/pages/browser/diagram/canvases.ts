@@ -1,4 +1,4 @@
-/** The canvas and the overview above it: their size, and when they are drawn. */
+/** Sizes and redraws the diagram's two canvases: the main plot, and the overview strip above it. */
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
 import { chooseArrows, drawArrows, emptyDrawn } from './draw-arrows.ts';
@@ -20,7 +20,7 @@ export class Canvases {
   readonly canvas: HTMLCanvasElement = element('#plot');
   readonly overview: Overview;
   readonly scene: Scene;
-  /** Listeners for changes of the visible time range, or of how it is drawn. */
+  /** Called after each redraw, for example when the visible time range has changed. */
   onChange: () => void = () => {};
   #isFrameDue = false;
   /** How many frames were drawn, and how long the last one took, in milliseconds. */

@@ -6,7 +6,7 @@
 import { firstAbove } from '../../../../ground/collections.ts';
 import type { Model } from './model.ts';
 
-/** The maximum delay between a receive and a send for the receive to be assumed the cause. */
+/** A received message is assumed to have caused any message that its receiver sends within this time. */
 const reactionMs = 1;
 
 /** The maximum number of messages to scan for a request, response or cause. */
@@ -30,7 +30,7 @@ const questions = new Map(
   Object.entries(answers).map(([type, { type: answer, echo }]) => [answer, { type, echo }]),
 );
 
-/** The first response to a message that was received; null when there is none. */
+/** The first response to `message`; null if `message` was not delivered or not answered. */
 export function answerOf(model: Model, message: number): number | null {
   const { messages } = model;
   const answer = answers[model.typeOf(message)];
@@ -97,7 +97,7 @@ export function causeOf(model: Model, message: number): number | null {
   return cause;
 }
 
-/** A message with its chain of causes and its response. */
+/** The messages to highlight with `message`: its chain of causes, its response, and the others in its packet. */
 export function chainOf(model: Model, message: number): ReadonlySet<number> {
   const chain = new Set([message]);
   let cause = causeOf(model, message);

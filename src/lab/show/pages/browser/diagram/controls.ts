@@ -7,7 +7,7 @@ import type { Model } from './model.ts';
 import { Search } from './search.ts';
 import { type Filter, firstFilter, noFilter } from './shown.ts';
 
-/** The maximum number of terms to choose from. The latest are offered. */
+/** The maximum number of Raft terms in the term filter's menu. If the run has more, the latest terms are listed. */
 const maxTerms = 2000;
 
 export class Controls {

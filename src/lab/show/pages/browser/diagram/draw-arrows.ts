@@ -9,13 +9,13 @@ import { sayMessage } from './words.ts';
 /** The maximum number of arrows per frame. */
 export const maxArrows = 2600;
 
-/** The maximum number of arrows per pixel of width that can be told apart. Denser groups are aggregated. */
+/** The maximum readable number of arrows per pixel of width. Denser message groups are drawn as bars instead. */
 const arrowsPerPixel = 0.7;
 
-/** The extra weight of routine messages, so that they are aggregated sooner. */
+/** Routine messages, such as heartbeats, count this much towards the arrow limit, so they switch to bars sooner. */
 const routineWeight = 1.5;
 
-/** At most this many messages of a bundle get their own lines. */
+/** The maximum number of messages from one packet that are drawn side by side. Further messages overlap. */
 const maxBeside = 6;
 
 /** When labels of arrows would overlap, these groups have priority, in this order. */
@@ -36,8 +36,8 @@ export function emptyDrawn(): Drawn {
 }
 
 /**
- * Chooses the groups to draw as arrows, the rarest first, so that an election is visible among
- * thousands of appends. A group keeps its form of the previous frame as long as possible.
+ * Chooses which message groups are drawn as arrows, and which as density bars. Rare groups get arrows first, so that an
+ * election stays visible among thousands of appends. Hysteresis keeps groups from switching back and forth.
  */
 export function chooseArrows(scene: Scene): void {
   const { view, shown, drawn, model, layout } = scene;
@@ -172,7 +172,7 @@ function drawHeads(
   context.stroke();
 }
 
-/** Marks the arrows whose end is unknown. */
+/** Draws a small circle at the tip of each arrow whose message was still in flight when the trace ended. */
 function drawOpenEnds(
   context: CanvasRenderingContext2D,
   { drawn, model }: Scene,

@@ -56,12 +56,12 @@ export function drawFaults(context: CanvasRenderingContext2D, scene: Scene): voi
     const colour = palette.fault(fault.kind);
     context.fillStyle = colour;
     if (fault.toMs > fault.fromMs) {
-      // A partition concerns all lanes. A fault of one node shows in that node's lane.
+      // Shade all lanes during a partition. Faults that affect a single node are shown in that node's lane instead.
       if (fault.kind === 'partition') {
         context.globalAlpha = 0.13;
         context.fillRect(x, axisBottom, wide, height - axisBottom);
       }
-      // Pale, so that the text on it can be read; the line below has the full colour.
+      // Draw the fault's bar translucent to keep its label readable, and underline the bar in the full colour.
       context.globalAlpha = 0.35;
       context.fillRect(x, y, Math.max(2, wide), faultRowHeight - 3);
       context.globalAlpha = 1;
@@ -129,7 +129,7 @@ export function drawLanes(
   });
 }
 
-/** The visible spans of a node, at most one per role and pixel. */
+/** The node's role spans in the visible time range, reduced to at most one span per role and pixel. */
 function spansSeen(scene: Scene, node: number): readonly Span[] {
   const { model, view } = scene;
   const spans = model.spans[node] ?? [];
@@ -172,7 +172,7 @@ function drawSpan(context: CanvasRenderingContext2D, scene: Scene, lane: Lane, s
   context.fillRect(begin - 0.5, lane.top, 1, high);
 }
 
-/** Draws role and term. On a hatched span, the text gets a solid background. */
+/** Labels a role span with its role and term. If the span is hatched, the label gets a solid background. */
 function drawSpanName(
   context: CanvasRenderingContext2D,
   scene: Scene,
@@ -205,7 +205,7 @@ function drawSpanName(
   return { x, endX: textEnd };
 }
 
-/** The candidate labels of a span, longest first. */
+/** The alternative labels for a role span, longest first. The first label that fits is drawn. */
 function namesOf({ role, term }: Span): readonly string[] {
   if (role === 'unknown') return ['up'];
   if (role === 'down') return ['down'];

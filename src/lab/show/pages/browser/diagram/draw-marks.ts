@@ -5,10 +5,14 @@ import { noNode } from '../../diagram/format.ts';
 import type { Stretch } from './draw-lanes.ts';
 import { type Scene, xOf } from './scene.ts';
 
-/** The maximum number of visible log steps that are marked one by one. */
+/** Commit index changes and snapshots are marked only while the view contains at most this many events. */
 const maxSteps = 160;
 
-/** @param names the pixel ranges of each lane's labels, which other text must not cover */
+/**
+ * Draws markers for elections won, commit index changes and point events such as crashes.
+ *
+ * @param names the pixel ranges of each lane's labels, which other text must not cover
+ */
 export function drawMarks(
   context: CanvasRenderingContext2D,
   scene: Scene,
@@ -171,7 +175,7 @@ export function drawIndex(context: CanvasRenderingContext2D, scene: Scene, index
   });
 }
 
-/** Marks the start of the selection. An arrow or an operation needs no mark. */
+/** Draws a vertical line at the start time of the selected item, unless the item has its own highlighting. */
 export function drawMoment(context: CanvasRenderingContext2D, scene: Scene): void {
   const { selection, layout, palette } = scene;
   if (selection === null) return;

@@ -8,7 +8,10 @@ import { type Scene, xOf } from './scene.ts';
 /** The maximum number of a lane's visible operations that are drawn one by one. */
 const maxSingle = 300;
 
-/** With more operations, each cell of this width in pixels shows only its most important outcome. */
+/**
+ * When operations are too many to draw individually, a lane is divided into cells of this width in pixels. Each cell
+ * shows only its highest-priority outcome.
+ */
 const cell = 2;
 
 /** Outcomes in ascending priority: later ones are drawn over earlier ones. */

@@ -14,7 +14,7 @@ interface Row {
   readonly selection: Selection;
 }
 
-/** Rows before and after the moment. */
+/** The number of table rows to show on each side of the selected time. */
 const reach = 25;
 
 export class EventsTable {
@@ -77,7 +77,7 @@ export function isSame(a: Selection | null, b: Selection | null): boolean {
   }
 }
 
-/** The events around a time. Messages must pass the filters. */
+/** The table rows for the events around `atMs`. Messages that the user's filters hide are omitted. */
 export function rowsAround(scene: Scene, atMs: number): readonly Row[] {
   const rows: Row[] = [];
   const { model } = scene;

@@ -4,7 +4,7 @@ import type { Overview } from './overview.ts';
 import { msAt, type Scene } from './scene.ts';
 
 export interface GestureListener {
-  /** The pointer is over the canvas, or has left it. */
+  /** Called with the pointer's position while it hovers over the canvas, and with null when it leaves. */
   readonly onHover: (at: { readonly x: number; readonly y: number } | null) => void;
   /** Called for a click, but not at the end of a drag. */
   readonly onClick: (x: number, y: number) => void;
@@ -92,7 +92,7 @@ function wheel(event: WheelEvent, scene: Scene, x: number): void {
   scene.view.zoom(Math.exp(delta * strength), msAt(scene, Math.max(x, scene.layout.left)));
 }
 
-/** Lets the reader drag the overview's window, or move it with a click. */
+/** Lets the user drag the viewport frame in the overview strip, or move the frame with a click. */
 export function listenToOverview(overview: Overview, scene: Scene): void {
   const { canvas } = overview;
   let held: { readonly pointer: number; readonly offsetMs: number } | null = null;

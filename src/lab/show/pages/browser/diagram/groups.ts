@@ -3,17 +3,17 @@
 export interface Group {
   readonly name: string;
   readonly label: string;
-  /** The CSS variable of its colour. */
+  /** The CSS variable that holds the group's colour. */
   readonly colour: string;
   /** The dash pattern in pixels; empty for a solid line. */
   readonly dash: readonly number[];
   readonly width: number;
-  /** The shape of the arrowhead. Responses have an open one. */
+  /** The shape of the arrowhead. For responses, the arrowhead is not filled. */
   readonly head: 'triangle' | 'diamond' | 'barb';
   readonly help: string;
   /** Whether this is steady background traffic, which is aggregated into bars sooner. */
   readonly isRoutine: boolean;
-  /** Hidden until they are selected. */
+  /** Whether the group's messages are hidden until the user enables them in the legend. */
   readonly isHiddenAtFirst?: boolean;
 }
 

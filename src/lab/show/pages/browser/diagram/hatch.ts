@@ -2,7 +2,11 @@
 
 const patterns = new Map<string, CanvasPattern | null>();
 
-/** @param paper the colour between the lines; null for transparent */
+/**
+ * Returns a canvas fill pattern of diagonal lines in `colour`.
+ *
+ * @param paper the colour between the lines; null for transparent
+ */
 export function hatch(
   context: CanvasRenderingContext2D,
   colour: string,

@@ -125,7 +125,7 @@ function operationAt(scene: Scene, x: number, y: number, node: number): Hit | nu
     if ((its.rows[at] ?? 0) !== row) return;
     const from = xOf(scene, operation.invokedMs) - 2;
     if (x < from || x > Math.max(xOf(scene, operation.completedMs) + 1, from + 5)) return;
-    // Failed operations are drawn on top.
+    // Among overlapping operations, prefer a failed one, because failed operations are drawn on top.
     if (found === null || !['ok', 'no'].includes(operation.outcome)) found = operation;
   });
   if (found === null) return null;

@@ -14,7 +14,7 @@ export interface Stop {
 export interface Jump {
   readonly name: string;
   readonly label: string;
-  /** In the order of time. */
+  /** The events of this kind that the user can jump to, sorted by time. */
   readonly stops: readonly Stop[];
 }
 
@@ -67,7 +67,7 @@ export function jumpsOf(model: Model): readonly Jump[] {
   }));
 }
 
-/** The next event after a moment, or the one before it; null when there is none. */
+/** The first jump target after `atMs`, or the last one before it if `step` is -1; null if there is none. */
 export function nextStop(jump: Jump, atMs: number, step: 1 | -1): Stop | null {
   const { stops } = jump;
   // Tolerates the rounding of times in the URL fragment.

@@ -17,7 +17,7 @@ export function listenToKeys(canvas: HTMLElement, scene: Scene, listener: KeyLis
   });
 }
 
-/** Returns whether the key was handled. */
+/** Runs the keyboard command for `key`. Returns false if the key has no command. */
 function act(key: string, isShift: boolean, scene: Scene, listener: KeyListener): boolean {
   const { view, model, selection } = scene;
   const part = isShift ? 0.6 : 0.12;

@@ -1,9 +1,9 @@
-/** Positions on the canvas, in CSS pixels. */
+/** Computes the positions of the time axis and the node lanes on the canvas, in CSS pixels. */
 
 import type { Model, Operation } from './model.ts';
 
 export interface Lane {
-  /** The band that shows role and term. */
+  /** The top and bottom edges of the coloured band that shows the node's role and term. */
   readonly top: number;
   readonly bandBottom: number;
   /** The bottom of the strip of client operations below the band. */

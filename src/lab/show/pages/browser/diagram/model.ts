@@ -1,4 +1,4 @@
-/** The decoded data of the page: arrays that are fast to search. */
+/** Decodes the diagram's embedded data into arrays that are fast to search. */
 
 import { firstAbove } from '../../../../ground/collections.ts';
 import { countColumn, decodeColumn } from '../../diagram/columns.ts';
@@ -13,7 +13,7 @@ import {
 } from '../../diagram/format.ts';
 import { groupOf, isAnswer } from './groups.ts';
 
-/** Columns of messages in the order in which they were sent; times in milliseconds. */
+/** All messages, as parallel arrays sorted by send time. Times are in milliseconds. */
 export interface Messages {
   readonly count: number;
   readonly sentMs: Float64Array;
@@ -23,11 +23,11 @@ export interface Messages {
   readonly to: Uint16Array;
   readonly packet: Int32Array;
   readonly shape: Uint16Array;
-  /** The message's row in its shape's columns. */
+  /** Each message's row number in the table that stores the bodies of its shape (same type and same fields). */
   readonly row: Int32Array;
   /** The original sender of a relayed message; otherwise the same as `from`. */
   readonly origin: Uint16Array;
-  /** -1 where a message has no term. */
+  /** Each message's Raft term, or -1 if the message has none. */
   readonly term: Float64Array;
   readonly group: Uint8Array;
   readonly isAnswer: Uint8Array;
@@ -97,7 +97,7 @@ export class Model {
   readonly source: string;
   readonly about: DiagramData['about'];
   readonly messages: Messages;
-  /** In the order of time, for each node. */
+  /** For each node, the periods in which its role, term, leader and vote were constant, sorted by time. */
   readonly spans: readonly (readonly Span[])[];
   readonly marks: readonly Mark[];
   readonly operations: readonly Operation[];
@@ -140,7 +140,7 @@ export class Model {
     }));
   }
 
-  /** The intervals in which a node was paused. A kill ends the node's pause, even if other nodes stay paused. */
+  /** The intervals in which `node` was paused. If the node is killed during a pause, its interval ends at the kill. */
   pausesOf(node: number): readonly { readonly fromMs: number; readonly toMs: number }[] {
     const own = this.faults.filter(({ nodes }) => nodes.includes(node));
     const kills = own.filter(({ kind }) => kind === 'kill');

@@ -1,4 +1,4 @@
-/** The whole run in a strip: roles, message rates, faults, and the visible part. */
+/** The overview strip (minimap). It shows the whole run's roles, message rates and faults, and the visible range. */
 
 import { noNode } from '../../diagram/format.ts';
 import { hatch } from './hatch.ts';
@@ -81,7 +81,7 @@ export class Overview {
   #drawFaults(pen: CanvasRenderingContext2D, height: number): void {
     const { model, palette } = this.#scene;
     for (const { kind, fromMs, toMs } of model.faults) {
-      // Faults of single nodes show in their lanes.
+      // Skip kills and pauses, because the affected node's own lane shows them.
       if (kind === 'kill' || kind === 'pause') continue;
       pen.fillStyle = palette.fault(kind);
       pen.globalAlpha = 0.3;

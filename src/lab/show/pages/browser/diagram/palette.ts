@@ -4,7 +4,7 @@ export class Palette {
   #style = getComputedStyle(document.documentElement);
   readonly #known = new Map<string, string>();
 
-  /** @param name a CSS variable, such as `--ink` */
+  /** Returns the colour that a CSS variable, such as `--ink`, currently has. */
   of(name: string): string {
     const known = this.#known.get(name);
     if (known !== undefined) return known;

@@ -39,7 +39,7 @@ export interface Scene {
   drawn: Drawn;
 }
 
-/** Arrows of a frame, as lines in CSS pixels. */
+/** The message arrows that were drawn in one animation frame, as line segments in CSS pixels. */
 export interface Drawn {
   readonly messages: Int32Array;
   /** x1, y1, x2, y2 of each arrow. */

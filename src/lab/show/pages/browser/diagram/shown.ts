@@ -58,7 +58,7 @@ const blockSize = 64;
 export class TimeIndex {
   readonly members: Int32Array;
   readonly #messages: Messages;
-  /** The latest end time in each block of members. */
+  /** For each block of `blockSize` messages, the latest time at which one of them was received or lost. */
   readonly #blockEnds: Float64Array;
 
   constructor(messages: Messages, members: Int32Array) {
@@ -72,7 +72,7 @@ export class TimeIndex {
     }
   }
 
-  /** The position of the first member that was sent at this time or later. */
+  /** The position in `members` of the first message that was sent at or after `atMs`. */
   firstSent(atMs: number): number {
     const { sentMs } = this.#messages;
     return firstAbove(this.members.length, (at) => (sentMs[this.members[at] ?? 0] ?? 0) >= atMs);
@@ -82,7 +82,7 @@ export class TimeIndex {
     return this.firstSent(toMs) - this.firstSent(fromMs);
   }
 
-  /** Adds at most `limit` members that were in flight between these times. */
+  /** Appends the messages that were in flight between `fromMs` and `toMs` to `into`, until it holds `limit` items. */
   collect(fromMs: number, toMs: number, into: number[], limit: number): void {
     const { endMs } = this.#messages;
     const end = this.firstSent(toMs);

@@ -1,6 +1,6 @@
 /** Formats times. */
 
-/** `1.234 s`, `12.3 ms`, `250 µs`: three or four significant digits. */
+/** Formats a duration with about three significant digits: `1.23 s`, `12.3 ms`, `250 µs`. */
 export function duration(ms: number): string {
   if (ms >= 10_000) return `${(ms / 1000).toFixed(1)} s`;
   if (ms >= 1000) return `${(ms / 1000).toFixed(2)} s`;

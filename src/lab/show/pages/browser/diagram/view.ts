@@ -1,4 +1,4 @@
-/** The visible time range, and how it moves. */
+/** The diagram's visible time range, with panning, zooming and animated transitions. */
 
 /** The visible time span at maximum zoom. */
 const minSpanMs = 0.05;
@@ -35,7 +35,7 @@ export class View {
     return (this.fromMs + this.toMs) / 2;
   }
 
-  /** Shows this time range, or the nearest possible one. */
+  /** Shows the given time range without animation, clamped to the run and to the maximum zoom. */
   set(fromMs: number, toMs: number): void {
     cancelAnimationFrame(this.#animation);
     this.#put(fromMs, toMs);
@@ -62,14 +62,14 @@ export class View {
     this.set(this.fromMs + byMs, this.toMs + byMs);
   }
 
-  /** @param factor below 1 zooms in; the moment `aroundMs` stays where it is */
+  /** Scales the visible time span by `factor` (below 1 zooms in). The time `aroundMs` keeps its screen position. */
   zoom(factor: number, aroundMs: number): void {
     const span = this.#within(this.spanMs * factor);
     const from = aroundMs - ((aroundMs - this.fromMs) / this.spanMs) * span;
     this.set(from, from + span);
   }
 
-  /** Brings a moment to the middle. */
+  /** Animates the view until `atMs` is at its centre. */
   centre(atMs: number, spanMs: number = this.goalSpanMs): void {
     this.glide(atMs - spanMs / 2, atMs + spanMs / 2);
   }

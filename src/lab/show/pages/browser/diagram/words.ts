@@ -52,7 +52,7 @@ export function sayMessage(model: Model, message: number): string {
   }
 }
 
-/** Describes the messages of docs/learn/course/wire.md that are not named above. */
+/** Labels the remaining message types of the Raft course's wire format (docs/learn/course/wire.md). */
 function sayOfCourse(type: string, field: (name: string) => unknown): string {
   const yesOrNo = (name: string): string => (field(name) === true ? 'yes' : 'no');
   switch (type) {

@@ -27,7 +27,7 @@ export class Controls {
       if (!(target instanceof HTMLButtonElement) || target.ariaDisabled === 'true') return;
       void perform({ kind: target.name as NodeAction, node: target.value });
     });
-    // On a press rather than a click, because the arrow may be redrawn before the button is released.
+    // Listen for `mousedown` rather than `click`: a redraw may replace the arrow before the mouse button is released.
     element('#picture').addEventListener('mousedown', ({ target, button }) => {
       if (!(target instanceof Element) || button !== 0) return;
       const { from, to, node } =
@@ -70,7 +70,10 @@ export class Controls {
   }
 }
 
-/** Each button toggles in place, and is never really disabled, so that it keeps the keyboard focus. */
+/**
+ * Renders a node's isolate, pause and kill buttons. A button toggles in place and uses `aria-disabled` instead of
+ * `disabled`, so that it keeps the keyboard focus.
+ */
 function processRow({ node, state, absence, links, isDeposed }: NodeAtMoment): Shape[] {
   const toggle = (
     fault: NodeAction,
@@ -127,7 +130,7 @@ function readRequest(): RequestAction {
   return { kind: 'write', ...common, value: scalarIn('value') };
 }
 
-/** An integer is sent as a number, and any other input as a string. */
+/** Reads an input field. Returns a number if the field holds an integer, and a string otherwise. */
 function scalarIn(id: string): Scalar {
   const text = field(id).value.trim();
   return /^(0|-?[1-9]\d{0,14})$/.test(text) ? Number(text) : text;

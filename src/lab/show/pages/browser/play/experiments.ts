@@ -6,7 +6,7 @@ import { cut } from '../../../../../observe/pages/cluster/links.ts';
 import { type Action, defaultKey, type PlayState } from '../../play/protocol.ts';
 import type { Perform } from './controls.ts';
 
-/** The nodes that a step can refer to. */
+/** The nodes that the actions of an experiment step can target. */
 interface Targets {
   /** The leader when the experiment began, and one of its followers. */
   readonly first: string;
@@ -18,7 +18,7 @@ interface Step {
   readonly label: string;
   readonly waitsFor?: 'a leader' | 'a new leader' | 'the reply';
   readonly actions: (targets: Targets) => Action[];
-  /** What to look at after the step. */
+  /** The text shown after the step has run. It explains what the user should observe. */
   readonly explanation: string;
 }
 
@@ -33,7 +33,7 @@ const write = (node: string): Action => ({
 const experiments: { readonly [title: string]: readonly Step[] } = {
   'Depose a leader, and lose its write': [
     {
-      // One step, because a leader with check-quorum steps down faster than a user can click.
+      // Isolate and write in a single step: with check-quorum, the leader would step down before a second click.
       label: 'Isolate the leader, and write to it',
       waitsFor: 'a leader',
       actions: ({ first }) => [{ kind: 'isolate', node: first }, write(first)],
@@ -161,7 +161,7 @@ export class Experiments {
     if (this.#state !== null) this.show(this.#state);
   }
 
-  /** The leader that a step refers to, if there is one. */
+  /** The current reachable leader, if any. A step that waits for a new leader ignores the experiment's first one. */
   #leader(step: number): string | undefined {
     const excluded = this.#steps[step]?.waitsFor === 'a new leader' ? this.#start.first : null;
     return this.#state?.current.find(
@@ -174,7 +174,7 @@ export class Experiments {
     )?.node;
   }
 
-  /** Why a step cannot run yet. Empty if it can. */
+  /** Explains why an experiment step cannot run yet. Returns an empty string if the step is ready. */
   #obstacle(step: number, { current, requests }: PlayState): string {
     if (current.length < 3) return 'The experiments need at least three nodes.';
     if (current.every(({ state }) => state === null))

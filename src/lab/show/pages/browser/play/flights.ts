@@ -8,7 +8,7 @@ import { type PlayState, pollIntervalMs } from '../../play/protocol.ts';
 
 const colours = { vote: 'candidate', entries: 'leader', other: 'follower' } as const;
 
-/** A message on a cut link disappears after this part of its way, where the picture has a cross. */
+/** On a cut link, a message's dot disappears after this fraction of the distance, at the cross that marks the cut. */
 const cutFraction = 0.43;
 
 export class Flights {
@@ -21,7 +21,7 @@ export class Flights {
     element('#picture').before(this.#layer);
   }
 
-  /** Plays the messages of a state, or none for null. */
+  /** Animates the in-flight messages of `state`. Null clears the animation. */
   show(state: PlayState | null): void {
     cancelAnimationFrame(this.#frame);
     if (state === null || state.messages.length === 0) return this.#layer.replaceChildren();

@@ -6,7 +6,10 @@ import { clusterAt } from '../../../../../observe/pages/cluster/moment.ts';
 import { withFaults } from '../../../../../observe/pages/cluster/story.ts';
 import type { ReportData } from '../../report/data.ts';
 
-/** Returns a function that shows the cluster at a given time. For null, it picks the most instructive moment. */
+/**
+ * Returns a function that shows the cluster at a given time. Given null, that function shows the first safety
+ * violation, or else a time at which the nodes' logs are likely to differ.
+ */
 export function clusterViewer(
   history: ClusterHistory,
   { lanes, faults, durationMs }: Pick<ReportData, 'lanes' | 'faults' | 'durationMs'>,
@@ -16,7 +19,7 @@ export function clusterViewer(
   const view = new MomentView(onChosen, () => null);
   const story = withFaults(history.story, faults, durationMs);
   const range = { fromMs: 0, toMs: durationMs };
-  // The logs differ during the last fault before a log repair.
+  // To show diverging logs by default, find the last fault before a leader first overwrote conflicting entries.
   const repairMs = story.find(({ lesson }) => lesson === 'log repair')?.atMs ?? durationMs;
   const { fromMs, toMs } = faults.findLast((fault) => fault.fromMs < repairMs) ?? range;
   const violationMs = story.find(({ evidence }) => evidence !== undefined)?.atMs;

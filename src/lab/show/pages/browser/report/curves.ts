@@ -28,14 +28,15 @@ export function ratePlot({ bins, faults }: ReportData): BinsPlot {
   });
 }
 
-/** The served fraction of the operations that were invoked in each interval. */
+/** Plots availability: of the operations invoked in each interval, the fraction that the cluster served. */
 export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
   const { attainable, conceivable, invoked } = bins;
   const areas =
     attainable === null || conceivable === null
       ? []
       : [
-          // One area for certainly servable requests, and one that includes possibly servable ones.
+          // The first area shows the requests that the faults certainly allowed the cluster to serve. The second area
+          // adds the uncertain cases.
           { colour: 'missed', low: shares(zeros(bins), bins), high: shares(attainable, bins) },
           { colour: 'missed', low: shares(zeros(bins), bins), high: shares(conceivable, bins) },
         ];

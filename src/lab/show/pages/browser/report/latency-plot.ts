@@ -8,7 +8,7 @@ import { outcomes } from '../../report/data.ts';
 import type { Outcome } from '../../report/input.ts';
 import type { Operations } from './operations.ts';
 
-/** How far the pointer may be from a dot, in pixels. */
+/** The maximum distance in pixels at which the pointer still selects a dot. */
 const reachPx = 14;
 
 /**
@@ -24,7 +24,7 @@ const marks: { readonly [O in Outcome]: Mark } = {
 
 interface Mark {
   readonly colour: string;
-  /** In CSS pixels. */
+  /** The marker's width and height, in CSS pixels. */
   readonly size: number;
   readonly covers: (x: number, y: number) => boolean;
 }
@@ -43,7 +43,7 @@ export class LatencyPlot implements Plot {
   readonly #high: number;
   /** The vertical position of each operation, as a fraction of the plot's height. */
   readonly #shares: Float64Array;
-  /** The indexes of the operations with each outcome, and of the missed ones, in invocation order. */
+  /** Operation indexes by outcome, in invocation order. `#missed` lists the servable requests that went unserved. */
   readonly #byOutcome: readonly (readonly [Outcome, Int32Array])[];
   readonly #missed: Int32Array;
   #brush: Brush | null = null;
@@ -153,7 +153,9 @@ export class LatencyPlot implements Plot {
     return (power - this.#low) / (this.#high - this.#low);
   }
 
-  /** The grid lines: powers of ten, and their multiples by 2 and 5 in a narrow range. */
+  /**
+   * The latencies that get a grid line: powers of ten, and also 2 and 5 times each power if the axis range is narrow.
+   */
   #levels(): number[] {
     const factors = this.#high - this.#low < 2 ? [1, 2, 5] : [1];
     const levels: number[] = [];
@@ -163,7 +165,7 @@ export class LatencyPlot implements Plot {
     return levels.filter((ms) => ms >= 10 ** this.#low && ms <= 10 ** this.#high);
   }
 
-  /** The operation whose dot is nearest to a point, within reach. */
+  /** The operation whose dot is nearest to (x, y); null if no dot is close enough. */
   nearest(x: number, y: number): Dot | null {
     const brush = this.#brush;
     if (brush === null) return null;
@@ -188,7 +190,7 @@ export class LatencyPlot implements Plot {
   }
 }
 
-/** The pixels of a mark, on a screen with `scale` device pixels for each CSS pixel. */
+/** Rasterizes an outcome's marker for a screen with `scale` device pixels per CSS pixel. */
 function stampOf({ size: wanted, covers }: Mark, scale: number) {
   const size = Math.max(1, Math.round(wanted * scale));
   const across = (at: number): number => (2 * at + 1) / size - 1;
@@ -201,7 +203,7 @@ function stampOf({ size: wanted, covers }: Mark, scale: number) {
   return { size, inked };
 }
 
-/** A colour of the theme, `#rrggbb`, as four bytes of an image in their order in memory. */
+/** Converts a `#rrggbb` colour to an opaque 32-bit pixel in the byte order of `ImageData`. */
 function pixelOf(colour: string): number {
   const rgb = Number.parseInt(colour.trim().slice(1), 16);
   return (0xff000000 | ((rgb & 0xff) << 16) | (rgb & 0xff00) | (rgb >> 16)) >>> 0;

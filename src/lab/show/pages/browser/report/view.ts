@@ -1,4 +1,4 @@
-/** The visible part of the run. */
+/** The time range that the report's plots currently show. */
 
 /** The visible time span at maximum zoom. The report's data has no finer detail. */
 const leastMs = 1;
@@ -39,14 +39,14 @@ export class View {
     this.show(0, this.wholeMs);
   }
 
-  /** @param factor below 1 zooms in */
+  /** Scales the visible time range around its centre. A `factor` below 1 zooms in. */
   zoom(factor: number): void {
     const middle = (this.#fromMs + this.#toMs) / 2;
     const half = ((this.#toMs - this.#fromMs) / 2) * factor;
     this.show(middle - half, middle + half);
   }
 
-  /** @param share a fraction of the visible range; negative moves back in time */
+  /** Shifts the view by the given fraction of the visible range. A negative fraction moves back in time. */
   pan(share: number): void {
     const by = (this.#toMs - this.#fromMs) * share;
     this.show(this.#fromMs + by, this.#toMs + by);

@@ -18,7 +18,7 @@ const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclud
   .filter((file) => statSync(repositoryFile(file), { throwIfNoEntry: false })?.isFile());
 const pages = files.filter((file) => file.endsWith('.md'));
 
-/** `make api` writes this folder, and git ignores it. */
+/** Whether a path is in docs/api, which `make api` generates and git ignores. */
 const isGenerated = (file: string): boolean => /^docs\/api\b/.test(file);
 
 function targetExists(file: string, anchor: string | null): boolean {
@@ -60,12 +60,12 @@ test('the index of the manual links to each page, or to the first page of its fo
   assert.deepEqual(missing, []);
 });
 
-/** `docs/a.md`, `docs/a.md#heading`, `"Heading" in docs/a.md`, or `docs/a.md, "Heading"`. */
+/** Matches `docs/a.md`, `docs/a.md#heading`, `"Heading" in docs/a.md`, or `docs/a.md, "Heading"`. */
 const mention =
   /(?:"(?<before>[^"\n]+)" in )?(?<![\w./-])(?<file>docs\/[\w./-]*\w)(?![\w./-]*\$)(?:#(?<anchor>[\w-]+)|, "(?<after>[^"\n]+)")?/g;
 
 test('messages, help and comments name only pages and headings that exist', () => {
-  // This file and the tests of the guide's checks name pages that do not exist.
+  // Skip this file and the tests of the guide's checks, which deliberately mention nonexistent pages.
   const exemptFiles = ['test/docs/links.test.ts', 'test/docs/guide/mechanism.test.ts'];
   const mentions = files
     .filter((source) => !exemptFiles.includes(source))

@@ -1,4 +1,4 @@
-/** Shows whether objects are freed. */
+/** Helpers for testing that objects are garbage collected. */
 
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
@@ -10,7 +10,7 @@ export const collectAll: () => void = runInNewContext('gc');
 
 /** Counts the objects that survive garbage collection. */
 export async function countRetained(objects: readonly WeakRef<object>[]): Promise<number> {
-  // A `WeakRef` keeps its object until the end of the turn.
+  // Yield first, because a `WeakRef` keeps its target alive until the end of the current event loop turn.
   await setImmediate();
   collectAll();
   return objects.filter((object) => object.deref() !== undefined).length;

@@ -1,4 +1,4 @@
-/** Simulates suspends of this machine. Importing it replaces the time of day and the uptime for the whole process. */
+/** Simulates host suspends. Importing this module replaces the wall clock and `os.uptime` for the whole process. */
 
 import os from 'node:os';
 import { setClock } from '../../src/lab/run/store/jumping-clock.ts';
@@ -15,7 +15,7 @@ export function stepClock(ms: number): void {
   setClock(dateAheadMs);
 }
 
-/** Advances all clocks but the monotonic one. */
+/** Simulates a host suspend by advancing every clock except the monotonic one. */
 export function suspend(ms: number): void {
   uptimeAheadMs += ms;
   stepClock(ms);

@@ -25,7 +25,7 @@ interface Register {
   (name: string, options: Options, body: Body): unknown;
 }
 
-/** True in `make deep`. A search then tries more inputs. */
+/** Whether `make deep` is running. Randomized tests try more inputs in that case. */
 export const isDeep: boolean = process.env['DEEP'] === '1';
 
 const leaveOut: Register = () => {};
@@ -34,7 +34,7 @@ export const integrationTest: Register = process.env['QUICK'] === '1' ? leaveOut
 
 export const deepTest: Register = isDeep ? test : leaveOut;
 
-/** For a table of cases, of which only the usual ones run without `make deep`. */
+/** Chooses the test tier for one case of a table-driven test: unless `isUsual`, the case runs only in `make deep`. */
 export function deepUnless(isUsual: boolean): Register {
   return isUsual ? test : deepTest;
 }

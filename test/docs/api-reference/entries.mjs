@@ -23,8 +23,8 @@ function headOf(file) {
 }
 
 /**
- * `path` is what is imported, `file` the source and `head` the comment at its head, `page` the page
- * of the reference, and `name` what TypeDoc calls the module.
+ * The package's entry points. Each has its import specifier (`path`), its source `file`, that file's opening comment
+ * (`head`), its `page` in the API reference, and its TypeDoc module `name`.
  */
 export const entries = Object.keys(exports)
   .filter((path) => typeof exports[path] !== 'string')

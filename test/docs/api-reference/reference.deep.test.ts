@@ -1,6 +1,6 @@
 /**
  * Checks the API reference. `make api` writes it to docs/api from the doc comments, and installs
- * what these tests need: TypeDoc, and a TypeScript with a programming interface.
+ * what these tests need: TypeDoc, and a TypeScript version that has the compiler API.
  */
 
 import assert from 'node:assert/strict';
@@ -26,7 +26,7 @@ test('every export is documented, and the types in its signature are exported to
   assert.deepEqual(findings, [], findings.join('\n'));
 });
 
-/** The anchors that a page has: its headings as GitHub names them, and those that it sets itself. */
+/** A page's link anchors: those that GitHub generates for its headings, and its explicit HTML anchors. */
 function anchorsOf(page: string): ReadonlySet<string> {
   const anchors = new Set([...page.matchAll(/<a id="([^"]+)">/g)].map(([, id = '']) => id));
   const counts = new Map<string, number>();

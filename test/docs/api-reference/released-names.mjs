@@ -35,7 +35,7 @@ const isBuiltIn = (symbol) =>
 const ownProperties = (type) =>
   type.getProperties().filter((member) => !/^(#|__[#@])/.test(member.name) && !isBuiltIn(member));
 
-/** The types that a type is composed of, each with a suffix for its path. */
+/** Yields the types that make up `type`, each with the suffix to append to its access path. */
 function* componentsOf(checker, type) {
   if (type.isUnion()) yield* type.types.map((member) => ['', member]);
   if (!(type.flags & (ObjectType | Intersection))) return;
@@ -74,7 +74,7 @@ function* exportsOf({ directory, read, program, checker }) {
   }
 }
 
-/** Adds the path of each member that a released export reaches, with its type if that is primitive or a literal. */
+/** Records the access path of every member reachable from a released export, and its type if primitive or literal. */
 function collectExports(tree, releasedPaths, add) {
   const { checker } = tree;
   const exported = [...exportsOf(tree)].filter(([path]) => releasedPaths.has(path));
@@ -103,7 +103,10 @@ function isUntyped(type) {
   );
 }
 
-/** The type of a value that an expression converts to or from an untyped one. The compiler misses renames there. */
+/**
+ * If `node` converts a value to or from an untyped form, as JSON serialization does, returns the value's type. The
+ * compiler cannot detect that renaming a field of such a type breaks compatibility.
+ */
 function serializedType(checker, node) {
   if (!ts.isExpression(node) || node.parent.name === node) return undefined;
   const expected = checker.getContextualType(node);
@@ -141,7 +144,7 @@ const isRoute = (node) =>
   /^\/(?!proc|sys|dev|tmp)\w[\w./-]*$/.test(node.text) ||
   (ts.isCaseClause(node.parent) && node.getSourceFile().fileName.endsWith('routes.ts'));
 
-/** Names that are recognized by their form in a string literal. */
+/** Patterns that recognize public names inside string literals, by category. */
 const patterns = {
   flags: /(?<![\w-])--[a-z][a-z\d-]+(?![\w:)-])/g,
   variables: /\b(?:RAFTWRIGHT|ETCD|ETCDCTL|MAELSTROM|NOTIFY)(?:_[A-Z_]*|$)/g,
@@ -184,7 +187,7 @@ function collect(tree, releasedPaths) {
   function visit(node, add) {
     if (ts.isImportDeclaration(node) || ts.isTypeNode(node)) return;
     if (ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) {
-      // A path in a template is usually a client's request, which does not show that the route exists.
+      // Skip URL paths in template literals. They are usually client requests, which do not prove that a route exists.
       if (ts.isStringLiteral(node) && isRoute(node)) add('routes', [node.text]);
       for (const [category, pattern] of Object.entries(patterns))
         for (const name of node.text.match(pattern) ?? []) add(category, [name]);

@@ -134,7 +134,7 @@ function throws(body) {
   const visit = (node) => {
     if (found || ts.isFunctionLike(node) || ts.isClassLike(node)) return;
     if (ts.isTryStatement(node) && node.catchClause !== undefined) {
-      // Exceptions in the try block are caught.
+      // Ignore `throw` statements in the try block, because they are caught and do not reach the caller.
       ts.forEachChild(node.catchClause, visit);
       if (node.finallyBlock !== undefined) visit(node.finallyBlock);
       return;
@@ -164,7 +164,7 @@ function checkUnits(name, node, doc) {
   }
 }
 
-/** Fields may be anywhere within a type: in each variant of a union. */
+/** Checks that numeric fields state their unit, at any depth in a type, including each variant of a union. */
 function checkFields(name, node) {
   if (ts.isBlock(node)) return;
   if (ts.isClassElement(node) && isHidden(node)) return;

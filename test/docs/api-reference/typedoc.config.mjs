@@ -20,7 +20,7 @@ export default {
   excludeReferences: true,
   validation: { notExported: false, notDocumented: false },
   router: 'module',
-  // Names that differ only in case, such as RunPlan and runPlan, get anchors that no heading has.
+  // Emit explicit anchors. Otherwise links break for names that differ only in case, such as RunPlan and runPlan.
   useHTMLAnchors: true,
   hidePageHeader: true,
   hideBreadcrumbs: true,

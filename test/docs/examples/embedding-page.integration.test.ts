@@ -36,7 +36,7 @@ test('the programs in docs/library compile with strict options', {
   mkdirSync(directory, { recursive: true });
   const addresses = await freeAddresses('a', 'b', 'c');
   for (const { name = '', text } of blocks) {
-    // Ports that are free on this machine.
+    // Replace the documented ports with ports that are free on this host.
     const free = text.replaceAll(/127\.0\.0\.1:700([123])/g, (_at, digit: string) => {
       return addresses['abc'[Number(digit) - 1] ?? ''] ?? '';
     });
@@ -102,7 +102,7 @@ test('three processes of node.ts from docs/library accept votes on any node and 
   };
   let name = 'anna';
   let said = await count(name);
-  // On a busy host a command may time out, and the count is then unknown.
+  // On a busy host a vote may time out, leaving its count unknown. In that case, retry with a new name.
   while (!said.every((line) => line.startsWith(`${name}: `))) {
     name += 'a';
     said = await count(name);

@@ -20,7 +20,7 @@ test('examples/README.md lists exactly the existing examples', () => {
 });
 
 for (const { name, command, output } of shown) {
-  // This one runs until it has found the bug.
+  // The find-the-bug example searches until it finds its bug, so it runs only in `make deep`.
   const register = deepUnless(name !== 'find-the-bug');
   register(
     `example ${name} exits with status 0 and prints the documented output`,

@@ -1,4 +1,4 @@
-/** Compiles the code of a page of the docs. */
+/** Extracts and compiles the TypeScript code blocks of a documentation page. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

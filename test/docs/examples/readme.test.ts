@@ -19,7 +19,9 @@ function readmeSection(heading: string): { readonly text: string; readonly code:
   return { text, code };
 }
 
-/** Returns a function that starts a command in an empty directory that has `bin`, as a clone has. */
+/**
+ * Returns a function that starts a shell command in a temporary directory that contains only the repository's `bin`.
+ */
 function shell(t: TestContext, env: Record<string, string> = {}): (command: string) => Child {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-readme-'));
   symlinkSync(repositoryFile('bin'), join(directory, 'bin'));
@@ -63,13 +65,13 @@ test("the README's Maelstrom command serves metrics and passes under the test ha
   assert.equal(status, 0);
 });
 
-test('the first Maelstrom command of each introductory page nearly always cuts the leader off', () => {
+test('the first Maelstrom command in each introductory doc nearly always isolates the leader', () => {
   for (const page of ['README.md', 'docs/maelstrom/running.md', 'docs/maelstrom/watching.md']) {
     const [command = ''] =
       /^maelstrom test[^`]*/m.exec(readFileSync(repositoryFile(page), 'utf8')) ?? [];
     const flag = (name: string): number => Number(command.match(`--${name} (\\d+)`)?.[1]);
     const nodes = flag('node-count');
-    // Jepsen's four shapes cut off one node, less than a third, a minority, and (the ring) none.
+    // Jepsen's four partition types isolate one node, under a third of the nodes, a minority, or no node (the ring).
     const hitChance = (1 + Math.floor((nodes - 1) / 3) + Math.floor((nodes - 1) / 2)) / nodes / 4;
     const partitions = flag('time-limit') / (2 * flag('nemesis-interval'));
     assert.ok((1 - hitChance) ** partitions < 0.02, `${page}: ${command}`);

@@ -18,7 +18,7 @@ const withClient = `import { connect } from 'raftwright/client';
 const client = connect({ endpoints: [process.argv[2] ?? ''], timeoutMs: ${hangMs} });
 `;
 
-/** With the argument `stuck`, a report never ends. */
+/** Code that is prepended to the scheduled-job recipes. With the argument `stuck`, `sendReport` never returns. */
 const preamble = `${withClient}const { signal } = new AbortController();
 async function sendReport(tick: Date): Promise<void> {
   console.log(tick.getTime() / 1000);
@@ -61,7 +61,7 @@ function start(t: TestContext, name: keyof typeof programs, ...args: string[]): 
   return child;
 }
 
-/** The ticks of some replicas in order, as soon as there are `count`. */
+/** Waits until the replicas have run the job `count` times in total, and returns the scheduled times, sorted. */
 async function ticksOf(replicas: readonly Child[], count: number): Promise<number[]> {
   const ticks = () => replicas.flatMap(({ lines }) => lines.filter((line) => /^\d+$/.test(line)));
   await Promise.race(replicas.map((replica) => replica.until(() => ticks().length >= count)));

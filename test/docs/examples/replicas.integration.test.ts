@@ -1,11 +1,11 @@
-/** The periodic job of examples/replicas, through a kill and a pause. */
+/** Tests that the periodic billing job of examples/replicas survives a killed and a paused replica. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
 import { documentedRunsIn } from './documented-runs.ts';
 
-/** Two replicas can create the cluster and bill before the third one has started. */
+/** Delays replica b, so that the other two can form the cluster and start billing without it. */
 const lateStart = `if (process.argv[2] === 'b') await new Promise((go) => setTimeout(go, 3000));`;
 
 test('the replicas example bills each period exactly once, even if a replica starts late', {

@@ -13,7 +13,7 @@ import { codeOf, compileAll } from './page-code.ts';
 
 const [store, cluster, replica = ''] = codeOf('in-your-program');
 
-/** Runs the replica on the loopback, with work that prints when it leads. */
+/** Code prepended to the documented replica: it uses loopback addresses, and prints when the replica is the leader. */
 const preamble = `import * as real from 'raftwright/store';
 const [name, directory, peers] = process.argv.slice(2);
 async function startStore({ tls, ...options }: real.StoreOptions<string>) {

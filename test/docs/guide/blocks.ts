@@ -13,7 +13,7 @@ import type { Bug } from './scripts.ts';
 export interface Block {
   /** The 1-based line number of the directive. */
   readonly line: number;
-  /** `scenario`, `play`, ... */
+  /** The directive's kind, such as `scenario` or `play`. */
   readonly kind: string;
   /** The directive's argument, such as `guided/figure-8-d.txt`; empty if there is none. */
   readonly subject: string;
@@ -68,7 +68,11 @@ export async function regenerateBlocks(
   return lines.join('\n');
 }
 
-/** @throws GuideError when a comment is not a valid directive, or no fenced block follows it. */
+/**
+ * Parses a chapter's generated blocks.
+ *
+ * @throws GuideError if a directive is invalid or has no fenced block
+ */
 export function blocksOf(path: string, text: string): readonly Block[] {
   return pieces(path, text).flatMap((piece) => (piece.kind === 'block' ? [piece.block] : []));
 }

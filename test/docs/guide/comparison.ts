@@ -1,4 +1,4 @@
-/** Compares the detectors of the mutation tests, by listing the seeded bugs that only some of them catch. */
+/** Compares test techniques (detectors) by listing the seeded bugs that only some of the techniques catch. */
 
 import { exhibits, listedCount } from '../../search/museum/exhibits/index.ts';
 import { nets } from '../../search/museum/nets/index.ts';

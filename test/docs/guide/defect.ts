@@ -11,7 +11,11 @@ export type Runner = new () => ScenarioRun;
 
 const made = new Map<number, Promise<Runner>>();
 
-/** @throws Error when no scenario runs the file that the seeded bug changes. */
+/**
+ * Builds a scenario runner with a seeded bug.
+ *
+ * @throws Error if the bug is in a file that scenarios do not use
+ */
 export function runnerWith(exhibit: Exhibit): Promise<Runner> {
   const runner = made.get(exhibit.number) ?? makeRunner(exhibit);
   made.set(exhibit.number, runner);
@@ -28,7 +32,7 @@ async function makeRunner(exhibit: Exhibit): Promise<Runner> {
   return module['ScenarioRun'] as Runner;
 }
 
-/** The exports of a file, rebuilt with all its imports; null when none of them has the bug. */
+/** Bundles a module with the seeded bug and imports it. Returns null if the bundle does not include the buggy file. */
 export async function importWith(
   exhibit: Exhibit,
   file: string,

@@ -12,7 +12,7 @@ export function definitionOf(file: string, name: string): readonly string[] {
   return findDefinition(readFileSync(repositoryFile(file), 'utf8').split('\n'), name);
 }
 
-/** Assumes formatted source, in which a definition's closing line is indented like its first line. */
+/** Extracts the definition of `name`. Assumes that its closing line is indented like its first line. */
 export function findDefinition(lines: readonly string[], name: string): readonly string[] {
   const beginning = new RegExp(
     `^( *)(export )?(async )?(function|const|class|interface|type) ${name}\\b|^( {2})(static )?(async )?${name}[(<]`,

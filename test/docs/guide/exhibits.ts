@@ -12,7 +12,11 @@ import { wrap } from './wrap.ts';
 /** Matches a named top-level definition. */
 const definition = /^(?:export )?(?:async )?(?:function|const|class|interface|type) (\w+)/gm;
 
-/** @throws Error when there is no such exhibit. */
+/**
+ * Looks up a seeded bug by its number.
+ *
+ * @throws Error if there is none
+ */
 export function exhibitOf(number: number): Exhibit {
   const exhibit = exhibits.find((other) => other.number === number);
   if (exhibit === undefined) throw new Error(`there is no seeded bug ${number}`);
@@ -59,7 +63,7 @@ function linesOf(text: string): readonly string[] {
   return text.split('\n').filter((line) => line.trim() !== '');
 }
 
-/** Lists the detectors that catch a seeded bug, each with the failing test, and then those that miss it. */
+/** Lists the test techniques that catch a seeded bug, each with its failing test, and then those that miss it. */
 export function catchesOf(exhibit: Exhibit): readonly string[] {
   const findings = readRecord()[exhibit.number] ?? {};
   const caught: string[] = [];

@@ -6,12 +6,12 @@ import type { Chapter } from './chapter.ts';
 import { linksOf, type Section, sectionsOf } from './markdown.ts';
 import { widthMax } from './wrap.ts';
 
-/** About ten minutes of reading, including traces but not the answers to exercises. */
+/** The maximum chapter length: about ten minutes of reading. Traces count, but answers to exercises do not. */
 const lineCountMax = 300;
 
 const endings = ['Files', 'Exercises', 'Next'];
 
-/** @param guide README.md and all chapters, in their order */
+/** Lists a chapter's deviations from the standard structure. `guide` holds README.md and all chapters, in order. */
 export function structureProblems(chapter: Chapter, guide: readonly Chapter[]): readonly string[] {
   const { path, text } = chapter;
   const lines = text.split('\n');
@@ -26,7 +26,7 @@ export function structureProblems(chapter: Chapter, guide: readonly Chapter[]): 
   return [...long, ...tooMany, ...sectionProblems(chapter), ...navigationProblems(chapter, guide)];
 }
 
-/** README.md lists the chapters, each by its title. */
+/** Checks that the guide's README.md lists each chapter by its title. */
 function contentsProblems({ text }: Chapter, guide: readonly Chapter[]): readonly string[] {
   const listed = linksOf(text).filter(({ file }) => /^\d\d-/.test(file));
   return guide.slice(1).flatMap(({ path, text }, at) => {

@@ -1,7 +1,7 @@
 /** Parses a page's Markdown as far as the checks need it. */
 
 export interface Section {
-  /** 1 for the title of the page. */
+  /** The heading level, which is 1 for the page title. */
   readonly depth: number;
   readonly title: string;
   /** The section's lines, up to the next heading of any level. */
@@ -33,9 +33,9 @@ export function anchorOf(title: string): string {
 
 export interface Link {
   readonly text: string;
-  /** Without the anchor; empty for the page itself. */
+  /** The link's target file, without the anchor; empty for a link within the page. */
   readonly file: string;
-  /** Without its `#`, or null. */
+  /** The link's anchor without the `#`; null if there is none. */
   readonly anchor: string | null;
 }
 

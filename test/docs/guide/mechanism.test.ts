@@ -24,7 +24,7 @@ async function generateBlock(
   return renewed.split('\n').slice(2, -2);
 }
 
-test('a play block replaces the old trace of its script with a new one', async () => {
+test('regenerating a "play" block of the guide reruns its scenario script and replaces the old trace', async () => {
   const lines = await generateBlock(
     '<!-- play -->',
     'cluster n1',
@@ -41,14 +41,14 @@ test('a play block replaces the old trace of its script with a new one', async (
   assert.deepEqual(await generateBlock('<!-- play -->', ...lines), lines);
 });
 
-test('a "play: on" block continues the previous script', async () => {
+test('a "play: on" block of the guide continues the scenario script of the previous block', async () => {
   const text =
     '<!-- play -->\n```text\ncluster n1\n```\n<!-- play: on -->\n```text\nelect n1\n```\n';
   const renewed = await regenerate({ path: 'docs/learn/guide/x.md', text });
   assert.match(renewed, /on -->\n```text\nelect n1\n {2}n1 is leader of term 1, commit 1\n```\n$/);
 });
 
-test('a failed expectation in a play block is an error, unless a bug is seeded', async () => {
+test('a failed expectation in a "play" block of the guide is an error, unless the block seeds a bug', async () => {
   const script = ['cluster n1 n2 n3', 'elect n1 by n2', 'expect n1 follower'];
   await assert.rejects(
     generateBlock('<!-- play -->', ...script),
@@ -60,7 +60,7 @@ test('a failed expectation in a play block is an error, unless a bug is seeded',
   );
 });
 
-test('a scenario block with a seeded bug ends at the first safety violation', async () => {
+test('a "scenario" block of the guide with a seeded bug ends at the first safety violation', async () => {
   const comment = '<!-- scenario: guided/figure-8-d.txt with exhibit 1 from "elect n5" -->';
   assert.deepEqual(await generateBlock(comment), [
     'elect n5 by n2 n3 n4',
@@ -74,7 +74,7 @@ test('runnerWith rejects a seeded bug in a file that scenarios do not run', asyn
   await assert.rejects(runnerWith(exhibit), /no scenario runs src\/persistence\/file-store\.ts/);
 });
 
-test('a commands block runs in the repository root and keeps files between commands', async () => {
+test('a "commands" block of the guide runs in the repository root and keeps files between commands', async () => {
   const lines = await generateBlock(
     '<!-- commands -->',
     '$ ls Makefile > out.txt',
@@ -84,7 +84,7 @@ test('a commands block runs in the repository root and keeps files between comma
   assert.deepEqual(lines, ['$ ls Makefile > out.txt', '$ cat out.txt', 'Makefile']);
 });
 
-test('a compare block lists the well-known bugs that the given detectors catch', async () => {
+test('a "compare" block of the guide lists the seeded bugs that the given test techniques catch', async () => {
   const lines = await generateBlock('<!-- compare -->', 'crashes, and no other', '  1 2 3');
   assert.deepEqual(lines, ['crashes, and no other', '  44']);
   const [, late = ''] = await generateBlock('<!-- compare -->', 'exploration, and not simulation');
@@ -114,7 +114,7 @@ test('an invalid guide directive is rejected with its file and line', async () =
   );
 });
 
-test('takePart needs a unique start line and includes the lines indented under the end line', () => {
+test('a guide excerpt needs a unique start line, and includes the lines indented under its end line', () => {
   const lines = ['a', '  1', 'b', '  2', '    3', 'c', 'b'];
   assert.deepEqual(takePart(lines, { from: 'a', to: 'b' }), ['a', '  1', 'b', '  2', '    3']);
   assert.deepEqual(takePart(lines, { from: '2', to: null }), ['  2', '    3', 'c', 'b']);

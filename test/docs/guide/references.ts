@@ -1,4 +1,4 @@
-/** Checks that everything exists that a page of the guide refers to. */
+/** Checks that the links, files and identifiers mentioned in a guide page exist. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
@@ -26,7 +26,7 @@ function linkProblems({ path, text }: Chapter, { file, anchor }: Link): readonly
     : [`a link to ${file}#${anchor}, but no such heading exists`];
 }
 
-/** Checks that a link into the theatre page names an existing scenario. */
+/** Checks that a link to the theatre (the in-browser simulator) names an existing scenario. */
 function theatreLinkProblems(fragment: string): readonly string[] {
   const place = parseFragment(fragment);
   if (place === null) return [`the theatre does not know the place #${fragment}`];
@@ -34,7 +34,7 @@ function theatreLinkProblems(fragment: string): readonly string[] {
   return isThere ? [] : [`the theatre has no scenario of #${fragment}`];
 }
 
-/** Paths in prose and in commands that a reader types. */
+/** Reports the file paths in a chapter's prose and commands that do not exist. */
 function missingFiles({ text }: Chapter): readonly string[] {
   const paths = text.matchAll(
     /(?<![\w./-])(dist\/)?((?:src|test|docs|bin)\/[\w./-]*\w)(?![\w*<])/g,
@@ -45,7 +45,10 @@ function missingFiles({ text }: Chapter): readonly string[] {
   });
 }
 
-/** Under "Files" each entry begins with a link, or with a path that is not packed; the names after it are defined there. */
+/**
+ * Checks a chapter's "Files" section. Each item starts with a link or path to a source file, and that file must define
+ * the identifiers that the item lists.
+ */
 function undefinedNames({ path, text }: Chapter): readonly string[] {
   const files = sectionsOf(text).find(({ title }) => title === 'Files');
   return bulletsOf(files?.lines ?? []).flatMap((bullet) => {

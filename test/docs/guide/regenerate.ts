@@ -14,7 +14,11 @@ import { fold } from './wrap.ts';
 
 type Lines = readonly string[];
 
-/** @throws GuideError when a block cannot be made. */
+/**
+ * Returns a chapter's text with all its generated blocks updated.
+ *
+ * @throws GuideError if generating a block fails
+ */
 export async function regenerate({ path, text }: Chapter): Promise<string> {
   const maker = new BlockGenerator();
   try {
@@ -33,7 +37,10 @@ function withoutStars(lines: Lines): Lines {
   return isInside ? lines.map((line) => line.slice(2)) : lines;
 }
 
-/** Inline scripts and command lists are their own source, so they cannot be excerpted. */
+/**
+ * Returns the excerpt that a block selects. Inline scripts and command lists cannot be excerpted, because the block is
+ * also their input, and the omitted lines would be lost.
+ */
 function partOf({ kind, part }: Block): Block['part'] {
   if (part !== null && (kind === 'play' || kind === 'commands')) {
     throw new Error('"from" and "to" cannot be used with inline scripts or commands');

@@ -1,5 +1,5 @@
 /**
- * Writes a small store, the same each time, for chapters that look into its files:
+ * Writes a small, deterministic Raft log store, for the guide chapters that inspect its files:
  *
  *     node dist/test/docs/guide/small-store.js DIRECTORY
  */

@@ -72,7 +72,7 @@ test("the manual's commands deploy a cluster, restore it, and rebuild it from it
 
   await n1.run(variables + next('Take a backup'));
   await n1.run(`${variables}etcdctl put greeting lost`);
-  // The last command keeps running. The variables replace the default addresses.
+  // This block ends with `serve`, which keeps running. The environment variables override its default addresses.
   const alone = n1.shell(next('Restore it').replace(/^(?=\S+ serve )/m, 'exec '), {
     ETCD_LISTEN_CLIENT_URLS: `http://127.0.0.1:${ownPort}`,
     ETCD_LISTEN_PEER_URLS: `http://127.0.0.1:${ownPeerPort}`,

@@ -18,10 +18,10 @@ import { Child, type Ended, hangMs, repositoryFile } from '../../support/process
 
 const stubbedCommands = ['systemctl', 'journalctl', 'useradd', 'chown', 'git', 'make'];
 
-/** Each stub prints its arguments, and waits until this process has done its work. */
+/** Shell stubs for the administration commands. Each prints its arguments, then waits while the test emulates it. */
 const prelude = stubbedCommands.map((name) => `${name}() { echo "@${name} $*"; read -r done; }`);
 
-/** A slow machine needs longer than `etcdctl` waits by default. `member add` ignores the variables for these flags. */
+/** Raises `etcdctl`'s timeouts for slow hosts. It uses flags because `member add` ignores the environment variables. */
 const longTimeoutAlias = `alias etcdctl='etcdctl --dial-timeout=${hangMs}ms --command-timeout=${hangMs}ms'`;
 
 export const isReady = ({ stderr }: Child): boolean =>
@@ -34,7 +34,7 @@ export class Machine {
   /** The inodes of the files and directories that belong to the service's user. */
   readonly #owned = new Set<number>();
 
-  /** @param ports replace the addresses in the manual */
+  /** @param ports maps each address in the manual to the local port that replaces it */
   constructor(root: string, ports: ReadonlyMap<string, number>) {
     this.#root = root;
     this.#ports = ports;
@@ -88,7 +88,7 @@ export class Machine {
     }
   }
 
-  /** Resolves to what the commands print. */
+  /** Runs shell commands on this simulated host, and resolves to their output. */
   async run(commands: string): Promise<string> {
     const { status, stdout, stderr } = await this.attempt(commands);
     assert.equal(status, 0, `${commands}\n${stdout}\n${stderr}`);
@@ -132,7 +132,7 @@ export class Machine {
     this.#member ??= new Child(program, args, env);
   }
 
-  /** Waits for the member, because an operator would repeat the next command until it answers. */
+  /** Restarts the member and waits until it is ready. A real operator would retry the next command instead. */
   async #restart(): Promise<void> {
     await this.stop('SIGTERM');
     this.#start();

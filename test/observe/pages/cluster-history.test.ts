@@ -26,7 +26,7 @@ function seen(samples: SamplesByNode, zeroMs = 0, toMs = 15_000, reach: Reach = 
 
 const recorded = seen(recordedSamples, recordedZeroMs, 10_100);
 
-test('the samples of a real run show its partition, within half a second', () => {
+test("the partition in a recorded run is inferred from the nodes' metric samples to within half a second", () => {
   assert.deepEqual(recorded.faults, ['partition 8058-9558 n2 cut off']);
   assert.deepEqual(
     recorded.at(5000).map(({ links }) => links),
@@ -38,14 +38,14 @@ test('the samples of a real run show its partition, within half a second', () =>
   );
 });
 
-test('a leader is deposed from the next election until it steps down', () => {
+test("the cluster view marks a leader as deposed from its successor's election until it steps down", () => {
   assert.deepEqual(
     [8200, 8400, 8800].map((ms) => recorded.at(ms)[2]?.isDeposed),
     [false, true, false],
   );
 });
 
-test('the entries in which a minority differs get a column each, beside hundreds of others', () => {
+test('the log view gives each divergent entry of a minority its own column, even among hundreds of entries', () => {
   const columns = logColumns(recorded.at(9000), 1000);
   const ranges = columns.map(({ firstIndex, lastIndex }) => `${firstIndex}-${lastIndex}`);
   assert.deepEqual(ranges.slice(0, 4), ['1-298', '299-299', '300-300', '301-315']);
@@ -80,7 +80,10 @@ test('the graphs count each election once, and show the lag of the node that is 
   );
 });
 
-/** Three nodes for 15 s. `sends` and `arrives` say in which steps n0 sends 100 bytes, and n1 receives them. */
+/**
+ * Generates 15 s of samples for three nodes. `sends` selects the sampling intervals in which n0 sends 100 bytes to n1,
+ * and `arrives` those in which n1 receives them.
+ */
 function traffic(
   sends: (step: number) => boolean,
   arrives: (step: number) => boolean,
@@ -96,7 +99,7 @@ function traffic(
   return new Map(['n0', 'n1', 'n2'].map((node) => [node, samplesOf(node)]));
 }
 
-test('a link that is cut in one direction stays cut between retries, until one arrives', () => {
+test('a link inferred to be cut in one direction stays cut between retries, until a message gets through', () => {
   const { faults } = seen(
     traffic(
       (step) => [2, 4, 8, 16].includes(step),
@@ -106,7 +109,7 @@ test('a link that is cut in one direction stays cut between retries, until one a
   assert.deepEqual(faults, ['partition 1000-8000 nothing arrives on n0 → n1']);
 });
 
-test('an inferred link cut expires if no node retries the link', () => {
+test('a link is no longer shown as cut if no node has sent on it for a while', () => {
   const { faults } = seen(
     traffic(
       (step) => step === 2,
@@ -116,7 +119,7 @@ test('an inferred link cut expires if no node retries the link', () => {
   assert.deepEqual(faults, ['partition 1000-4500 nothing arrives on n0 → n1']);
 });
 
-test('a message that is seconds late, or counted a step early, does not count as a partition', () => {
+test('no partition is inferred from a message that arrives seconds late, or is counted one sample early', () => {
   for (const arrival of [3, 10]) {
     assert.deepEqual(
       seen(
@@ -130,7 +133,7 @@ test('a message that is seconds late, or counted a step early, does not count as
   }
 });
 
-test('a gap in samples is a pause within one process, a kill between two, and no fault if samples were lost', () => {
+test("the cluster page infers whether a gap in a node's samples is a pause, a kill or only lost samples", () => {
   const faultsWith = (next: Partial<NodeSample>, reach?: Reach): string[] => {
     const first = { ...someSample, atMs: 1000, sequence: 1 };
     return seen(new Map([['n0', [first, { ...first, atMs: 5000, ...next }]]]), 0, 9000, reach)

@@ -1,4 +1,4 @@
-/** What the cluster view concludes from cut links. In a row of marks, `>` delivers, `x` is cut and `.` is unused. */
+/** Tests the partitions inferred from link states. In the fixtures, `>` is a working link, `x` cut and `.` unused. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -24,12 +24,12 @@ test('a single cut link marks neither of its ends as cut off', () => {
   assert.deepEqual(minorityOf(historyOf(['.x>', 'x..', '>..'])), []);
 });
 
-test('messages that an isolated leader delivered before the partition do not put its followers in the minority', () => {
+test('traffic from just before a leader was isolated does not make its followers appear cut off', () => {
   const history = historyOf(['.xxxx', '>....', '>....', 'x....', 'x....']);
   assert.deepEqual(minorityOf(history), ['n0']);
 });
 
-test('relaying is explained only if a leader without two-way links to a majority commits a new entry', () => {
+test('the cluster view mentions relaying only if a leader commits without two-way links to a majority', () => {
   const lessonsFor = (marks: string[], commitIndex: number): string[] => {
     const first = {
       ...stateOf(someSample, 0),

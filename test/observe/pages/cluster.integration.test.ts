@@ -46,7 +46,7 @@ const has = (selector: string): string => `document.querySelector('${selector}')
 const says = (selector: string, pattern: string): string =>
   `/${pattern}/.test(document.querySelector('${selector}').textContent)`;
 
-/** Cuts off the leader with entries of its own. Tries again if a busy machine has just deposed it. */
+/** Isolates the leader and gives it uncommitted entries. Retries if load on the host has just caused an election. */
 async function cutOffLeader(cluster: LiveCluster): Promise<string> {
   for (;;) {
     const { leader, nodes } = cluster;

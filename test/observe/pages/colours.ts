@@ -18,9 +18,8 @@ export function colourOf(name: string, scheme: 'light' | 'dark'): Rgb {
 type Matrix = readonly [Rgb, Rgb, Rgb];
 
 /**
- * What people see: with all three kinds of cones, or without one of them. Machado, Oliveira and
- * Fernandes, "A Physiologically-based Model for Simulation of Color Vision Deficiency" (2009), for
- * linear RGB.
+ * Linear RGB matrices that simulate normal vision and each kind of colour blindness. From Machado, Oliveira and
+ * Fernandes, "A Physiologically-based Model for Simulation of Color Vision Deficiency" (2009).
  */
 export const eyes: { readonly [name: string]: Matrix } = {
   full: [
@@ -53,7 +52,7 @@ const times = (matrix: Matrix, [a, b, c]: Rgb): Rgb => {
 const linear = (part: number): number =>
   part <= 10.31475 ? part / 3294.6 : ((part / 255 + 0.055) / 1.055) ** 2.4;
 
-/** CIELAB, with the white of sRGB. */
+/** Converts a colour, as seen with the given kind of vision, to CIELAB with the sRGB white point. */
 function labOf([red, green, blue]: Rgb, eye: Matrix): Rgb {
   const seen = times(eye, [linear(red), linear(green), linear(blue)]);
   const [r, g, b] = seen.map((part) => Math.min(1, Math.max(0, part)));
@@ -71,7 +70,7 @@ function labOf([red, green, blue]: Rgb, eye: Matrix): Rgb {
   return [116 * y - 16, 500 * (x - y), 200 * (y - z)];
 }
 
-/** How different two colours look (CIE 1976): below 10, one has to look twice. */
+/** The perceived difference between two colours (CIE 1976). Below 10, they are hard to tell apart. */
 export function difference(a: Rgb, b: Rgb, eye: Matrix): number {
   const [first, second] = [labOf(a, eye), labOf(b, eye)];
   return Math.hypot(first[0] - second[0], first[1] - second[1], first[2] - second[2]);

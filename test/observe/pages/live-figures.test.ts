@@ -47,7 +47,7 @@ function valuesOf(source: Source, scrapes: readonly string[]): (number | null)[]
   return line.points.map(({ value }) => value);
 }
 
-test("a rate is a counter's increase, and is absent if the counter was reset or is missing", () => {
+test("a plotted rate is a counter's increase per second, and has a gap if the counter was reset or is missing", () => {
   const source: Source = { kind: 'rate', family: 'a_total' };
   const scrapes = ['a_total{x="1"} 5\na_total{x="2"} 5', 'a_total 30', 'a_total 30', 'a_total 4'];
   assert.deepEqual(valuesOf(source, [...scrapes, 'a_total 6', '', 'a_total 9']), [
@@ -93,7 +93,7 @@ test('a plotted quantile covers the last ten seconds, and resets when the node r
   assert.deepEqual(values.slice(0, 3), [null, 1, 1]);
   assert.equal(values.at(-2), null, 'nothing was observed of late');
   assert.equal(values.at(-1), null, 'counts that are smaller are of another life');
-  // 1,000 quick observations long ago, and 10 slow ones since the page asks again.
+  // 1,000 fast observations predate the gap in scrapes, and 10 slow ones were made after scraping resumed.
   const [before, after] = [scrape(1000, 1000), scrape(1000, 1010)];
   assert.deepEqual(valuesOf(source, ['', before, after]), [null, null, 1.5], 'a new page');
   assert.deepEqual(valuesOf(source, [before, '', before, after]).slice(1), [null, null, 1.5]);
@@ -108,7 +108,7 @@ test('a time series keeps only five minutes, however long the page is open', () 
   assert.equal(values.at(-1), 3 * keptMax - 1);
 });
 
-test('the log axis includes all indexes, and rarely moves', () => {
+test("the node page's log index axis covers all indexes, and its range rarely changes", () => {
   for (const marks of [[0], [0, 0, 5], [1, 40], [1000, 1010], [17, 123_456], [5e8, 5e8 + 90]]) {
     const { from, to } = scaleOf(marks);
     assert.ok(from <= Math.min(...marks) && to > Math.max(...marks), `${marks}: ${from} to ${to}`);
@@ -123,7 +123,7 @@ const answer = (fields: Partial<LiveStatus>): LiveStatus =>
 const change = (atMs: number) =>
   ({ atMs, role: 'follower', term: 1, leader: null, reason: 'started' }) as const;
 
-test('the node page keeps unresponsive periods, and role changes from before a restart', () => {
+test('the node page remembers when its node was unresponsive, and the role changes from before a restart', () => {
   const memory = new Memory();
   memory.noteSilence();
   assert.equal(memory.silentSinceMs, null, 'nothing has been heard yet, so nothing is missed');

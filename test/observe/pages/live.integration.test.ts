@@ -20,7 +20,7 @@ import { hangMs, longTimeoutFlags } from '../../support/process.ts';
 const skip = withoutChromium;
 const timeout = hangMs;
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-live-page-'));
-/** Probably free. Otherwise the nodes report their actual ports. */
+/** A base port that is probably free. If it is taken, the nodes choose other ports and report them. */
 const basePort = 20_000 + (process.pid % 10_000);
 let browser: Chromium;
 let cluster: LiveCluster;
@@ -75,7 +75,10 @@ async function serveLive(
 
 const text = (selector: string): string => `document.querySelector('${selector}')?.textContent`;
 
-/** A busy machine causes elections, so the page must name the current leader. */
+/**
+ * A browser expression: whether the page names the current leader. It is rebuilt for each poll, because load on the
+ * host can cause elections.
+ */
 const saysWhoLeads = (node: string) => (): string => {
   const { leader } = cluster;
   return `${text('#head')}.includes('${leader === node ? 'this node' : leader} leads')`;
@@ -94,7 +97,7 @@ async function underOneLeader(play: (leader: string) => Promise<void>): Promise<
   }
 }
 
-/** Waits for what a page says while this node leads; throws when another is elected instead. */
+/** Waits until `expression` is true in the page. Throws if a node other than `leader` is elected meanwhile. */
 async function untilUnder(leader: string, page: Page, expression: string): Promise<void> {
   await page.until(() => (cluster.leader === leader ? expression : 'true'));
   assert.equal(cluster.leader, leader);
@@ -195,10 +198,10 @@ test('the node page shows request rates under load', { skip, timeout }, () =>
   }),
 );
 
-test('the plots have their history when the page opens', { skip, timeout }, async (t) => {
+test('the node page plots metrics from before it was opened', { skip, timeout }, async (t) => {
   const recent = async () => await (await fetch(`${urlOf('n0')}recent`)).text();
   while ((await recent()).split('\n').length < 4) await cluster.wait(500);
-  // This copy of the node has no metrics, so a line can only come from its history.
+  // This stand-in for the node serves no current metrics, so any plotted line must come from `/recent`.
   const [history, status] = [await recent(), await statusOf('n0')];
   const page = await browser.open(await serveLive(t, { status: () => status }, history));
   await page.until(`${text('h1')} === 'n0'`);
@@ -206,7 +209,7 @@ test('the plots have their history when the page opens', { skip, timeout }, asyn
   await page.close();
 });
 
-test('the page follows a change of leader', { skip, timeout }, async () => {
+test('the node page updates when the leader changes', { skip, timeout }, async () => {
   const old = cluster.leader;
   const follower = someFollower();
   const page = await opened(follower);
@@ -341,7 +344,7 @@ const odd: Omit<LiveStatus, 'checks'> = {
   roleChangesForgotten: 1000,
 };
 
-deepTest('unchanged elements are not redrawn', { skip, timeout }, async (t) => {
+deepTest('the node page does not redraw unchanged elements', { skip, timeout }, async (t) => {
   const url = await serveLive(t, {
     status: () => odd,
   });
@@ -359,32 +362,41 @@ deepTest('unchanged elements are not redrawn', { skip, timeout }, async (t) => {
   await page.close();
 });
 
-deepTest('any data from a node is shown as text, and fits', { skip, timeout }, async (t) => {
-  const registry = new Registry();
-  const labels = ['op', 'code'] as const;
-  registry.counter({ name: 'kv_requests_total', help: 'x', labels }).labels(hostile, hostile).inc();
-  let haltReason: string | null = null;
-  const url = await serveLive(t, {
-    registry,
-    status: () => ({ ...odd, haltReason }),
-    readyz: [{ name: 'leader', check: () => ({ ok: false, reason: hostile }) }],
-  });
-  for (const scheme of ['light', 'dark'] as const) {
-    for (const width of [1280, 390]) {
-      const viewport = { width, height: 900, scheme };
-      const page = await browser.open(url, viewport);
-      await page.until(`${text('h1')} === ${JSON.stringify(hostile)}`);
-      await page.evaluate(`document.querySelectorAll('details').forEach((one) => one.open = true)`);
-      await page.click('#ranges button:last-child');
-      assert.equal(await page.evaluate(`document.querySelectorAll('img').length`), 0);
-      assert.notEqual(await page.evaluate('document.title'), '1');
-      assert.equal(await page.overflow(), 0, `${scheme}, ${width} px`);
-      assert.deepEqual(page.errors, []);
-      await page.close();
+deepTest(
+  'the node page shows HTML and extreme values in a status as plain text, without overflowing',
+  { skip, timeout },
+  async (t) => {
+    const registry = new Registry();
+    const labels = ['op', 'code'] as const;
+    registry
+      .counter({ name: 'kv_requests_total', help: 'x', labels })
+      .labels(hostile, hostile)
+      .inc();
+    let haltReason: string | null = null;
+    const url = await serveLive(t, {
+      registry,
+      status: () => ({ ...odd, haltReason }),
+      readyz: [{ name: 'leader', check: () => ({ ok: false, reason: hostile }) }],
+    });
+    for (const scheme of ['light', 'dark'] as const) {
+      for (const width of [1280, 390]) {
+        const viewport = { width, height: 900, scheme };
+        const page = await browser.open(url, viewport);
+        await page.until(`${text('h1')} === ${JSON.stringify(hostile)}`);
+        await page.evaluate(
+          `document.querySelectorAll('details').forEach((one) => one.open = true)`,
+        );
+        await page.click('#ranges button:last-child');
+        assert.equal(await page.evaluate(`document.querySelectorAll('img').length`), 0);
+        assert.notEqual(await page.evaluate('document.title'), '1');
+        assert.equal(await page.overflow(), 0, `${scheme}, ${width} px`);
+        assert.deepEqual(page.errors, []);
+        await page.close();
+      }
     }
-  }
-  haltReason = hostile;
-  const page = await browser.open(url);
-  await page.until(`${text('#role')} === 'stopped for good'`);
-  await page.close();
-});
+    haltReason = hostile;
+    const page = await browser.open(url);
+    await page.until(`${text('#role')} === 'stopped for good'`);
+    await page.close();
+  },
+);

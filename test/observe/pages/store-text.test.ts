@@ -30,7 +30,7 @@ test('keys round-trip through their display text and their URL', () => {
   }
 });
 
-test('a malformed URL fragment still parses to a byte string', () => {
+test('the store page parses even a malformed URL fragment to a valid byte string', () => {
   assert.deepEqual(placeOf('#key=a%2F%E6%97%A5%'), {
     prefix: 'a/',
     from: '',

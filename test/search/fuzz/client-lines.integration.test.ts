@@ -1,4 +1,4 @@
-/** Each line of a client gets exactly one reply, whatever it contains and however it arrives. */
+/** Checks that a node replies exactly once to each client request line, for any content and any chunk boundaries. */
 
 import assert from 'node:assert/strict';
 import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../src/machine/json.ts';
@@ -60,7 +60,10 @@ function add(answers: Answers, src: string, id: unknown, code: number | null): v
   answers.set(address, [...(answers.get(address) ?? []), code]);
 }
 
-/** The answer to each client, as an error code or null. Also checks that the node still serves afterwards. */
+/**
+ * Feeds the chunks to a node, and returns each client's replies as error codes (null for success). Also checks that the
+ * node still serves requests afterwards.
+ */
 async function answersTo(chunks: readonly Uint8Array[]): Promise<Answers> {
   const node = await FedNode.start(['n1']);
   await node.feed(chunks);
@@ -92,7 +95,7 @@ async function answersTo(chunks: readonly Uint8Array[]): Promise<Answers> {
   return answers;
 }
 
-/** The clients that must be answered, each with its error code if only one is correct. */
+/** The clients that must get a reply, each with the expected error code, or null if several replies are valid. */
 function expectedAnswers(bytes: Buffer): Answers {
   const answers: Answers = new Map();
   for (const row of bytes.toString('latin1').split('\n')) {

@@ -1,4 +1,4 @@
-/** A lin-kv node with a stopped clock that gets bytes as input, and records all its actions. */
+/** A lin-kv node for fuzzing. It runs on a manual clock, takes raw bytes as input, and records everything it does. */
 
 import assert from 'node:assert/strict';
 import { VirtualClock } from '../../../src/lab/ground/time/virtual-clock.ts';
@@ -9,7 +9,7 @@ import { MemoryStore } from '../../../src/persistence/memory.ts';
 import type { RoleKind } from '../../../src/raft/index.ts';
 import { type SentMessage, StreamedNode } from '../../maelstrom/streams.ts';
 
-/** A longer line is not handled. */
+/** The maximum length of an input line that the node processes. */
 export const maxLineBytes = 2000;
 
 /** A request is answered within this time. */
@@ -72,7 +72,7 @@ export class FedNode {
     await this.clock.advance(0);
   }
 
-  /** All lines that it has printed; each must be a message that others can read. */
+  /** The messages that the node has printed. Each output line must parse as a valid message. */
   get messages(): readonly SentMessage[] {
     const text = this.streamed.writes.join('');
     assert.ok(text === '' || text.endsWith('\n'), 'half a line is printed');

@@ -1,4 +1,4 @@
-/** Any command line gives a readable message, never a stack trace. */
+/** Fuzzes command lines, and checks that errors are reported as readable messages, never as stack traces. */
 
 import assert from 'node:assert/strict';
 import process from 'node:process';

@@ -66,7 +66,7 @@ export function someText(random: Random): string {
   return pick(random, ...oddCharacters, 'a', '\u0000').repeat(nextInteger(random, 1, 100_000));
 }
 
-/** A number in the grammar of JSON: mostly small, often at a limit, seldom very long. */
+/** Generates a JSON number: usually small, often a boundary value, and occasionally very long. */
 export function someNumeral(random: Random): string {
   const kind = nextFraction(random);
   if (kind < 0.5) return String(nextInteger(random, -3, 10));
@@ -89,7 +89,7 @@ export function someNumeral(random: Random): string {
   );
 }
 
-/** A JSON text, by its grammar. `depth` bounds nesting. */
+/** Generates valid JSON text, nested at most `depth` levels deep. */
 export function jsonText(random: Random, depth = 4): string {
   const kind = nextFraction(random);
   if (kind < 0.1) return pick(random, 'null', 'true', 'false');

@@ -17,9 +17,9 @@ import { Watchdog } from './watchdog.ts';
 export interface Target<Input> {
   /** The name of the target and of its test. */
   readonly name: string;
-  /** `import.meta.url` of its file; for the command that repeats a failure. */
+  /** The `import.meta.url` of the target's test file, used to print the command that reproduces a failure. */
   readonly file: string;
-  /** How many seeds a usual run tries; all targets together take a few seconds. */
+  /** The number of seeds to try by default. Chosen so that all fuzz targets together take a few seconds. */
   readonly seeds: number;
   /** Generates an input from the types that `shrink` supports: strings, bytes, numbers, arrays and objects. */
   generate(random: Random): Input;
@@ -94,7 +94,7 @@ async function report<Input>(
   return error;
 }
 
-/** Failures of one kind differ in numbers and quoted parts only. */
+/** Classifies a failure by its message, ignoring numbers and quoted strings. */
 function kindOf(error: Error): string {
   const [first = ''] = error.message.split('\n');
   return `${error.name}: ${first.replaceAll(/\d+|"[^"]*"|'[^']*'|:.*/g, '')}`;

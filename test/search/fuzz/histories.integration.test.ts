@@ -1,4 +1,4 @@
-/** Histories are read as they were written, in both formats, and incomplete ones are refused. */
+/** Fuzzes the history parsers: histories must round-trip in JSON and EDN, and incomplete ones must be rejected. */
 
 import assert from 'node:assert/strict';
 import {

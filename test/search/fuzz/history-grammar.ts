@@ -1,4 +1,4 @@
-/** Generates histories of clients, in both formats, with their operations. */
+/** Generates random histories of client operations, and formats them as JSON Lines or EDN. */
 
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import { happens, oddNames, pick, several } from './generators.ts';
@@ -12,7 +12,7 @@ export interface Event {
   readonly error?: number;
 }
 
-/** Generates a value that both formats can represent, with the same equality semantics. */
+/** Generates a value that both JSON and EDN can represent, with the same equality semantics. */
 function someValue(random: Random, depth = 1): unknown {
   const kind = nextInteger(random, 0, depth > 0 ? 12 : 10);
   if (kind < 6) return nextInteger(random, -1, 3);

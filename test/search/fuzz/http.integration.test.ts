@@ -1,6 +1,6 @@
 /**
- * Requests to the metrics server that are cut or corrupted anywhere get a reply or a closed
- * connection, and the next request gets a reply.
+ * Fuzzes the metrics server with truncated and corrupted HTTP requests. The server must reply or close the connection,
+ * and must still answer the next request.
  */
 
 import assert from 'node:assert/strict';
@@ -75,7 +75,7 @@ function expectedStatus(bytes: Buffer): number | null {
 
 const methods = ['GET', 'HEAD', 'POST', 'PUT', 'OPTIONS', 'DELETE', 'TRACE'];
 
-/** A request in chunks. */
+/** Generates a random HTTP request, split into chunks. */
 function someChunks(random: Random): Buffer[] {
   const method = pick(random, 'GET', ...methods);
   const target = pick(random, ...targets);

@@ -44,7 +44,7 @@ function apart(line: Line): Line {
   return line.kind === 'faulty' ? line : { ...line, among: null };
 }
 
-/** The lines of a whole stream, found in the simplest way. */
+/** The reference implementation: splits a complete byte stream into lines. */
 function linesOf(bytes: Buffer): Line[] {
   const rows = bytes.toString('latin1').split('\n');
   if (rows.at(-1) === '') rows.pop();

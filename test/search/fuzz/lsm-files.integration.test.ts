@@ -1,4 +1,4 @@
-/** The parsers of the engine's files: blocks, footers and manifests. */
+/** Fuzzes the LSM storage engine's parsers for SSTable blocks, SSTable footers and manifests. */
 
 import assert from 'node:assert/strict';
 import { Block, BlockBuilder } from '../../../src/lsm/block.ts';
@@ -20,7 +20,7 @@ function someBytes(random: Random, most: number): Uint8Array {
 
 const compare = (a: Uint8Array, b: Uint8Array): number => Buffer.compare(a, b);
 
-/** Sorted keys, each once. */
+/** Generates distinct random keys in sorted order. */
 function someKeys(random: Random, most: number): Uint8Array[] {
   const beginning = someBytes(random, 30);
   const keys = several(random, most, () => Buffer.concat([beginning, someBytes(random, 9)]));
@@ -97,7 +97,7 @@ fuzz<Uint8Array>({
   },
 });
 
-/** The result, or null if the bytes are refused. Any other failure is an error of the parser. */
+/** Returns the result of `parse`, or null if it rejects the input. Any other exception is a parser bug. */
 function orNull<Result>(parse: () => Result): Result | null {
   try {
     return parse();

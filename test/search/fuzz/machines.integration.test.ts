@@ -220,7 +220,7 @@ fuzz<Request>({
   },
 });
 
-/** Returns null unless there is a body of the given type, which a real node verifies beforehand. */
+/** Parses a request body. Returns null unless it has the given type, which a real node checks before dispatching. */
 function bodyOf(text: string, type: string): Body | null {
   try {
     const body = parseJson(text);

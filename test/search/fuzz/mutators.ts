@@ -158,7 +158,7 @@ function replaceOne(
   return text.slice(0, match.index) + replace(word) + text.slice(match.index + word.length);
 }
 
-/** Bytes with a few of them changed, missing, inserted or cut off. */
+/** Returns a copy of `bytes` in which a few bytes are changed, removed or inserted, or the end is truncated. */
 export function mutateBytes(random: Random, bytes: Uint8Array): Buffer {
   const from = nextInteger(random, 0, bytes.length + 1);
   const to = Math.min(bytes.length, from + nextInteger(random, 1, pick(random, 2, 10, 100)));

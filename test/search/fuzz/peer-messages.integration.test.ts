@@ -102,7 +102,7 @@ function assertSubset(understood: unknown, said: unknown, place: string): void {
   }
   const isCommand = 'command' in understood;
   for (const [name, part] of Object.entries(understood)) {
-    // Entries without a command have a known size.
+    // The size of a log entry without a command is fixed, so it need not match the input.
     if (name === 'bytes' && !isCommand) continue;
     assertSubset(part, (said as { readonly [name: string]: unknown })[name], name);
   }

@@ -26,7 +26,7 @@ import { somePeer } from './peer-grammar.ts';
 
 const peers = ['n2', 'n3'];
 
-/** A line of a peer or a client, or the milliseconds that pass before the next. */
+/** An input line from a peer or a client, or a delay in milliseconds before the next line. */
 type InputEvent = string | number;
 
 /** Generates partly valid input, with pauses that let the node start elections. */
@@ -34,7 +34,7 @@ function someInputEvents(random: Random, length: number): InputEvent[] {
   return Array.from({ length }, (_, at) => {
     if (happens(random, 0.05)) return pick(random, 10, 50, 400);
     if (happens(random, 0.08)) return clientLine(random, at);
-    // Terms grow, or the first high one would make everything else stale.
+    // Increase the term over time. Otherwise an early message with a high term would make all later ones stale.
     return peerLine(random, Math.floor(at / 20));
   });
 }
@@ -79,7 +79,7 @@ function canParseAll(src: string, body: Body): boolean {
   });
 }
 
-/** How many of these lines a replica may see. */
+/** Counts the lines that are well-formed peer messages. Only those may reach the replica. */
 function countParsable(lines: readonly string[]): number {
   return lines.filter((line) => {
     if (Buffer.byteLength(line) > maxLineBytes + 1) return false;

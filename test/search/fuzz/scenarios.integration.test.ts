@@ -1,4 +1,4 @@
-/** Each script is refused with file and line, or runs with the same trace each time. */
+/** Fuzzes scenario scripts. Each must be rejected with a file and line number, or run deterministically. */
 
 import assert from 'node:assert/strict';
 import { expectations, nodeExpectations } from '../../../src/lab/simulate/scenario/expectations.ts';
@@ -97,7 +97,7 @@ function someLine(random: Random): string {
   return happens(random, 0.1) ? `quiet ${line}` : line;
 }
 
-/** Generates a line with a name that lookup tables merely inherit, or with a huge number. */
+/** Generates a script line that contains a huge number, or the name of a property of `Object.prototype`. */
 function oddLine(random: Random): string {
   const name = pick(random, 'constructor', 'toString', '__proto__', 'hasOwnProperty', 'valueOf');
   const number = pick(random, '99999999', '9007199254740993', '1e9', '4294967296');

@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 const maxAttempts = 2000;
 const maxMs = 20_000;
 
-/** @param isFailing whether a smaller input fails in the same way */
+/** Minimizes a failing input. `isFailing` says whether a smaller candidate still fails in the same way. */
 export async function shrink<Input>(
   input: Input,
   isFailing: (candidate: Input) => Promise<boolean>,
@@ -71,7 +71,7 @@ export function describe(input: unknown): string {
   return text.length <= 6000 ? text : `${text.slice(0, 6000)}…`;
 }
 
-/** Bytes as text, one character for each. */
+/** Converts byte arrays in a value to strings with one character per byte, for display. */
 function readable(value: unknown): unknown {
   if (value instanceof Uint8Array) return { latin1: Buffer.from(value).toString('latin1') };
   if (Array.isArray(value)) return value.map(readable);

@@ -1,4 +1,4 @@
-/** Snapshots of the key-value machine, as bytes. */
+/** Fuzzes the encoding and decoding of the key-value state machine's snapshots. */
 
 import assert from 'node:assert/strict';
 import { TransientMap } from '../../../src/common/transient-map.ts';
@@ -26,7 +26,7 @@ import { mutateBytes, mutateText } from './mutators.ts';
 
 const { encode, decode } = keyValueSnapshotFormat;
 
-/** A machine that was given these keys and values, as JSON strings. */
+/** Creates a key-value state machine that holds the given keys and values, which are JSON strings. */
 function machineWith(items: readonly (readonly string[])[]): KeyValueMachine {
   const machine = new KeyValueMachine();
   for (const [key = 'null', value = 'null'] of items) {

@@ -1,4 +1,4 @@
-/** Any trace file is read and checked, or refused with the place of the error. */
+/** Fuzzes trace files. Each must be read and checked, or rejected with the file and line of the error. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -5,10 +5,10 @@
 
 import { Worker } from 'node:worker_threads';
 
-/** Far more than any input takes on a busy machine. */
+/** The time after which a fuzz input counts as hung. It is far longer than any input takes, even on a busy host. */
 const maxSilentMs = 60_000;
 
-/** Runs in the thread. The cell counts inputs, odd while one is running. */
+/** The watchdog thread's source code. It polls a shared counter, which is odd while a fuzz input is running. */
 const program = `
 const { workerData } = require('node:worker_threads');
 const { writeSync } = require('node:fs');

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { hangMs } from '../process.ts';
 
-/** How long to wait for a page. There are several tests in a file. */
+/** The timeout for waiting on a page. It is a fraction of `hangMs`, because several tests in a file may time out. */
 const pageTimeoutMs = hangMs / 4;
 
 interface Reply {
@@ -148,7 +148,7 @@ export class Chromium {
   }
 }
 
-/** A promise that fails when the browser does not answer, so that a test ends and names what it waited for. */
+/** Adds a timeout to a wait for the browser, so that a test fails with a description of what it was waiting for. */
 function within<T>(
   what: string,
   start: (resolve: (value: T) => void, reject: (error: Error) => void) => void,
@@ -171,13 +171,13 @@ function within<T>(
   });
 }
 
-/** A page that navigates away does not answer pending commands. */
+/** Returns false if a command failed because the page navigated away. Rethrows any other error. */
 function falseIfGone(error: Error): false {
   if (/navigated|context was destroyed/.test(error.message)) return false;
   throw error;
 }
 
-/** Processes of the browser outlive it for a moment, and write into its profile. */
+/** Deletes the profile directory. Retries, because Chromium's child processes briefly keep writing there after exit. */
 async function removeProfile(profile: string): Promise<void> {
   for (let tries = hangMs / 100; ; tries--) {
     try {
@@ -244,7 +244,7 @@ export class Page {
     return result.value;
   }
 
-  /** Waits until an expression is true; a function is called for each attempt. */
+  /** Polls until `expression` is true in the page. If it is a function, each poll calls it to get the expression. */
   async until(expression: string | (() => string)): Promise<void> {
     const now = typeof expression === 'string' ? () => expression : expression;
     for (let waitedMs = 0; waitedMs < pageTimeoutMs; waitedMs += 20) {
@@ -267,7 +267,7 @@ export class Page {
     await this.mouse('mouseReleased', x, y, { button: 'left', clickCount: 1 });
   }
 
-  /** `type`: mousePressed, mouseReleased, mouseMoved or mouseWheel, of Input.dispatchMouseEvent. */
+  /** Dispatches a mouse event. `type` is mousePressed, mouseReleased, mouseMoved or mouseWheel. */
   async mouse(
     type: string,
     x: number,

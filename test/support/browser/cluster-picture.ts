@@ -1,6 +1,6 @@
 /**
  * Takes the README's picture of the cluster's page. Start a run with partitions and `--metrics-port
- * 9500` first. This waits for a partition in which a deposed leader has entries of its own.
+ * 9500` first. This waits for a partition in which a deposed leader has uncommitted entries.
  *
  *     node dist/test/support/browser/cluster-picture.js
  *     pngquant --force --ext .png --nofs 64 docs/images/cluster.png
@@ -9,7 +9,10 @@
 import { repositoryFile } from '../process.ts';
 import { Chromium, type Clip } from './chromium.ts';
 
-/** Shows the moment before the old leader steps down, once its entries were replaced. */
+/**
+ * A browser expression that waits for an old leader's entries to be overwritten, then rewinds the page to just before
+ * that leader stepped down.
+ */
 const showsDeposedLeader = `(() => {
   const items = [...document.querySelectorAll('#story li')];
   const stepDown = items.findLastIndex((item) => /stepped down with [2-9]/.test(item.textContent));

@@ -26,14 +26,14 @@ console.log(`opened in ${openMs.toFixed(0)} ms; loaded after ${scriptMs.toFixed(
 
 await page.send('Performance.enable', { timeDomain: 'threadTicks' });
 
-/** The CPU time of the page's main thread, in milliseconds. Other processes do not change it. */
+/** The CPU time of the page's main thread, in milliseconds. Unlike elapsed time, it is unaffected by other load. */
 async function computedMs(): Promise<number> {
   const { metrics } = await page.send('Performance.getMetrics');
   const all = metrics as readonly { readonly name: string; readonly value: number }[];
   return 1000 * (all.find(({ name }) => name === 'TaskDuration')?.value ?? 0);
 }
 
-/** Moves the view each frame, and notes what each cost. */
+/** A browser function that pans or zooms the diagram in every animation frame, and records each frame's timing. */
 const measure = `async (part, move) => {
   const { canvases } = diagram;
   const { view, model } = canvases.scene;

@@ -1,4 +1,7 @@
-/** An expression for a page: whether the plot whose label contains `title` has a curve. Axes and labels are grey. */
+/**
+ * A browser expression that tests whether the plot labelled with `title` shows any data. It looks for coloured pixels,
+ * because axes and labels are grey.
+ */
 export function hasCurve(title: string): string {
   return `[...document.querySelectorAll('canvas[aria-label*="${title}"]')].some((canvas) => {
     const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);

@@ -21,7 +21,7 @@ touch "$clone/node_modules/.package-lock.json"
 cp -RH "$prefix" "$top/node"
 ln -s ../node/bin/node ../node/bin/npm "$top/bin"
 
-# On macOS, TMPDIR has 49 bytes and ends in a slash. This one has 53, because Linux allows 4 more in a socket's path.
+# On macOS, TMPDIR is 49 bytes long and ends in a slash. Use 53, because Linux allows 4 more bytes in a socket path.
 temporary='var/folders/zz/temporary files0/T/'
 mkdir -p "$top/private/$temporary"
 ln -s private/var "$top/var"

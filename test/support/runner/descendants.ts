@@ -5,7 +5,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
 type ProcessRow = readonly [pid: number, parentPid: number];
 
-/** Slim container images have no `ps`, and macOS has no /proc. */
+/**
+ * Lists all processes, using /proc or `ps`. Both are needed: slim container images lack `ps`, and macOS lacks /proc.
+ */
 function listProcesses(): ProcessRow[] {
   if (existsSync('/proc/self')) return readdirSync('/proc').flatMap(readProcEntry);
   const ps = spawnSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid='], { encoding: 'utf8' });
@@ -34,8 +36,9 @@ function signal(pid: number, name: NodeJS.Signals): void {
 }
 
 /**
- * Follows parent IDs, because signalling a process group would miss detached children. Each process is stopped before
- * its children are listed, so that it cannot start more. A process whose parent has already exited is not found.
+ * Kills all descendants of this process. It follows parent PIDs, because signalling a process group would miss detached
+ * children. Each process is stopped before its children are listed, so that it cannot start more. A process whose
+ * parent has already exited is not found.
  */
 export function killDescendants(): void {
   const tree = new Set([process.pid]);

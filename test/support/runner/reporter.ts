@@ -1,6 +1,6 @@
 /**
- * The output of a run: the report of Node.js, followed by the reasons of skipped tests and the names
- * of failed ones. These come last, so that a log of which only the end was kept still has them.
+ * Prints Node.js's test report, followed by the skip reasons and the names of failed tests. This summary comes last, so
+ * that it survives when only the tail of a log is kept.
  */
 
 import { relative } from 'node:path';

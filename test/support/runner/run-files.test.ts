@@ -56,7 +56,7 @@ test('the test runner prints no listener warning for more than ten files', async
 const skipping = (reason: string): string =>
   `for (const name of ['a', 'b']) test(name, { skip: '${reason}' }, () => {});`;
 
-test('skipped tests are counted by their reason', async (t) => {
+test("the test runner's summary counts skipped tests by skip reason", async (t) => {
   const { status, end } = await reportOf(t, skipping('it needs root'));
   assert.equal(status, 0);
   assert.equal(end.at(-1), '2 skipped: it needs root');

@@ -9,9 +9,9 @@ import { killDescendants } from './descendants.ts';
 import { report } from './reporter.ts';
 
 export interface Rules {
-  /** If a file runs for longer, the run is aborted and all its processes are killed. */
+  /** The timeout per test file. When it expires, the run is aborted and all its processes are killed. */
   readonly limitSeconds: number;
-  /** A test that is skipped for another reason fails the run. */
+  /** Whether a skip reason is acceptable. A test that is skipped for any other reason fails the run. */
   readonly maySkip: (reason: string) => boolean;
 }
 
@@ -21,7 +21,7 @@ export interface FileTime {
 }
 
 /**
- * Sets the exit code if a test fails.
+ * Runs the test files and prints the report. Sets the process's exit code if a test fails.
  *
  * @param files absolute paths
  */
@@ -30,7 +30,7 @@ export async function runFiles(
   rules: Rules,
 ): Promise<readonly FileTime[]> {
   const hang = new AbortController();
-  // Each file listens to the signal, and Node.js warns of a leak beyond ten listeners.
+  // Raise the listener limit: each test file listens to the abort signal, and Node.js warns beyond ten listeners.
   setMaxListeners(Number.POSITIVE_INFINITY, hang.signal);
   // Many tests wait for their child processes, so one more file runs than there are CPUs.
   const events = run({ files, concurrency: availableParallelism() + 1, signal: hang.signal });

@@ -25,7 +25,7 @@ test('each test tier selects its own files, and the deep tier selects all', () =
   assert.equal(selected('deep'), 'raft/log raft/reads raft-node store/churn store/tls');
 });
 
-test('ONLY accepts a folder or a file in the usual path forms', () => {
+test('the make variable ONLY selects a test folder or file, given in any of the usual path forms', () => {
   for (const name of ['raft', 'raft/', 'test/raft', './test/raft/', 'src/raft']) {
     assert.equal(selected('test', name), 'raft/log raft/reads', name);
   }
@@ -43,7 +43,7 @@ test('an ONLY value that selects no test is rejected, with a hint at the right c
   assert.match(selected('integration', 'raft/log'), /Run `make test ONLY=raft\/log`/);
 });
 
-test('a test file belongs to the first matching PART, and otherwise to the last', () => {
+test('a test file belongs to the first part of make deep whose pattern matches it, or else to the last part', () => {
   const paths = ['lab/teach/course/a.test.ts', 'lab/run/store/a.test.ts', 'new/a.test.ts'];
   assert.deepEqual(paths.map(partOf), ['course', 'lab', 'core']);
 });

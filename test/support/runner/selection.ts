@@ -1,12 +1,12 @@
 /** Chooses the files that a tier runs. `../tiers.ts` explains the tiers. */
 
-/** Named after the targets of the Makefile that run them. */
+/** The test tiers, named after the make targets that run them. */
 export const tiers = ['test', 'integration', 'deep'] as const;
 
 export type Tier = (typeof tiers)[number];
 
 export interface TestFile {
-  /** Below test/: `raft/reads.test.ts`. */
+  /** The file's path relative to test/, such as `raft/reads.test.ts`. */
   readonly path: string;
   readonly text: string;
 }
@@ -23,14 +23,14 @@ function isRunBy(tier: Tier, file: TestFile): boolean {
   return tier === 'integration' && tierOf(file) === 'test' && /\bintegrationTest\b/.test(file.text);
 }
 
-/** Accepts a folder or a file as a shell completes it, below test/, src/ or dist/test/, or by its bare name. */
+/** Whether `name` selects a test file. It can be a bare name, or a path starting with test/, src/ or dist/test/. */
 function isNamedBy(name: string, { path }: TestFile): boolean {
   const ending = /(\.(integration|deep))?(\.test)?(\.[jt]s)?\/?$/;
   const place = name.replace(/^(\.\/)?(dist\/)?(test|src)\//, '').replace(ending, '');
   return path.startsWith(`${place}/`) || path.replace(ending, '') === place;
 }
 
-/** @param only folders and files; without any, the whole tier is meant */
+/** Selects a tier's test files. If `only` is not empty, it restricts them to the given folders and files. */
 export function select(tier: Tier, only: readonly string[], all: readonly TestFile[]): Selection {
   for (const name of only) {
     const named = all.filter((file) => isNamedBy(name, file));

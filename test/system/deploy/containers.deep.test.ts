@@ -84,7 +84,7 @@ const withEnv = (spec: ContainerSpec, env: ContainerSpec['env']): ContainerSpec 
 });
 
 test(
-  'the image runs a single member as any user, also under the name etcd, and stops cleanly as PID 1',
+  'the container image runs a single member as any user, also when invoked as etcd, and stops cleanly as PID 1',
   asRoot,
   async (t) => {
     const containers = await containersFor(t);
@@ -211,7 +211,7 @@ test(
     const beside = await loseTwo([a, b], pods());
     await ctl(c, 'snapshot', 'save', 'backup.db');
     await c.stop('SIGKILL');
-    // While the third is down, only the ConfigMap tells them that there is a cluster.
+    // While the third pod is down, only the ConfigMap tells the two wiped pods that a cluster already exists.
     const existing = pods({ 'cluster-state': 'existing' });
     const alone = await loseTwo(beside, existing);
     const restored = `${c.spec.volumePath}/restored`;

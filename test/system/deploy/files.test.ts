@@ -9,7 +9,7 @@ import { composeContainers, deployFile, plainContainer, pods, probeOf } from './
 
 const members = [...composeContainers, ...pods(), ...pods({ 'cluster-state': 'existing' })];
 
-test('each container has valid flags, and its data in its volume', () => {
+test('each container in deploy/ has valid flags, and keeps its data directory on its volume', () => {
   for (const { command, env, volumePath } of [plainContainer, ...members]) {
     const { dataDir, remarks } = parseMemberFlags(command.slice(2), env);
     assert.ok(dataDir.startsWith(`${volumePath}/`), dataDir);

@@ -9,7 +9,7 @@ export type Variables = Record<string, string>;
 
 /** A container's settings, apart from its image. */
 export interface ContainerSpec {
-  /** The name by which the others reach it. */
+  /** The host name by which other containers reach this one. */
   readonly host: string;
   readonly command: readonly string[];
   readonly env: Variables;
@@ -28,11 +28,11 @@ export const instructions: readonly (readonly [keyword: string, rest: string])[]
     .matchAll(/^([A-Z]+) (.*)$/gm),
 ].map(([, keyword = '', rest = '']) => [keyword, rest]);
 
-/** The text of the last instruction of a kind. */
+/** The arguments of the last Dockerfile instruction with the given keyword. */
 export const instruction = (keyword: string): string =>
   instructions.findLast(([found]) => found === keyword)?.[1] ?? '';
 
-/** A container of the image without any option. */
+/** The settings of a container that is started from the image without any options. */
 export const plainContainer: ContainerSpec = {
   host: 'plain',
   command: JSON.parse(instruction('CMD')),
@@ -90,7 +90,7 @@ const statefulSet = parseAllDocuments(deployFile('kubernetes.yaml'))
 const { containers, securityContext } = statefulSet.spec.template.spec;
 const [member] = containers;
 
-/** What Kubernetes sets for a service that is called etcd, unless `enableServiceLinks` is false. */
+/** The environment variables that Kubernetes injects for a Service named etcd, unless `enableServiceLinks` is false. */
 const serviceLinks: Variables = {
   ETCD_SERVICE_HOST: '10.96.0.7',
   ETCD_SERVICE_PORT: '2379',

@@ -48,7 +48,7 @@ export function buildImage(context: string, directory: string): string {
     mkdirSync(join(root, workdir), { recursive: true });
     if (keyword === 'COPY') copy(rest.split(' '));
     if (keyword !== 'RUN') continue;
-    // The first stage uses the npm of this machine.
+    // The Dockerfile's first stage runs with the host's npm.
     if (root === stage) execFileSync('sh', ['-c', rest], { cwd: join(root, workdir) });
     else execFileSync('chroot', [root, '/bin/sh', '-c', `cd ${workdir} && ${rest}`]);
   }

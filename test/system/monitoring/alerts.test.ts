@@ -26,7 +26,7 @@ const alerts: readonly Alert[] = rules
     expression: /expr: ([\s\S]*?)\n {8}(?:for|labels):/.exec(text)?.[1]?.replace('|-', '') ?? '',
   }));
 
-/** The text of a field, on one line or folded over several. */
+/** Returns the text of a YAML field, whether it is on one line or folded over several. */
 function field(text: string, name: string): string {
   const [, value = ''] = new RegExp(`${name}: ([^\\n]*(?:\\n {12}[^\\n]*)*)`).exec(text) ?? [];
   return value;
@@ -80,7 +80,7 @@ test('every alert has a severity, a summary and a description', () => {
   }
 });
 
-/** The store's own metrics, which its page lists. */
+/** Whether `metric` is one of the store-specific metrics listed in docs/store/monitoring.md. */
 const isOfStore = (metric: string): boolean =>
   metric.startsWith('raftwright_') &&
   readFileSync(repositoryFile('docs/store/monitoring.md'), 'utf8').includes(`\`${metric}\``);

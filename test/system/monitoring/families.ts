@@ -36,7 +36,7 @@ const keywords = new Set(
   ).split(' '),
 );
 
-/** Metric names that an expression reads, as the series that Prometheus has. */
+/** The names of the time series that a PromQL expression reads. */
 export function metricNamesOf(expression: string): string[] {
   const bare = expression
     .replaceAll(/"[^"]*"/g, '')

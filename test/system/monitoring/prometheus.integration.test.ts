@@ -1,4 +1,4 @@
-/** A real Prometheus finds the nodes of a real cluster by their files, and reads their metrics. */
+/** Tests that a real Prometheus finds a cluster's nodes through file-based service discovery, and scrapes them. */
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

@@ -73,7 +73,7 @@ export class Prometheus {
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** The `data` of an answer of the HTTP API. */
+  /** Calls the Prometheus HTTP API, and returns the `data` field of the response. */
   async get(path: string): Promise<unknown> {
     const response = await fetch(this.#base + path, { signal: AbortSignal.timeout(hangMs) });
     const { status, data, error } = (await response.json()) as {
@@ -97,7 +97,7 @@ export class Prometheus {
     return result.map(({ metric, value }) => ({ metric, value: Number(value[1]) }));
   }
 
-  /** The one value of an expression; undefined when there is none. */
+  /** Evaluates a PromQL expression that yields a single value. Returns undefined if the result is empty. */
   async value(expression: string): Promise<number | undefined> {
     const [series] = await this.query(expression);
     return series?.value;

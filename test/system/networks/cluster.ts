@@ -28,7 +28,7 @@ export const ownStore: readonly string[] = [repositoryFile('bin/raftwright'), 's
 export interface ClusterOptions {
   readonly size: number;
   readonly link: Link;
-  /** The command of each member. Default: this store. */
+  /** The command line that starts each member. Defaults to `raftwright serve`. */
   readonly programs?: readonly (readonly string[])[];
   readonly flags?: readonly string[];
 }
@@ -67,7 +67,7 @@ export class Cluster {
 
   private constructor(options: ClusterOptions) {
     this.#options = options;
-    // One more host is for a new member.
+    // Create a spare host, for tests that add a member.
     this.network = new Emulator(options.size + 1);
   }
 
@@ -138,7 +138,7 @@ export class Cluster {
     return client;
   }
 
-  /** A call that the client lacks, such as `Cluster/MemberAdd`. It is sent once. */
+  /** Sends an RPC that the client library has no method for, such as `Cluster/MemberAdd`, without retries. */
   async call<Request extends object>(
     at: number,
     method: string,
@@ -172,7 +172,7 @@ export class Cluster {
     if (ended) throw new Error(`n${at} has ended:\n${ended.stderr}`);
   }
 
-  /** Resolves when all members follow this one. */
+  /** Transfers leadership to member `at`, and resolves when all members recognize it as the leader. */
   async lead(at: number): Promise<void> {
     const targetID = await this.idOf(at);
     await eventually(async () => {

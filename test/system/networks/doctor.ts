@@ -1,4 +1,4 @@
-/** Checks the findings of `ctl doctor` on slow networks. */
+/** Checks the problems that `ctl doctor` reports on slow networks. */
 
 import assert from 'node:assert/strict';
 import type { Diagnosis } from '../../../src/store/api/doctor.ts';
@@ -19,7 +19,7 @@ export async function askDoctor(
   return JSON.parse((await run(file, args)).stdout);
 }
 
-/** The findings that need an operator, without those that a busy machine causes. */
+/** The problems reported by `ctl doctor` that need operator action, excluding those that a busy test host causes. */
 export const alarmsOf = ({ findings }: Result): string[] =>
   findings
     .filter(({ severity, what }) => severity !== 'note' && !/slow disk|changes often/.test(what))
@@ -40,7 +40,7 @@ export async function showsRoundTrips(cluster: Cluster, { roundTripMs = 0 }: Lin
   for (const at of cluster.running) assert.doesNotMatch(cluster.logOf(at), /a link is too slow/);
 }
 
-/** Writes overload the link to the last member, until the operator follows the remedy. */
+/** Overloads the last member's link with writes. Checks that `ctl doctor` reports it, and that its advice fixes it. */
 export async function namesSlowLink(cluster: Cluster): Promise<void> {
   const [last, client] = [cluster.running.length - 1, cluster.client(0)];
   const isNamed = ({ findings }: Result): boolean =>

@@ -27,10 +27,10 @@ CLONE_NEWNET = 0x40000000
 TUNSETIFF = 0x400454CA
 IFF_TUN_NO_PI = 0x1001
 
-# A link drops a packet that would wait longer than this for its bandwidth.
+# A link drops a packet that would be queued for longer than this.
 QUEUE_SECONDS = 0.2
 
-# Shorter packets are not counted. They are heartbeats and the like, whose number depends on the run's duration.
+# Packets below this size, such as heartbeats, are not counted, because their number depends on the run's duration.
 COUNTED_BYTES = 256
 
 
@@ -114,7 +114,7 @@ class Emulator:
         return None
 
     def run(self):
-        # Without a buffer, `select` sees each line.
+        # Read unbuffered, because `select` would not report lines that are waiting in a buffer.
         control = open(0, "rb", buffering=0)
         while True:
             for ready in select.select([control, *self.devices], [], [], self.deliver())[0]:

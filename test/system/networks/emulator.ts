@@ -1,4 +1,4 @@
-/** Hosts whose links have a delay, a bandwidth and lost packets. emulator.py moves the packets. */
+/** Emulates hosts whose links have latency, limited bandwidth and packet loss. emulator.py forwards the packets. */
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -44,7 +44,7 @@ export class Emulator {
     this.#namespaces = this.#read();
   }
 
-  /** The command line that runs a command on a host. The command ends with this process. */
+  /** Wraps a command line to run on an emulated host. The command is terminated when this process exits. */
   async on(host: number, command: readonly string[]): Promise<string[]> {
     const net = `--net=${(await this.#namespaces)[host]}`;
     const user = `--user=/proc/${this.#process.pid}/ns/user`;
@@ -69,13 +69,13 @@ export class Emulator {
     await this.#ask(changes);
   }
 
-  /** The bytes that a host has received from all others, with the headers of IP and TCP, but without short packets. */
+  /** The bytes that a host has received, including IP and TCP headers. Short packets, like heartbeats, are excluded. */
   async bytesTo(host: number): Promise<number> {
     const { delivered } = await this.#ask([]);
     return delivered.reduce((sum, row) => sum + (row[host] ?? 0), 0);
   }
 
-  /** The longest delay of a packet since the last call that a busy machine has caused. */
+  /** The longest time by which the emulator delivered a packet late, due to host load, since the previous call. */
   async takeLateMs(): Promise<number> {
     await this.#ask([]);
     const lateMs = this.#lateMs;

@@ -1,6 +1,6 @@
 /**
- * The promises of docs/store/networks.md, with real processes and real TCP, and without timer flags. The tests mostly
- * wait, so they run side by side. `make deep` runs each one on each network, with three and five members.
+ * Tests the guarantees of docs/store/networks.md with real processes, real TCP and default timeouts. The tests mostly
+ * wait, so they run concurrently. `make deep` runs each test on every emulated network, with three and five members.
  */
 
 import assert from 'node:assert/strict';
@@ -35,7 +35,7 @@ type Network = keyof typeof networks;
 
 type Body = (t: TestContext, size: number, link: Link) => Promise<void>;
 
-/** @param usual the clusters that `make integration` tests */
+/** Registers a test for each cluster size and network. `make integration` runs only the combinations in `usual`. */
 function onEach(title: string, usual: readonly (readonly [number, Network])[], body: Body): void {
   const all = [3, 5].flatMap((size) =>
     Object.keys(networks).map((network) => [size, network as Network] as const),
@@ -88,14 +88,14 @@ const mixed: Body = (t, size, link) =>
 
 describe('the store on slow networks', { concurrency: 7, skip: whyNoEmulator() }, () => {
   onEach(
-    'leases, locks and watches work at followers, and the doctor shows round trips',
+    'leases, locks and watches work through followers, and ctl doctor reports round-trip times',
     [[3, 'far, thin and lossy']],
     withoutElection((cluster, link) =>
       coordinate(cluster).then(() => showsRoundTrips(cluster, link)),
     ),
   );
-  onEach('a large write is sent once', [[3, 'thin']], withoutElection(writeLarge));
-  onEach('a member is replaced', [[5, 'far']], withoutElection(replaceMember));
+  onEach('a large write is not retransmitted', [[3, 'thin']], withoutElection(writeLarge));
+  onEach('replacing a member causes no election', [[5, 'far']], withoutElection(replaceMember));
   onEach('a member catches up from the log', [[3, 'lossy']], catchesUp('entries'));
   onEach('a member catches up from a snapshot', [[3, 'thin']], catchesUp('snapshot'));
   onEach(
@@ -105,7 +105,7 @@ describe('the store on slow networks', { concurrency: 7, skip: whyNoEmulator() }
   );
   onEach('a 0.3.0 member follows without disrupting the cluster', [[3, 'far']], mixed);
   test(
-    'ctl doctor reports an overloaded link, and its suggested remedy works',
+    'ctl doctor reports an overloaded link, and its suggested fix works',
     { timeout: hangMs },
     () => Cluster.with({ size: 3, link: {}, flags: ['--preferred-leader', 'n0'] }, namesSlowLink),
   );

@@ -13,12 +13,15 @@ import {
 import { type Cluster, eventually, gaugeOf, peerUrlOf, randomText } from './cluster.ts';
 import type { Link } from './emulator.ts';
 
-/** A member receives at most this many times the bytes that it lacks. */
+/** While catching up, a member may receive at most this multiple of the bytes that it is missing. */
 const maxOverhead = 1.2;
 
 const lastOf = ({ running }: Cluster): number => running.length - 1;
 
-/** A lock at one follower outlasts a younger lease that nobody renews, and then passes to another follower. */
+/**
+ * Checks leases, locks and watches through followers. A lock must stay held while a later, unrenewed lease expires.
+ * Once released, the lock must pass to a client of another follower.
+ */
 export async function coordinate(cluster: Cluster): Promise<void> {
   const ttlSeconds = 10;
   const [first, second, leaving] = [1, lastOf(cluster), 1].map((at) => cluster.client(at));
@@ -27,7 +30,7 @@ export async function coordinate(cluster: Cluster): Promise<void> {
   await watch.ready;
   const lock = await first.lock('lock', { ttlSeconds });
   const waiting = second.lock('lock', { ttlSeconds });
-  // If the first lock is lost, that is the failure to report.
+  // Suppress an unhandled rejection from the second client, which would hide the loss of the first client's lock.
   waiting.catch(() => {});
   await leaving.put('state/leased', '', await leaving.lease(ttlSeconds));
   leaving.close();
@@ -43,7 +46,7 @@ export async function coordinate(cluster: Cluster): Promise<void> {
   assert.ok((await waiting).fencingToken > lock.fencingToken);
 }
 
-/** A follower forwards a value that needs seconds on the link, while another one holds a lock. */
+/** Writes a value that takes seconds to transmit through one follower, while a client of another holds a lock. */
 export async function writeLarge(cluster: Cluster): Promise<void> {
   const last = lastOf(cluster);
   const value = randomText(500_000);
@@ -56,23 +59,26 @@ export async function writeLarge(cluster: Cluster): Promise<void> {
   assert.equal(lock.signal.reason, undefined);
 }
 
-/** With these flags, the leader's log no longer has what `catchUp` writes. */
+/** Flags that make the leader compact its log early, so that the lagging member in `catchUp` needs a snapshot. */
 export const shortLog: readonly string[] = ['--snapshot-count', '10'];
 
-/** Waits until a leader with `shortLog` has no snapshot due. A new snapshot would replace the one that it sends. */
+/** Waits until the leader is not about to take a snapshot, which would replace one being sent to a follower. */
 export function settleSnapshots(cluster: Cluster): Promise<void> {
   const writer = cluster.client(0);
   return eventually(async () => {
     const metrics = await cluster.metrics(0);
     const entries =
       gaugeOf(metrics, 'raft_last_log_index') - gaugeOf(metrics, 'raft_snapshot_last_index');
-    // Each member draws its own count, from 7 to 10.
+    // With `--snapshot-count 10`, each member picks a random snapshot threshold of 7 to 10 entries.
     if (entries >= 7 && entries < 10) await writer.put('filler', '');
     return entries < 7;
   });
 }
 
-/** Configures the last member's link, and waits until the leader has measured it. Relay route limits depend on that. */
+/**
+ * Configures the last member's link, and waits until the leader has measured it. The limits on relaying messages
+ * through other members depend on that measurement.
+ */
 export async function measureLink(cluster: Cluster, link: Link): Promise<void> {
   const last = lastOf(cluster);
   await cluster.network.set(link, last);
@@ -86,7 +92,7 @@ export async function measureLink(cluster: Cluster, link: Link): Promise<void> {
 }
 
 /**
- * The last member misses some writes, and returns behind a slow link.
+ * Makes the last member miss some writes, then restarts it behind a slow link and waits for it to catch up.
  *
  * @returns the bytes that it has received, and the time from its start until it has caught up
  */
@@ -115,10 +121,10 @@ export function assertSentOnce(bytes: number, missingBytes: number): void {
   assert.ok(bytes <= maxOverhead * missingBytes, `${bytes} bytes were sent for ${missingBytes}`);
 }
 
-/** A new member replaces member 1. Followers take all requests. */
+/** Replaces member 1 with a new member, sending all requests to followers. */
 export async function replaceMember(cluster: Cluster): Promise<void> {
   const [asked, added] = [lastOf(cluster), lastOf(cluster) + 1];
-  /** Like etcd, the store refuses a change until members have been connected for a while, or have caught up. */
+  /** Retries a membership change. Like etcd, the store rejects it until members are stably connected or caught up. */
   const patiently = async (change: () => Promise<Buffer>): Promise<Buffer> => {
     let outcome: Promise<Buffer> = Promise.resolve(Buffer.alloc(0));
     await eventually(() => {
@@ -151,7 +157,7 @@ export async function replaceMember(cluster: Cluster): Promise<void> {
   );
 }
 
-/** The largest minority fails, with the leader. The others elect a new one, and keep a write. */
+/** Fails the largest minority, including the leader. Checks that the others elect a leader and lose no write. */
 export async function failOver(cluster: Cluster): Promise<void> {
   const { running } = cluster;
   const [minority, client] = [

@@ -5,7 +5,7 @@ import type { TestContext } from 'node:test';
 import type { Cluster } from './cluster.ts';
 import type { Link } from './emulator.ts';
 
-/** The number of a member's ticks that were later than `ms`, which must be a bound of the histogram. */
+/** Counts a member's Raft ticks that fired more than `ms` late. `ms` must be a bucket bound of that histogram. */
 async function lateTicks(cluster: Cluster, at: number, ms: number): Promise<number> {
   const metrics = await cluster.metrics(at);
   const upTo = (bound: string): number =>
@@ -14,11 +14,11 @@ async function lateTicks(cluster: Cluster, at: number, ms: number): Promise<numb
 }
 
 /**
- * Runs steps, during which member 0 must stay the leader. One cause of an election is accepted: the machine was so busy
- * that the leader or the emulator stalled for about half an election timeout. A failure of the steps then proves
- * nothing, and the test says so.
+ * Runs test steps, and asserts that member 0 stays the leader. An election is tolerated only if the host was so busy
+ * that the leader or the network emulator stalled for about half an election timeout. In that case, a failure of the
+ * steps is reported as inconclusive.
  *
- * @param link between the leader and its majority
+ * @param link the network link between the leader and its majority
  */
 export async function withStableLeader(
   t: TestContext,

@@ -32,7 +32,7 @@ const entries = Object.keys(exports)
 /** The entry points that compile without the Node.js types. */
 const pureEntries = ['raft', 'machine', 'replica', 'checker'].map((name) => `raftwright/${name}`);
 
-/** The compiler of this project, and one of the generation before it, where that is installed. */
+/** The project's TypeScript compiler, and an older major version, which is also tested if it is installed. */
 const compiler = 'node_modules/typescript/bin/tsc';
 const olderCompiler = 'test/docs/api-reference/node_modules/typescript/bin/tsc';
 
@@ -50,7 +50,7 @@ interface Project {
   readonly target?: 'es2021' | 'es2023';
 }
 
-/** Compiles as strictly as one can: the package's own declarations are checked, too. */
+/** Compiles a consumer project with the strictest options, which also type-check the package's declaration files. */
 function compile({ name, files, types, module, target = 'es2023' }: Project): void {
   const compilerOptions = {
     strict: true,
@@ -98,7 +98,7 @@ for (const module of ['nodenext', 'bundler'] as const) {
   });
 }
 
-test('the types of every entry compile for ES2021', () => {
+test('the type declarations of every package entry point compile for ES2021', () => {
   for (const [name, imported, types] of [
     ['es2021-all', entries, ['node']],
     ['es2021-pure', pureEntries, []],
@@ -147,7 +147,7 @@ test('each entry point of the installed package can be imported, and has the exp
   }
 });
 
-test('each entry can be required, and has types for compilers that ignore `exports`', () => {
+test('each package entry point works with require(), and has types for compilers that ignore `exports`', () => {
   const script = `for (const entry of ${JSON.stringify(entries)}) require(entry)`;
   runNode('--input-type=commonjs', '-e', script);
   const manifest = JSON.parse(readFileSync(repositoryFile('package.json'), 'utf8'));

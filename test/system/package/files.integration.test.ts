@@ -80,7 +80,7 @@ test('each bundled entry point has the same exports and class names as its sourc
   }
 });
 
-test('every command is packed, and so is every page of docs that commands name', () => {
+test('the npm package contains every command, and every docs page that a command mentions', () => {
   for (const path of [...Object.values(manifest.bin), presets])
     assert.ok(packed.has(normalize(path)), path);
   const named = [...programs]
@@ -100,7 +100,7 @@ deepTest('the API reference is packed, though git ignores it', reference, () => 
   }
 });
 
-test('every link in a packed page leads to a packed file', () => {
+test("every link in the npm package's Markdown pages points to a file in the package", () => {
   const pages = [...packed].filter((path) => path.endsWith('.md'));
   const folders = new Set([...packed].flatMap((path) => foldersOf(path)));
   const links = pages.flatMap((page) =>
@@ -124,7 +124,7 @@ test('the package contains only files from the allowed paths', () => {
   const rules = [
     /^(README\.md|LICENSE|CHANGELOG\.md|SECURITY\.md|package\.json)$/,
     /^(bin|course|deploy|dist|docs|examples|maelstrom|monitoring)\//,
-    // The guide reads these.
+    // The Raft guide refers to these sources and test files.
     /^(src\/raft|test\/docs\/guide\/failing-run|test\/scenarios)\//,
     /^test\/.*\.md$/,
   ];

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { repositoryFile, run } from '../../support/process.ts';
 import { temporaryDirectory } from './packed.ts';
 
-/** The environment in which this Node.js reports another version, and lacks an API as old versions do. */
+/** Returns environment variables that make Node.js report `version`, and hide an API that old versions lack. */
 function posingAs(version: string): Record<string, string> {
   const preload = join(temporaryDirectory(), 'preload.cjs');
   writeFileSync(
@@ -28,7 +28,7 @@ for (const program of [
   'bin/short-raft',
   'maelstrom/run',
 ]) {
-  test(`${program} names the required Node.js and the one that it found`, async () => {
+  test(`on an unsupported Node.js, ${program} prints the required and the actual version`, async () => {
     const args = [repositoryFile(program), '--help'];
     assert.deepEqual(await run(process.execPath, args, posingAs('18.19.1')), {
       status: 254,

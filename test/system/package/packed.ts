@@ -9,13 +9,13 @@ import { repositoryFile } from '../../support/process.ts';
 
 export interface PackedFile {
   readonly path: string;
-  /** In bytes. */
+  /** The file's size in bytes. */
   readonly size: number;
 }
 
 export interface Tarball {
   readonly path: string;
-  /** In bytes. */
+  /** The tarball's size in bytes. */
   readonly size: number;
   readonly files: readonly PackedFile[];
 }
@@ -53,7 +53,7 @@ function packInto(directory: string): Tarball {
   const said: unknown = JSON.parse(
     npm(root, ['pack', '--json', '--ignore-scripts', '--pack-destination', directory]),
   );
-  // An array, or, by newer versions of npm, an object by package.
+  // `npm pack --json` prints an array or, in newer versions of npm, an object keyed by package name.
   const [facts] = Object.values(said as object) as {
     readonly filename: string;
     readonly size: number;

@@ -18,13 +18,13 @@ const categories = {
 };
 
 /**
- * The comparison is static, so it also reports some internal names, and names that are now computed. These prefixes of
- * its findings are not breaking changes. Paths are those of the release.
+ * Prefixes of reported differences that are not breaking changes. The comparison is static, so it also reports some
+ * internal names, and names that are now computed. File paths refer to the released source tree.
  */
 const falsePositives = [
-  // Requests that a node sent only to itself, during the former warm-up.
+  // Requests that a node sent only to itself, in a warm-up phase that has been removed.
   'src/maelstrom/rehearsal.ts:',
-  // The environment of a child process.
+  // Environment variables that are only passed to a child process.
   'src/maelstrom/ancestors.ts: PATH',
   // The flag and the JSON fields still exist, but shared code now builds them from parameters.
   'src/lab/cli/identity-command.ts: identity',

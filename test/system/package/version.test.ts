@@ -38,7 +38,7 @@ test('the programs print the version without reading package.json, and without a
   assert.ok(printed('raftwright', 'serve').endsWith(`\nraftwright Version: ${version}\n`));
 });
 
-test('no entry of the library needs package.json, so users can bundle it', async () => {
+test('no entry point reads package.json at run time, so users can bundle the library', async () => {
   const entryPoints = Object.values(manifest.exports).flatMap((target) =>
     typeof target === 'string' ? [] : repositoryFile(target.default),
   );

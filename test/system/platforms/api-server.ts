@@ -1,4 +1,4 @@
-/** A kube-apiserver as a process, and requests to it. `make deep` installs it. */
+/** Runs a kube-apiserver process and sends requests to it. `make deep` installs the binary. */
 
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
@@ -16,7 +16,7 @@ import { TestCa } from '../../store/client/certificates.ts';
 import { Child, hangMs, repositoryFile } from '../../support/process.ts';
 import { temporaryDirectory } from '../package/packed.ts';
 
-/** An object or a list of Kubernetes, as far as the tests read it. */
+/** A Kubernetes object or list, with only the fields that the tests read. */
 export interface Resource {
   readonly metadata: {
     readonly name: string;
@@ -54,7 +54,7 @@ export class ApiServer {
       `--service-account-key-file=${accountKey}`,
       `--service-account-signing-key-file=${accountKey}`,
       ...['--service-account-issuer=https://localhost', '--service-cluster-ip-range=10.96.0.0/24'],
-      // Kubernetes does not publish an address of the loopback.
+      // Disable the endpoint reconciler, because Kubernetes refuses to publish a loopback address.
       '--endpoint-reconciler-type=none',
       ...flags,
     ]);
@@ -100,7 +100,7 @@ export class ApiServer {
     }
   }
 
-  /** The changes of a list after a version. Like a client of Kubernetes, it continues when the server ends a watch. */
+  /** Watches a resource list from a resourceVersion. Like Kubernetes clients, it resumes if the server ends a watch. */
   async *watch(path: string, version: string): AsyncGenerator<Change, void> {
     for (let last = version; ; ) {
       const input = await this.#open('GET', `${path}?watch=true&resourceVersion=${last}`);

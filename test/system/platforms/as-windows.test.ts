@@ -49,12 +49,12 @@ test('on Windows, a rename is retried while the file is open', async (t) => {
   await assert.rejects(nodeDisk(directory).rename('first', 'second'), { code: 'ENOENT' });
 });
 
-test('the course finds programs by the file extensions of Windows', (t) => {
+test('on Windows, the course grader finds programs by their executable file extensions', (t) => {
   pretendWindows(t);
   const { PATH } = process.env;
   process.env['PATH'] = directory;
   t.after(() => Object.assign(process.env, { PATH }));
-  // Beside its batch file, npm has a script for other systems.
+  // npm installs a Unix script `npx` next to `npx.cmd`. The grader must choose the batch file.
   for (const name of ['java.exe', 'npx', 'npx.cmd', 'raft.exe']) {
     fs.writeFileSync(join(directory, name), 'MZ', { mode: 0o755 });
   }

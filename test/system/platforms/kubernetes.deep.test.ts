@@ -1,4 +1,4 @@
-/** A real kube-apiserver keeps its objects in three members, with certificates on both sides. */
+/** Runs a real kube-apiserver against a three-member store, with mutual TLS. */
 
 import assert from 'node:assert/strict';
 import { parseAllDocuments } from 'yaml';
@@ -73,7 +73,7 @@ async function letEventExpire(api: ApiServer): Promise<void> {
   await api.until(404, 'GET', `${core}/events/brief`);
 }
 
-/** Returns the names of the objects that it has created. */
+/** Creates and watches ConfigMaps while the members are killed in turn. Returns the names of the ConfigMaps. */
 async function writeDuringKills(api: ApiServer, members: Members): Promise<string[]> {
   const { resourceVersion } = (await api.expect(200, 'GET', maps)).metadata;
   const changes = api.watch(maps, resourceVersion);
@@ -82,7 +82,7 @@ async function writeDuringKills(api: ApiServer, members: Members): Promise<strin
   const write = async (): Promise<void> => {
     while (isKilling) {
       const name = `kept-${100_000 + names.length}`;
-      // A conflict means that an earlier attempt has succeeded.
+      // Status 409 (conflict) means that an earlier attempt to create this ConfigMap succeeded.
       await api.until([201, 409], 'POST', maps, mapOf(name));
       const { value } = await changes.next();
       assert.deepEqual([value?.type, value?.object.metadata.name], ['ADDED', name]);

@@ -25,7 +25,7 @@ const longTimeoutOptions = { timeoutMs: hangMs, log() {} };
 const raftwright = (...args: string[]) =>
   run(process.execPath, [repositoryFile('bin/raftwright'), ...args]);
 
-/** The arguments of Node.js for a program that has `startStore`. */
+/** The Node.js arguments that run `body` as a program with `startStore` imported. */
 function programOf(body: string): string[] {
   const entry = new URL('../../../src/store/embedded/index.js', import.meta.url);
   return ['--input-type=module', '-e', `import { startStore } from '${entry}';\n${body}`];
@@ -51,7 +51,7 @@ test('three nodes keep their state in snapshots and logs', async () => {
   }
 });
 
-test('a file is replaced when its reader has closed it', async () => {
+test('replacing an open file succeeds once its reader closes it', async () => {
   for (const name of ['old', 'new']) writeFileSync(join(root, name), name);
   const [disk, reader] = [nodeDisk(root), await open(join(root, 'old'))];
   setTimeout(() => reader.close(), 50);
@@ -71,7 +71,7 @@ test('a data directory is locked by one store at a time, and a kill releases the
   await assert.rejects(startStore(options), /in use by process \d+/);
   other.process.kill();
   await other.ended;
-  // Windows reuses process ids quickly.
+  // Windows reuses PIDs quickly. Simulate that by putting an unrelated live process's PID into the stale lock file.
   appendFileSync(join(options.directory, 'lock'), `\n${process.ppid}  1\n`);
   await using store = await startStore(options);
   assert.equal(await store.client.get('kept'), 'yes');
@@ -146,7 +146,7 @@ async function assertPasses(stage: number, ...words: string[]): Promise<void> {
 }
 
 for (const language of ['python', 'javascript']) {
-  test(`the skeleton for ${language} passes stage 0, with the command that is printed`, async () => {
+  test(`the ${language} course skeleton passes stage 0 when checked with the suggested command`, async () => {
     const directory = join(root, language);
     const { stdout } = await raftwright('course', 'start', directory, '--language', language);
     const [, line = ''] = /Check your program with: (.*)/.exec(stdout) ?? [];

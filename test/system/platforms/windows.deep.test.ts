@@ -16,17 +16,17 @@ deepTest('the course, startStore and startNode work under Wine', (t) => {
     LANG: 'C.UTF-8',
     WINEPATH: `Z:${programs.replaceAll('/', '\\')}`,
     WINEDEBUG: '-all',
-    // Otherwise Wine offers to download .NET and a browser, and waits in its debugger after a crash.
+    // These settings keep Wine from offering to download .NET and a browser, and from opening its debugger on a crash.
     WINEDLLOVERRIDES: 'mscoree,mshtml,winedbg.exe=',
   };
   execFileSync('wine', ['winecfg', '-v', 'win10'], { env, stdio: 'ignore' });
-  // Under Wine, Node.js cannot write to a pipe of Linux.
+  // Send the output to a file, because Node.js under Wine cannot write to a Linux pipe.
   const path = join(directory, 'output');
   const output = openSync(path, 'w');
   const tests = repositoryFile('dist/test/system/platforms/on-windows.js');
   const args = [join(programs, 'node.exe'), '--test-reporter=spec', tests];
   const { status } = spawnSync('wine', args, { env, stdio: ['ignore', output, output] });
-  // This ends the processes of this test's own Wine, whose files are below HOME.
+  // Kill only this test's Wine processes. `HOME` in `env` selects the Wine instance.
   spawnSync('wineserver', ['--kill'], { env });
   const report = readFileSync(path, 'utf8');
   assert.equal(status, 0, report);

@@ -30,7 +30,7 @@ type Told = readonly [
   value: number | null,
 ];
 
-/** Events, a millisecond apart; a fault is among them. */
+/** Builds a history from the given client events, one millisecond apart, and adds a fault event. */
 function historyOf(told: readonly Told[]): HistoryEvent[] {
   const events: HistoryEvent[] = told.map(([process, type, f, key, value], at) => ({
     time: (at + 1) * 1e6,

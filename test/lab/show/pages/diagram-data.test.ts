@@ -58,7 +58,7 @@ const drain = (timeMs: number, node: string, effects: object[]): TraceEvent => (
   effects: effects as Effect<unknown>[],
 });
 
-/** `n1>n2 heartbeatRequest 1..3 received` for each message. */
+/** Describes each message arrow as a string, such as `n1>n2 heartbeatRequest 1..3 received`. */
 function arrows(model: Model): string[] {
   const { count, from, to, sentMs, endMs } = model.messages;
   return Array.from({ length: count }, (_, at) => {
@@ -116,7 +116,7 @@ test('a duplicated message becomes two arrows with the same send time', () => {
   assert.equal(model.messages.packet[0], model.messages.packet[1]);
 });
 
-test('the diagram splits bundles, and unwraps relayed messages while keeping their origin', () => {
+test('the diagram draws bundled messages separately, and shows the content and original sender of relayed ones', () => {
   const inner = { type: 'voteRequest', term: 7 };
   const relay = { type: 'relay', origin: 'n3', number: 9, path: [], message: inner };
   const parts = [{ type: 'appendResponse', term: 7, result: { kind: 'accepted' } }, relay];
@@ -192,7 +192,7 @@ test('the diagram truncates long values, and counts them', () => {
   assert.match(String(model.contents(0)['text']), /^"x{3999}… \(9002 characters in all\)$/);
 });
 
-test('the diagram has lanes for services, but not for clients', () => {
+test('the diagram has a timeline for each Maelstrom service, but none for clients', () => {
   const model = modelOf([
     send(1, 0, 'c7', 'n1', { type: 'read' }),
     send(2, 1, 'n1', 'c7', { type: 'read_ok' }),
@@ -241,7 +241,7 @@ test('without network events, sends and receives are matched by content in FIFO 
   ]);
 });
 
-test('a message that waits for a write is drawn as sent once the write is durable, and not after a crash', () => {
+test('the diagram draws a message held for a disk write once the write is durable, but not after a crash', () => {
   const vote = { kind: 'voteResponse', from: 'n2', to: 'n1', term: 1, granted: true };
   const model = modelOf([
     drain(1, 'n2', [{ kind: 'persist', token: 1, messages: [vote] }]),
@@ -254,7 +254,7 @@ test('a message that waits for a write is drawn as sent once the write is durabl
   assert.deepEqual(arrows(model), ['n2>n1 voteResponse 3..7 received']);
 });
 
-test('in the trace of a single node, each arrow has only one known end', () => {
+test("in a diagram of a single node's trace, each message has only a send time or only a receive time", () => {
   const beat = { kind: 'heartbeatRequest', from: 'n1', to: 'n2', term: 1 };
   const model = modelOf([
     drain(1, 'n1', [{ kind: 'send', message: beat }]),
@@ -351,7 +351,7 @@ test('a killed node is shown as down until its restart, even if it writes no tra
   ]);
 });
 
-test('a fault band lasts until its end event, the next fault of its kind, or the end of the run', () => {
+test('the diagram shows a fault until its end event, the next fault of its kind, or the end of the run', () => {
   const fault = (
     timeMs: number,
     kind: string,
@@ -420,7 +420,7 @@ test('progressAt finds the log indexes of a node at any time', () => {
   assert.equal(model.progress[1]?.lastIndex[model.progressAt(1, 3.5)], 6);
 });
 
-test('log indexes are unknown for a node that traces only its roles', () => {
+test('the diagram has no log indexes for a node that traces only its role changes', () => {
   const role = { role: 'follower', term: 1, leader: 'n2', reason: 'leaderFound' };
   const model = modelOf([
     { timeMs: 0, kind: 'start', node: 'n1', state: state(), core: null },
@@ -528,7 +528,7 @@ test('coneOf computes the causal past and future of an event', () => {
   assert.deepEqual([...cone.futureMs], [15, Number.POSITIVE_INFINITY, 17]);
 });
 
-test('overlapping intervals get separate rows, up to the row limit', () => {
+test('the diagram lays out overlapping time intervals in separate rows, up to the row limit', () => {
   const at = (fromMs: number, toMs: number) => ({ fromMs, toMs });
   assert.deepEqual(
     [...rowsOf([at(0, 5), at(1, 3), at(3, 4), at(4, 6), at(5, 9)], 2)],

@@ -83,7 +83,7 @@ const inkedPixels = `(() => {
   return count / words.length;
 })()`;
 
-/** Where an arrow's middle is in the window. */
+/** A browser expression for the window coordinates of the midpoint of a message's arrow. */
 const middleOf = (message: number): string => `(() => {
   const { drawn } = ${scene};
   const at = drawn.messages.subarray(0, drawn.count).indexOf(${message});
@@ -93,7 +93,7 @@ const middleOf = (message: number): string => `(() => {
 })()`;
 
 deepTest(
-  'a diagram of 100,000 messages is under 6 MB, and draws each as an arrow or in a bar',
+  'a diagram of 100,000 messages is under 6 MB, and draws each message as an arrow or counts it in a density bar',
   {
     skip,
   },

@@ -17,7 +17,7 @@ export const generatedHeader: TraceHeader = {
   about: { seed: '1' },
 };
 
-/** The rounds of messages after which another node leads. */
+/** The number of message rounds in each term, after which another node becomes the leader. */
 const roundsOfTerm = 400;
 
 /**
@@ -125,7 +125,7 @@ function invoke(timeMs: number, operation: number, node: string): TraceEvent {
   return { timeMs, kind: 'invoke', operation, client, node, f: 'write', key: 1, value };
 }
 
-/** One of fifty has an unknown outcome. */
+/** Creates an operation's completion event. One operation in fifty has an unknown outcome. */
 function completion(timeMs: number, operation: number): TraceEvent {
   const isUnknown = operation % 50 === 17;
   const type = isUnknown ? 'info' : 'ok';

@@ -39,7 +39,7 @@ export function reportOf(parts: Partial<ReportInput>): ReportInput {
   };
 }
 
-/** Operations of a minute or so: most are quick, some slow, some are never answered. */
+/** Generates `count` operations spread over `durationMs`. Most are fast, some are slow, and some get no reply. */
 export function manyOperations(count: number, durationMs: number): ReportOperation[] {
   const random = seeded(count);
   return Array.from({ length: count }, (_, id): ReportOperation => {
@@ -63,7 +63,7 @@ export function manyOperations(count: number, durationMs: number): ReportOperati
   });
 }
 
-/** Lanes in which the nodes take turns as leader. */
+/** Generates role timelines in which the nodes take turns as leader. */
 export function someLanes(nodes: readonly string[], durationMs: number): ReportInput['lanes'] {
   const third = durationMs / 3;
   return nodes.map((node, at) => ({

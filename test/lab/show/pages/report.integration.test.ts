@@ -351,7 +351,7 @@ async function seek(page: Page, plot: string, share: number, pattern: RegExp) {
   return assert.fail(`nothing in the plot ${plot} says ${pattern}`);
 }
 
-/** Three operations and a partition, in two seconds. */
+/** A small report: a two-second run with three operations and one partition. */
 const few = reportOf({
   title: 'a few',
   diagram: 'diagram.html',

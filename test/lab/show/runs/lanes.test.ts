@@ -20,7 +20,7 @@ function role(timeMs: number, node: string, name: string, term: number): TraceEv
   return { timeMs, kind: 'role', node, role: name, term, leader, reason: 'why' };
 }
 
-test('a role span ends at the next role, a crash or the end of the run, and never starts before time 0', () => {
+test('a report shows a role until the next role, a crash or the end of the run, but not before time 0', () => {
   const { roles } = readingOf([
     role(-5, 'n0', 'follower', 1),
     role(10, 'n0', 'preCandidate', 1),
@@ -42,7 +42,7 @@ test('a role span ends at the next role, a crash or the end of the run, and neve
   assert.equal(told('n2'), undefined);
 });
 
-test('a traced partition replaces the previous one, kills and pauses end per node, and instant faults have no duration', () => {
+test('a report ends a partition at the next one, kills and pauses per node, and instant faults at once', () => {
   const fault = (timeMs: number, name: string, phase: 'begin' | 'end' | 'moment', of: string[]) =>
     ({ timeMs, kind: 'fault', fault: name, phase, nodes: of, text: of.join(' ') }) as const;
   const { faults, conditions } = readingOf([
@@ -85,7 +85,7 @@ test('a traced partition replaces the previous one, kills and pauses end per nod
   ]);
 });
 
-test('a partition marks the nodes that it cuts off from every majority, and no others', () => {
+test('the report marks a node as cut off only if a partition separates it from every majority', () => {
   const five = ['n0', 'n1', 'n2', 'n3', 'n4'];
   const cutOff = (groups: readonly (readonly string[])[]): string[] => {
     const history = new History();

@@ -29,7 +29,7 @@ const heartbeat = (leaderId: string, term: number): Body => ({
   leaderCommit: 0,
 });
 
-test('the inferred terms and logs equal the persisted ones while a leader is deposed and its log is repaired', async () => {
+test('terms and logs inferred from messages match the persisted ones through failover and log repair', async () => {
   const run = new VirtualRun(shortRaft(), 1);
   const assertMatchesDisks = (): void => {
     for (const [position, state] of latestStates(run).entries()) {
@@ -45,7 +45,7 @@ test('the inferred terms and logs equal the persisted ones while a leader is dep
       );
     }
   };
-  // The last writes have been replicated 190 ms after they were sent.
+  // Stop 190 ms after the last writes were sent, by which time they have been replicated.
   await run.advance(2190);
   run.minority = nodes.filter((_, position) => latestStates(run)[position]?.role === 'leader');
   await run.advance(2000);
@@ -72,7 +72,7 @@ test('the role and log of a restarted node are unknown until it sends a message'
   assert.deepEqual([state?.role, state?.isLogUnknown], ['unknown', true]);
 });
 
-test('a Raft that loses its state in restarts gets a warning, and no invariant violation', async () => {
+test('a Raft implementation that loses its state on restart causes a warning, but no invariant violation', async () => {
   const run = new VirtualRun(shortRaft(), 1);
   await run.advance(1500);
   for (const node of nodes) run.kill(node);
@@ -97,7 +97,7 @@ test('two leaders in one term are reported once, with the messages of both', () 
   assert.match(String(reports[0]?.evidence), /n1 → n3 .*n2 → n3 /);
 });
 
-test('nodes with another protocol get links and a hint, but no roles or invariant checks', () => {
+test('for an unknown wire format, the cluster view has links and a hint, but no roles or invariant checks', () => {
   const traced = new TracedCluster(['n1', 'n2']);
   deliver(traced, 'n1', 'n2', { type: 'append_entries', term: 1 });
   traced.advance(1000);
@@ -114,7 +114,7 @@ test('a malformed AppendEntries ends the invariant checks with a warning', () =>
   assert.match(String(traced.invariants?.warnings), /n1 sent an invalid message .*entries/);
 });
 
-test('a request that a node forwards with the client as its sender is detected', () => {
+test("the trace analysis detects a node that forwards a request with the client's ID as its src", () => {
   const traced = new TracedCluster(nodes);
   traced.note({
     timeMs: 0,

@@ -32,7 +32,7 @@ export class VirtualRun {
     this.#random = createRandom(seed);
   }
 
-  /** Starts the nodes that are down, and runs the cluster. Every node gets a write each 200 ms. */
+  /** Starts any nodes that are down, and runs the cluster while sending each node a write every 200 ms. */
   async advance(ms: number): Promise<void> {
     for (const node of nodes) if (!this.#running.has(node)) await this.#start(node);
     for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
@@ -54,7 +54,7 @@ export class VirtualRun {
     }
   }
 
-  /** Runs for ten seconds, with another partition in each. `between` gets a random node. */
+  /** Runs for ten seconds with a new random partition each second. Calls `between` with a random node after each. */
   async partitionRandomly(between: (node: string) => void = () => {}): Promise<void> {
     for (let second = 0; second < 10; second++) {
       this.minority = nodes.filter(() => nextInteger(this.#random, 0, 3) === 0);
@@ -102,7 +102,7 @@ export class VirtualRun {
     }
   }
 
-  /** Random delays reorder the messages. */
+  /** Sends a message with a random delay, so that messages can be reordered. */
   #send(message: Message): void {
     const id = this.#nextId++;
     this.#trace({ kind: 'send', id, from: message.src, to: message.dest, body: message.body });

@@ -52,8 +52,8 @@ func listen(path string, files transport.TLSInfo) error {
 	return nil
 }
 
-// call dials and waits for the greeting, because a TLS 1.3 client completes its handshake before the server verifies
-// it.
+// call dials and waits for the server's greeting. A completed handshake proves too little, because a TLS 1.3 client
+// finishes it before the server has verified the client certificate.
 func call(path string, files transport.TLSInfo) error {
 	config, err := files.ClientConfig()
 	if err != nil {

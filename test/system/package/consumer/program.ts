@@ -1,4 +1,4 @@
-/** A program that uses the other entries, with the types of Node.js, and prints the results. */
+/** A consumer program that uses the package entry points that need the Node.js types, and prints the results. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';

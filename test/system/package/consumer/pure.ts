@@ -1,4 +1,4 @@
-/** A program that uses the pure entries, and compiles without the types of Node.js. */
+/** A consumer program that uses only the entry points without I/O, and must compile without the Node.js types. */
 
 import { checkHistory, describeResult, readJsonlHistory } from 'raftwright/checker';
 import { KeyValueMachine, parseJson, type StateMachine, stringifyJson } from 'raftwright/machine';

@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-/** `vi` or `jest`. */
+/** The test runner's mocking API: `vi` in Vitest, or `jest` in Jest. */
 export const runner = globalThis.vi ?? import.meta.jest;
 
 export const newDirectory = () => mkdtempSync(resolve('data-'));
@@ -16,7 +16,7 @@ export async function managed(starting) {
 }
 
 afterEach(async () => {
-  // In the other order, restoring a spy would reinstall a fake timer.
+  // Restore mocks before timers. In the opposite order, restoring a spy would reinstall a fake timer.
   runner.restoreAllMocks();
   runner.useRealTimers();
   await Promise.all(running.splice(0).map((each) => each.stop()));

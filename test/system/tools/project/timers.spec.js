@@ -137,7 +137,7 @@ test('the store works without advancing fake timers', async () => {
   await store.stop();
 });
 
-test('a call of the client times out without advancing fake timers', async () => {
+test('a store client request times out without advancing fake timers', async () => {
   runner.useFakeTimers();
   const silent = createServer((socket) => socket.resume().on('error', () => {}));
   await once(silent.listen(0, '127.0.0.1'), 'listening');
@@ -147,7 +147,7 @@ test('a call of the client times out without advancing fake timers', async () =>
   silent.close();
 });
 
-test('a node that is never stopped does not affect later fake timers, or the exit', async () => {
+test('a node that is never stopped does not affect later fake timers, or block process exit', async () => {
   runner.useFakeTimers();
   await startLocalNodes();
   runner.useRealTimers();

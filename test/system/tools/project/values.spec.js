@@ -18,17 +18,17 @@ test.each([
   ['structuredClone', () => structuredClone(value)],
   ['response.json', () => Response.json(value).json()],
   ['v8.deserialize', () => deserialize(serialize(value))],
-])('accepts a command from %s', async (_, create) => {
+])('a node accepts a command created by %s', async (_, create) => {
   const node = await managed(start());
   expect(await node.command(await create())).toStrictEqual(value);
 });
 
-test('rejects a cloned Map as a command', async () => {
+test('a node rejects a command that contains a Map created by structuredClone', async () => {
   const node = await managed(start());
   await expect(node.command(structuredClone({ at: new Map() }))).rejects.toThrow('.at is a Map');
 });
 
-test('rejects a cloned Map as addresses', () => {
+test('TcpNetwork rejects addresses given as a Map created by structuredClone', () => {
   const addresses = structuredClone(new Map([['a', '127.0.0.1:1']]));
   expect(() => new TcpNetwork({ addresses })).toThrow('Map');
 });
@@ -43,13 +43,13 @@ test('bytesFormat accepts each kind of Uint8Array', async () => {
 test.each([
   ['LocalNetwork', startLocalNodes],
   ['TcpNetwork', startTcpNodes],
-])('replicates over %s', async (_, startNodes) => {
+])('a cluster replicates a command over %s', async (_, startNodes) => {
   const nodes = await managed(startNodes());
   await nodes[0].command(value);
   for (const node of nodes) expect(await node.query(null)).toEqual(value);
 });
 
-test('restarts from a directory, and restores a backup of a cloned snapshot', async () => {
+test('a node whose snapshots come from structuredClone can restart from its directory and from a backup', async () => {
   const machine = () => {
     const inner = register();
     return { ...inner, snapshot: () => structuredClone(inner.snapshot()) };
@@ -66,13 +66,13 @@ test('restarts from a directory, and restores a backup of a cloned snapshot', as
   }
 });
 
-test('quotes the message of a system error', async () => {
+test('a command parsing error includes the message of the underlying system error', async () => {
   const command = jsonFormat(() => readFileSync(join(newDirectory(), 'missing')));
   const node = await managed(start({ formats: { command } }));
   await expect(node.command(1)).rejects.toThrow('cannot be read: ENOENT');
 });
 
-test('wraps the system errors of a directory and of a backup', async () => {
+test('errors for an unusable data directory or backup path have the system error as their cause', async () => {
   const file = join(newDirectory(), 'file');
   writeFileSync(file, '');
   const path = join(file, 'below');
@@ -94,7 +94,7 @@ test('the simulator accepts a correct machine whose values are Maps', async () =
   expect(violation).toBeNull();
 });
 
-test('the engine reads from its files', async () => {
+test('the LSM engine reads a key after flushing it to disk', async () => {
   const engine = await Engine.open(nodeDisk(newDirectory(), {}, { neverWaits: true }));
   const key = new TextEncoder().encode('a');
   engine.write([[key, key]], { index: 1, metadata: key });
@@ -103,7 +103,7 @@ test('the engine reads from its files', async () => {
   await engine.close();
 });
 
-test('the store accepts a URL and cloned values', async () => {
+test('the store accepts a file URL as its directory, and values created by structuredClone', async () => {
   const directory = pathToFileURL(newDirectory());
   const { client } = await managed(startStore({ directory, codec: json(), timeoutMs, log() {} }));
   await client.put('key', structuredClone(value), structuredClone({}));

@@ -114,7 +114,7 @@ test('check reports unknown for a history without successful operations, in any 
     const lines = `{${event},"type":"invoke"}\n{${event},"type":"info","error":"net-timeout"}\n`;
     const timeouts = check('timeouts.jsonl', lines, '-w', name);
     assert.equal(timeouts.status, 2, `${name}: ${timeouts.said}`);
-    assert.match(timeouts.said, /No operation ended ok, of 1/);
+    assert.match(timeouts.said, /No operation succeeded, out of 1/);
   }
 });
 

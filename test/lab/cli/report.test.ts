@@ -76,7 +76,7 @@ test('the report of a Maelstrom run shows statistics, faults, nodes, and the ver
   const text = pageText(output);
   for (const said of [
     'lin-kv under Maelstrom: 5 nodes linearizable',
-    'invoked ok answered no fail info',
+    'invoked ok negative reply fail info',
     'all 159 116 39 2 2',
     'Maelstrom’s verdict valid',
     'Maelstrom’s verdict on the history valid',

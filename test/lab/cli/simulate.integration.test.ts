@@ -164,6 +164,6 @@ test('simulate writes HTML reports for the first ten failing seeds, and links to
   for (const link of links) assert.ok(existsSync(join(directory, link)), link);
   assert.match(html, /<strong>invariants: one leader a term<\/strong><br>first line<\/td>/);
   assert.match(html, /n&lt;1&gt;/);
-  assert.match(html, /For those without pages, run <code>raftwright simulate --seed N/);
+  assert.match(html, /For seeds without pages, run <code>raftwright simulate --seed N/);
   assert.ok(existsSync(join(directory, 'seed-12.json')), 'and what the summary leaves of each');
 });

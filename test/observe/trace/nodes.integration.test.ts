@@ -36,7 +36,7 @@ function count({ events }: Trace, isMeant: (event: TraceEvent) => boolean): numb
 
 const nodes = ['n0', 'n1', 'n2'];
 
-const restarts = sound(/nodes started again: [1-9]/);
+const restarts = sound(/nodes restarted: [1-9]/);
 
 deepTest(
   'the traces of killed and partitioned nodes merge and satisfy all invariants',

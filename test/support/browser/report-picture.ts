@@ -16,7 +16,7 @@ const part = `(() => {
   const topOf = (name) => [...document.querySelectorAll('h2')]
     .find((heading) => heading.textContent.trim() === name)
     .getBoundingClientRect().top + window.scrollY;
-  const [top, bottom] = [topOf('Nodes') - 12, topOf('Rate') - 12];
+  const [top, bottom] = [topOf('Nodes') - 12, topOf('Throughput') - 12];
   return { x: 0, y: top, width: document.documentElement.clientWidth, height: bottom - top };
 })()`;
 

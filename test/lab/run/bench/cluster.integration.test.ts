@@ -170,7 +170,7 @@ test('after a node replies to a client that has left the network, the harness si
     await letPrint(puppets, 'n1', `${late}\n${messageLine('n1', 'unheard')}`);
     while (puppets.lateLines.length === 0) await puppets.turn();
     assert.deepEqual(puppets.lateLines, [
-      'n1 sent init_ok to c0, which had its answer and was gone',
+      'n1 sent init_ok to c0, which had already received its reply and left',
     ]);
     void client.call('n1', { type: 'echo' }, 60_000);
     await puppets.wait(50);

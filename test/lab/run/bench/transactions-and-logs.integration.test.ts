@@ -157,5 +157,5 @@ deepTest(
 test('an unknown consistency model is rejected with a list of the known ones', async () => {
   const ended = await bench('txn-list-append', raftwright, ['--consistency-models', 'perfect'], []);
   assert.equal(ended.status, 254);
-  assert.match(ended.stderr, /--consistency-models: .*strict-serializable.*not perfect/);
+  assert.match(ended.stderr, /--consistency-models: unsupported model "perfect"; .*strict-serializable/);
 });

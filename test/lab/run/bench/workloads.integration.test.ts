@@ -210,10 +210,10 @@ test('flag values that a workload does not support are rejected with the support
   const table: [flags: string[], error: RegExp][] = [
     [['-w', 'queue'], /--workload must be one of lin-kv, echo, unique-ids, g-set, broadcast/],
     [['-w', 'echo', '--concurrency', '0'], /--concurrency must be a number from 1 to 100000/],
-    [['-w', 'echo', '--consistency-models', 'linearizable'], /echo is judged by no consistency/],
+    [['-w', 'echo', '--consistency-models', 'linearizable'], /echo supports no consistency/],
     [
       ['-w', 'g-set', '--consistency-models', 'serializable'],
-      /for g-set it can be linearizable, not serializable/,
+      /unsupported model "serializable"; g-set supports linearizable/,
     ],
     [['-w', 'g-set', '--availability', 'some'], /--availability must be total, or a number/],
     [

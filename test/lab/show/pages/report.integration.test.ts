@@ -291,7 +291,7 @@ test('the report lists faults with a legend, and leaders with their terms', () =
   for (const row of [
     'partition 0.00 1.00 n0 | n1 n2',
     'killed 0.50 0.60 n1',
-    'rotten disk 0.90 n2',
+    'disk corruption 0.90 n2',
   ]) {
     assert.ok(text.includes(row), row);
   }

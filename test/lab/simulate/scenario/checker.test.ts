@@ -160,7 +160,7 @@ test('raftwright scenario exits with 0 on success and 1 on failure, and rejects 
     );
     await assert.rejects(
       capture(() => scenarioCommand([])),
-      /takes files/,
+      /requires at least one file/,
     );
     const help = await capture(() => scenarioCommand(['--help']));
     assert.deepEqual([help.status, help.printed.slice(0, 6)], [0, 'Usage:']);

@@ -110,12 +110,12 @@ integrationTest(
 
 integrationTest('simulate --store rejects invalid flags, and names them in the error', async () => {
   for (const [flags, message] of [
-    [['--seeds', '3', '--steps', '1'], /for one --seed/],
+    [['--seeds', '3', '--steps', '1'], /require a single --seed/],
     [['--seed', '1', '--steps', 'x'], /--steps/],
     [['--seed', '1', '--steps', '999'], /--steps must be a number from 1 to/],
     [['--seed', '1', '--thresholds', 'cachbytes'], /cacheBytes/],
     [['--seed', '5', '--links', 'n1-n9'], /--links/],
-    [['--seed', '1', '--links', 'n1-n2'], /seed 1 draws no links/],
+    [['--seed', '1', '--links', 'n1-n2'], /seed 1 has no randomized links/],
   ] as const) {
     const { status, stderr } = await simulate(...flags);
     assert.equal(status, 254);

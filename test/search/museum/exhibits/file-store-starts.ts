@@ -139,7 +139,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'persistence/file-store-refusals.test: ' +
-        'the checksum chain detects a segment from another history of the store',
+        'the WAL checksum chain detects a segment copied from a diverged copy of the store',
     },
   },
   {

@@ -13,7 +13,7 @@ export const floods: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'replica/relay-routes.test: ' +
-        'in a large cluster, a broken link adds one hop to its own messages and no other traffic',
+        'in a large cluster, routing around a broken link costs one extra hop per message and no other traffic',
     },
   },
   {
@@ -24,7 +24,7 @@ export const floods: readonly Exhibit[] = [
     find: 'const maxOverlaps = 6;',
     replace: 'const maxOverlaps = 0;',
     caughtBy: {
-      stories: 'replica/relaying.test: slow link probes back off until they no longer overlap',
+      stories: 'replica/relaying.test: on a slow network, link probes back off until consecutive probes no longer overlap',
     },
   },
   {
@@ -55,7 +55,7 @@ export const floods: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'replica/relay-routes.test: ' +
-        'a broken direct link is tested with duplicate messages, but never with forwarded commands',
+        'a broken direct link is retested with copies of relayed messages, but never of forwarded commands',
     },
   },
   {

@@ -38,7 +38,7 @@ export const identity: readonly Exhibit[] = [
     find: '  if (!isBefore(localPosition, mark)) return null;',
     replace: '  if (!isBefore(localPosition, mark) || node !== directory) return null;',
     caughtBy: {
-      [stories]: `${losses}: a follower still detects a rolled-back peer after its own restart`,
+      [stories]: `${losses}: a restarted follower still detects a peer whose data directory was rolled back`,
       accidents: '100',
     },
   },
@@ -63,7 +63,7 @@ export const identity: readonly Exhibit[] = [
     find: 'const hasWaited = this.#hasListened(isTick);',
     replace: 'const hasWaited = true;',
     caughtBy: {
-      [stories]: `${founding}: a wiped sole initial member does not bootstrap a second cluster while its peers dial it`,
+      [stories]: `${founding}: the only initial member of a grown cluster does not bootstrap a second cluster after it is wiped`,
     },
   },
   {
@@ -76,7 +76,7 @@ export const identity: readonly Exhibit[] = [
     caughtBy: {
       [stories]:
         `${losses}: ` +
-        'members that continued from rolled-back directories stay isolated from the up-to-date member',
+        'members that made progress on rolled-back data directories stay isolated from the up-to-date member',
     },
   },
   {

@@ -123,7 +123,7 @@ export const reads: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'replica/ticks.test: ' +
-        'after a stall, a follower receives only the ticks before its timer was due, ahead of other inputs',
+        'after a process stall, a follower handles queued inputs before the tick for which its timer was set',
     },
   },
   {

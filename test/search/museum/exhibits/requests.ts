@@ -27,7 +27,7 @@ export const requests: readonly Exhibit[] = [
     replace: "return operation?.kind === 'query' || !isDoubtful;",
     caughtBy: {
       stories:
-        'replica/replica.test: a command that was forwarded and not answered ends as unknown',
+        'replica/replica.test: a forwarded command that gets no response times out with an unknown outcome',
       simulation: '40',
     },
   },

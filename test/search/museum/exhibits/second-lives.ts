@@ -91,7 +91,7 @@ export const secondLives: readonly Exhibit[] = [
       '  opened(id: number): void {\n    this.#id = id;\n    this.#firstOpen = this.#nextSequence;\n',
     caughtBy: {
       stories: secondLife(
-        'a possibly applied command keeps its expired session and sequence number on retries',
+        'a command that may have been applied is retried with its original session and sequence number after expiry',
       ),
     },
   },
@@ -104,7 +104,7 @@ export const secondLives: readonly Exhibit[] = [
     replace: 'if (isOfOldSession) this.#releaseSequence(request);',
     caughtBy: {
       stories: secondLife(
-        'a possibly applied command keeps its expired session and sequence number on retries',
+        'a command that may have been applied is retried with its original session and sequence number after expiry',
       ),
     },
   },
@@ -227,7 +227,7 @@ export const secondLives: readonly Exhibit[] = [
     caughtBy: {
       stories:
         'raft/stale-state.test: ' +
-        "a received snapshot is restored only when its own write is durable, not an older snapshot's",
+        "a received snapshot is not restored when only an older snapshot's write has become durable",
     },
   },
   {

@@ -15,7 +15,7 @@ export const sessions: readonly Exhibit[] = [
     replace: 'if (at !== -1) attempts.splice(0);',
     caughtBy: {
       stories: replicaStory(
-        'a command fails definitely only if every attempt was rejected, and is otherwise unknown',
+        'a command is reported as refused only if all of its attempts were rejected, and otherwise as unknown',
       ),
     },
   },
@@ -28,7 +28,7 @@ export const sessions: readonly Exhibit[] = [
     replace: '  request.attempts.shift();\n',
     caughtBy: {
       stories: replicaStory(
-        'a command with too many attempts to track ends as unknown, even if the last ones are rejected',
+        'a command has an unknown outcome if it had too many unanswered retries to track, even if later ones are rejected',
       ),
     },
   },
@@ -54,7 +54,7 @@ export const sessions: readonly Exhibit[] = [
     find: '    if (!definitelyHadNoEffect(request)) {\n',
     replace: '    if (request.hasUnknownAttempt) {\n',
     caughtBy: {
-      stories: replicaStory('a possibly applied command ends as unknown if its session expires'),
+      stories: replicaStory('a command has an unknown outcome if its session expires after it may have been applied'),
     },
   },
   {
@@ -68,7 +68,7 @@ export const sessions: readonly Exhibit[] = [
     replace: 'const firstOpen = sequence;',
     caughtBy: {
       stories: replicaStory(
-        'a forwarded command carries the lowest sequence number that its node still awaits',
+        'a forwarded command carries the lowest sequence number for which its sender awaits a result',
       ),
     },
   },
@@ -93,7 +93,7 @@ export const sessions: readonly Exhibit[] = [
     find: '    if (sequence < session.floor) return forgotten;\n',
     replace: '',
     caughtBy: {
-      stories: machineStory('a skipped sequence number is rejected once firstOpen has passed it'),
+      stories: machineStory('a session rejects an unused sequence number that is below its low-water mark (firstOpen)'),
     },
   },
   {

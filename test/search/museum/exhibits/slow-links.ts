@@ -74,7 +74,7 @@ export const slowLinks: readonly Exhibit[] = [
     replace: '    return nowMs < 0;\n',
     caughtBy: {
       stories:
-        'replica/relaying.test: a link busy with a large message is neither suspected nor bypassed',
+        'replica/relaying.test: a link that is busy with a large message is not treated as broken or routed around',
     },
   },
   {

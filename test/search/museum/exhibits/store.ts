@@ -35,7 +35,7 @@ export const store: readonly Exhibit[] = [
     caughtBy: {
       'stories of the store':
         'store/mvcc/history.test: ' +
-        'ending a lease deletes its keys in one revision, and an expiry from an earlier term is ignored',
+        'ending a lease deletes its keys in one revision, and an expiry command from an earlier Raft term is ignored',
     },
   },
   {
@@ -114,7 +114,7 @@ export const store: readonly Exhibit[] = [
     caughtBy: {
       'stories of the store':
         'store/mvcc/history.test: ' +
-        'ending a lease deletes its keys in one revision, and an expiry from an earlier term is ignored',
+        'ending a lease deletes its keys in one revision, and an expiry command from an earlier Raft term is ignored',
     },
   },
   {

@@ -75,7 +75,7 @@ export class Motion {
     sky.append(envelope);
     const move = ({ x, y }: Point) => `translate(${x}px, ${y}px)`;
     // Messages that were already in flight stay visible until they move.
-    const isSeen = waiting === null ? 0 : 1;
+    const isSeen = waiting === undefined ? 0 : 1;
     envelope.style.opacity = String(isSeen);
     envelope.style.transform = move(start);
     const frames: Keyframe[] = [

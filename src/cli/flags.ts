@@ -22,16 +22,16 @@ export function parseFlags<const Config extends ParseArgsConfig>(
   }
 }
 
-export function numberFlag(name: string, text: string, atLeast: number, atMost: number): number {
+export function numberFlag(name: string, text: string, min: number, max: number): number {
   const value = Number(text);
-  if (text.trim() === '' || Number.isNaN(value) || value < atLeast || value > atMost) {
-    throw new UsageError(`--${name} must be a number from ${atLeast} to ${atMost}: ${text}`);
+  if (text.trim() === '' || Number.isNaN(value) || value < min || value > max) {
+    throw new UsageError(`--${name} must be a number from ${min} to ${max}: ${text}`);
   }
   return value;
 }
 
-export function integerFlag(name: string, text: string, atLeast: number, atMost: number): number {
-  const value = numberFlag(name, text, atLeast, atMost);
+export function integerFlag(name: string, text: string, min: number, max: number): number {
+  const value = numberFlag(name, text, min, max);
   if (!Number.isInteger(value)) throw new UsageError(`--${name} must be an integer: ${text}`);
   return value;
 }

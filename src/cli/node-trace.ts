@@ -42,16 +42,16 @@ export function withTrace<Machine>(
     if (trace === undefined) trace = open(node, config, run);
     return trace;
   };
-  const always: Observer = {
+  const baseObserver: Observer = {
     onLoaded: (core, beginning) => opened()?.onLoaded(core, beginning),
     onHalted: (reason, during) => opened()?.onHalted(reason, during),
   };
   // At trace level `roles`, omit the per-step callbacks to avoid their overhead.
   const tracing: Observer =
     config.level === 'roles'
-      ? { ...always, onRoleChange: (change) => opened()?.onRoleChange(change) }
+      ? { ...baseObserver, onRoleChange: (change) => opened()?.onRoleChange(change) }
       : {
-          ...always,
+          ...baseObserver,
           onStep: (input, core) => opened()?.onStep(input, core),
           onDrain: (effects) => opened()?.onDrain(effects),
           onIdle: () => opened()?.onIdle(),

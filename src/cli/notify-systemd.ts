@@ -66,7 +66,7 @@ const timeout = 60_000;
 export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log): Promise<void> {
   if (!process.env['NOTIFY_SOCKET']) return;
   const failures: string[] = [];
-  const works = (program: string, attempt: Promise<unknown>): Promise<boolean> =>
+  const succeeds = (program: string, attempt: Promise<unknown>): Promise<boolean> =>
     attempt.then(
       () => true,
       (error: NodeJS.ErrnoException) => {
@@ -77,9 +77,9 @@ export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log):
     );
   const notified = (): void => log('info', 'successfully notified init daemon');
   for (const helper of socketHelpers)
-    if (await works(helper[0], sendWith(helper))) return notified();
+    if (await succeeds(helper[0], sendWith(helper))) return notified();
   const tool = 'systemd-notify';
-  const isSent = await works(tool, promisify(execFile)(tool, ['--ready'], { timeout }));
+  const isSent = await succeeds(tool, promisify(execFile)(tool, ['--ready'], { timeout }));
   // systemd-notify can send the notification on behalf of this process only when it runs as root.
   if (isSent && process.getuid?.() === 0) return notified();
   if (isSent)

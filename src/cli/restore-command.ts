@@ -78,10 +78,10 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
       const { findings, outcome } = await withProgress((onProgress) =>
         dryRun({ ...options, onProgress }, flags, checkMemberCertificates),
       );
-      const isGood = findings.every(({ verdict }) => verdict !== 'failure');
-      process.stdout.write(checklist(findings, isGood));
+      const hasPassed = findings.every(({ verdict }) => verdict !== 'failure');
+      process.stdout.write(checklist(findings, hasPassed));
       if (outcome !== undefined) process.stderr.write(clockWarning(source, outcome));
-      return isGood ? exitStatus.valid : exitStatus.invalid;
+      return hasPassed ? exitStatus.valid : exitStatus.invalid;
     }
     const report = await withProgress((onProgress) => restore({ ...options, onProgress }, flags));
     process.stdout.write(summary(flags, report));
@@ -89,10 +89,10 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     return exitStatus.valid;
   } catch (error) {
     const isFileSystemError = (error as NodeJS.ErrnoException).code !== undefined;
-    const isKnown = [DataFault, StoreRefusal, EngineFault, ProtobufFault].some(
+    const isExpectedError = [DataFault, StoreRefusal, EngineFault, ProtobufFault].some(
       (kind) => error instanceof kind,
     );
-    if (!isFileSystemError && !isKnown) throw error;
+    if (!isFileSystemError && !isExpectedError) throw error;
     // Report the underlying disk error, because the advice in an `EngineFault` applies only to a running member.
     const isDiskError = error instanceof EngineFault && error.problem === 'failed';
     const cause = isDiskError ? (error.cause ?? error) : error;
@@ -103,12 +103,12 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   }
 }
 
-function checklist(findings: DryRunReport['findings'], isGood: boolean): string {
+function checklist(findings: DryRunReport['findings'], hasPassed: boolean): string {
   const lines = findings.map(
     ({ topic, verdict, text }) =>
       `${verdict.padEnd(9)}${topic.padEnd(14)}${text.split('\n').map(escapeControls).join('\n')}`,
   );
-  const end = isGood ? 'No check has failed.' : 'Correct the failures, and check again.';
+  const end = hasPassed ? 'No check has failed.' : 'Correct the failures, and check again.';
   return `${lines.join('\n')}\nNothing was written. ${end}\n`;
 }
 
@@ -179,11 +179,14 @@ function clockWarning(
 ): string {
   if (bumpRevision !== null) return '';
   const backups = choice?.among ?? [];
-  const past = backups.map(({ timeMs }): PastTime => ({ timeMs, event: 'the date of a backup' }));
+  const backupTimes = backups.map(
+    ({ timeMs }): PastTime => ({ timeMs, event: 'the date of a backup' }),
+  );
   const file = source === '-' ? undefined : statSync(source, { throwIfNoEntry: false });
-  if (file !== undefined) past.push({ timeMs: file.mtimeMs, event: `the date of ${source}` });
+  if (file !== undefined)
+    backupTimes.push({ timeMs: file.mtimeMs, event: `the date of ${source}` });
   const revision = Math.max(from, ...backups.map((backup) => backup.revision));
-  const cause = whyClockIsBehind(timeOfDayMs(), revision, past);
+  const cause = whyClockIsBehind(timeOfDayMs(), revision, backupTimes);
   if (cause === null) return '';
   return (
     `Warning: the clock of this machine is behind: ${cause}.\n` +

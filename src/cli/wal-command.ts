@@ -122,11 +122,13 @@ async function inspect(args: readonly string[]): Promise<number> {
     if (!values.json) printLines(['']);
     const isWanted = (index: number): boolean => index >= (from ?? 0) && index <= (to ?? index);
     const isAll = from === null && to === null;
-    await examineStore(disk, (record, place, isBeyondDamage) => {
+    await examineStore(disk, (record, location, isBeyondDamage) => {
       if (!isAll && !(record.kind === 'entry' && isWanted(record.entry.index))) return;
-      if (values.json) printLines([recordJson(record, place, isBeyondDamage)]);
+      if (values.json) printLines([recordJson(record, location, isBeyondDamage)]);
       else
-        printLines([`${recordLine(record, place)}${isBeyondDamage ? ' (beyond the damage)' : ''}`]);
+        printLines([
+          `${recordLine(record, location)}${isBeyondDamage ? ' (beyond the damage)' : ''}`,
+        ]);
     });
   }
   return statusOf(examination);
@@ -227,8 +229,8 @@ function printPlan(plan: RepairPlan, examination: DirectoryExamination, disk: Di
 }
 
 function reportInUse({ path }: Disk, user: number | null): number {
-  const who = user === null ? 'another process' : `process ${user}`;
-  process.stderr.write(`raftwright wal: ${path} is in use by ${who}; stop it first\n`);
+  const lockHolderText = user === null ? 'another process' : `process ${user}`;
+  process.stderr.write(`raftwright wal: ${path} is in use by ${lockHolderText}; stop it first\n`);
   return exitStatus.invalid;
 }
 

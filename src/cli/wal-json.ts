@@ -1,11 +1,11 @@
 /** The output of `raftwright wal inspect --json`: one object a line, with a `kind`. */
 
 import { problemText } from '../persistence/file-damage.ts';
-import type { Damage, RecordPlace } from '../persistence/log-reading.ts';
+import type { Damage, RecordLocation } from '../persistence/log-reading.ts';
 import type { LogRecord } from '../persistence/log-record.ts';
 import type { OpaqueCommand } from '../persistence/opaque-command.ts';
 import type { DirectoryExamination } from './wal-directory.ts';
-import { entriesOf, placeText, printable } from './wal-text.ts';
+import { entriesOf, locationText, printable } from './wal-text.ts';
 
 /** Returns JSON lines: a summary of the log store, then one line per segment, then one per snapshot. */
 export function examinationJson(
@@ -30,8 +30,8 @@ export function examinationJson(
   };
   return [
     store,
-    ...segments.map((facts) => ({ kind: 'segment', ...facts })),
-    ...snapshots.map((facts) => ({ kind: 'snapshot', ...facts })),
+    ...segments.map((info) => ({ kind: 'segment', ...info })),
+    ...snapshots.map((info) => ({ kind: 'snapshot', ...info })),
   ].map((value) => JSON.stringify(value));
 }
 
@@ -41,16 +41,16 @@ export const unreadableJson = (finding: Damage): string =>
 
 const withMessage = (finding: Damage): Damage & { readonly message: string } => ({
   ...finding,
-  message: problemText(finding.problem, placeText(finding), finding.what),
+  message: problemText(finding.problem, locationText(finding), finding.what),
 });
 
 export function recordJson(
   record: LogRecord<OpaqueCommand>,
-  { segment, offset, number }: RecordPlace,
+  { segment, offset, number }: RecordLocation,
   isBeyondDamage: boolean,
 ): string {
-  const place = { segment, offset, number, isBeyondDamage };
-  return JSON.stringify({ kind: 'record', ...place, record }, (_, value: unknown) =>
+  const location = { segment, offset, number, isBeyondDamage };
+  return JSON.stringify({ kind: 'record', ...location, record }, (_, value: unknown) =>
     value instanceof Uint8Array ? printable(value) : value,
   );
 }

@@ -12,7 +12,7 @@ import { segmentName } from '../persistence/segment-file.ts';
 import { membersFile } from '../store/server/directory/files.ts';
 import { logPointer } from '../store/server/directory/log-directory.ts';
 import type { DirectoryExamination } from './wal-directory.ts';
-import { count, hardStateText, placeText, range } from './wal-text.ts';
+import { count, hardStateText, locationText, range } from './wal-text.ts';
 
 export function tornTailLines({ file, offset, bytes }: StoreRepair): string[] {
   return [
@@ -23,7 +23,7 @@ export function tornTailLines({ file, offset, bytes }: StoreRepair): string[] {
 }
 
 const findingLine = (finding: Damage): string =>
-  `${finding.problem === 'newerFormat' ? 'refused' : 'damaged'}   ${placeText(finding)}: ${finding.what}`;
+  `${finding.problem === 'newerFormat' ? 'refused' : 'damaged'}   ${locationText(finding)}: ${finding.what}`;
 
 export function harmlessLines(finding: Damage): string[] {
   const cost =
@@ -124,11 +124,11 @@ function safeRecoveryLines({ memberCount, isStoreMember }: DirectoryExamination)
     ];
   }
   if (memberCount === 2) {
-    const how = isStoreMember
+    const instructions = isStoreMember
       ? 'start that one with --force-new-cluster'
       : 'start a new cluster from its backup';
     return [
-      `The other member alone is not a quorum, so this one cannot be replaced. The safe way: ${how}.`,
+      `The other member alone is not a quorum, so this one cannot be replaced. The safe way: ${instructions}.`,
     ];
   }
   const replace = 'remove this node from the membership, and add it again with an empty directory.';
@@ -154,18 +154,20 @@ export function repairStepLines({ kind, changes, loss }: RepairStep): string[] {
   const filesOf = (change: Change['kind']): string[] =>
     changes.filter(({ kind }) => kind === change).map(({ file }) => file);
   const written = filesOf('write');
-  const aside = filesOf('setAside');
+  const quarantined = filesOf('setAside');
   return [
     `  ${purposeOf(kind, loss)}`,
     ...(written.length === 0 ? [] : [`    rewrite: ${listText(written)}`]),
-    ...(aside.length === 0 ? [] : [`    quarantine: ${listText(aside)}`]),
+    ...(quarantined.length === 0 ? [] : [`    quarantine: ${listText(quarantined)}`]),
   ];
 }
 
 /** Lists the backup copies of the files that a repair changed. They allow an operator to analyze or undo the repair. */
 export function keptLines(kept: readonly QuarantinedFile[]): string[] {
   if (kept.length === 0) return [];
-  return [`The original files are kept as: ${listText(kept.map(({ aside }) => aside))}`];
+  return [
+    `The original files are kept as: ${listText(kept.map(({ quarantinedAs }) => quarantinedAs))}`,
+  ];
 }
 
 function listText(names: readonly string[]): string {

@@ -18,19 +18,19 @@ export interface WithTables extends Examination {
 /** Verifies the SSTables of the latest snapshot and adds the results to `examination`, if the log is readable. */
 export async function withTables(examination: Examination, disk: Disk): Promise<WithTables> {
   const reference = examination.replay?.snapshot ?? null;
-  const none = { ...examination, tables: [] };
+  const withoutTables = { ...examination, tables: [] };
   const isReadable = examination.findings.every(({ file }) => file === identityFile);
-  if (reference === null || !isReadable) return none;
+  if (reference === null || !isReadable) return withoutTables;
   const reader = await SnapshotReader.open(disk, reference);
   const { manifest } = await partsOf({
     bytes: reference.bytes,
     read: (offset, maxBytes) => reader.read(offset, maxBytes),
   });
   // Check SSTables only in a store member's directory. Other state machines keep their files elsewhere.
-  const isHere = (await disk.list()).some(
+  const isPresent = (await disk.list()).some(
     (name) => name === stateDirectory || name === membersFile,
   );
-  if (manifest === null || !isHere) return none;
+  if (manifest === null || !isPresent) return withoutTables;
   const tables = await checkSnapshot(nodeDisk(join(disk.path, stateDirectory)), manifest);
   return {
     ...examination,

@@ -2,7 +2,7 @@
 
 import type { Examination } from '../persistence/examine.ts';
 import { ownerOf } from '../persistence/identity.ts';
-import type { Damage, RecordPlace } from '../persistence/log-reading.ts';
+import type { Damage, RecordLocation } from '../persistence/log-reading.ts';
 import type { LogRecord, SnapshotReference } from '../persistence/log-record.ts';
 import type { OpaqueCommand } from '../persistence/opaque-command.ts';
 import { segmentName } from '../persistence/segment-file.ts';
@@ -115,13 +115,13 @@ function endingText({ ending, hasEndRecord }: Examination['segments'][number]): 
   }
 }
 
-export function placeText({ file, offset }: Damage): string {
+export function locationText({ file, offset }: Damage): string {
   if (file === null) return 'the log';
   return offset === null ? file : `${file}, byte ${offset}`;
 }
 
-export function recordLine(record: LogRecord<OpaqueCommand>, place: RecordPlace): string {
-  const { segment, offset, number } = place;
+export function recordLine(record: LogRecord<OpaqueCommand>, location: RecordLocation): string {
+  const { segment, offset, number } = location;
   return `${segmentName(segment)}  ${String(offset).padStart(8)}  #${number}  ${recordText(record)}`;
 }
 

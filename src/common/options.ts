@@ -51,9 +51,9 @@ export function checkOptionsOf<Options extends object>(
     if (kind === undefined) {
       const isCandidate = (option: string): boolean =>
         values[option] === undefined && isOfKind(value, kindsOf[option] ?? 'any');
-      const meant = nearest(name, Object.keys(kindsOf).filter(isCandidate));
-      if (meant === null) continue;
-      throw new TypeError(`${of}: unknown option ${name}: did you mean ${meant}?`);
+      const suggestion = nearest(name, Object.keys(kindsOf).filter(isCandidate));
+      if (suggestion === null) continue;
+      throw new TypeError(`${of}: unknown option ${name}: did you mean ${suggestion}?`);
     }
     if (kind === 'any' || isOfKind(value, kind)) continue;
     throw new TypeError(`${of}: ${name} must be ${kinds[kind]}, not ${describeValue(value)}`);

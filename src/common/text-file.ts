@@ -95,8 +95,8 @@ const gzip = Buffer.of(0x1f, 0x8b);
 
 function decodeText(bytes: Buffer, path: string): string {
   if (bytes.subarray(0, 2).equals(gzip)) return decodeText(unpack(bytes, path), path);
-  const beginning = bytes.toString('latin1', 0, 8);
-  const binary = binaries.find(([magic]) => beginning.startsWith(magic));
+  const head = bytes.toString('latin1', 0, 8);
+  const binary = binaries.find(([magic]) => head.startsWith(magic));
   if (binary !== undefined) throw new TextFileFault(`${path} ${binary[1]}`);
   if (bytes.toString('latin1', 257, 262) === 'ustar') {
     throw new TextFileFault(`${path} is a tar archive: unpack it first`);
@@ -156,8 +156,8 @@ function encodingOf(bytes: Buffer): Encoding {
 }
 
 /** Whether a file's first bytes indicate uncompressed UTF-8, which can be decoded chunk by chunk. */
-function isPlain(beginning: Buffer): boolean {
-  return !beginning.subarray(0, 2).equals(gzip) && encodingOf(beginning) === 'utf-8';
+function isPlain(head: Buffer): boolean {
+  return !head.subarray(0, 2).equals(gzip) && encodingOf(head) === 'utf-8';
 }
 
 function stripBom(text: string): string {

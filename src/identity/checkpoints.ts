@@ -27,9 +27,9 @@ export type GuardCheckpoint = ConnectionState & {
 
 /** The callbacks through which a gate produces and validates handshakes. */
 interface Handlers {
-  greeting(checkpoint: GuardCheckpoint): string;
+  createHandshake(checkpoint: GuardCheckpoint): string;
   /** @throws Error saying why the peer is refused */
-  hear(checkpoint: GuardCheckpoint, greeting: Handshake | null): void;
+  onHandshake(checkpoint: GuardCheckpoint, createHandshake: Handshake | null): void;
   /** Called when a connection closes, if the peer had answered on it. */
   onClosed?(): void;
 }
@@ -59,8 +59,8 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
       openSinceMs: null,
       lastSent: null,
       isOpen: false,
-      greeting: () => handlers.greeting(checkpoint),
-      hear: (text) => handlers.hear(checkpoint, text === null ? null : parseHandshake(text)),
+      greeting: () => handlers.createHandshake(checkpoint),
+      hear: (text) => handlers.onHandshake(checkpoint, text === null ? null : parseHandshake(text)),
       close: () => {
         if (this.delete(checkpoint)) handlers.onClosed?.();
       },

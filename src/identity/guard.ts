@@ -47,7 +47,7 @@ export interface GuardOptions {
   /** Whether the OS chose this node's port, in which case members of a previous cluster cannot dial it. */
   readonly hasRandomPort?: boolean;
   /** Called when the admission status or the set of member names changes. */
-  readonly onChange: (standing: Standing) => void;
+  readonly onChange: (admissionStatus: Standing) => void;
   /** Called when saving cluster.json starts to fail, and with null when a retry succeeds. */
   readonly onSaveFailed: (error: Error | null) => void;
   /**
@@ -179,8 +179,8 @@ export class Guard implements Gate {
     return this.#core?.role.kind === 'leader' && isSoleVoter(this.#core);
   }
 
-  get standing(): Standing {
-    return this.#parts.tracker.standing(this.#core);
+  get admissionStatus(): Standing {
+    return this.#parts.tracker.admissionStatus(this.#core);
   }
 
   /** The cluster record. Null until this node is admitted to a cluster that has a cluster ID. */
@@ -198,7 +198,7 @@ export class Guard implements Gate {
     if (damage === this.#health.damage && isUnreadable === this.#health.isUnreadable) return;
     this.#health.damage = damage;
     this.#health.isUnreadable = isUnreadable;
-    if (damage === null) this.#health.onConsent = null;
+    if (damage === null) this.#health.onApproval = null;
     this.#reconcile();
   }
 
@@ -209,8 +209,8 @@ export class Guard implements Gate {
   }
 
   /** Requests approval to quarantine this node's corrupt files. The node keeps voting in the meantime. */
-  petition(onConsent: (consent: RepairApproval) => void): void {
-    this.#health.onConsent = onConsent;
+  requestRepair(onApproval: (approval: RepairApproval) => void): void {
+    this.#health.onApproval = onApproval;
     this.#reconcileAfter(0);
   }
 
@@ -232,7 +232,7 @@ export class Guard implements Gate {
   }
 
   /** Whether another member has corrupt or unreadable files, and no other voter is intact. */
-  get isTroubleShared(): boolean {
+  get isDamageWidespread(): boolean {
     const handshakes = [...this.#checkpoints.handshakes().values()];
     const hasOthers = handshakes.some((handshake) => handshake?.damage || handshake?.isUnreadable);
     return hasOthers && this.#intactVoters.length === 0;
@@ -282,11 +282,11 @@ export class Guard implements Gate {
 
   watch(peer: string, connection: GatedConnection): Checkpoint {
     return this.#checkpoints.add(peer, connection, {
-      greeting: (checkpoint) => {
+      createHandshake: (checkpoint) => {
         checkpoint.lastSent = this.#currentHandshake();
         return checkpoint.lastSent.text;
       },
-      hear: (checkpoint, handshake) => this.#onHandshake(checkpoint, handshake),
+      onHandshake: (checkpoint, handshake) => this.#onHandshake(checkpoint, handshake),
       onClosed: () => this.#reconcileAfter(0),
     });
   }
@@ -304,7 +304,7 @@ export class Guard implements Gate {
       this.#checkpoints.resolveDuplicates(checkpoint) ??
       tracker.recordHandshake(checkpoint.peer, handshake, this.#core);
     if (refusal === null) {
-      if (!hasOnlyMarks || this.standing.kind === 'lost') this.#reconcile();
+      if (!hasOnlyMarks || this.admissionStatus.kind === 'lost') this.#reconcile();
       return;
     }
     // Send this node's handshake first, so that the peer can work out why it is rejected.
@@ -386,12 +386,12 @@ export class Guard implements Gate {
   }
 
   #report(): void {
-    const { standing, cluster } = this;
+    const { admissionStatus, cluster } = this;
     const generations = cluster?.bindings.map(({ node, generation }) => [node, generation]);
-    const text = JSON.stringify([standing, generations]);
+    const text = JSON.stringify([admissionStatus, generations]);
     if (text === this.#reported) return;
     this.#reported = text;
-    this.#options.onChange(standing);
+    this.#options.onChange(admissionStatus);
   }
 }
 

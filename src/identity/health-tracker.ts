@@ -22,7 +22,7 @@ export class HealthTracker {
   damage: string | null = null;
   isUnreadable = false;
   /** The callback for the approval of this node's repair request; null if no request is pending. */
-  onConsent: ((consent: RepairApproval) => void) | null = null;
+  onApproval: ((approval: RepairApproval) => void) | null = null;
 
   constructor(options: HealthTrackerOptions) {
     this.#options = options;
@@ -38,12 +38,13 @@ export class HealthTracker {
     for (const peer of this.damageOfPeers.keys()) {
       if (!bindingOf(cluster, peer)?.directory) this.damageOfPeers.delete(peer);
     }
-    const { damage, onConsent } = this;
-    const isIntact = core !== null && damage === null && tracker.standing(core).kind === 'admitted';
+    const { damage, onApproval } = this;
+    const isIntact =
+      core !== null && damage === null && tracker.admissionStatus(core).kind === 'admitted';
     this.#checkFor(isIntact ? repairRequestsIn(handshakes, core) : []);
     if (damage === null || cluster === null || !isApproved(handshakes, tracker.run)) return;
-    this.onConsent = null;
-    onConsent?.({ damage, cluster });
+    this.onApproval = null;
+    onApproval?.({ damage, cluster });
   }
 
   /** Starts a file check for each new repair request, and drops the checks of requests that have ended. */
@@ -81,7 +82,7 @@ export class HealthTracker {
       damage: this.damage && truncateDescription(this.damage),
       isUnreadable: this.isUnreadable,
       voters: core !== null && this.damageOfPeers.size > 0 ? membershipOf(core).voters : [],
-      isPetitioning: this.onConsent !== null,
+      isPetitioning: this.onApproval !== null,
       checked,
       consents: checked.filter(isAgreed),
     };

@@ -127,7 +127,7 @@ export class IdentityTracker {
     return core === null ? this.#stored : localPosition(core);
   }
 
-  standing(core: RaftView | null): Standing {
+  admissionStatus(core: RaftView | null): Standing {
     const { contents, hasFoundCluster } = this.#joiner;
     const hasCluster = this.state.cluster !== null;
     const reason = hasCluster
@@ -141,7 +141,7 @@ export class IdentityTracker {
 
   /** Whether this node may participate in Raft. A node that started empty must first persist its cluster record. */
   mayParticipate(core: RaftView | null, saved: GuardState): boolean {
-    const { kind } = this.standing(core);
+    const { kind } = this.admissionStatus(core);
     const hasRun = this.#joiner.contents === 'unidentified';
     return kind === 'unidentified' || (kind === 'admitted' && (hasRun || saved.cluster !== null));
   }
@@ -216,7 +216,7 @@ export class IdentityTracker {
     }
     this.noteProgress(core);
     const { cluster, isRejoining } = this.state;
-    const { kind } = this.standing(core);
+    const { kind } = this.admissionStatus(core);
     const role = this.#rejoinsAs;
     this.awaitsDeparture = false;
     if (kind === 'lost' && role !== null) this.state = { ...this.state, isRejoining: true };
@@ -265,9 +265,10 @@ export class IdentityTracker {
    * the persisted state. High-water marks and terms are taken from memory.
    */
   handshake(core: RaftView | null, saved: GuardState): Omit<Handshake, 'version' | keyof Health> {
-    const standing = this.standing(core);
-    const promise = core !== null && standing.kind === 'admitted' ? durablePosition(core) : origin;
-    const isSure = this.state.cluster !== null || this.#joiner.isClusterUnambiguous;
+    const admissionStatus = this.admissionStatus(core);
+    const promise =
+      core !== null && admissionStatus.kind === 'admitted' ? durablePosition(core) : origin;
+    const isClusterCertain = this.state.cluster !== null || this.#joiner.isClusterUnambiguous;
     const newest = (binding: Binding): Binding => {
       const known = bindingOf(this.state.cluster, binding.node);
       if (!isSameClaim(binding, known)) return binding;
@@ -284,9 +285,9 @@ export class IdentityTracker {
       },
       proposal: saved.cluster === null ? this.#joiner.proposal : null,
       pledge: saved.pledge?.proposal ?? null,
-      loss: standing.kind === 'lost' ? standing.reason : null,
+      loss: admissionStatus.kind === 'lost' ? admissionStatus.reason : null,
       mayRejoin: this.#rejoinsAs !== null,
-      rejoinsAs: this.state.isRejoining && isSure ? this.#rejoinsAs : null,
+      rejoinsAs: this.state.isRejoining && isClusterCertain ? this.#rejoinsAs : null,
     };
   }
 }

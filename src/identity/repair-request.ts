@@ -46,11 +46,11 @@ export interface RepairRequestOptions {
   readonly node: string;
   /** The cluster's name on the network. */
   readonly name: string;
-  readonly remains: SurvivingIdentity;
+  readonly survivingIdentity: SurvivingIdentity;
   /** A description of the corruption. */
   readonly damage: string;
   /** If false, the node does not request repair, and only notifies its peers so that they report the corruption. */
-  readonly isPetitioning: boolean;
+  readonly requestsRepair: boolean;
   readonly network: Network;
   readonly clock: Clock;
   /** The random run ID that identifies this repair request. */
@@ -86,8 +86,8 @@ export class RepairRequest implements Gate {
 
   constructor(options: RepairRequestOptions) {
     this.#options = options;
-    const { node, remains, run, isPetitioning } = options;
-    const { identity, cluster } = remains;
+    const { node, survivingIdentity, run, requestsRepair } = options;
+    const { identity, cluster } = survivingIdentity;
     const damage = truncateDescription(options.damage);
     this.#handshake = {
       run,
@@ -104,7 +104,7 @@ export class RepairRequest implements Gate {
       damage,
       isUnreadable: false,
       voters: [],
-      isPetitioning,
+      isPetitioning: requestsRepair,
       checked: [],
       consents: [],
     };
@@ -146,8 +146,8 @@ export class RepairRequest implements Gate {
 
   watch(peer: string, connection: GatedConnection): Checkpoint {
     return this.#checkpoints.add(peer, connection, {
-      greeting: () => JSON.stringify(this.#handshake),
-      hear: (checkpoint, handshake) => this.#onHandshake(checkpoint, handshake),
+      createHandshake: () => JSON.stringify(this.#handshake),
+      onHandshake: (checkpoint, handshake) => this.#onHandshake(checkpoint, handshake),
     });
   }
 
@@ -179,10 +179,10 @@ export class RepairRequest implements Gate {
   }
 
   #tick(): void {
-    const { node, run, isPetitioning, onWaiting } = this.#options;
+    const { node, run, requestsRepair, onWaiting } = this.#options;
     const handshakes = this.#checkpoints.handshakes();
     this.#idleMs += tickMs;
-    if (!isPetitioning) {
+    if (!requestsRepair) {
       if (this.#checkpoints.hasTriedAll || this.#idleMs >= reportTimeoutMs) this.stop();
       return;
     }

@@ -135,9 +135,9 @@ function createTools<Query>(
       life: randomIncarnation(createRandom(seed)),
       isStopped: () => ending.hasBegun,
       haltReason: () => ending.reason,
-      knows: (node) => connection()?.knows(node) ?? false,
+      knows: (node) => connection()?.hasAddress(node) ?? false,
       reaches: (node) => connection()?.transport.reaches(asNodeId(node)) ?? false,
-      tell: (to, bytes) => connection()?.tell(to, bytes),
+      tell: (to, bytes) => connection()?.sendOutOfBand(to, bytes),
     }),
     backups: new Backups({
       host,

@@ -31,9 +31,9 @@ export interface ControlClientOptions {
   readonly retransmitTimeoutMs: (node: string) => number;
   readonly status: () => RaftStatus;
   readonly reaches: (node: string) => boolean;
-  readonly tell: (to: string, message: ControlMessage) => void;
+  readonly send: (to: string, message: ControlMessage) => void;
   /** Executes a request on this node. */
-  readonly carryOut: (request: ControlRequest) => Promise<Failure | null>;
+  readonly execute: (request: ControlRequest) => Promise<Failure | null>;
   /** Creates a `Failure` whose message is prefixed with this node's ID. */
   readonly failed: typeof failed;
 }
@@ -102,7 +102,7 @@ export class ControlClient {
   }
 
   #advance(open: PendingRequest): void {
-    const { id, clock, timeoutMs, status, reaches, carryOut, failed } = this.#options;
+    const { id, clock, timeoutMs, status, reaches, execute, failed } = this.#options;
     if (open.at === 'here') return;
     const nowMs = clock.now();
     if (open.at !== null) {
@@ -114,7 +114,7 @@ export class ControlClient {
     const { leader, currentTerm: term } = status();
     if (leader === id) {
       open.at = 'here';
-      void carryOut(open.request).then((failure) => this.#ended(open, failure));
+      void execute(open.request).then((failure) => this.#ended(open, failure));
     } else if (nowMs - open.startedMs >= timeoutMs()) {
       this.#end(open, failed('noLeader', false, explainRejection('noLeader', status())));
     } else if (leader !== null && reaches(leader)) {
@@ -130,7 +130,7 @@ export class ControlClient {
   }
 
   #sendIfDue(request: ControlRequest, attempt: RemoteAttempt): void {
-    const { clock, life, retransmitTimeoutMs, tell } = this.#options;
+    const { clock, life, retransmitTimeoutMs, send } = this.#options;
     const { number, leader, term, resendAtMs } = attempt;
     if (clock.now() < resendAtMs) return;
     attempt.resendAtMs = clock.now() + retransmitTimeoutMs(leader);
@@ -138,7 +138,7 @@ export class ControlClient {
       at === null || at === 'here' ? [] : [at.number],
     );
     const oldest = Math.min(...numbers);
-    tell(leader, { kind: 'ask', life, number, oldest, term, request });
+    send(leader, { kind: 'ask', life, number, oldest, term, request });
   }
 
   #ended(open: PendingRequest, failure: Failure | null): void {

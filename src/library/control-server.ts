@@ -9,8 +9,8 @@ import { type Failure, type failed, rejectionMessages } from './errors.ts';
 
 export interface ControlServerOptions {
   readonly status: () => RaftStatus;
-  readonly tell: (to: string, message: ControlMessage) => void;
-  readonly carryOut: (request: ControlRequest) => Promise<Failure | null>;
+  readonly send: (to: string, message: ControlMessage) => void;
+  readonly execute: (request: ControlRequest) => Promise<Failure | null>;
   /** Creates a `Failure` whose message is prefixed with this node's ID. */
   readonly failed: typeof failed;
 }
@@ -49,7 +49,7 @@ export class ControlServer {
     if (refusal !== null) return this.#reply(from, message, refusal);
     requester.outcomes.set(number, 'working');
     this.#reply(from, message, 'working');
-    void this.#options.carryOut(message.request).then((failure) => {
+    void this.#options.execute(message.request).then((failure) => {
       if (requester.outcomes.has(number)) requester.outcomes.set(number, failure);
       this.#reply(from, message, failure);
     });
@@ -73,7 +73,7 @@ export class ControlServer {
 
   #reply(to: string, { life, number }: RequestMessage, outcome: Failure | null | 'working'): void {
     const attempt = { life, number };
-    this.#options.tell(
+    this.#options.send(
       to,
       outcome === 'working'
         ? { kind: 'working', ...attempt }

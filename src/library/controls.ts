@@ -38,8 +38,8 @@ export class Controls {
     const named = (failure: Failure): Failure => atNode(id, haltReason(), failure);
     const shared = {
       status: () => replica.status(),
-      tell: (to: string, message: ControlMessage) => options.tell(to, encodeControl(message)),
-      carryOut: async (request: ControlRequest) => {
+      send: (to: string, message: ControlMessage) => options.tell(to, encodeControl(message)),
+      execute: async (request: ControlRequest) => {
         const failure = await leader.execute(request);
         return failure && named(failure);
       },

@@ -5,8 +5,8 @@ import { stateFile } from '../identity/index.ts';
 import { damagedFolder, healingsPerDay } from '../startup/damaged-files.ts';
 import type { Repairability } from '../startup/repairability.ts';
 
-export function remedyOf(prospect: Repairability, directory: string): string {
-  switch (prospect) {
+export function remedyOf(repairability: Repairability, directory: string): string {
+  switch (repairability) {
     case 'heals':
       return 'This node heals itself as soon as an intact majority approves. Check its disk';
     case 'noOption':

@@ -27,15 +27,15 @@ export class DamageReports {
   }
 
   /** Reports corruption. Returns a message that names the corrupt file and says how to recover. */
-  damaged({ damage, prospect, petition }: DamageStatus): string {
+  damaged({ damage, repairability, repairRequest }: DamageStatus): string {
     const { where } = damage;
-    const found = `${damageText(damage)}. ${remedyOf(prospect, this.#directory)}`;
+    const found = `${damageText(damage)}. ${remedyOf(repairability, this.#directory)}`;
     if (found !== this.#found) this.#report({ kind: 'found', where, message: found });
     this.#found = found;
-    if (prospect === 'heals' && petition !== null && petition.waitedMs >= quietMs) {
+    if (repairability === 'heals' && repairRequest !== null && repairRequest.waitedMs >= quietMs) {
       const message =
         `${damageText(damage)}. This node is waiting for an intact majority to approve its repair: ` +
-        `${petition.obstacle}. ` +
+        `${repairRequest.obstacle}. ` +
         'Start the nodes that do not answer. If no majority is intact, keep all files, and see docs/library/damage.md';
       this.#report({ kind: 'waiting', where, message });
     }
@@ -48,7 +48,7 @@ export class DamageReports {
     this.#report({ kind: 'unreadable', where: failure.path, message });
   }
 
-  setAside(folder: string): void {
+  quarantined(folder: string): void {
     this.#found = null;
     const message = `this node has moved its damaged files to ${folder}, and is fetching a new copy from the others`;
     this.#report({ kind: 'setAside', where: folder, message });

@@ -64,7 +64,7 @@ export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
   readonly observer: Observer;
   /** Called when the replica cannot continue. The callee must stop it. */
   readonly onHalted: (reason: string, cause?: unknown) => void;
-  readonly onApproval: (consent: RepairApproval) => void;
+  readonly onApproval: (approval: RepairApproval) => void;
   /** Called each time that the file monitor has polled the health of the node's files. */
   readonly onFilesChecked: () => void;
 }
@@ -241,7 +241,7 @@ export class Incarnation<Query> {
   }
 
   #links() {
-    const { node, formats, instruments, onControlMessage: onTold } = this.#options;
+    const { node, formats, instruments, onControlMessage } = this.#options;
     const { network, storage, relaying = true, observer } = node;
     return {
       ...(network && { network }),
@@ -253,7 +253,7 @@ export class Incarnation<Query> {
         if (command.kind === 'command')
           this.registry.checkCommand(command.command, formats.command);
       },
-      onTold,
+      onOutOfBand: onControlMessage,
       onMalformed(from: string, fault: string) {
         instruments.onMalformedMessage();
         observer?.onMalformedMessage?.(from, fault);

@@ -97,7 +97,7 @@ export class InitialState {
       if (isDeepStrictEqual(current, recorded())) return false;
       const isSameProgram =
         version === recordedVersion && (version > 0 || hasSameLayout(recorded(), current));
-      return isSameProgram || this.#outlivesInstances(recorded(), current);
+      return isSameProgram || this.#isStateSharedByInstances(recorded(), current);
     } catch {
       // The application has changed so much that it cannot read the recorded initial state, so do not restore it.
       return false;
@@ -108,7 +108,7 @@ export class InitialState {
    * Detects state that is stored outside the state machine object, such as in a file: restores one instance, and checks
    * whether that changes the initial state of the next instance.
    */
-  #outlivesInstances(recorded: unknown, current: unknown): boolean {
+  #isStateSharedByInstances(recorded: unknown, current: unknown): boolean {
     const create = this.#options.node.machine;
     let next: Machine;
     try {

@@ -69,14 +69,14 @@ export class LeaderControls {
     return this.#options.replica.status();
   }
 
-  get #leads(): boolean {
+  get #isLeader(): boolean {
     return this.#status.leader === this.#options.id;
   }
 
   /** Rejects nodes without a known address. They could never catch up, and would remain learners. */
   #rejectUnknownNodes(names: readonly string[]): Failure | null {
     const { id, knows } = this.#options;
-    if (!this.#leads) return null;
+    if (!this.#isLeader) return null;
     const { voters, outgoing, learners } = this.#status.membership;
     const members: readonly string[] = [id, ...voters, ...outgoing, ...learners];
     const unknown = names.find((name) => !members.includes(name) && !knows(name));
@@ -97,7 +97,7 @@ export class LeaderControls {
     return new Promise((resolve) => {
       let ledMs = clock.now();
       const cancel = clock.every(pollMs, () => {
-        if (this.#leads) ledMs = clock.now();
+        if (this.#isLeader) ledMs = clock.now();
         if (clock.now() - ledMs < timeoutMs) return;
         cancel();
         resolve(null);
@@ -117,7 +117,7 @@ export class LeaderControls {
     const { clock, isStopped } = this.#options;
     while (this.#status.commitIndex < index) {
       if (isStopped()) return failed('stopped', true, unknownOutcomeMessages.stopped);
-      if (!this.#leads) return failed('leadershipLost', true, leadershipLostMessage);
+      if (!this.#isLeader) return failed('leadershipLost', true, leadershipLostMessage);
       await new Promise<void>((resolve) => {
         clock.after(pollMs, resolve);
       });

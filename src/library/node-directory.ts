@@ -53,13 +53,13 @@ export class NodeDirectory {
    *
    * @throws Error when the disk fails, or another process has locked a directory
    */
-  async setAside(consent: RepairApproval): Promise<string> {
+  async quarantine(approval: RepairApproval): Promise<string> {
     const disks = [this.#home, ...this.#others].map((path) => this.#folders.disk(path));
     try {
       for (const disk of disks) await disk.acquire();
-      return await this.damagedFiles.setAside(await this.#paths(), consent);
+      return await this.damagedFiles.quarantine(await this.#paths(), approval);
     } catch (error) {
-      const what = `${consent.damage}. The files cannot be quarantined: ${messageOf(error)}`;
+      const what = `${approval.damage}. The files cannot be quarantined: ${messageOf(error)}`;
       throw new Error(what, { cause: error });
     } finally {
       for (const disk of disks) await disk.release();

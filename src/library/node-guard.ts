@@ -26,9 +26,9 @@ export function createGuard(
     // a wiped member of a running cluster restores the backup again.
     isRestoreNew: false,
     rejoinsAs: rejoinAs ?? null,
-    onChange(standing) {
-      observer?.onStanding?.(standing);
-      if (standing.kind === 'lost' && guard.leadsAlone) halt(standing.reason);
+    onChange(admissionStatus) {
+      observer?.onStanding?.(admissionStatus);
+      if (admissionStatus.kind === 'lost' && guard.leadsAlone) halt(admissionStatus.reason);
     },
     onSaveFailed: (error) => error !== null && halt(messageOf(error)),
   });
@@ -37,8 +37,8 @@ export function createGuard(
 
 /** Explains why the guard excludes a node from its cluster, and how to fix that. Returns null if it is admitted. */
 export function exclusionOf(guard: Guard | null, { rejoinAs }: CommonOptions): string | null {
-  const standing = guard?.isRunning ? guard.standing : null;
-  switch (standing?.kind) {
+  const admissionStatus = guard?.isRunning ? guard.admissionStatus : null;
+  switch (admissionStatus?.kind) {
     case 'founding':
       return 'this node is new, and is waiting for a majority of the initial nodes to bootstrap the cluster';
     case 'waiting':
@@ -50,7 +50,7 @@ export function exclusionOf(guard: Guard | null, { rejoinAs }: CommonOptions): s
       const remedy = rejoinAs
         ? 'It rejoins as soon as a majority of the voters is running with intact data'
         : 'Start it on its up-to-date directory, or with the option rejoinAs, or remove it and add it again';
-      return `${standing.reason}. ${remedy}. ${quorumLossAdvice}`;
+      return `${admissionStatus.reason}. ${remedy}. ${quorumLossAdvice}`;
     }
     default:
       return null;

@@ -62,18 +62,18 @@ export class NodeSupervisor<Query> {
     this.#cycle = new LifeCycle({
       clock,
       diskOf: host.disk,
-      incarnate: (onStarted) => this.#runIncarnation(onStarted),
+      runIncarnation: (onStarted) => this.#runIncarnation(onStarted),
       repairRequester: async () => directory && repairRequesterOf(node, directory, host.createId()),
-      async setAside(consent) {
-        if (directory !== null) reports.setAside(await directory.setAside(consent));
+      async quarantine(approval) {
+        if (directory !== null) reports.quarantined(await directory.quarantine(approval));
       },
       onDamaged: (damaged) => {
         reports.damaged(damaged);
-        if (damaged.petition !== null) this.#onStarted();
+        if (damaged.repairRequest !== null) this.#onStarted();
       },
       onUnreadable: (failure) => reports.unreadable(failure),
-      refusal(damage, prospect, error) {
-        const description = reports.damaged({ damage, prospect, petition: null });
+      refusal(damage, repairability, error) {
+        const description = reports.damaged({ damage, repairability, repairRequest: null });
         if (!isError(error)) return new Error(description);
         const verify = `\`raftwright wal verify ${directory?.disk.path}\` says what can be read`;
         return withMessage(error, `${description}. Nothing was changed, and ${verify}`);
@@ -127,7 +127,7 @@ export class NodeSupervisor<Query> {
   /** The library's additional readiness checks. Each value is the reason for failure, or null if the check passes. */
   get readiness(): Readiness {
     const guard = this.incarnation?.guard;
-    const hasNoHealthierPeer = this.recovery.hasState && guard?.isTroubleShared;
+    const hasNoHealthierPeer = this.recovery.hasState && guard?.isDamageWidespread;
     return {
       consistent: this.wrongState,
       undamaged: hasNoHealthierPeer ? null : (this.#options.reports.current?.message ?? null),
@@ -175,7 +175,7 @@ export class NodeSupervisor<Query> {
     const folder = directory && (await directory.unfinishedHealing());
     if (folder !== null) {
       this.recovery.begin(0);
-      reports.setAside(folder);
+      reports.quarantined(folder);
     }
     await this.#cycle.run();
   }
@@ -191,7 +191,7 @@ export class NodeSupervisor<Query> {
       backup: this.recovery.hasState ? (node.backup ?? null) : null,
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
-      onApproval: (consent) => this.#retire({ kind: 'setAside', consent }),
+      onApproval: (approval) => this.#retire({ kind: 'setAside', approval }),
       onFilesChecked: () => incarnation.watch && this.recovery.report(incarnation.watch),
     });
     this.incarnation = incarnation;
@@ -254,7 +254,7 @@ export class NodeSupervisor<Query> {
     const keepsRunning =
       next.kind === 'reread'
         ? directory.isHealable && directory.has(next.failure.path)
-        : damaged?.prospect === 'heals' || (next.kind === 'start' && directory.isHealable);
+        : damaged?.repairability === 'heals' || (next.kind === 'start' && directory.isHealable);
     if (keepsRunning) return this.#retire(next);
     const description = damaged && reports.damaged(damaged);
     this.#halt((damageOf(cause) && description) ?? reason);

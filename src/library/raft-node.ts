@@ -44,7 +44,7 @@ export interface NodeStatus extends RaftStatus {
 /**
  * The subset of `NodeSupervisor` that `RaftNode` uses. It keeps the supervisor out of the published type declarations.
  */
-interface Life<Query> {
+interface NodeLifecycle<Query> {
   readonly replica: CurrentReplica<Query>;
   readonly ending: Shutdown;
   readonly recovery: { readonly hasState: boolean };
@@ -57,7 +57,7 @@ interface Life<Query> {
 
 /** The internal components to which a `RaftNode` delegates. */
 export interface NodeParts<Command, Query, Result> {
-  readonly life: Life<Query>;
+  readonly life: NodeLifecycle<Query>;
   /** Queries this node's copy of the machine. */
   readonly answer: (query: Query) => Text;
   readonly formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;

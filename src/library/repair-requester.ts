@@ -13,8 +13,8 @@ export async function repairRequesterOf(
   run: string,
 ): Promise<RepairRequester> {
   const { id, nodes, network, rejoinAs } = node;
-  const remains = await readSurvivingIdentity(directory.disk);
-  const { identity, cluster } = remains;
+  const survivingIdentity = await readSurvivingIdentity(directory.disk);
+  const { identity, cluster } = survivingIdentity;
   const isTcp = network instanceof TcpNetwork;
   const holders = cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));
   const members = network === undefined ? [] : (holders ?? (isTcp ? network.nodes : nodes));
@@ -22,7 +22,7 @@ export async function repairRequesterOf(
   return {
     node: id,
     name: clusterOnNetwork(node),
-    remains,
+    survivingIdentity,
     run,
     voters: rejoinAs === 'learner' ? others : [id, ...others],
     isSupported: directory.isHealable && (isTcp || cluster !== null),

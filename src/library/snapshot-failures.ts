@@ -32,6 +32,6 @@ export function reportSnapshotFailure(
   if (entries.length >= maxEntries || bytes >= maxBytes) {
     throw plainError(`${cause}. The log has reached its limit of ${limit}. ${remedy}`);
   }
-  const outlook = `The node keeps its log and retries, but stops at ${limit}`;
-  warnings.raise('RAFTWRIGHT_SNAPSHOT_FAILED', `${cause}. ${outlook}. ${remedy}`);
+  const consequence = `The node keeps its log and retries, but stops at ${limit}`;
+  warnings.raise('RAFTWRIGHT_SNAPSHOT_FAILED', `${cause}. ${consequence}. ${remedy}`);
 }

@@ -122,8 +122,8 @@ export class StateCheck {
     const isProven = this.#own !== null && own !== null && isOutvoted(comparison, own);
     if (this.wrongState !== null && version > 0 && isProven && hasReported)
       throw plainError(this.wrongState);
-    const isHistory = index <= this.#stored.lastIndex && !divergence?.nodes.includes(id);
-    if (divergence !== null && !isHistory) this.#report(divergence);
+    const isReplayed = index <= this.#stored.lastIndex && !divergence?.nodes.includes(id);
+    if (divergence !== null && !isReplayed) this.#report(divergence);
     if (divergence === null && states.size === voters.length) {
       if (this.#own !== null && !hasDifferentHashes(comparison)) this.hasher.isRestored = false;
       this.#reported = '';

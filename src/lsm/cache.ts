@@ -69,8 +69,8 @@ export class BlockCache {
     const before = lastReads[at] as number;
     this.#reads = (this.#reads + 1) >>> 0;
     lastReads[at] = this.#reads;
-    const hasRoom = this.#bytes + length + overheadBytes <= this.#maxBytes;
-    return hasRoom || (before !== 0 && this.#reads - before <= this.#count / recentDivisor);
+    const hasCapacity = this.#bytes + length + overheadBytes <= this.#maxBytes;
+    return hasCapacity || (before !== 0 && this.#reads - before <= this.#count / recentDivisor);
   }
 
   /** Returns a scratch buffer for a block that will not be cached. Return it with `release`. */

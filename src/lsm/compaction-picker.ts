@@ -132,8 +132,8 @@ function pickForSize(levels: readonly Tables[], limits: LevelLimits): Compaction
   const next = levels[urgent + 1] ?? [];
   if (urgent > 0) return planCompaction(levels, urgent, [cheapest(tables, next)]);
   const compaction = planCompaction(levels, 0, tables);
-  const isWorthIt = worthwhileRatio * bytesOf(tables) >= bytesOf(compaction.overlapped);
-  return isWorthIt ? compaction : intraLevel0(tables);
+  const isWorthwhile = worthwhileRatio * bytesOf(tables) >= bytesOf(compaction.overlapped);
+  return isWorthwhile ? compaction : intraLevel0(tables);
 }
 
 /**

@@ -167,7 +167,7 @@ export class Engine {
    * fallen behind. Writes are still accepted if you ignore it, but memory use grows without limit.
    */
   room(): Promise<void> | null {
-    return this.#writer.room();
+    return this.#writer.waitForCapacity();
   }
 
   /** Whether flushes or compactions are starting to fall behind. If so, the `pause` callback should not delay them. */

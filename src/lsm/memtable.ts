@@ -40,7 +40,7 @@ const nextOffset = -1;
 const deleted = -1;
 const maxLevels = 12;
 /** Extra capacity for the batch that fills the memtable, because growing the arena takes milliseconds. */
-const spareBytes = 2 ** 21;
+const headroomBytes = 2 ** 21;
 /** The estimated size of an entry, used to size the Bloom filter. */
 const expectedBytes = 150;
 /** The sentinel node at the start of all lists. */
@@ -76,7 +76,7 @@ export class Memtable {
 
   /** @param capacity the expected size in bytes. Memory is committed only as the memtable fills */
   constructor(capacity: number) {
-    this.bytes = createArray(capacity + Math.min(capacity, spareBytes) + 1024);
+    this.bytes = createArray(capacity + Math.min(capacity, headroomBytes) + 1024);
     this.words = new Int32Array(this.bytes.buffer);
     this.words.fill(none, 0, this.#used);
     this.#filter = createFilter(capacity / expectedBytes);

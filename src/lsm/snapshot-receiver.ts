@@ -91,11 +91,11 @@ export class SnapshotReceiver implements Receiving {
     engine.earlier.checked = new Set();
     for (const part of receiving.#parts.values()) {
       const name = partName(part.info);
-      const wasLeft = left.delete(name);
-      if (!wasLeft && !(await receiving.#linkOwn(part.info))) continue;
+      const isLeftover = left.delete(name);
+      if (!isLeftover && !(await receiving.#linkOwn(part.info))) continue;
       if (checked.has(name) || (await faultOf(disk, part.info, name)) === null) {
         part.received = part.info.bytes;
-        part.isOwn = !wasLeft;
+        part.isOwn = !isLeftover;
         engine.earlier.checked.add(name);
       } else await disk.remove(name);
     }

@@ -133,7 +133,7 @@ export class Writer {
     });
   }
 
-  room(): Promise<void> | null {
+  waitForCapacity(): Promise<void> | null {
     return this.#failure === null ? this.#stall.wait() : Promise.reject(this.#failure);
   }
 

@@ -62,13 +62,13 @@ export class JsonTexts {
 /**
  * Parses a JSON text. Numbers that a double would change become `ExactNumber`.
  *
- * @param among the batch that contains this document, if any
+ * @param batch the batch that contains this document, if any
  * @throws SyntaxError when `text` is not JSON, or is nested more deeply than `maxJsonDepth`
  */
-export function parseJson(text: string, among: JsonTexts | null = null): Json {
+export function parseJson(text: string, batch: JsonTexts | null = null): Json {
   const rounded: Json = JSON.parse(text);
   if (text.length >= deepTextLength && isDeeperThan(maxJsonDepth, rounded)) throw tooDeep();
-  const isSuspicious = among?.hasUnusualNumber !== false && hasUnusualNumber(text);
+  const isSuspicious = batch?.hasUnusualNumber !== false && hasUnusualNumber(text);
   if (!isSuspicious || !hasInexactNumber(text)) return rounded;
   return withExactNumbers(rounded, JSON.parse(quoteInexactNumbers(text)));
 }

@@ -29,9 +29,9 @@ export function measureCpuLoad(
     const nowMs = clock.now();
     if (nowMs - measuredAtMs < periodMs) return load;
     const times = readTimes();
-    const passed = times.total - before.total;
+    const elapsed = times.total - before.total;
     // On a system that does not report CPU times, the totals never change. Report a load of 0 in that case.
-    load = passed > 0 ? 1 - (times.idle - before.idle) / passed : 0;
+    load = elapsed > 0 ? 1 - (times.idle - before.idle) / elapsed : 0;
     measuredAtMs = nowMs;
     before = times;
     return load;

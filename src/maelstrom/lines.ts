@@ -9,7 +9,7 @@ export type Line =
       readonly text: string;
       readonly bytes: number;
       /** The batch of lines that was decoded together with this line, if any. Pass it on to `parseJson`. */
-      readonly among: JsonTexts | null;
+      readonly batch: JsonTexts | null;
     }
   /** `text` is the line with invalid UTF-8 replaced, or its beginning if the line was too long. */
   | { readonly kind: 'faulty'; readonly fault: string; readonly text: string };
@@ -52,11 +52,11 @@ export class LineReader {
     if (bytes.length > this.#maxBytes || !isAscii(bytes)) return this.#emitEachLine(bytes);
     // Most lines are ASCII, and decoding many at once is cheaper.
     const text = bytes.toString('latin1');
-    const among = new JsonTexts(text);
+    const batch = new JsonTexts(text);
     let start = 0;
     for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', start)) {
       const line = text.slice(start, end);
-      this.#onLine({ kind: 'text', text: line, bytes: end - start, among });
+      this.#onLine({ kind: 'text', text: line, bytes: end - start, batch });
       start = end + 1;
     }
   }
@@ -112,5 +112,5 @@ function decode(bytes: Buffer, oversizedLength: number | null): Line {
   if (text.includes('\ufffd') && !isUtf8(bytes)) {
     return { kind: 'faulty', fault: 'not UTF-8', text };
   }
-  return { kind: 'text', text, bytes: bytes.length, among: null };
+  return { kind: 'text', text, bytes: bytes.length, batch: null };
 }

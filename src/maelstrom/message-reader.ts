@@ -69,7 +69,7 @@ function read(line: Line, maxLineBytes: number): Received {
   if (line.kind === 'faulty') return rejected(line.fault, text, tryParse(text));
   let value: Json;
   try {
-    value = parseJson(text, line.among);
+    value = parseJson(text, line.batch);
   } catch (error) {
     return rejected(`not JSON: ${(error as Error).message}`, text, tryParse(text));
   }

@@ -282,7 +282,7 @@ export class MaelstromNode {
       // A write error (EPIPE) means that the process reading this node's output has closed it.
       output.on('error', () => resolve());
     });
-    await this.#withDrainTimeout((taken) => this.#writer.flush(taken));
+    await this.#withDrainTimeout((onFlushed) => this.#writer.flush(onFlushed));
     for (const action of this.#endCallbacks) action();
     if (isStdin(input)) process.exit(0);
   }

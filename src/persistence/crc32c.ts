@@ -13,7 +13,7 @@
 const polynomial = 0x82f63b78;
 
 /** The input length, in bytes, from which folding the input first is faster than using table lookups alone. */
-const longBytes = 3072;
+const minFoldingBytes = 3072;
 
 const divide = createDivision();
 const fold = createFolding();
@@ -30,7 +30,7 @@ export function crc32c(
   end: number = data.length,
   before: number = 0,
 ): number {
-  if (end - start < longBytes) return ~divide(data, start, end, ~before) >>> 0;
+  if (end - start < minFoldingBytes) return ~divide(data, start, end, ~before) >>> 0;
   const wordsEnd = end - ((end - start) % 8);
   const folded = fold(data, start, wordsEnd, ~before);
   return ~divide(data, wordsEnd, end, divide(folded, 0, folded.length, 0)) >>> 0;

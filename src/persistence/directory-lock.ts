@@ -117,13 +117,13 @@ export class DirectoryLock {
     // Do not repair if our liveness socket is gone: the directory was replaced, or another host has taken the lock.
     if (this.#isLost || !existsSync(socketOf(path, own))) return false;
     // Our own line in the lock file may be corrupt. Recognize it by its random number, or by PID and start time.
-    const isOther = (claim: Claim): boolean =>
+    const isOtherProcess = (claim: Claim): boolean =>
       claim.number !== own.number &&
       (claim.pid !== own.pid || claim.started !== own.started || existsSync(socketOf(path, claim)));
     try {
       appendFileSync(path, this.#line);
       const text = readFileSync(path, 'latin1');
-      if (parseClaims(text).some(isOther)) {
+      if (parseClaims(text).some(isOtherProcess)) {
         this.#isLost = true;
         appendFileSync(path, `\n${withdrawnPrefix}${nameOf(own)}\n`);
         return false;

@@ -13,7 +13,7 @@ import {
   type OnFound,
   type Range,
 } from './later-records.ts';
-import type { Damage, LogReadResult, RecordPlace, SegmentReadResult } from './log-reading.ts';
+import type { Damage, LogReadResult, RecordLocation, SegmentReadResult } from './log-reading.ts';
 import { type LogRecord, readRecord, type SnapshotReference } from './log-record.ts';
 import { type OpaqueCommand, opaqueCommands } from './opaque-command.ts';
 import type { StoreRepair } from './opening.ts';
@@ -72,7 +72,7 @@ export interface Examination {
 /** Called for each record: first those that recovery reads, then those found after the corruption. */
 export type OnExamined = (
   record: LogRecord<OpaqueCommand>,
-  place: RecordPlace,
+  location: RecordLocation,
   isBeyondDamage: boolean,
 ) => void;
 
@@ -84,7 +84,7 @@ export async function examineStore(
   const names = await disk.list();
   const contents = contentsOf(names);
   const isStore = contents === 'store' || contents === 'withoutIdentity';
-  const { identity, damage } = isStore ? await examineIdentity(disk, names) : nothingKnown;
+  const { identity, damage } = isStore ? await examineIdentity(disk, names) : unknownIdentity;
   const examined =
     identity === null
       ? { ...notRead, segments: await examineSegments(disk, names, null, new Tallies()) }
@@ -105,7 +105,7 @@ export interface ExaminedIdentity {
   readonly damage: Damage | null;
 }
 
-const nothingKnown: ExaminedIdentity = { identity: null, damage: null };
+const unknownIdentity: ExaminedIdentity = { identity: null, damage: null };
 
 /** Reads the store's identity from its own file, or from the log if that file is lost. */
 export async function examineIdentity(
@@ -168,14 +168,14 @@ async function examineSegments(
   log: LogReadResult | null,
   tallies: Tallies,
 ): Promise<SegmentInfo[]> {
-  const facts: SegmentInfo[] = [];
+  const infos: SegmentInfo[] = [];
   for (const number of segmentNumbers(names)) {
     const file = segmentName(number);
     const reading = log?.segments.find((segment) => segment.number === number);
     const fileBytes = reading?.fileBytes ?? (await disk.read(file)).length;
-    facts.push({ number, file, fileBytes, ...tallies.of(number), ending: reading?.ending ?? null });
+    infos.push({ number, file, fileBytes, ...tallies.of(number), ending: reading?.ending ?? null });
   }
-  return facts;
+  return infos;
 }
 
 async function examineSnapshots(
@@ -183,13 +183,13 @@ async function examineSnapshots(
   names: readonly string[],
   identity: Identity | null,
 ): Promise<SnapshotInfo[]> {
-  const facts: SnapshotInfo[] = [];
+  const infos: SnapshotInfo[] = [];
   for (const file of names.filter(isSnapshotFile).sort()) {
     const fileBytes = await lengthOf(disk, file);
     const reference = identity === null ? null : await findSnapshot(disk, file, identity.store);
-    facts.push({ file, fileBytes, reference });
+    infos.push({ file, fileBytes, reference });
   }
-  return facts;
+  return infos;
 }
 
 async function examineLog(
@@ -199,15 +199,15 @@ async function examineLog(
   onExamined: OnExamined,
 ): Promise<Omit<Examination, 'contents' | 'identity' | 'snapshots'>> {
   const tallies = new Tallies();
-  const reading = await readStore(disk, identity, opaqueCommands, (record, place) => {
-    tallies.note(record, place);
-    onExamined(record, place, false);
+  const reading = await readStore(disk, identity, opaqueCommands, (record, location) => {
+    tallies.note(record, location);
+    onExamined(record, location, false);
   });
   const { log, replay } = reading;
   const point = log.damage === null ? null : corruptionPoint(log, log.damage, replay.hardState);
-  const onFound: OnFound = (record, place) => {
-    tallies.noteFound(place);
-    onExamined(record, place, true);
+  const onFound: OnFound = (record, location) => {
+    tallies.noteFound(location);
+    onExamined(record, location, true);
   };
   const later = point === null ? null : await findLaterRecords(disk, identity, point, onFound);
   return {
@@ -250,11 +250,11 @@ class Tallies {
   readonly #tallies = new Map<number, SegmentTally>();
 
   of(segment: number): SegmentTally {
-    const nothing = { records: 0, numbers: null, indices: null, found: 0, hasEndRecord: false };
-    return this.#tallies.get(segment) ?? nothing;
+    const emptyTally = { records: 0, numbers: null, indices: null, found: 0, hasEndRecord: false };
+    return this.#tallies.get(segment) ?? emptyTally;
   }
 
-  note(record: LogRecord<OpaqueCommand>, { segment, number }: RecordPlace): void {
+  note(record: LogRecord<OpaqueCommand>, { segment, number }: RecordLocation): void {
     const { records, numbers, indices, found } = this.of(segment);
     this.#tallies.set(segment, {
       records: records + 1,
@@ -265,7 +265,7 @@ class Tallies {
     });
   }
 
-  noteFound({ segment }: RecordPlace): void {
+  noteFound({ segment }: RecordLocation): void {
     const tally = this.of(segment);
     this.#tallies.set(segment, { ...tally, found: tally.found + 1 });
   }

@@ -14,7 +14,7 @@ export function hasBytesAt(path: string, position: number, expected: Uint8Array)
   try {
     const file = openSync(path, 'r');
     try {
-      return isAt(file, position, expected);
+      return matchesAt(file, position, expected);
     } finally {
       closeSync(file);
     }
@@ -26,7 +26,7 @@ export function hasBytesAt(path: string, position: number, expected: Uint8Array)
 /** A reusable buffer, because the check runs after every write. */
 const found = new Uint8Array(256);
 
-function isAt(file: number, position: number, expected: Uint8Array): boolean {
+function matchesAt(file: number, position: number, expected: Uint8Array): boolean {
   for (let done = 0; done < expected.length; ) {
     const maxBytes = Math.min(found.length, expected.length - done);
     const count = readSync(file, found, 0, maxBytes, position + done);

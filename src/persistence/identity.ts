@@ -57,15 +57,16 @@ export async function readIdentity(disk: DiskReading): Promise<Identity> {
   }
   const { format, store, node, cluster, checksum } = value ?? {};
   // If the checksum is valid for the current format version, a higher number is corruption, not a newer format.
-  const isKnown = checksum === checksumOf({ ...value, format: formatVersion } as Identity);
-  if (typeof format === 'number' && format > formatVersion && !isKnown) {
+  const matchesKnownFormat =
+    checksum === checksumOf({ ...value, format: formatVersion } as Identity);
+  if (typeof format === 'number' && format > formatVersion && !matchesKnownFormat) {
     const what = `it has format ${format}, but this version only supports formats up to ${formatVersion}`;
     throw new StoreRefusal('newerFormat', where, what, disk.path);
   }
-  const isWhole =
+  const isIntact =
     typeof format === 'number' && [store, node, cluster].every((text) => typeof text === 'string');
   const identity = { format, store, node, cluster } as Identity;
-  if (!isWhole || checksum !== checksumOf(identity)) {
+  if (!isIntact || checksum !== checksumOf(identity)) {
     throw new StoreRefusal('damaged', where, 'its checksum is wrong', disk.path);
   }
   return identity;

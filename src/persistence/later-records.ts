@@ -9,7 +9,7 @@
 import type { HardState } from '../raft/index.ts';
 import type { DiskReading } from './disk.ts';
 import { type Identity, seedOf } from './identity.ts';
-import type { RecordPlace } from './log-reading.ts';
+import type { RecordLocation } from './log-reading.ts';
 import { type LogRecord, readRecord } from './log-record.ts';
 import { type OpaqueCommand, opaqueCommands } from './opaque-command.ts';
 import { headerBytes, isBodyIntact, overheadBytes, readHeader } from './record.ts';
@@ -35,7 +35,7 @@ export interface LaterRecords {
   readonly isTermKnown: boolean;
 }
 
-export type OnFound = (record: LogRecord<OpaqueCommand>, place: RecordPlace) => void;
+export type OnFound = (record: LogRecord<OpaqueCommand>, location: RecordLocation) => void;
 
 /** Where the log becomes unreadable, and the state before that point. */
 export interface CorruptionPoint {

@@ -46,9 +46,9 @@ export type LogReadResult = {
 );
 
 /** Called for each log record, in order. If the callback throws, the record is treated as corrupt. */
-export type OnRecord<Command> = (record: LogRecord<Command>, place: RecordPlace) => void;
+export type OnRecord<Command> = (record: LogRecord<Command>, location: RecordLocation) => void;
 
-export interface RecordPlace {
+export interface RecordLocation {
   readonly segment: number;
   readonly offset: number;
   /** The record's sequence number in the log, starting at 1. */
@@ -80,7 +80,7 @@ export async function readLog<Command>(
       after: chainEnd,
       onRecord: (code, body, offset, header) => {
         const record = readRecord(code, body, format);
-        checkPlace(record, offset, number, identity);
+        checkLocation(record, offset, number, identity);
         if (record.kind === 'segmentStart') filledBytes = record.start.fileBytes ?? 0;
         onRecord(record, { segment: number, offset, number: header.number });
         last = { from: header.durableBytes, to: offset + overheadBytes + header.length };
@@ -143,7 +143,7 @@ function missing(segment: number): Damage {
 }
 
 /** @throws Error unless a valid `segmentStart` record is at offset 0 of the segment, and nowhere else */
-function checkPlace(
+function checkLocation(
   record: LogRecord<unknown>,
   offset: number,
   segment: number,

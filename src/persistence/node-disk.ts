@@ -350,10 +350,10 @@ function nothingWritten(): Error {
 }
 
 /** An fsync counts as quick up to this duration, in milliseconds, including the thread pool overhead. */
-const quickMs = 1;
+const maxQuickSyncMs = 1;
 
 /** After this many consecutive fast fsyncs, small writes are synced on the main thread instead of the thread pool. */
-const neededInRow = 8;
+const minConsecutiveQuickSyncs = 8;
 
 /** Writes larger than this many bytes always use the thread pool. */
 const maxQuickBytes = 64 * 1024;
@@ -367,15 +367,15 @@ const maxQuickBytes = 64 * 1024;
  * is used again.
  */
 class QuickSyncs {
-  #inRow = 0;
+  #consecutive = 0;
 
   /** Whether a write of this size and its sync are expected to be quick. */
   isExpected(bytes: number): boolean {
-    return this.#inRow >= neededInRow && bytes <= maxQuickBytes;
+    return this.#consecutive >= minConsecutiveQuickSyncs && bytes <= maxQuickBytes;
   }
 
   /** Records how long a sync took. */
   note(durationMs: number): void {
-    this.#inRow = durationMs <= quickMs ? this.#inRow + 1 : 0;
+    this.#consecutive = durationMs <= maxQuickSyncMs ? this.#consecutive + 1 : 0;
   }
 }

@@ -7,7 +7,7 @@
  */
 
 /** A read counts as quick up to this duration, in milliseconds. */
-const quickMs = 0.2;
+const maxQuickReadMs = 0.2;
 
 /** The fraction of the main thread's time that slow reads may take. */
 const slowShare = 0.05;
@@ -37,7 +37,7 @@ export class QuickReads {
       return null;
     const result = read();
     const tookMs = this.#now() - startMs;
-    if (tookMs > quickMs)
+    if (tookMs > maxQuickReadMs)
       this.#budgetRestoredAtMs = Math.max(this.#budgetRestoredAtMs, startMs) + tookMs / slowShare;
     return result;
   }

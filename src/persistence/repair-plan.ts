@@ -188,7 +188,7 @@ async function dropSnapshot({
   const bytes = zeroPadded([batch.bytes], fileBytes);
   // Write the new segment first, because the old segment's end record implies that the next segment exists.
   changes.unshift({ kind: 'write', file: segmentName(segment), bytes });
-  const isThere = examination.snapshots.some((snapshot) => snapshot.file === file);
-  if (isThere) changes.push({ kind: 'setAside', file });
+  const isPresent = examination.snapshots.some((snapshot) => snapshot.file === file);
+  if (isPresent) changes.push({ kind: 'setAside', file });
   return { kind: 'withoutSnapshot', changes, loss: null };
 }

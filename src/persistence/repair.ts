@@ -15,7 +15,7 @@ export const quarantineSuffix = '.damaged';
 /** A file, and the name under which its old contents are kept. */
 export interface QuarantinedFile {
   readonly file: string;
-  readonly aside: string;
+  readonly quarantinedAs: string;
 }
 
 /**
@@ -28,8 +28,8 @@ export async function repairStore(
 ): Promise<readonly QuarantinedFile[]> {
   const kept: QuarantinedFile[] = [];
   for (const change of changesOf(repairSteps)) {
-    const aside = await applyChange(disk, change);
-    if (aside !== null) kept.push({ file: change.file, aside });
+    const quarantinedAs = await applyChange(disk, change);
+    if (quarantinedAs !== null) kept.push({ file: change.file, quarantinedAs });
   }
   const [finding] = (await examineStore(disk)).findings;
   if (finding !== undefined) throw new Error(`after the repair, ${finding.what}`);
@@ -41,16 +41,16 @@ async function applyChange(disk: Disk, change: Change): Promise<string | null> {
   const { file } = change;
   const names = await disk.list();
   if (change.kind === 'setAside') {
-    const aside = freeName(names, file);
-    await disk.rename(file, aside);
+    const quarantinedAs = freeName(names, file);
+    await disk.rename(file, quarantinedAs);
     await disk.syncNames();
-    return aside;
+    return quarantinedAs;
   }
   const old = names.includes(file) ? await disk.read(file) : new Uint8Array();
   const isBlank = old.every((byte) => byte === 0);
-  const aside = isBlank ? null : await copyToQuarantine(disk, names, file, old);
+  const quarantinedAs = isBlank ? null : await copyToQuarantine(disk, names, file, old);
   await replace(disk, file, change.bytes);
-  return aside;
+  return quarantinedAs;
 }
 
 async function copyToQuarantine(
@@ -63,9 +63,9 @@ async function copyToQuarantine(
   for (const name of names.filter((name) => name.startsWith(`${file}${quarantineSuffix}`))) {
     if (Buffer.from(await disk.read(name)).equals(bytes)) return name;
   }
-  const aside = freeName(names, file);
-  await replace(disk, aside, bytes);
-  return aside;
+  const quarantinedAs = freeName(names, file);
+  await replace(disk, quarantinedAs, bytes);
+  return quarantinedAs;
 }
 
 /** Replaces a whole file in one step, and makes it durable. */
@@ -79,8 +79,8 @@ async function replace(disk: Disk, name: string, bytes: Uint8Array): Promise<voi
 }
 
 function freeName(names: readonly string[], file: string): string {
-  let aside = `${file}${quarantineSuffix}`;
-  for (let number = 2; names.includes(aside); number++)
-    aside = `${file}${quarantineSuffix}.${number}`;
-  return aside;
+  let quarantinedAs = `${file}${quarantineSuffix}`;
+  for (let number = 2; names.includes(quarantinedAs); number++)
+    quarantinedAs = `${file}${quarantineSuffix}.${number}`;
+  return quarantinedAs;
 }

@@ -141,12 +141,12 @@ export class SnapshotReader {
 function footerIn(end: Buffer): Buffer | null {
   const tail = end.subarray(-tailBytes);
   const json = end.subarray(0, -tailBytes);
-  const isWhole =
+  const isIntact =
     end.length > tailBytes &&
     tail.toString('latin1', 8) === magic &&
     tail.readUInt32LE(0) === json.length &&
     tail.readUInt32LE(4) === crc32c(json);
-  return isWhole ? json : null;
+  return isIntact ? json : null;
 }
 
 /** Determines a file's length by reading it in chunks, because the whole file may not fit in memory. */

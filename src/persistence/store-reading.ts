@@ -65,9 +65,9 @@ export async function readStore<Command>(
   onRecord: OnRecord<Command> = () => {},
 ): Promise<StoreReadResult<Command>> {
   const replay = new Replay<Command>();
-  const log = await readLog(disk, identity, format, (record, place) => {
+  const log = await readLog(disk, identity, format, (record, location) => {
     replay.apply(record);
-    onRecord(record, place);
+    onRecord(record, location);
   });
   const damaged = (damage: Damage): StoreReadResult<Command> => ({
     kind: 'damaged',
@@ -98,10 +98,10 @@ export function refusalOf(
   disk: DiskReading,
 ): StoreRefusal {
   const { path } = disk;
-  const place = file === null ? path : pathIn(disk, file);
+  const location = file === null ? path : pathIn(disk, file);
   return new StoreRefusal(
     problem,
-    offset === null ? place : `${place}, byte ${offset}`,
+    offset === null ? location : `${location}, byte ${offset}`,
     what,
     path,
   );

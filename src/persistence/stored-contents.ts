@@ -88,13 +88,13 @@ export class StoredContents<Command> implements StoredState<Command> {
 
 /** Splits a write into its atomic steps, in order. After a crash, any prefix of these steps may be durable. */
 export function partsOf<Command>(write: StoreWrite<Command>): StoreWrite<Command>[] {
-  const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
+  const emptyWrite = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
   const { hardState, snapshotChunk, truncateFrom, entries } = write;
   const parts: StoreWrite<Command>[] = [];
-  if (hardState !== null) parts.push({ ...nothing, hardState });
-  if (snapshotChunk !== null) parts.push({ ...nothing, snapshotChunk });
-  if (truncateFrom !== null) parts.push({ ...nothing, truncateFrom });
-  for (const entry of entries) parts.push({ ...nothing, entries: [entry] });
+  if (hardState !== null) parts.push({ ...emptyWrite, hardState });
+  if (snapshotChunk !== null) parts.push({ ...emptyWrite, snapshotChunk });
+  if (truncateFrom !== null) parts.push({ ...emptyWrite, truncateFrom });
+  for (const entry of entries) parts.push({ ...emptyWrite, entries: [entry] });
   return parts;
 }
 

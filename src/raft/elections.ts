@@ -99,8 +99,9 @@ export function tickElection(
 
 /** A sole voter need not wait for its election timeout, unless a leader is still live or may hold a lease. */
 function canWinAlone(state: RaftState<unknown>, role: Role): boolean {
-  const isFree = role.kind === 'follower' && !hasLiveLeader(state) && !isBoundByLease(state);
-  return isFree && isSameGroup(allVoters(membershipInEffect(state)), [state.id]);
+  const isLeaderlessFollower =
+    role.kind === 'follower' && !hasLiveLeader(state) && !isBoundByLease(state);
+  return isLeaderlessFollower && isSameGroup(allVoters(membershipInEffect(state)), [state.id]);
 }
 
 /** Becomes a candidate and starts an election, in the steps of Figure 2. (Paper 5.2) */

@@ -81,8 +81,9 @@ function checkInvariants(state: RaftState<unknown>, before: PreviousState): void
     'an entry must not be passed to the state machine twice',
   );
   assert(appliedIndex >= before.appliedIndex, 'the applied index never decreases');
-  const isKept = durableIndex >= before.durableIndex || durableIndex >= before.commitIndex;
-  assert(isKept, 'a committed, durable entry must remain durable');
+  const isDurableIndexKept =
+    durableIndex >= before.durableIndex || durableIndex >= before.commitIndex;
+  assert(isDurableIndexKept, 'a committed, durable entry must remain durable');
 
   // applied ≤ applying ≤ commit ≤ last. The other indices must also lie within the log.
   assert(appliedIndex <= applyingIndex, 'the applied index must not exceed the applying index');

@@ -42,7 +42,7 @@ export function changeMembership(
   if (!hasCommittedInTerm(state, leader)) {
     return refuse(state, requestId, { kind: 'termNotCommitted', definite: true });
   }
-  if (leader.change !== null || !isSettled(state)) {
+  if (leader.change !== null || !isMembershipStable(state)) {
     return refuse(state, requestId, { kind: 'membershipChangeInProgress', definite: true });
   }
   const current = membershipInEffect(state);
@@ -57,7 +57,7 @@ export function changeMembership(
 }
 
 /** Whether the membership in effect is committed and not joint. */
-function isSettled(state: RaftState<unknown>): boolean {
+function isMembershipStable(state: RaftState<unknown>): boolean {
   const { index, membership } = latestMembership(state);
   return index <= state.commitIndex && !isJoint(membership);
 }
@@ -80,7 +80,7 @@ export function advanceChange(state: RaftState<unknown>, leader: Leader): void {
   if (change === null) return;
   const waiting = change.catchUps.filter((catchUp) => !isCaughtUp(state, leader, catchUp));
   change.catchUps.splice(0, change.catchUps.length, ...waiting);
-  if (waiting.length === 0 && isSettled(state)) appendChange(state, leader, change);
+  if (waiting.length === 0 && isMembershipStable(state)) appendChange(state, leader, change);
 }
 
 /** Appends the requested membership to the log. The change request completes when that entry is committed. */

@@ -8,8 +8,8 @@ import type { RequestId } from './types.ts';
 /** Removes and returns the queued effects. */
 export function takeEffects<Command>({ outbox }: RaftState<Command>): Effect<Command>[] {
   const { effects } = outbox;
-  if (effects.length === 0) return shortList();
-  outbox.effects = shortList();
+  if (effects.length === 0) return smallArray();
+  outbox.effects = smallArray();
   return effects;
 }
 
@@ -17,12 +17,12 @@ export function takeEffects<Command>({ outbox }: RaftState<Command>): Effect<Com
 export function takeGated<Command>({ outbox }: RaftState<Command>): readonly Message<Command>[] {
   const { gated } = outbox;
   if (gated.length === 0) return [];
-  outbox.gated = shortList();
+  outbox.gated = smallArray();
   return gated;
 }
 
 /** An empty array with a small initial capacity. In V8, the first push to `[]` allocates 17 slots. */
-function shortList<T>(): T[] {
+function smallArray<T>(): T[] {
   // biome-ignore lint/style/useArrayLiterals: `[]` would allocate more on the first push
   return new Array<T>();
 }

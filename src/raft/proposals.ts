@@ -54,7 +54,7 @@ export function settleProposals(
   from: LogIndex,
   to: LogIndex,
 ): readonly (RequestId | null)[] {
-  if (isOneRun(state, from, to)) return state.proposals.pop()?.requestIds ?? [];
+  if (isCoveredByOneRun(state, from, to)) return state.proposals.pop()?.requestIds ?? [];
   const settled = noRequests(to - from + 1);
   if (state.proposals.length === 0) return settled;
   for (const run of state.proposals) {
@@ -75,7 +75,11 @@ export function settleProposals(
 }
 
 /** Whether the pending proposals are exactly the entries `from` to `to`, the usual case under a stable leader. */
-function isOneRun({ proposals, log }: RaftState<unknown>, from: LogIndex, to: LogIndex): boolean {
+function isCoveredByOneRun(
+  { proposals, log }: RaftState<unknown>,
+  from: LogIndex,
+  to: LogIndex,
+): boolean {
   const run = proposals[0];
   if (run === undefined || proposals.length > 1) return false;
   const isAll = run.firstIndex === from && run.requestIds.length === to - from + 1;
@@ -194,8 +198,8 @@ function updateTrackedMembers(
   leader.progress.splice(0, leader.progress.length, ...kept);
   for (const progress of leader.progress) progress.isDeparting = !members.includes(progress.peer);
   for (const member of members) {
-    const isKnown = leader.progress.some((progress) => progress.peer === member);
-    if (isKnown || member === state.id) continue;
+    const isTracked = leader.progress.some((progress) => progress.peer === member);
+    if (isTracked || member === state.id) continue;
     leader.progress.push(createProgress(member, asLogIndex(lastIndex(state.log) + 1)));
   }
 }

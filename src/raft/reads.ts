@@ -108,8 +108,8 @@ function requesterOf({ origin }: PendingRead): NodeId | null {
  */
 function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
   const { leaseReads, electionTimeoutTicks } = state.settings;
-  const isPossible = leaseReads && !leader.isLeaseVoid && leader.transfer === null;
-  if (!isPossible || !hasCommittedInTerm(state, leader)) return false;
+  const isLeaseAllowed = leaseReads && !leader.isLeaseVoid && leader.transfer === null;
+  if (!isLeaseAllowed || !hasCommittedInTerm(state, leader)) return false;
   const start = roundStart(leader, confirmedRound(state, leader, null));
   if (start === null) return false;
   // Assume the worst case for tick rounding. The leader may be up to one tick further than it has counted. A voter's
@@ -190,13 +190,13 @@ export function handleReadIndexRequest(
   const progress = progressOf(leader, peer);
   if (progress !== null) progress.ticksSinceContact = 0;
   const origin = { kind: 'follower', peer, sequence } as const;
-  const isKnown = leader.reads.some(
+  const isDuplicate = leader.reads.some(
     (read) =>
       read.origin.kind === 'follower' &&
       read.origin.peer === peer &&
       read.origin.sequence === sequence,
   );
-  if (isKnown) return;
+  if (isDuplicate) return;
   if (leader.reads.length >= state.settings.maxPendingReads)
     sendReadIndexResponse(state, leader, origin, null);
   else enqueueRead(state, leader, origin);

@@ -240,10 +240,10 @@ function sendSnapshot(state: RaftState<unknown>, progress: Progress): void {
 function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
   if (!leader.progress.some((progress) => progress.isDeparting)) return;
   const { index } = latestMembership(state);
-  const isDone = ({ peer, isDeparting, toldCommit, ticksSinceContact }: Progress): boolean =>
+  const hasDeparted = ({ peer, isDeparting, toldCommit, ticksSinceContact }: Progress): boolean =>
     isDeparting && (toldCommit >= index || ticksSinceContact >= silenceLimit(state, peer));
-  const staying = leader.progress.filter((progress) => !isDone(progress));
-  leader.progress.splice(0, leader.progress.length, ...staying);
+  const remaining = leader.progress.filter((progress) => !hasDeparted(progress));
+  leader.progress.splice(0, leader.progress.length, ...remaining);
 }
 
 /** Whether no correct follower can have sent this response. */

@@ -180,8 +180,8 @@ export function handleSnapshot(state: RaftState<unknown>, message: SnapshotReque
     receiving?.snapshot.index === snapshot.index && receiving.snapshot.term === snapshot.term;
   const expected = isSame ? receiving.nextOffset : 0;
   if (offset !== expected) {
-    const expects = responseTo(state, message, { kind: 'expects', offset: expected });
-    return sendWhenDurable(state, expects);
+    const offsetResponse = responseTo(state, message, { kind: 'expects', offset: expected });
+    return sendWhenDurable(state, offsetResponse);
   }
 
   // 3, 4. Write the data. If it is not the last chunk, respond and wait for more.
@@ -190,8 +190,8 @@ export function handleSnapshot(state: RaftState<unknown>, message: SnapshotReque
     const nextOffset = offset + data.length;
     snapshots.receiving = { snapshot, nextOffset };
     durability.snapshotChunk = chunk;
-    const expects = responseTo(state, message, { kind: 'expects', offset: nextOffset });
-    return sendWithNextWrite(state, expects);
+    const offsetResponse = responseTo(state, message, { kind: 'expects', offset: nextOffset });
+    return sendWithNextWrite(state, offsetResponse);
   }
 
   // 5, 7. Save the snapshot, and discard the log. Step 8, the restore, follows in `takeRestore`.

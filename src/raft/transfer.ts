@@ -88,10 +88,10 @@ export function tickTransfer(state: RaftState<unknown>, leader: Leader): void {
   const { transfer } = leader;
   if (transfer === null) return preferSuccessor(state, leader);
   transfer.ticks++;
-  const isGone = !membershipInEffect(state).voters.includes(transfer.target);
+  const isTargetRemoved = !membershipInEffect(state).voters.includes(transfer.target);
   // Allow two round trips: one for the target to catch up, and one for it to win the election.
   const limit = Math.max(state.electionTicks, 2 * linkTicks(state, transfer.target));
-  if (isGone || transfer.ticks >= limit) {
+  if (isTargetRemoved || transfer.ticks >= limit) {
     endTransfer(state, leader);
   } else if (transfer.ticksSinceTold !== null) {
     transfer.ticksSinceTold++;

@@ -19,11 +19,11 @@ export class Controls {
   #nextId = -1;
 
   /** Allocates a request ID and calls `ask` to submit the request. Resolves when the core reports the outcome. */
-  open(ask: (requestId: RequestId) => void): Promise<ControlOutcome> {
+  open(submit: (requestId: RequestId) => void): Promise<ControlOutcome> {
     const requestId = asRequestId(this.#nextId--);
     return new Promise((resolve) => {
       this.#open.set(requestId, resolve);
-      ask(requestId);
+      submit(requestId);
     });
   }
 

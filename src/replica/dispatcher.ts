@@ -199,7 +199,7 @@ export class Dispatcher<Command, Query, Result> {
     to: NodeId,
     command: SessionCommand<Command>,
   ): void {
-    const { id, clock, send, retryTimeoutMs: patienceMs } = this.#options;
+    const { id, clock, send, retryTimeoutMs } = this.#options;
     const nowMs = clock.now();
     const lastAttempt = request.attempts.findLast((attempt) => attempt.to === to);
     const isOverdue = lastAttempt !== undefined && request.retryDelayMs > 0;
@@ -207,7 +207,7 @@ export class Dispatcher<Command, Query, Result> {
     request.retryAtMs = nowMs + request.retryDelayMs;
     // Do not retry while a large message is in transit on the leader's link. The command or its result may be that
     // message, or be queued behind it.
-    if (isOverdue && nowMs - this.#slowAtMs < patienceMs()) return;
+    if (isOverdue && nowMs - this.#slowAtMs < retryTimeoutMs()) return;
     // A request without a deadline will be retried soon, so a short timeout at the leader is enough.
     const isUnlimited = request.latestMs === Number.POSITIVE_INFINITY;
     const untilMs = isUnlimited ? nowMs + 2 * request.retryDelayMs : request.latestMs;
@@ -218,8 +218,8 @@ export class Dispatcher<Command, Query, Result> {
       command.kind === 'command'
     ) {
       const { session, sequence } = command;
-      const asked = { id: request.id, attempt: lastAttempt.number, session, sequence, timeoutMs };
-      return send({ kind: 'forwardQuestion', from: id, to, ...asked });
+      const poll = { id: request.id, attempt: lastAttempt.number, session, sequence, timeoutMs };
+      return send({ kind: 'forwardQuestion', from: id, to, ...poll });
     }
     const attempt = { to, number: this.#nextAttempt++ };
     beginAttempt(request, attempt);
@@ -237,9 +237,9 @@ export class Dispatcher<Command, Query, Result> {
 
   /** Returns the timeout for the request's next attempt, with exponential backoff. */
   #nextDelay({ retryDelayMs }: Request<Command, Query, Result>): number {
-    const patienceMs = this.#options.retryTimeoutMs();
-    if (retryDelayMs === 0) return patienceMs;
-    return Math.min(2 * retryDelayMs, maxBackoffFactor * patienceMs);
+    const retryTimeoutMs = this.#options.retryTimeoutMs();
+    if (retryDelayMs === 0) return retryTimeoutMs;
+    return Math.min(2 * retryDelayMs, maxBackoffFactor * retryTimeoutMs);
   }
 
   /**
@@ -273,10 +273,10 @@ export class Dispatcher<Command, Query, Result> {
 
   #openSession(): void {
     if (this.#session.id !== null || this.#opening !== null) return;
-    const { id, incarnation: life } = this.#options;
+    const { id, incarnation } = this.#options;
     this.#opening = this.#requests.open({
       operation: null,
-      command: { kind: 'openSession', owner: { node: id, life } },
+      command: { kind: 'openSession', owner: { node: id, life: incarnation } },
       bytes: 0,
       deadlineMs: Number.POSITIVE_INFINITY,
       latestMs: Number.POSITIVE_INFINITY,
@@ -301,13 +301,13 @@ export class Dispatcher<Command, Query, Result> {
    * evicted from the session cache first, but this node still computes the result when it applies the original entry.
    */
   #usesLocalResult(
-    { attempts, hasUnknownAttempt: isDoubtful }: Request<Command, Query, Result>,
+    { attempts, hasUnknownAttempt }: Request<Command, Query, Result>,
     result: SessionResult<Result>,
   ): boolean {
     const { isLargeResult } = this.#options;
     if (isLargeResult === undefined) return false;
     if (result.kind === 'applied') return isLargeResult(result.result);
-    return result.kind === 'forgotten' && (attempts.length > 1 || isDoubtful);
+    return result.kind === 'forgotten' && (attempts.length > 1 || hasUnknownAttempt);
   }
 
   /** Completes the requests that were waiting for the local state machine to apply this command. */
@@ -362,25 +362,25 @@ export class Dispatcher<Command, Query, Result> {
   ): void {
     const isOverloaded = outcome.reason === 'overloaded';
     // Do not resend a large command immediately: a leader that is transferring leadership would reject it again.
-    const isFutile = to === this.#leader && request.bytes > smallCommandBytes;
-    if (!isOverloaded && !isFutile) return this.#retrySoon(request);
+    const isLargeRetryToSameLeader = to === this.#leader && request.bytes > smallCommandBytes;
+    if (!isOverloaded && !isLargeRetryToSameLeader) return this.#retrySoon(request);
     const isOwn = request.operation === null;
     if (isOverloaded && !isOwn && definitelyHadNoEffect(request)) {
       return this.#requests.settle(request, outcome);
     }
-    const { clock, retryTimeoutMs: patienceMs } = this.#options;
-    this.#retryAt(request, clock.now() + patienceMs());
+    const { clock, retryTimeoutMs } = this.#options;
+    this.#retryAt(request, clock.now() + retryTimeoutMs());
   }
 
   /** Schedules a retry of the request with backoff, unless it is already pending at the current leader. */
   #retrySoon(request: Request<Command, Query, Result>): void {
     if (request.attempts.some(({ to }) => to === this.#leader)) return;
-    const { clock, retryTimeoutMs: patienceMs } = this.#options;
+    const { clock, retryTimeoutMs } = this.#options;
     request.retryDelayMs = 0;
     this.#retryAt(request, clock.now() + request.refusalDelayMs);
     request.refusalDelayMs = Math.min(
       2 * request.refusalDelayMs + rejectionBackoffStepMs,
-      patienceMs(),
+      retryTimeoutMs(),
     );
   }
 

@@ -23,7 +23,7 @@ import { ApplySpeed } from './overload/apply-speed.ts';
 import { type ReplicaMessage, type ReplicaOptions, sessionBytes } from './replica-options.ts';
 
 /** The callbacks through which `Effects` accesses its replica. */
-interface Owner<Command, Result> {
+interface EffectsHost<Command, Result> {
   step(input: Input<SessionCommand<Command>>): void;
   halt(reason: string, cause?: unknown): void;
   isStopped(): boolean;
@@ -37,7 +37,7 @@ interface Owner<Command, Result> {
 
 export class Effects<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
-  readonly #owner: Owner<Command, Result>;
+  readonly #owner: EffectsHost<Command, Result>;
   readonly #applier: Applier<SessionCommand<Command>, Query, SessionResult<Result>>;
   readonly #coreRequests = new CoreRequests<Query, Result>();
   readonly #controls = new Controls();
@@ -47,7 +47,10 @@ export class Effects<Command, Query, Result> {
   /** The size of the entries that were passed to the applier and are not applied yet. */
   applyingBytes = 0;
 
-  constructor(options: ReplicaOptions<Command, Query, Result>, owner: Owner<Command, Result>) {
+  constructor(
+    options: ReplicaOptions<Command, Query, Result>,
+    owner: EffectsHost<Command, Result>,
+  ) {
     this.#options = options;
     this.#owner = owner;
     this.#applier = new Applier(options, (error) => owner.halt(reasonOf(error), error));

@@ -33,12 +33,12 @@ export async function partsOf(
   snapshot: Pick<OpenSnapshot, 'bytes' | 'read'>,
 ): Promise<StoredParts> {
   const { bytes } = snapshot;
-  const none = { stateBytes: bytes, manifest: null };
-  if (bytes < trailerBytes) return none;
+  const withoutManifest = { stateBytes: bytes, manifest: null };
+  if (bytes < trailerBytes) return withoutManifest;
   const trailer = await snapshot.read(bytes - trailerBytes, trailerBytes);
-  if (!hasMagic(trailer, 4)) return none;
+  if (!hasMagic(trailer, 4)) return withoutManifest;
   const stateBytes = bytes - trailerBytes - numberAt(trailer, 0);
-  if (stateBytes < 0) return none;
+  if (stateBytes < 0) return withoutManifest;
   return { stateBytes, manifest: await snapshot.read(stateBytes, numberAt(trailer, 0)) };
 }
 

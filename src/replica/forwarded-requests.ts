@@ -124,7 +124,7 @@ export class ForwardedRequests<Command, Result> {
    * Handles a status poll for a forwarded command. If the command is pending, the response follows when it completes.
    * Otherwise its outcome is reported as unknown, because the poll may have overtaken the command.
    */
-  receiveQuestion(message: ForwardQuestion, nowMs: number): void {
+  receiveStatusPoll(message: ForwardQuestion, nowMs: number): void {
     const { from, to, id, attempt } = message;
     const known = this.#commands.get(sequenceKeyOf(message));
     if (known?.from === from) {
@@ -167,13 +167,13 @@ export class ForwardedRequests<Command, Result> {
   }
 
   #recordAnswered({ from, key }: ForwardedRequest): void {
-    const { clock, responseTimeoutMs: patienceMs } = this.#options;
+    const { clock, responseTimeoutMs } = this.#options;
     const nowMs = clock.now();
     for (const [old, untilMs] of this.#answered) {
       if (untilMs > nowMs) break;
       this.#answered.delete(old);
     }
-    this.#answered.set(key, nowMs + responseTransitFactor * patienceMs(from));
+    this.#answered.set(key, nowMs + responseTransitFactor * responseTimeoutMs(from));
   }
 
   #respond({ from, attempts }: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {

@@ -34,12 +34,12 @@ export function joinObservers(...observers: readonly Observer[]): Observer {
     });
     const [only, ...others] = callbacks;
     if (only === undefined) continue;
-    joined[hook] = others.length === 0 ? only : callingEach(callbacks);
+    joined[hook] = others.length === 0 ? only : combineCallbacks(callbacks);
   }
   return joined as Observer;
 }
 
-function callingEach(callbacks: readonly AnyHook[]): AnyHook {
+function combineCallbacks(callbacks: readonly AnyHook[]): AnyHook {
   return (first, second, third) => {
     for (const callback of callbacks) callback(first, second, third);
   };

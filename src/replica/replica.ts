@@ -315,7 +315,7 @@ export class Replica<Command, Query, Result> {
       case 'snapshotRequest':
         return hasRoomFor(message) ? this.#step({ kind: 'receive', message }) : undefined;
       case 'forwardQuestion':
-        return this.#forwarded.receiveQuestion(message, clock.now());
+        return this.#forwarded.receiveStatusPoll(message, clock.now());
       case 'forwardResponse':
         this.#dispatcher.receiveResponse(message);
         return this.#setTimer();

@@ -162,9 +162,9 @@ export function effectiveDeadline(
 export function definitelyHadNoEffect({
   operation,
   attempts,
-  hasUnknownAttempt: isDoubtful,
+  hasUnknownAttempt,
 }: AnyRequest): boolean {
-  return operation?.kind === 'query' || (attempts.length === 0 && !isDoubtful);
+  return operation?.kind === 'query' || (attempts.length === 0 && !hasUnknownAttempt);
 }
 
 /** Records that the request was submitted to a leader, and drops the oldest attempt beyond `maxAttempts`. */

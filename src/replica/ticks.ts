@@ -24,7 +24,7 @@ export class Ticks {
   readonly #isHeld: (core: RaftView) => boolean;
   readonly #startMs: number;
   /** The number of ticks delivered or skipped since startup. */
-  #passed = 0;
+  #elapsedTicks = 0;
   /** The tick for which the timer is set. */
   #due = Number.POSITIVE_INFINITY;
   #suspendedMs: number;
@@ -42,13 +42,13 @@ export class Ticks {
 
   /** Whether the timer is set for the very next tick. */
   get isNextDue(): boolean {
-    return this.#due <= this.#passed + 1;
+    return this.#due <= this.#elapsedTicks + 1;
   }
 
   /** Sets the timer to fire after this many ticks, or at `untilMs` if that is earlier. */
   wakeAfter(ticks: number, untilMs: number): void {
     const last = Math.ceil((untilMs - this.#startMs) / this.#tickMs);
-    const due = Math.max(this.#passed + 1, Math.min(this.#passed + ticks, last));
+    const due = Math.max(this.#elapsedTicks + 1, Math.min(this.#elapsedTicks + ticks, last));
     if (due >= this.#due) return;
     this.#cancelTimer();
     this.#due = due;
@@ -67,8 +67,8 @@ export class Ticks {
     // A timer may fire slightly early.
     const now = Math.max(this.#now, this.#due);
     const last = holdsLease(core) ? now : this.#due;
-    const count = last - this.#passed;
-    this.#passed = now;
+    const count = last - this.#elapsedTicks;
+    this.#elapsedTicks = now;
     this.#due = Number.POSITIVE_INFINITY;
     return this.#isHeld(core) ? [] : ticks(count, core, lateTicks);
   }
@@ -76,19 +76,20 @@ export class Ticks {
   /** Returns the ticks that elapsed while the timer was waiting. The core must receive them before any other input. */
   beforeInput(core: RaftView): readonly TickInput[] {
     if (core.settings.leaseReads) this.#countSuspend(core);
-    const isLeased = holdsLease(core);
-    if (this.isNextDue && !isLeased) return none;
-    const now = isLeased ? this.#now : Math.min(this.#now, this.#due - 1);
-    const count = now - this.#passed;
-    if (count <= 0) return none;
-    this.#passed = now;
-    return this.#isHeld(core) ? none : ticks(count, core, 0);
+    const hasLease = holdsLease(core);
+    if (this.isNextDue && !hasLease) return noTicks;
+    const now = hasLease ? this.#now : Math.min(this.#now, this.#due - 1);
+    const count = now - this.#elapsedTicks;
+    if (count <= 0) return noTicks;
+    this.#elapsedTicks = now;
+    return this.#isHeld(core) ? noTicks : ticks(count, core, 0);
   }
 
   /** Adds the ticks missed while the host was suspended, because a leader's lease expires in real time. */
   #countSuspend(core: RaftView): void {
     const totalMs = this.#clock.suspendedMs?.() ?? 0;
-    if (holdsLease(core)) this.#passed -= Math.ceil((totalMs - this.#suspendedMs) / this.#tickMs);
+    if (holdsLease(core))
+      this.#elapsedTicks -= Math.ceil((totalMs - this.#suspendedMs) / this.#tickMs);
     this.#suspendedMs = totalMs;
   }
 
@@ -102,7 +103,7 @@ export class Ticks {
   }
 }
 
-const none: readonly TickInput[] = [];
+const noTicks: readonly TickInput[] = [];
 
 /** Builds `count` tick inputs, capped at the maximum election timeout, by which a leader would have stepped down. */
 function ticks(count: number, { settings }: RaftView, lateTicks: number): TickInput[] {

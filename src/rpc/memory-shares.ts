@@ -29,18 +29,18 @@ export class Share {
     this.pool = pool;
   }
 
-  hasRoom(bytes: number): boolean {
-    const hasRoom = this.fits(bytes);
-    if (!hasRoom) this.pool.wasShort = true;
-    return hasRoom;
+  hasCapacity(bytes: number): boolean {
+    const hasCapacity = this.fits(bytes);
+    if (!hasCapacity) this.pool.wasShort = true;
+    return hasCapacity;
   }
 
   /**
    * Whether a small allocation is allowed. It may exceed the connection's share, and may exceed the pool's limit by 25
    * %, so that small allocations need not wait behind large ones.
    */
-  hasRoomForSmall(bytes: number): boolean {
-    return this.hasRoom(bytes) || this.pool.heldBytes + bytes <= 1.25 * this.pool.limitBytes;
+  hasCapacityForSmall(bytes: number): boolean {
+    return this.hasCapacity(bytes) || this.pool.heldBytes + bytes <= 1.25 * this.pool.limitBytes;
   }
 
   protected fits(bytes: number): boolean {
@@ -59,12 +59,12 @@ export class Share {
    */
   get isOverdrawn(): boolean {
     const { limitBytes, heldBytes } = this.pool;
-    return heldBytes > 1.5 * limitBytes && this.heldBytes > guaranteedBytes && !this.hasRoom(0);
+    return heldBytes > 1.5 * limitBytes && this.heldBytes > guaranteedBytes && !this.hasCapacity(0);
   }
 
   /** Reserves memory. Returns false, and reserves nothing, if it does not fit. */
   take(bytes: number): boolean {
-    if (!this.hasRoom(bytes)) return false;
+    if (!this.hasCapacity(bytes)) return false;
     this.add(bytes);
     return true;
   }
@@ -75,7 +75,7 @@ export class Share {
     this.pool.heldBytes += bytes;
   }
 
-  giveBack(bytes: number): void {
+  release(bytes: number): void {
     this.add(-bytes);
   }
 }

@@ -59,7 +59,7 @@ export class DamagedFiles {
 
   /** Whether the node may self-heal again: false if it has done so `healingsPerDay` times in the last 24 hours. */
   async mayHeal(): Promise<boolean> {
-    // Ignore read errors here. `setAside` will hit the same error and report it.
+    // Ignore read errors here. `quarantine` will hit the same error and report it.
     const healings = await this.#healings().catch(() => []);
     const recent = healings.filter((it) => it.isRecent && it.isFinished);
     return recent.length < healingsPerDay;
@@ -75,7 +75,7 @@ export class DamagedFiles {
    * @param paths the files or folders to move. store.json must come first, so that a partly moved log is never mistaken
    * for a complete one
    */
-  async setAside(paths: readonly string[], { damage, cluster }: RepairApproval): Promise<string> {
+  async quarantine(paths: readonly string[], { damage, cluster }: RepairApproval): Promise<string> {
     const last = (await this.#healings()).at(-1);
     const time = new Date(this.#folders.timeOfDayMs()).toISOString().replace(/:|\.\d+/g, '');
     const name = last?.isFinished === false ? last.name : `${(last?.number ?? 0) + 1}-${time}`;

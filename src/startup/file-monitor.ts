@@ -26,7 +26,7 @@ export interface FileMonitorOptions
   readonly diskOf: (folder: string) => Disk;
   readonly files: Pick<DamagedFiles, 'mayHeal' | 'deleteAllExcept'>;
   /** Called when the peers approve this node's repair. It must stop the replica, so its files can be quarantined. */
-  readonly onApproval: (consent: RepairApproval) => void;
+  readonly onApproval: (approval: RepairApproval) => void;
   /** Called after old quarantined files have been deleted. */
   readonly onCleanedUp?: () => void;
 }
@@ -118,7 +118,7 @@ export class FileMonitor {
     const { guard, replica } = this.#watched;
     const { clock, isSupported, mayRejoin } = this.#options;
     const { id, membership } = replica.status();
-    const prospect = repairabilityOf(damage, {
+    const repairability = repairabilityOf(damage, {
       node: id,
       voters: membership.voters,
       isSupported: isSupported && guard.isRunning,
@@ -126,16 +126,16 @@ export class FileMonitor {
       mayRejoin,
       mayHeal: this.#mayHeal ?? true,
     });
-    if (this.#repairRequestedMs === null) return { damage, prospect, petition: null };
+    if (this.#repairRequestedMs === null) return { damage, repairability, repairRequest: null };
     const waitedMs = clock.now() - this.#repairRequestedMs;
-    return { damage, prospect, petition: { obstacle: guard.obstacle, waitedMs } };
+    return { damage, repairability, repairRequest: { obstacle: guard.obstacle, waitedMs } };
   }
 
   /** Decides how to recover after the replica has halted: wait for the disk, request a repair, restart, or stop. */
   stepAfter(cause: unknown): Step {
     const failure = readFailureOf(cause);
     if (failure !== null) return { kind: 'reread', failure };
-    if (this.#damage !== null) return { kind: 'petition', damage: this.#damage };
+    if (this.#damage !== null) return { kind: 'requestRepair', damage: this.#damage };
     if (isDiskFull(cause)) return { kind: 'awaitSpace', error: cause };
     // The storage engine reports corruption from a failed merge only at the next write. If a scrub has found all files
     // intact since then, a restart is enough.
@@ -167,18 +167,18 @@ export class FileMonitor {
     onPoll();
     const { damaged } = this;
     if (damaged === null) {
-      if (guard.standing.kind !== 'admitted') return;
+      if (guard.admissionStatus.kind !== 'admitted') return;
       // Delete old quarantined files once. If that fails, it is retried after the next startup.
       this.#cleanup ??= files.deleteAllExcept(1).then(
-        (wereAny) => wereAny && onCleanedUp?.(),
+        (hasDeleted) => hasDeleted && onCleanedUp?.(),
         () => {},
       );
       return;
     }
     const [successor] = guard.successors;
     if (successor !== undefined) void replica.transferLeadership(successor);
-    if (damaged.prospect !== 'heals' || this.#repairRequestedMs !== null) return;
+    if (damaged.repairability !== 'heals' || this.#repairRequestedMs !== null) return;
     this.#repairRequestedMs = clock.now();
-    guard.petition(onApproval);
+    guard.requestRepair(onApproval);
   }
 }

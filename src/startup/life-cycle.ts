@@ -33,15 +33,15 @@ export type Step =
   | { readonly kind: 'reread'; readonly failure: ReadFailure }
   | { readonly kind: 'awaitSpace'; readonly error: unknown }
   /** Asks the peers to approve repairing this node. `error` is set if the corruption made startup fail. */
-  | { readonly kind: 'petition'; readonly damage: FileDamage; readonly error?: unknown }
-  | { readonly kind: 'setAside'; readonly consent: RepairApproval }
+  | { readonly kind: 'requestRepair'; readonly damage: FileDamage; readonly error?: unknown }
+  | { readonly kind: 'setAside'; readonly approval: RepairApproval }
   | { readonly kind: 'stop' };
 
 /** A node that needs a repair because its log cannot be loaded. `voters` is a guess, as the log has the membership. */
 export interface RepairRequester extends RepairConditions {
   /** The cluster's name on the network. */
   readonly name: string;
-  readonly remains: SurvivingIdentity;
+  readonly survivingIdentity: SurvivingIdentity;
   /** A random ID that distinguishes this start of the node from earlier ones. */
   readonly run: string;
   /** Opens the network for contacting the peers. Resolves to null if the node has none. */
@@ -54,10 +54,10 @@ export interface LifeCycleOptions {
   /**
    * Starts the replica and calls `onStarted`. Resolves to the next step once the replica and its resources are closed.
    */
-  readonly incarnate: (onStarted: () => void) => Promise<Step>;
+  readonly runIncarnation: (onStarted: () => void) => Promise<Step>;
   /** Gathers the information for a repair request. Resolves to null if the node has no data directory to repair. */
   readonly repairRequester: () => Promise<RepairRequester | null>;
-  readonly setAside: (consent: RepairApproval) => Promise<void>;
+  readonly quarantine: (approval: RepairApproval) => Promise<void>;
   /** Reports the corruption status before the node asks its peers for a repair, and periodically while it waits. */
   readonly onDamaged: (damaged: DamageStatus) => void;
   /** Called and awaited just before the node asks its peers to approve a repair. */
@@ -66,7 +66,7 @@ export interface LifeCycleOptions {
   /** Decides what happens when a step fails because the disk is full. Default: `run` rejects. */
   readonly onNoSpace?: (error: unknown) => 'wait' | 'fail';
   /** Creates the error, including recovery advice, for a corrupt node that cannot repair itself. */
-  readonly refusal: (damage: FileDamage, prospect: Repairability, error: unknown) => Error;
+  readonly refusal: (damage: FileDamage, repairability: Repairability, error: unknown) => Error;
 }
 
 const start = { kind: 'start' } as const;
@@ -103,10 +103,10 @@ export class LifeCycle {
   }
 
   async #runStep(step: Exclude<Step, { kind: 'stop' }>): Promise<Step> {
-    const { incarnate, setAside, onUnreadable, onNoSpace, clock } = this.#options;
+    const { runIncarnation, quarantine, onUnreadable, onNoSpace, clock } = this.#options;
     switch (step.kind) {
       case 'start':
-        return await incarnate(() => {
+        return await runIncarnation(() => {
           this.#hasRun = true;
           this.#unreadable = null;
         });
@@ -117,10 +117,10 @@ export class LifeCycle {
       case 'awaitSpace':
         if (onNoSpace?.(step.error) !== 'wait') throw step.error;
         return await this.#wait((done) => clock.after(this.#nextPauseMs(), done));
-      case 'petition':
+      case 'requestRepair':
         return await this.#requestRepair(step.damage, step.error);
       case 'setAside':
-        await setAside(step.consent);
+        await quarantine(step.approval);
         return start;
     }
   }
@@ -146,7 +146,7 @@ export class LifeCycle {
 
   #stepAfter(error: unknown, failed: Step['kind']): Step {
     const damage = damageOf(error);
-    if (damage !== null && failed === 'start') return { kind: 'petition', damage, error };
+    if (damage !== null && failed === 'start') return { kind: 'requestRepair', damage, error };
     if (isDiskFull(error) && failed !== 'awaitSpace') return { kind: 'awaitSpace', error };
     const failure = readFailureOf(error);
     // Wait for the file only if the node has run before. On the first start, fail, because the caller is waiting.
@@ -165,36 +165,40 @@ export class LifeCycle {
       const response = await this.#contactPeers(self, damage, false).catch(() => null);
       self = { ...self, voters: response?.voters ?? self.voters };
     }
-    const prospect = repairabilityOf(damage, self);
-    if (prospect !== 'heals') throw refusal(damage, prospect, error);
-    onDamaged({ damage, prospect, petition: null });
+    const repairability = repairabilityOf(damage, self);
+    if (repairability !== 'heals') throw refusal(damage, repairability, error);
+    onDamaged({ damage, repairability, repairRequest: null });
     await this.#options.onRepairRequest?.();
-    const consent = (await this.#contactPeers(self, damage, true))?.consent;
-    return consent ? { kind: 'setAside', consent } : start;
+    const approval = (await this.#contactPeers(self, damage, true))?.approval;
+    return approval ? { kind: 'setAside', approval } : start;
   }
 
   /** Reports the corruption to the peers, and optionally requests a repair. Null if no peer can be contacted. */
-  async #contactPeers(self: RepairRequester, damage: FileDamage, isPetitioning: boolean) {
+  async #contactPeers(self: RepairRequester, damage: FileDamage, requestsRepair: boolean) {
     const { clock, onDamaged } = this.#options;
     const hasOthers = self.voters.some((voter) => voter !== self.node);
     const network = hasOthers && self.isSupported && self.isIdentified && (await self.network());
     if (!network || this.isStopped) return null;
     const sinceMs = clock.now();
-    const petition: RepairRequest = new RepairRequest({
+    const repairRequest: RepairRequest = new RepairRequest({
       ...self,
       damage: damageText(damage),
-      isPetitioning,
+      requestsRepair,
       network,
       clock,
       onWaiting(obstacle) {
-        const prospect = repairabilityOf(damage, {
+        const repairability = repairabilityOf(damage, {
           ...self,
-          voters: petition.voters ?? self.voters,
+          voters: repairRequest.voters ?? self.voters,
         });
-        onDamaged({ damage, prospect, petition: { obstacle, waitedMs: clock.now() - sinceMs } });
+        onDamaged({
+          damage,
+          repairability,
+          repairRequest: { obstacle, waitedMs: clock.now() - sinceMs },
+        });
       },
     });
-    this.#interrupt = () => petition.stop();
-    return { consent: await petition.run(), voters: petition.voters };
+    this.#interrupt = () => repairRequest.stop();
+    return { approval: await repairRequest.run(), voters: repairRequest.voters };
   }
 }

@@ -32,9 +32,9 @@ export interface RepairConditions {
 
 export interface DamageStatus {
   readonly damage: FileDamage;
-  readonly prospect: Repairability;
+  readonly repairability: Repairability;
   /** The pending repair request, or null. `obstacle` describes the state of each peer. */
-  readonly petition: { readonly obstacle: string; readonly waitedMs: number } | null;
+  readonly repairRequest: { readonly obstacle: string; readonly waitedMs: number } | null;
 }
 
 export function repairabilityOf(

@@ -49,8 +49,8 @@ export interface ConnectOptions<Command, Result> {
   readonly alive: (peer: NodeId) => void;
   readonly measured: (peer: NodeId) => void;
   readonly onMalformed: (from: string, fault: string) => void;
-  /** Receives the out-of-band messages that another node has sent with `tell`. */
-  readonly onTold?: (from: string, bytes: Uint8Array) => void;
+  /** Receives the out-of-band messages that another node has sent with `sendOutOfBand`. */
+  readonly onOutOfBand?: (from: string, bytes: Uint8Array) => void;
 }
 
 export interface Connection<Command, Result> {
@@ -59,11 +59,11 @@ export interface Connection<Command, Result> {
     reaches(node: NodeId): boolean;
   };
   /** Sends an out-of-band message, which bypasses the peer's replica. Delivery is not guaranteed. */
-  readonly tell: (to: string, bytes: Uint8Array) => void;
+  readonly sendOutOfBand: (to: string, bytes: Uint8Array) => void;
   /** The measurements of the link with a node, if the network has any. */
   readonly measures: (node: string) => LinkMeasures | null;
   /** Whether the network has an address for a node, running or not. */
-  readonly knows: (node: string) => boolean;
+  readonly hasAddress: (node: string) => boolean;
   readonly close: () => Promise<void>;
 }
 
@@ -75,7 +75,7 @@ export async function connect<Command, Result>(
   options: ConnectOptions<Command, Result>,
 ): Promise<Connection<Command, Result>> {
   const { id, cluster, isDurable, network, clock, seed, format, receive } = options;
-  const { guard, checkCommand, lost, alive, measured, onMalformed, onTold } = options;
+  const { guard, checkCommand, lost, alive, measured, onMalformed, onOutOfBand } = options;
   const random = createRandom(seed);
   const incarnation = randomIncarnation(random);
   let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
@@ -124,7 +124,7 @@ export async function connect<Command, Result>(
     decode(from, fields) {
       try {
         if (fields.type === outOfBandType) {
-          onTold?.(from, Buffer.from(bytesOf(fields['bytes'], 'an out-of-band message')));
+          onOutOfBand?.(from, Buffer.from(bytesOf(fields['bytes'], 'an out-of-band message')));
           return null;
         }
         const message = parseMessageFields(from, id, fields, format);
@@ -153,9 +153,9 @@ export async function connect<Command, Result>(
   const transport = relaying ?? direct;
   return {
     transport,
-    tell: (to, bytes) => transport.carry(asNodeId(to), { type: outOfBandType, bytes }),
+    sendOutOfBand: (to, bytes) => transport.carry(asNodeId(to), { type: outOfBandType, bytes }),
     measures,
-    knows: (node) => node === id || links.peers.includes(node),
+    hasAddress: (node) => node === id || links.peers.includes(node),
     close: async () => {
       transport.stop();
       await links.close();

@@ -175,7 +175,7 @@ export class TcpNetwork implements Network {
         from: id,
         to,
         cluster,
-        life: incarnation,
+        incarnation,
         isDurable,
         about,
         gate,

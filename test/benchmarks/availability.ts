@@ -5,7 +5,7 @@
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
 import { type FaultKind, faultKinds } from '../../src/lab/ground/faults/nemesis.ts';
 import type { Latency } from '../../src/lab/ground/network/latency.ts';
-import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
+import type { HarnessResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
@@ -70,7 +70,7 @@ export const availability: Benchmark = {
     ];
     const rows: string[][] = [];
     for (const each of presets) {
-      const results: BenchResult[] = [];
+      const results: HarnessResult[] = [];
       for (const seed of each.seeds) {
         const result = await runPreset(each, seed);
         results.push(result);
@@ -92,7 +92,7 @@ ${excerpt([head, ...rows], shown, print)}`;
 function runPreset(
   { nodeCount, faults, intervalSeconds, rate, latency }: Preset,
   seed: number,
-): Promise<BenchResult> {
+): Promise<HarnessResult> {
   return runOnce({
     workload: linKv,
     consistencyModels: [],
@@ -110,7 +110,11 @@ function runPreset(
 }
 
 /** @throws Error if the run violates safety, which makes its measurements meaningless */
-function assertValidRun({ name }: Preset, seed: number, { verdict, reasons, bound }: BenchResult) {
+function assertValidRun(
+  { name }: Preset,
+  seed: number,
+  { verdict, reasons, bound }: HarnessResult,
+) {
   const { answered } = bound.unattainable;
   const wrong = verdict === 'invalid' ? [...reasons] : [];
   if (answered > 0)
@@ -121,7 +125,7 @@ function assertValidRun({ name }: Preset, seed: number, { verdict, reasons, boun
 }
 
 /** The result of a run, and the requests that it missed. */
-function describe({ name }: Preset, seed: number, { verdict, bound }: BenchResult): string[] {
+function describe({ name }: Preset, seed: number, { verdict, bound }: HarnessResult): string[] {
   const { attained, attainable, missed } = bound;
   return [
     `${name}, seed ${seed}: ${verdict}, ${attained} of ${attainable}`,
@@ -134,9 +138,9 @@ function describe({ name }: Preset, seed: number, { verdict, bound }: BenchResul
 
 function rowOf(
   { name, nodeCount, faults, intervalSeconds, latency }: Preset,
-  results: readonly BenchResult[],
+  results: readonly HarnessResult[],
 ): string[] {
-  const sum = (of: (result: BenchResult) => number): number =>
+  const sum = (of: (result: HarnessResult) => number): number =>
     results.reduce((total, result) => total + of(result), 0);
   const invoked = sum(({ statistics }) => statistics.all.invoked);
   const attainable = sum(({ bound }) => bound.attainable);

@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defaultWorkloadOptions } from '../../src/lab/check/workloads/workload-definition.ts';
-import { runBench } from '../../src/lab/run/bench/bench.ts';
-import type { BenchOptions, BenchResult } from '../../src/lab/run/bench/bench-options.ts';
+import { runHarness } from '../../src/lab/run/bench/bench.ts';
+import type { HarnessOptions, HarnessResult } from '../../src/lab/run/bench/bench-options.ts';
 
 /** The harness options that vary between benchmarks. `args` receives the nodes' data directory. */
-export type BenchRun = Pick<
-  BenchOptions,
+export type HarnessRun = Pick<
+  HarnessOptions,
   | 'workload'
   | 'consistencyModels'
   | 'bin'
@@ -22,15 +22,15 @@ export type BenchRun = Pick<
   | 'quietSeconds'
   | 'seed'
 > &
-  Partial<Pick<BenchOptions, 'concurrency' | 'messageCostMs' | 'logNetSend' | 'print'>> & {
+  Partial<Pick<HarnessOptions, 'concurrency' | 'messageCostMs' | 'logNetSend' | 'print'>> & {
     readonly args: (dataDirectory: string) => readonly string[];
   };
 
 /** Runs the harness once. By default, each node has four clients, and messages have no added CPU cost. */
-export async function runOnce({ args, ...run }: BenchRun): Promise<BenchResult> {
+export async function runOnce({ args, ...run }: HarnessRun): Promise<HarnessResult> {
   const store = mkdtempSync(join(tmpdir(), 'raftwright-benchmark-'));
   try {
-    return await runBench({
+    return await runHarness({
       concurrency: 4 * run.nodes.length,
       messageCostMs: 0,
       logNetSend: false,

@@ -43,18 +43,26 @@ const highlyConcurrent: readonly Class[] = [30, 100].flatMap((clients) => {
   return [
     validClass(`${clients} clients`, { ...all, ...few }),
     validClass(`${clients} clients, unique values`, { ...all, ...unique }),
-    spoilt(`${clients} clients, unique values, a stale read`, { ...all, ...unique }, 'stale read'),
-    spoilt(`${clients} clients, unique values, a double cas`, { ...all, ...unique }, 'double cas'),
+    anomalousClass(
+      `${clients} clients, unique values, a stale read`,
+      { ...all, ...unique },
+      'stale read',
+    ),
+    anomalousClass(
+      `${clients} clients, unique values, a double cas`,
+      { ...all, ...unique },
+      'double cas',
+    ),
     uncertainClass(`${clients} clients, mostly reads of 20 values, a stale read`, {
       ...all,
       ...mostlyReads,
-      spoilt: 'stale read',
+      anomaly: 'stale read',
     }),
     validClass(`${clients} clients, mostly cas`, { ...all, ...mostlyCas }),
     uncertainClass(`${clients} clients, cas only, a double cas`, {
       ...all,
       ...casOnly,
-      spoilt: 'double cas',
+      anomaly: 'double cas',
     }),
   ];
 });
@@ -64,11 +72,15 @@ const indefinite: readonly Class[] = [30, 100].flatMap((clients) => {
   return [
     validClass(`${clients} clients`, { ...all, ...few }),
     validClass(`${clients} clients, unique values`, { ...all, ...unique }),
-    spoilt(`${clients} clients, unique values, a stale read`, { ...all, ...unique }, 'stale read'),
+    anomalousClass(
+      `${clients} clients, unique values, a stale read`,
+      { ...all, ...unique },
+      'stale read',
+    ),
     uncertainClass(`${clients} clients, mostly reads of 20 values, a stale read`, {
       ...all,
       ...mostlyReads,
-      spoilt: 'stale read',
+      anomaly: 'stale read',
     }),
     validClass(`${clients} clients, mostly cas`, { ...all, ...mostlyCas }),
   ];
@@ -174,8 +186,12 @@ function validClass(name: string, histories: Class['histories']): Class {
 }
 
 /** Histories with unique values and an injected anomaly, which are never linearizable. */
-function spoilt(name: string, histories: Class['histories'], how: Simulated['spoilt']): Class {
-  return { name, histories: { ...histories, ...(how && { spoilt: how }) }, truth: 'invalid' };
+function anomalousClass(
+  name: string,
+  histories: Class['histories'],
+  anomaly: Simulated['anomaly'],
+): Class {
+  return { name, histories: { ...histories, ...(anomaly && { anomaly }) }, truth: 'invalid' };
 }
 
 /** Histories with an injected anomaly that may still be linearizable. */

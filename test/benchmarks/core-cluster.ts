@@ -47,7 +47,7 @@ export function createCoreCluster(): CoreCluster {
     node.isDue = true;
   };
 
-  const carryOut = (node: Node, effect: Effect<Command>): void => {
+  const execute = (node: Node, effect: Effect<Command>): void => {
     switch (effect.kind) {
       case 'send':
         return step(nodeOf(effect.message.to), { kind: 'receive', message: effect.message });
@@ -73,7 +73,7 @@ export function createCoreCluster(): CoreCluster {
   const drain = (node: Node): void => {
     if (!node.isDue) return;
     node.isDue = false;
-    for (const effect of node.core.drain()) carryOut(node, effect);
+    for (const effect of node.core.drain()) execute(node, effect);
   };
 
   /** Drains the cores in turns, until the leader has applied `applied` entries. */

@@ -13,7 +13,7 @@ import { MaelstromNetwork } from '../../src/lab/ground/network/maelstrom-network
 import type { Completion } from '../../src/lab/ground/workload/client-operation.ts';
 import { Load, type Recorder } from '../../src/lab/ground/workload/load.ts';
 import type { Workload } from '../../src/lab/ground/workload/workload.ts';
-import { BenchTrace } from '../../src/lab/run/bench/bench-trace.ts';
+import { HarnessTrace } from '../../src/lab/run/bench/bench-trace.ts';
 import { Cluster } from '../../src/lab/run/bench/cluster.ts';
 import { RunDirectory } from '../../src/lab/run/bench/run-directory.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
@@ -46,9 +46,9 @@ export interface LoadResults {
   readonly unanswered: number;
   /** CPU time of each node and of this process for an operation, in microseconds. */
   readonly nodeCpuUs: readonly number[];
-  readonly benchCpuUs: number;
+  readonly harnessCpuUs: number;
   /** The CPU utilization of this process, as a fraction of one core. */
-  readonly benchShare: number;
+  readonly harnessShare: number;
   readonly messagesPerOperation: number;
 }
 
@@ -56,13 +56,13 @@ export class DrivenCluster {
   readonly nodes: readonly string[];
   readonly #store = mkdtempSync(join(tmpdir(), 'raftwright-benchmark-'));
   readonly #directory = new RunDirectory(this.#store, 'lin-kv', new Date());
-  readonly #trace: BenchTrace;
+  readonly #trace: HarnessTrace;
   readonly #network: MaelstromNetwork;
   readonly #cluster: Cluster;
 
   constructor({ nodeCount, bin, args, env = {} }: ClusterPlan) {
     this.nodes = Array.from({ length: nodeCount }, (_, position) => `n${position}`);
-    this.#trace = new BenchTrace({
+    this.#trace = new HarnessTrace({
       file: this.#directory.openJsonLines('trace.jsonl'),
       nodes: this.nodes,
       about: {},
@@ -137,7 +137,7 @@ export class DrivenCluster {
     const after = this.#usage();
     const { ok, fail, info } = load.counts;
     const operations = ok + fail + info;
-    const benchMs = after.benchMs - before.benchMs;
+    const harnessMs = after.harnessMs - before.harnessMs;
     const tookMs = after.nowMs - before.nowMs;
     return {
       operationsPerSecond: (1000 * (operations - latencies.unanswered)) / tookMs,
@@ -146,15 +146,15 @@ export class DrivenCluster {
       nodeCpuUs: after.nodesMs.map(
         (ms, at) => (1000 * (ms - (before.nodesMs[at] ?? 0))) / operations,
       ),
-      benchCpuUs: (1000 * benchMs) / operations,
-      benchShare: benchMs / tookMs,
+      harnessCpuUs: (1000 * harnessMs) / operations,
+      harnessShare: harnessMs / tookMs,
       messagesPerOperation: (after.messages - before.messages) / operations,
     };
   }
 
   #usage(): {
     nowMs: number;
-    benchMs: number;
+    harnessMs: number;
     nodesMs: readonly number[];
     messages: number;
   } {
@@ -162,7 +162,7 @@ export class DrivenCluster {
     const { clients, servers } = this.#trace.counts;
     return {
       nowMs: performance.now(),
-      benchMs: (user + system) / 1000,
+      harnessMs: (user + system) / 1000,
       nodesMs: this.#cluster.pids.map(cpuMsOf),
       messages: clients + servers,
     };

@@ -65,7 +65,7 @@ const ratio = (one: number, other: number): string => formatNumber(one / other, 
 
 /** Reads from the cache are synchronous in both engines. */
 function comparison(own: EngineResults, native: EngineResults): string {
-  const row = (title: string, show: (figures: EngineResults) => string): string[] => [
+  const row = (title: string, show: (results: EngineResults) => string): string[] => [
     title,
     show(own),
     show(native),
@@ -87,13 +87,13 @@ export const engine: Benchmark = {
     installNative();
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-engine-'));
     const run = async (kind: string, count: number): Promise<EngineResults> => {
-      const figures = await inChild<EngineResults>(
+      const results = await inChild<EngineResults>(
         kind,
         join(directory, `${kind}-${count}`),
         count,
       );
-      print(`${kind}, ${formatNumber(count)} keys: ${JSON.stringify(figures)}`);
-      return figures;
+      print(`${kind}, ${formatNumber(count)} keys: ${JSON.stringify(results)}`);
+      return results;
     };
     try {
       const few = await run('own', keys / 10);

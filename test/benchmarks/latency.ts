@@ -20,7 +20,7 @@ const kinds: readonly {
   readonly name: string;
   readonly type: Type;
   readonly args: readonly string[];
-  readonly needed: { readonly [standing in Role]: number };
+  readonly needed: { readonly [senderRole in Role]: number };
 }[] = [
   { name: 'write', type: 'write', args: [], needed: { leader: 2, follower: 4 } },
   {
@@ -80,8 +80,8 @@ class LatencyRecorder {
     if (event === 'send' && dest === 'client' && body.in_reply_to !== undefined) {
       const arrived = this.#arrivedMs.get(body.in_reply_to);
       if (arrived === undefined || body.type !== `${arrived.type}_ok`) return;
-      const standing: Role = src === this.leader() ? 'leader' : 'follower';
-      const name = `${arrived.type} ${standing}`;
+      const senderRole: Role = src === this.leader() ? 'leader' : 'follower';
+      const name = `${arrived.type} ${senderRole}`;
       this.durations.set(name, [...(this.durations.get(name) ?? []), nowMs - arrived.atMs]);
     }
   }
@@ -92,12 +92,12 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
   const rows: string[][] = [head];
   let elections = 0;
   for (const flags of new Set(kinds.map(({ args }) => args.join(' ')))) {
-    const those = kinds.filter(({ args }) => args.join(' ') === flags);
+    const matching = kinds.filter(({ args }) => args.join(' ') === flags);
     const watch = new LatencyRecorder();
     const live = await LiveCluster.start({
       nodeCount: 3,
       latency: { meanMs: delayMs, distribution: 'constant' },
-      args: those[0]?.args ?? [],
+      args: matching[0]?.args ?? [],
       onMessage: (...seen) => watch.note(...seen),
     });
     watch.leader = () => live.leader;
@@ -110,15 +110,15 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
       await live.stop();
     }
     elections += live.elections.length - 1;
-    for (const { name, type, needed } of those) {
-      for (const standing of roles) {
-        const durations = watch.durations.get(`${type} ${standing}`) ?? [];
+    for (const { name, type, needed } of matching) {
+      for (const senderRole of roles) {
+        const durations = watch.durations.get(`${type} ${senderRole}`) ?? [];
         const ms = median(durations);
         const delays = ms / delayMs;
-        const minDelays = needed[standing];
+        const minDelays = needed[senderRole];
         rows.push([
           name,
-          standing,
+          senderRole,
           formatNumber(durations.length),
           formatNumber(minDelays),
           formatNumber(delays, 2),

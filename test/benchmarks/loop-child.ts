@@ -36,8 +36,8 @@ function runBareLoop(): void {
     for (const line of lines) {
       const { src, dest, body } = JSON.parse(line);
       const reply = body.type === 'init' ? { type: 'init_ok' } : answer(body);
-      const said = { in_reply_to: body.msg_id, ...reply };
-      replies += `${JSON.stringify({ src: dest, dest: src, body: said })}\n`;
+      const replyBody = { in_reply_to: body.msg_id, ...reply };
+      replies += `${JSON.stringify({ src: dest, dest: src, body: replyBody })}\n`;
     }
     if (replies !== '') process.stdout.write(replies);
   });

@@ -95,18 +95,18 @@ const saturationShown = [
  * one CPU.
  */
 function saturationRow({ nodeCount, mix, saturated, idle }: Measured): string[] {
-  const { operationsPerSecond, nodeCpuUs, benchCpuUs, benchShare, messagesPerOperation } =
+  const { operationsPerSecond, nodeCpuUs, harnessCpuUs, harnessShare, messagesPerOperation } =
     saturated;
   const [leader = 0, ...followers] = nodeCpuUs.toSorted((a, b) => b - a);
-  const all = nodeCpuUs.reduce((sum, us) => sum + us, benchCpuUs);
+  const all = nodeCpuUs.reduce((sum, us) => sum + us, harnessCpuUs);
   return [
     String(nodeCount),
     mix,
     formatNumber(operationsPerSecond),
     formatNumber(leader, 1),
     formatNumber(median(followers), 1),
-    formatNumber(benchCpuUs, 1),
-    formatNumber(100 * benchShare),
+    formatNumber(harnessCpuUs, 1),
+    formatNumber(100 * harnessShare),
     formatNumber((1e6 * availableParallelism()) / all),
     formatNumber(messagesPerOperation, 1),
     formatNumber(idle.operationsPerSecond),

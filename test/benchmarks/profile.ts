@@ -61,26 +61,26 @@ async function profileNodes(): Promise<void> {
     concurrency: Number(values.clients) * nodeCount,
   };
   await cluster.run({ ...load, seconds: 3 });
-  const bench = new ProfiledProcess();
+  const harness = new ProfiledProcess();
   for (const pid of cluster.pids) process.kill(pid, 'SIGUSR2');
-  bench.start();
-  const figures = await cluster.run({ ...load, seconds: Number(values.seconds) });
-  const benchFile = join(directory, 'bench.cpuprofile');
-  bench.stop(benchFile);
+  harness.start();
+  const results = await cluster.run({ ...load, seconds: Number(values.seconds) });
+  const harnessFile = join(directory, 'bench.cpuprofile');
+  harness.stop(harnessFile);
   for (const pid of cluster.pids) process.kill(pid, 'SIGUSR2');
   const files = cluster.pids.map((pid) => join(directory, `${pid}.cpuprofile`));
   await Promise.race([cluster.failed, written(files)]);
   await cluster.stop();
 
-  const rate = Math.round(figures.operationsPerSecond);
+  const rate = Math.round(results.operationsPerSecond);
   process.stdout.write(`${rate} operations per second while all were profiled\n`);
-  const cpuOf = (file: string): number => figures.nodeCpuUs[files.indexOf(file)] ?? 0;
+  const cpuOf = (file: string): number => results.nodeCpuUs[files.indexOf(file)] ?? 0;
   // Only the leader sends entries to all others.
   const byCpu = files.toSorted((a, b) => cpuOf(b) - cpuOf(a));
   const [leader = '', follower = ''] = byCpu;
   report('the leader', leader);
   report('a follower', follower);
-  report('the test harness', benchFile);
+  report('the test harness', harnessFile);
 }
 
 async function written(files: readonly string[]): Promise<void> {

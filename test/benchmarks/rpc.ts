@@ -53,14 +53,14 @@ async function load(port: number): Promise<number> {
   const clients = await Promise.all(
     Array.from({ length: connections }, () => GrpcClient.connect(port)),
   );
-  const caller = async (client: GrpcClient): Promise<void> => {
+  const runClient = async (client: GrpcClient): Promise<void> => {
     while (performance.now() < endMs) {
       await client.unary('/test.Test/Echo', request);
       calls++;
     }
   };
   await Promise.all(
-    clients.flatMap((client) => Array.from({ length: callsAtOnce }, () => caller(client))),
+    clients.flatMap((client) => Array.from({ length: callsAtOnce }, () => runClient(client))),
   );
   for (const client of clients) client.close();
   return calls;

@@ -21,11 +21,11 @@ export const samples: Benchmark = {
   async measure(print) {
     const measured: Pair[] = [];
     for (let pair = 1; pair <= pairs; pair++) {
-      const figures = await measurePair(pair % 2 === 0);
-      print(figures.map((it) => `${formatNumber(it.operationsPerSecond)}/s`).join(' against '));
-      measured.push(figures);
+      const results = await measurePair(pair % 2 === 0);
+      print(results.map((it) => `${formatNumber(it.operationsPerSecond)}/s`).join(' against '));
+      measured.push(results);
     }
-    const row = (name: string, read: (figures: LoadResults) => number): string[] => {
+    const row = (name: string, read: (results: LoadResults) => number): string[] => {
       const ratios = measured.map(([sampled, plain]) => read(sampled) / read(plain));
       const range = [Math.min(...ratios), Math.max(...ratios)].map((it) => formatNumber(it, 3));
       return [name, formatNumber(median(ratios), 3), range.join(' to ')];
@@ -35,7 +35,7 @@ export const samples: Benchmark = {
       row('operations per second', (it) => it.operationsPerSecond),
       row('CPU time for an operation: nodes', nodesUs),
       // One process drives both clusters.
-      row('the same with clients and network', (it) => nodesUs(it) + it.benchCpuUs / 2),
+      row('the same with clients and network', (it) => nodesUs(it) + it.harnessCpuUs / 2),
     ];
     return `Two warm clusters of ${nodeCount} nodes run at the same time for ${load.seconds} s, one with \`--metrics-samples off\`. Each has ${load.concurrency} lin-kv
 clients that never pause. The ratios are of ${pairs} such pairs.

@@ -6,7 +6,7 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
-import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
+import type { HarnessResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
@@ -67,7 +67,7 @@ ${excerpt([head, ...byProgram], shown, print)}`;
   },
 };
 
-async function run({ bin, args, isLinearizable }: Program, seed: number): Promise<BenchResult> {
+async function run({ bin, args, isLinearizable }: Program, seed: number): Promise<HarnessResult> {
   const result = await runOnce({
     workload: linKv,
     consistencyModels: [],
@@ -91,7 +91,7 @@ async function run({ bin, args, isLinearizable }: Program, seed: number): Promis
 function rowOf(
   { name }: Program,
   turn: number,
-  { statistics: { all, messages } }: BenchResult,
+  { statistics: { all, messages } }: HarnessResult,
 ): string[] {
   return [
     name,

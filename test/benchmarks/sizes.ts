@@ -3,9 +3,9 @@
 import { broadcast } from '../../src/lab/check/workloads/broadcast.ts';
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
 import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
-import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
+import type { HarnessResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { type BenchRun, runOnce } from './bench-run.ts';
+import { type HarnessRun, runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, formatNumber, table } from './benchmark.ts';
 
 const nodeCounts: readonly number[] = [3, 5, 9, 25];
@@ -81,7 +81,7 @@ function runOf(
   { workload, rate, latencyMs, clientsPerNode, models }: (typeof loads)[number],
   size: number,
   faults: readonly FaultKind[],
-): BenchRun {
+): HarnessRun {
   return {
     workload,
     consistencyModels: models,
@@ -114,7 +114,7 @@ async function countIdleMessages(size: number): Promise<number> {
   return count / (timeLimitSeconds - settlingSeconds);
 }
 
-function cellsOf({ verdict, statistics: { all, messages }, bound }: BenchResult): string[] {
+function cellsOf({ verdict, statistics: { all, messages }, bound }: HarnessResult): string[] {
   const share = bound.attainedShare;
   return [
     verdict,

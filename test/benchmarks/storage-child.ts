@@ -141,6 +141,6 @@ async function restart(path: string): Promise<RestartResults> {
 }
 
 const [part, path = ''] = process.argv.slice(2);
-const figures = part === 'history' ? await history(path) : await restart(path);
-process.send?.(figures);
+const results = part === 'history' ? await history(path) : await restart(path);
+process.send?.(results);
 process.disconnect();

@@ -210,12 +210,12 @@ async function main(): Promise<void> {
     async () => add('large', await large.run()),
   ]);
 
-  const of = (name: string, figure: keyof Round): number =>
-    median((rows.get(name) ?? []).slice(1).map((round) => round[figure]));
-  const ratio = (name: string, figure: keyof Round, bound: string): number =>
+  const of = (name: string, metric: keyof Round): number =>
+    median((rows.get(name) ?? []).slice(1).map((round) => round[metric]));
+  const ratio = (name: string, metric: keyof Round, bound: string): number =>
     median(
       (rows.get(name) ?? []).map(
-        (round, at) => round[figure] / (rows.get(bound)?.[at]?.[figure] ?? Number.NaN),
+        (round, at) => round[metric] / (rows.get(bound)?.[at]?.[metric] ?? Number.NaN),
       ),
     );
 

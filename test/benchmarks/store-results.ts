@@ -63,7 +63,7 @@ function summarize(rounds: readonly MeasuredRound[]): Summary {
   };
 }
 
-type Column = readonly [title: string, show: (figures: Summary) => string];
+type Column = readonly [title: string, show: (results: Summary) => string];
 
 /** The columns of a short table. */
 export const rateColumns: readonly Column[] = [
@@ -106,7 +106,7 @@ export function resultTable(
   results: readonly Result[],
   columns: readonly Column[] = allColumns,
 ): string {
-  const pair = ({ own, peer }: Result, show: (figures: Summary) => string): string =>
+  const pair = ({ own, peer }: Result, show: (results: Summary) => string): string =>
     `${show(summarize(own))} / ${show(summarize(peer))}`;
   const names = ['workload', ...results.map(({ name }) => name), '**geometric mean**'];
   const cells = [

@@ -3,7 +3,7 @@
 import { workloads as allWorkloads } from '../../src/lab/check/workloads/index.ts';
 import type { WorkloadDefinition } from '../../src/lab/check/workloads/workload-definition.ts';
 import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
-import type { BenchResult } from '../../src/lab/run/bench/bench-options.ts';
+import type { HarnessResult } from '../../src/lab/run/bench/bench-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
@@ -44,7 +44,7 @@ ${excerpt([head, ...rows], shown, print)}`;
   },
 };
 
-function runWorkload(workload: WorkloadDefinition): Promise<BenchResult> {
+function runWorkload(workload: WorkloadDefinition): Promise<HarnessResult> {
   return runOnce({
     workload,
     consistencyModels: workload.consistencyModels.filter((model) => models.includes(model)),
@@ -63,7 +63,7 @@ function runWorkload(workload: WorkloadDefinition): Promise<BenchResult> {
 
 function rowOf(
   { name }: WorkloadDefinition,
-  { verdict, statistics, bound }: BenchResult,
+  { verdict, statistics, bound }: HarnessResult,
 ): string[] {
   const { all, messages } = statistics;
   const share = bound.attainable === 0 ? 0 : bound.attained / bound.attainable;

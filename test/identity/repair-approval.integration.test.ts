@@ -14,10 +14,10 @@ import { admissionStatusOf, byRole, identityOf, leaderOf, Scenario, wipe } from 
 
 /** Starts a repair request on a running node. The approval is appended to the returned array. */
 function requestRepair({ process }: Machine): RepairApproval[] {
-  const consents: RepairApproval[] = [];
+  const approvals: RepairApproval[] = [];
   process?.guard.noteFiles('a table is damaged', false);
-  process?.guard.petition((consent) => consents.push(consent));
-  return consents;
+  process?.guard.requestRepair((approval) => approvals.push(approval));
+  return approvals;
 }
 
 const survivingIdentityOf = ({ disk }: Machine): Promise<SurvivingIdentity> =>
@@ -27,15 +27,15 @@ const survivingIdentityOf = ({ disk }: Machine): Promise<SurvivingIdentity> =>
 async function requestRepairOffline(
   scenario: Scenario,
   machine: Machine,
-  remains: SurvivingIdentity,
+  survivingIdentity: SurvivingIdentity,
 ) {
   let obstacle = '';
-  const petition = new RepairRequest({
+  const repairRequest = new RepairRequest({
     node: machine.node,
     name: '',
-    remains,
+    survivingIdentity,
     damage: 'the log is damaged',
-    isPetitioning: true,
+    requestsRepair: true,
     network: scenario.hosts.networkAt(machine.address, machine.addresses),
     clock: scenario.clock,
     run: 'run-of-the-petition',
@@ -44,26 +44,26 @@ async function requestRepairOffline(
     },
   });
   let result = undefined as RepairApproval | null | undefined;
-  void petition.run().then((consent) => {
-    result = consent;
+  void repairRequest.run().then((approval) => {
+    result = approval;
   });
   await scenario.clock.advance(40_000);
-  return { consent: result, obstacle };
+  return { approval: result, obstacle };
 }
 
 test('a corrupt follower keeps voting, and gets no approval to replace its files, while another member is down', async () => {
   const scenario = new Scenario();
   const [leader, damaged, other] = byRole(await scenario.cluster());
   scenario.stop(other);
-  const consents = requestRepair(damaged);
+  const approvals = requestRepair(damaged);
   await scenario.clock.advance(3000);
-  assert.equal(consents.length, 0);
+  assert.equal(approvals.length, 0);
   assert.match(damaged.process?.guard.obstacle ?? '', new RegExp(`${other.node} does not answer`));
   assert.equal(leader.process?.guard.damageOf(damaged.node), 'a table is damaged');
   assert.ok(await scenario.write(leader, 'second'));
   await scenario.start(other);
   assert.deepEqual(
-    consents.map(({ cluster }) => cluster.id),
+    approvals.map(({ cluster }) => cluster.id),
     [identityOf(leader)],
   );
 });
@@ -75,12 +75,12 @@ test("a corrupt node gets no approval to replace its files until a peer's failed
     const { process } = { leader, follower }[role];
     assert.ok(process);
     process.checkFiles = () => Promise.reject(new Error('EIO: i/o error, read'));
-    const consents = requestRepair(damaged);
+    const approvals = requestRepair(damaged);
     await scenario.clock.advance(3000);
-    assert.equal(consents.length, 0, role);
+    assert.equal(approvals.length, 0, role);
     process.checkFiles = async () => {};
     await scenario.clock.advance(3000);
-    assert.equal(consents.length, 1, role);
+    assert.equal(approvals.length, 1, role);
   }
 });
 
@@ -89,12 +89,12 @@ test("a removed member's repair request is not approved, so it cannot rejoin by 
   const [leader, removed, other] = byRole(await scenario.cluster());
   scenario.stop(removed);
   await scenario.changeVoters([leader, other], [leader, other]);
-  const { consent, obstacle } = await requestRepairOffline(
+  const { approval, obstacle } = await requestRepairOffline(
     scenario,
     removed,
     await survivingIdentityOf(removed),
   );
-  assert.equal(consent, null);
+  assert.equal(approval, null);
   assert.match(obstacle, /do not list it as a member/);
 });
 
@@ -104,10 +104,10 @@ test('repairs of two corrupt members are approved in a five-node cluster, but no
     const machines = count === 3 ? scenario.site() : scenario.five();
     await scenario.start(...machines);
     const followers = machines.filter((machine) => machine !== leaderOf(machines));
-    const consents = followers.slice(0, 2).map(requestRepair);
+    const approvals = followers.slice(0, 2).map(requestRepair);
     await scenario.clock.advance(3000);
     assert.deepEqual(
-      consents.map(({ length }) => length),
+      approvals.map(({ length }) => length),
       count === 3 ? [0, 0] : [1, 1],
     );
   }
@@ -126,12 +126,12 @@ test('a node too corrupt to start gets repair approval if its cluster record or 
   const [leader, damaged] = byRole(await scenario.cluster());
   scenario.stop(damaged);
   const { identity, cluster } = await survivingIdentityOf(damaged);
-  for (const remains of [
+  for (const survivingIdentity of [
     { identity, cluster: null },
     { identity: null, cluster },
   ]) {
-    const { consent } = await requestRepairOffline(scenario, damaged, remains);
-    assert.equal(consent?.cluster.id, identityOf(leader));
+    const { approval } = await requestRepairOffline(scenario, damaged, survivingIdentity);
+    assert.equal(approval?.cluster.id, identityOf(leader));
   }
 });
 
@@ -142,13 +142,13 @@ test('a new cluster at the same addresses cannot approve the repair of a corrupt
   for (const machine of others) wipe(machine);
   await scenario.start(...others);
   assert.ok(await scenario.write(leaderOf(others), 'elsewhere'));
-  const remains = await survivingIdentityOf(damaged);
-  assert.equal((await requestRepairOffline(scenario, damaged, remains)).consent, null);
-  const { consent, obstacle } = await requestRepairOffline(scenario, damaged, {
-    ...remains,
+  const survivingIdentity = await survivingIdentityOf(damaged);
+  assert.equal((await requestRepairOffline(scenario, damaged, survivingIdentity)).approval, null);
+  const { approval, obstacle } = await requestRepairOffline(scenario, damaged, {
+    ...survivingIdentity,
     cluster: null,
   });
-  assert.equal(consent, null);
+  assert.equal(approval, null);
   assert.match(obstacle, /do not prove that it belongs to the same cluster/);
 });
 
@@ -161,12 +161,12 @@ test('rolled-back members cannot approve the repair of a node that has the last 
   scenario.stop(damaged, ...others);
   for (const [at, machine] of others.entries()) machine.disk = copies[at] ?? machine.disk;
   await scenario.start(...others);
-  const { consent } = await requestRepairOffline(
+  const { approval } = await requestRepairOffline(
     scenario,
     damaged,
     await survivingIdentityOf(damaged),
   );
-  assert.equal(consent, null, others.map(admissionStatusOf).join());
+  assert.equal(approval, null, others.map(admissionStatusOf).join());
 });
 
 test("a corrupt node's repair request times out if only a member without data responds", async () => {
@@ -176,11 +176,11 @@ test("a corrupt node's repair request times out if only a member without data re
   wipe(wiped);
   wiped.mayRejoin = true;
   await scenario.start(wiped);
-  const { consent, obstacle } = await requestRepairOffline(
+  const { approval, obstacle } = await requestRepairOffline(
     scenario,
     damaged,
     await survivingIdentityOf(damaged),
   );
-  assert.equal(consent, null);
+  assert.equal(approval, null);
   assert.match(obstacle, new RegExp(`${wiped.node} has no data`));
 });

@@ -15,7 +15,7 @@ export class Scenario implements World {
   readonly snapshotEntries: number = 1000;
   readonly log: World['log'] = () => {};
   readonly onApply: World['onApply'] = () => {};
-  readonly onStanding: World['onStanding'] = () => {};
+  readonly onAdmissionStatus: World['onAdmissionStatus'] = () => {};
   readonly onHalted: World['onHalted'] = (_, reason) => assert.fail(reason);
 
   /** Creates three simulated hosts, without starting their nodes. */
@@ -103,8 +103,8 @@ export function byRole(machines: readonly Machine[]): [Machine, Machine, Machine
 
 /** The kind of a node's admission status, or the reason if it has lost data. */
 export function admissionStatusOf({ process }: Machine): string {
-  const standing = process?.guard.standing;
-  return standing?.kind === 'lost' ? standing.reason : `${standing?.kind}`;
+  const admissionStatus = process?.guard.admissionStatus;
+  return admissionStatus?.kind === 'lost' ? admissionStatus.reason : `${admissionStatus?.kind}`;
 }
 
 export const identityOf = ({ process }: Machine): string | undefined => process?.guard.cluster?.id;

@@ -18,8 +18,8 @@ export class Sum {
     return this.total;
   }
 
-  query(question: 'sum' | 'nonsense'): number {
-    if (question === 'nonsense') throw new RangeError('no such question');
+  query(query: 'sum' | 'nonsense'): number {
+    if (query === 'nonsense') throw new RangeError('no such question');
     return this.total;
   }
 

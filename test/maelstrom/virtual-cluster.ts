@@ -176,7 +176,7 @@ export class VirtualCluster {
   }
 
   /** Sends a message to a node without expecting a reply. */
-  tell(node: string, body: Body): void {
+  sendOneWay(node: string, body: Body): void {
     this.#network.send({ src: 'c0', dest: node, body });
   }
 

@@ -106,7 +106,7 @@ async function problemAfter(
   open: OpenStore,
   model: LogStoreModel<string>,
   disk: SimulatedDisk,
-  goesOn: boolean,
+  continuesWriting: boolean,
 ): Promise<string | null> {
   let loaded: StoredState<string>;
   const store = open(mountDisk(disk));
@@ -117,7 +117,7 @@ async function problemAfter(
   }
   const found = model.find(loaded);
   if (found.kind === 'wrong') return found.problem;
-  if (!goesOn) return null;
+  if (!continuesWriting) return null;
   const after = model.copy();
   after.restart(loaded, found.parts);
   return await problemAfterMoreWrites(open, store, after, loaded, disk);
@@ -221,7 +221,7 @@ export interface CrashSampling {
   /** The step, in bytes, between the lengths at which a write is torn. */
   readonly everyBytes: number;
   /** How often to write more, crash again and reopen. */
-  readonly goesOnEvery: number;
+  readonly continueEvery: number;
   /** How often to crash again during recovery, at each point and in each write. */
   readonly crashesAgainEvery: number;
 }
@@ -230,7 +230,7 @@ export interface CrashSampling {
 export async function crashAtEveryByte(
   open: OpenStore,
   points: readonly StorePoint[],
-  { everyBytes, goesOnEvery, crashesAgainEvery }: CrashSampling,
+  { everyBytes, continueEvery, crashesAgainEvery }: CrashSampling,
 ): Promise<number> {
   const random = createRandom(2);
   let crashes = 0;
@@ -238,7 +238,7 @@ export async function crashAtEveryByte(
     for (const { disk, what } of disksAfter(point, random, everyBytes)) {
       crashes++;
       const copy = crashes % crashesAgainEvery === 0 ? disk.copy() : null;
-      const problem = await problemAfter(open, point.model, disk, crashes % goesOnEvery === 0);
+      const problem = await problemAfter(open, point.model, disk, crashes % continueEvery === 0);
       assert.equal(problem, null, `a crash before "${what}"`);
       if (copy !== null) crashes += await crashAgain(open, point.model, copy, what);
     }

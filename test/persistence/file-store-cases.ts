@@ -38,8 +38,8 @@ export const fileStoreCases: readonly FileStoreCase[] = [
     async run() {
       const points = await recordScript(openFileStore, crashScript);
       const sampling = isDeep
-        ? { everyBytes: 1, goesOnEvery: 1, crashesAgainEvery: 53 }
-        : { everyBytes: 5, goesOnEvery: 5, crashesAgainEvery: 997 };
+        ? { everyBytes: 1, continueEvery: 1, crashesAgainEvery: 53 }
+        : { everyBytes: 5, continueEvery: 5, crashesAgainEvery: 997 };
       const crashes = await crashAtEveryByte(openFileStore, points, sampling);
       assert.ok(crashes > 2000, `${crashes} crashes`);
     },

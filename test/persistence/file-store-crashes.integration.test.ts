@@ -56,7 +56,7 @@ for (const [what, lie] of Object.entries(faultyDisks)) {
       return openFileStore({ ...honest, ...lie(disk) });
     };
     const points = await recordScript(deceived, crashScript);
-    const sampling = { everyBytes: 1, goesOnEvery: 5, crashesAgainEvery: 997 };
+    const sampling = { everyBytes: 1, continueEvery: 5, crashesAgainEvery: 997 };
     await assert.rejects(crashAtEveryByte(deceived, points, sampling), /a crash before/);
   });
 }

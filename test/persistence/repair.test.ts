@@ -93,8 +93,8 @@ async function repairAndCheck(damaged: MemoryDisk, { states, last }: Written, wh
   const repaired = damaged.copy();
   const kept = await repairStore(repaired, plan.repairSteps);
   const state = await start(repaired);
-  for (const { file, aside } of kept) {
-    const [was, is] = [damaged.files.get(file), repaired.files.get(aside)];
+  for (const { file, quarantinedAs } of kept) {
+    const [was, is] = [damaged.files.get(file), repaired.files.get(quarantinedAs)];
     assert.ok(was !== undefined && is?.equals(was), `${what}: ${file} is kept`);
   }
   assert.ok(state !== null, `${what}: repaired, and a start refuses it`);

@@ -1,7 +1,7 @@
 /** A memory store with streaming snapshots, and variants of it with seeded bugs. */
 
 import type { LogStore, MemoryStore, OpenSnapshot } from '../../src/persistence/index.ts';
-import { like, type Wrong } from './wrong-store.ts';
+import { type Wrong, withOverrides } from './wrong-store.ts';
 
 function openSnapshot(data: Uint8Array): OpenSnapshot {
   return {
@@ -15,7 +15,7 @@ export function inParts(
   inner: MemoryStore<string>,
   other: Partial<LogStore<string>> = {},
 ): LogStore<string> {
-  return like(inner, {
+  return withOverrides(inner, {
     async loadLog() {
       const { snapshot, ...log } = await inner.load();
       return { ...log, snapshot: snapshot?.meta ?? null };

@@ -5,24 +5,24 @@ import type { SnapshotMeta } from '../../src/raft/index.ts';
 import {
   asIndex,
   type Chunk,
-  like,
   loading,
   type Read,
   reading,
   receiving,
   saving,
   type Wrong,
+  withOverrides,
 } from './wrong-store.ts';
 
 /** Concatenates all chunks since the last complete snapshot, ignoring their offsets. */
-function gathering(isAnew: (chunk: Chunk, before: Chunk | null) => boolean) {
+function gathering(startsNewSnapshot: (chunk: Chunk, before: Chunk | null) => boolean) {
   return (inner: MemoryStore<string>): LogStore<string> => {
     let before: Chunk | null = null;
-    return like(inner, {
+    return withOverrides(inner, {
       write(write, done) {
         const { snapshotChunk: chunk } = write;
         if (chunk === null) return inner.write(write, done);
-        const isFirst = before === null || isAnew(chunk, before);
+        const isFirst = before === null || startsNewSnapshot(chunk, before);
         before = chunk.isLast ? null : chunk;
         inner.write(
           { ...write, snapshotChunk: { ...chunk, offset: isFirst ? 0 : chunk.offset || 1 } },
@@ -57,7 +57,7 @@ const wrongReceivers: readonly Wrong[] = [
   {
     defect: 'keeps entries beyond a received snapshot',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         async write(write, done) {
           const { snapshotChunk } = write;
           if (snapshotChunk?.isLast !== true) return inner.write(write, done);
@@ -70,7 +70,7 @@ const wrongReceivers: readonly Wrong[] = [
   {
     defect: 'installs a received snapshot after the entries of the same write',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         write({ snapshotChunk, ...write }, done) {
           inner.write({ ...write, snapshotChunk: null }, () => {});
           const nothing = { hardState: null, truncateFrom: null, entries: [] };
@@ -97,7 +97,7 @@ const wrongSavers: readonly Wrong[] = [
   {
     defect: 'deletes all entries when a snapshot is saved',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         saveSnapshot(meta, data, done) {
           inner.compact(asIndex(Number.MAX_SAFE_INTEGER));
           inner.saveSnapshot(meta, data, done);
@@ -108,7 +108,7 @@ const wrongSavers: readonly Wrong[] = [
     defect: 'replaces a newer snapshot with an older one',
     create(inner) {
       let last: { readonly meta: SnapshotMeta; readonly data: Uint8Array } | null = null;
-      return like(inner, {
+      return withOverrides(inner, {
         saveSnapshot(meta, data, done) {
           last = { meta, data };
           inner.saveSnapshot(meta, data, done);
@@ -124,7 +124,7 @@ const wrongSavers: readonly Wrong[] = [
     defect: 'refuses to save an older snapshot',
     create(inner) {
       let newest = 0;
-      return like(inner, {
+      return withOverrides(inner, {
         saveSnapshot(meta, data, done) {
           if (meta.index < newest) return done(new Error('there is a newer one'));
           newest = meta.index;
@@ -136,7 +136,7 @@ const wrongSavers: readonly Wrong[] = [
   {
     defect: 'mixes up a saved snapshot with one that is being received',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         saveSnapshot(meta, data, done) {
           const snapshotChunk = { snapshot: meta, offset: 0, data, isLast: false };
           const nothing = { hardState: null, truncateFrom: null, entries: [] };
@@ -193,7 +193,7 @@ function compacting(
 ): Wrong {
   return {
     defect,
-    create: (inner) => like(inner, { compact: (index) => compact(inner, index) }),
+    create: (inner) => withOverrides(inner, { compact: (index) => compact(inner, index) }),
   };
 }
 

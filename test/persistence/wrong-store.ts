@@ -18,7 +18,10 @@ export interface WrongStore<Inner> {
 }
 
 /** Wraps a store, and overrides the given methods. */
-export function like(inner: LogStore<string>, other: Partial<LogStore<string>>): LogStore<string> {
+export function withOverrides(
+  inner: LogStore<string>,
+  other: Partial<LogStore<string>>,
+): LogStore<string> {
   return {
     load: () => inner.load(),
     write: (write, done) => inner.write(write, done),
@@ -34,7 +37,8 @@ export type Wrong = WrongStore<MemoryStore<string>>;
 export function writing(defect: string, change: (write: Write) => Write): Wrong {
   return {
     defect,
-    create: (inner) => like(inner, { write: (write, done) => inner.write(change(write), done) }),
+    create: (inner) =>
+      withOverrides(inner, { write: (write, done) => inner.write(change(write), done) }),
   };
 }
 
@@ -70,7 +74,7 @@ export function saving(defect: string, change: (data: Uint8Array) => Uint8Array)
   return {
     defect,
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         saveSnapshot: (meta, data, done) => inner.saveSnapshot(meta, change(data), done),
       }),
   };
@@ -82,7 +86,7 @@ export function loading(
 ): Wrong {
   return {
     defect,
-    create: (inner) => like(inner, { load: async () => change(await inner.load()) }),
+    create: (inner) => withOverrides(inner, { load: async () => change(await inner.load()) }),
   };
 }
 
@@ -94,7 +98,8 @@ export function reading(
 ): Wrong {
   return {
     defect,
-    create: (inner) => like(inner, { readSnapshot: (...request) => read(inner, ...request) }),
+    create: (inner) =>
+      withOverrides(inner, { readSnapshot: (...request) => read(inner, ...request) }),
   };
 }
 

@@ -5,12 +5,12 @@ import type { HardState, NodeId, Term } from '../../src/raft/index.ts';
 import {
   appending,
   asIndex,
-  like,
   loading,
   spelling,
   utf8,
   voting,
   type Wrong,
+  withOverrides,
   writing,
 } from './wrong-store.ts';
 
@@ -63,7 +63,7 @@ const wrongWrites: readonly Wrong[] = [
   {
     defect: 'truncates after appending',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         write({ truncateFrom, ...write }, done) {
           inner.write({ ...write, truncateFrom: null }, () => {});
           const nothing = { hardState: null, snapshotChunk: null, entries: [] };
@@ -74,7 +74,7 @@ const wrongWrites: readonly Wrong[] = [
   {
     defect: 'changes the entries that it is given',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         write(write, done) {
           for (const entry of write.entries) Object.assign(entry, { isWritten: true });
           inner.write(write, done);
@@ -123,7 +123,7 @@ const wrongReports: readonly Wrong[] = [
   {
     defect: 'acknowledges a write twice',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         write(write, done) {
           inner.write(write, done);
           done(null);
@@ -133,7 +133,7 @@ const wrongReports: readonly Wrong[] = [
   {
     defect: 'acknowledges barriers immediately',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         write(write, done) {
           if (partsOf(write).length === 0) return done(null);
           inner.write(write, () => setImmediate(() => done(null)));
@@ -143,7 +143,7 @@ const wrongReports: readonly Wrong[] = [
   {
     defect: 'acknowledges small writes out of order',
     create: (inner) =>
-      like(inner, {
+      withOverrides(inner, {
         write(write, done) {
           const turns = write.entries.length;
           inner.write(write, () => {
@@ -162,7 +162,7 @@ const wrongReports: readonly Wrong[] = [
         entries: [],
       };
       let loads = 0;
-      return like(inner, { load: async () => (++loads > 2 ? empty : await inner.load()) });
+      return withOverrides(inner, { load: async () => (++loads > 2 ? empty : await inner.load()) });
     },
   },
   loading('starts with a nonzero term', (state) => ({

@@ -306,8 +306,8 @@ export class TestCluster {
   }
 
   /** Delivers messages round by round until the condition holds. */
-  deliverUntil(isSo: () => boolean): void {
-    for (let round = 0; !isSo(); round++) {
+  deliverUntil(condition: () => boolean): void {
+    for (let round = 0; !condition(); round++) {
       assert.ok(round < 1000, 'it does not come to that');
       this.deliverRound();
     }

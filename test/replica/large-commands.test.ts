@@ -143,11 +143,11 @@ test('a large command is retransmitted only if a status poll shows that the lead
   await follower.clock.advance(3000);
   const [, command] = follower.forwarded;
   assert.equal(follower.forwarded.length, 2, 'the opening of a session, and the command');
-  assert.ok(follower.questions.length > 1 && follower.questions.length < 10);
-  for (const { id, attempt } of follower.questions) {
+  assert.ok(follower.statusPolls.length > 1 && follower.statusPolls.length < 10);
+  for (const { id, attempt } of follower.statusPolls) {
     assert.deepEqual({ id, attempt }, { id: command?.id, attempt: command?.attempt });
   }
-  await follower.end(follower.questions[0], { kind: 'unknown', reason: 'compacted' });
+  await follower.end(follower.statusPolls[0], { kind: 'unknown', reason: 'compacted' });
   await follower.clock.advance(20);
   assert.equal(follower.forwarded.length, 3);
   assert.notEqual(follower.forwarded[2]?.attempt, command?.attempt);

@@ -20,16 +20,16 @@ export class RelayNetwork {
   readonly down: Set<NodeId> = new Set();
   packets = 0;
   /** How many of `packets` belong to link probes. */
-  surveyPackets = 0;
+  probePackets = 0;
   copies = 1;
   delayMs = 1;
   /** How long a node takes to answer a request. */
   answerMs = 0;
   /** The response timeout that the simulated network reports for each link. */
-  patienceMs = 0;
+  responseTimeoutMs = 0;
   /** The extra latency of each link, keyed by `from>to`. */
   readonly extraMs: Map<string, number> = new Map();
-  #lives = 1;
+  #incarnations = 1;
 
   constructor(size: number) {
     this.nodes = Array.from({ length: size }, (_, position) => asNodeId(`n${position}`));
@@ -48,19 +48,19 @@ export class RelayNetwork {
       id,
       nodes: this.nodes,
       clock: this.clock,
-      life: this.#lives++,
+      life: this.#incarnations++,
       sendOver: (to, packet) => this.#carry(id, to, packet),
       encode: (letter) => letter,
       decode: (_from, letter) => letter,
       deliver: (letter) => this.#delivered(letter),
       onLost: (peer) => this.lost.push({ at: id, peer }),
-      patienceMs: () => this.patienceMs,
+      patienceMs: () => this.responseTimeoutMs,
     });
   }
 
   #carry(from: NodeId, to: NodeId, packet: Packet<TestMessage>): void {
     this.packets++;
-    if (packet.kind === 'survey') this.surveyPackets++;
+    if (packet.kind === 'survey') this.probePackets++;
     for (let copy = 0; copy < this.copies; copy++) {
       this.clock.after(this.delayMs + (this.extraMs.get(`${from}>${to}`) ?? 0), () => {
         if (this.cut.has(`${from}>${to}`) || this.down.has(from) || this.down.has(to)) return;
@@ -113,6 +113,6 @@ export class RelayNetwork {
   forget(): void {
     this.delivered.length = 0;
     this.packets = 0;
-    this.surveyPackets = 0;
+    this.probePackets = 0;
   }
 }

@@ -23,7 +23,7 @@ test('in a large cluster, routing around a broken link costs one extra hop per m
     await network.ask(0, 200);
     network.separate(0, 3);
     await network.ask(0, 1200);
-    assert.equal(network.surveyPackets, 0);
+    assert.equal(network.probePackets, 0);
     assert.deepEqual(await answers(network), all(network));
     // Allow one extra packet per endpoint, for testing whether the direct link has recovered.
     assert.ok(network.packets <= 10 * (round(network) + 2) + 2, `${network.packets} packets`);
@@ -126,10 +126,10 @@ test('a large cluster joins link probes started by an older version, but starts 
   network.separate(0, 3);
   network.transports.get(network.node(0))?.receive(network.node(8), { kind: 'survey', word });
   await network.clock.advance(100);
-  assert.ok(network.surveyPackets > 0);
+  assert.ok(network.probePackets > 0);
   assert.deepEqual(await answers(network), all(network), 'its paths are used');
   await network.ask(0, 5000);
-  assert.equal(network.surveyPackets, 0);
+  assert.equal(network.probePackets, 0);
 });
 
 test('a cluster that shrinks to seven nodes starts a link probe to recheck suspected peers and relay routes', async () => {

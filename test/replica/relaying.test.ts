@@ -338,13 +338,13 @@ test('link probes back off while their result is unchanged, but a returning node
   await network.ask(0, 200);
   network.down.add(network.node(4));
   await network.ask(0, 4000);
-  const atFirst = network.surveyPackets / 4;
+  const atFirst = network.probePackets / 4;
   await network.ask(0, 16_000);
   network.forget();
   await network.ask(0, 16_000);
   assert.ok(
-    network.surveyPackets / 16 < atFirst / 8,
-    `${atFirst}, then ${network.surveyPackets / 16}`,
+    network.probePackets / 16 < atFirst / 8,
+    `${atFirst}, then ${network.probePackets / 16}`,
   );
   network.down.clear();
   await network.ask(0, 30);
@@ -369,7 +369,7 @@ test('on a slow network, link probes back off until consecutive probes no longer
   await network.ask(0, 20_000);
   network.forget();
   await network.ask(0, 10_000);
-  assert.ok(network.surveyPackets < 600, `${network.surveyPackets} packets`);
+  assert.ok(network.probePackets < 600, `${network.probePackets} packets`);
 });
 
 test('a node respects its probe message rate limit, however many probes its peers start', async () => {
@@ -381,8 +381,8 @@ test('a node respects its probe message rate limit, however many probes its peer
     await network.clock.advance(10);
   }
   // The rate limit allows ten seconds' worth of probe messages, a two-second burst, and the remainder of one batch.
-  assert.ok(network.surveyPackets <= 12 * 50 + 6, `${network.surveyPackets} packets`);
-  assert.ok(network.surveyPackets >= 10 * 50, 'it still takes part');
+  assert.ok(network.probePackets <= 12 * 50 + 6, `${network.probePackets} packets`);
+  assert.ok(network.probePackets >= 10 * 50, 'it still takes part');
 });
 
 test('a burst of delayed packets does not trigger one link probe per packet', async () => {
@@ -398,7 +398,7 @@ test('a burst of delayed packets does not trigger one link probe per packet', as
     network.transports.get(to)?.receive(from, { kind: 'direct', payload });
     await network.clock.advance(10);
   }
-  assert.ok(network.surveyPackets < 150, `${network.surveyPackets} packets`);
+  assert.ok(network.probePackets < 150, `${network.probePackets} packets`);
 });
 
 test('after a long overload, the transport routes around a broken link within seconds', async () => {

@@ -23,7 +23,7 @@ export class ScriptedFollower {
   /** All requests that the replica has forwarded. */
   readonly forwarded: Forwarded[] = [];
   /** The status polls that the replica has sent instead of retransmitting large commands. */
-  readonly questions: ForwardQuestion[] = [];
+  readonly statusPolls: ForwardQuestion[] = [];
   /** Requests that satisfy this are rejected at once. */
   refuse: (request: Forwarded) => boolean = () => false;
   #replica: SumReplica | null = null;
@@ -49,7 +49,7 @@ export class ScriptedFollower {
       transport: {
         send(message) {
           if (message.kind === 'forwardRequest') follower.#take(message);
-          if (message.kind === 'forwardQuestion') follower.questions.push(message);
+          if (message.kind === 'forwardQuestion') follower.statusPolls.push(message);
         },
       },
       clock,

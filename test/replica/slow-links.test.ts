@@ -86,7 +86,7 @@ test('without link measurements, the timeout for any node is the election timeou
 /** Triggers a link probe by delaying a response from n1, whose direct link is slower than the route through n2. */
 async function probeHighLatencyLink(patienceMs: number): Promise<RelayNetwork> {
   const network = new RelayNetwork(3);
-  network.patienceMs = patienceMs;
+  network.responseTimeoutMs = patienceMs;
   await network.ask(0, 200);
   network.extraMs.set('n0>n1', 300).set('n1>n0', 300);
   network.down.add(network.node(2));
@@ -108,7 +108,7 @@ test('a high-latency link stays in use even if a link probe finds a relay route 
 
 test('a broken link with a long timeout is still bypassed through a relay', async () => {
   const network = new RelayNetwork(3);
-  network.patienceMs = 1200;
+  network.responseTimeoutMs = 1200;
   await network.ask(0, 200);
   network.separate(0, 1);
   await network.ask(0, 3000);
@@ -120,13 +120,13 @@ test('a broken link with a long timeout is still bypassed through a relay', asyn
 
 test('a peer is not suspected of failure while a large transfer is making progress', async () => {
   const network = new RelayNetwork(3);
-  network.patienceMs = 100;
+  network.responseTimeoutMs = 100;
   network.answerMs = 5000;
   const [n0, n1] = [network.node(0), network.node(1)];
   network.send({ kind: 'appendRequest', from: n0, to: n1, text: 'long' });
   network.clock.every(50, () => network.transports.get(n0)?.noteAlive(n1));
   await network.clock.advance(6000);
-  assert.deepEqual([network.surveyPackets, network.answersOf(1)], [0, 1]);
+  assert.deepEqual([network.probePackets, network.answersOf(1)], [0, 1]);
 });
 
 /** The number of packets for a request from n0 to n1 and its response: two if both use the direct link. */
@@ -145,7 +145,7 @@ async function packetsOfExchange(network: RelayNetwork): Promise<number> {
 
 test('relaying ends when the direct link recovers, even during a large transfer on that link', async () => {
   const network = new RelayNetwork(3);
-  network.patienceMs = 1200;
+  network.responseTimeoutMs = 1200;
   await network.ask(0, 200);
   network.separate(0, 1);
   await network.ask(0, 3000);
@@ -160,7 +160,7 @@ test('relaying ends when the direct link recovers, even during a large transfer 
 
 test('a high-latency direct link stays in use if a large message is sent on it during a link probe', async () => {
   const network = new RelayNetwork(3);
-  network.patienceMs = 1200;
+  network.responseTimeoutMs = 1200;
   network.extraMs.set('n0>n1', 300).set('n1>n0', 300);
   const word = { number: 1, heard: {} };
   network.transports.get(network.node(2))?.receive(network.node(0), { kind: 'survey', word });

@@ -26,7 +26,7 @@ function directoryFor(t: TestContext) {
   };
   const heal = (): Promise<string> => {
     fill();
-    return files.setAside(paths, approval);
+    return files.quarantine(paths, approval);
   };
   const counts = (): number[] =>
     fs
@@ -52,9 +52,9 @@ test('an interrupted quarantine resumes in the same folder and overwrites nothin
   const { home, files, paths, fill, counts } = directoryFor(t);
   fill();
   const unreachable = join(home, '0000000001.wal', 'below-a-file');
-  await assert.rejects(files.setAside([join(home, 'store.json'), unreachable], approval));
+  await assert.rejects(files.quarantine([join(home, 'store.json'), unreachable], approval));
   assert.equal(await files.deleteAllExcept(0), false);
-  const folder = await files.setAside(paths, approval);
+  const folder = await files.quarantine(paths, approval);
   assert.equal(counts().length, 1);
   for (const name of ['cluster.json', ...paths.map((path) => basename(path))]) {
     assert.equal(fs.readFileSync(join(folder, name), 'utf8'), 'old');

@@ -22,7 +22,12 @@ async function startMonitor() {
     onFailure: never,
   });
   watch.begin({
-    guard: { isRunning: true, standing: { kind: 'admitted' }, successors: [], noteFiles() {} },
+    guard: {
+      isRunning: true,
+      admissionStatus: { kind: 'admitted' },
+      successors: [],
+      noteFiles() {},
+    },
     replica: { status: () => ({ id: 'a', membership: { voters: ['a', 'b', 'c'] } }) },
     checks: [],
     onPoll() {},
@@ -34,14 +39,14 @@ async function startMonitor() {
 test('a node at its daily self-healing limit never reports its corruption as self-repairable', async () => {
   const { watch } = await startMonitor();
   watch.noteDamage(fault);
-  assert.equal(watch.damaged?.prospect, 'tooOften');
+  assert.equal(watch.damaged?.repairability, 'tooOften');
 });
 
 test('a replica that halts on corruption restarts if a later scrub found all its files intact', async () => {
   const { clock, watch } = await startMonitor();
   assert.equal(watch.stepAfter(fault).kind, 'stop');
   watch.noteDamage(fault);
-  assert.equal(watch.stepAfter(fault).kind, 'petition');
+  assert.equal(watch.stepAfter(fault).kind, 'requestRepair');
   await clock.advance(60_000);
   assert.equal(watch.damaged, null);
   assert.equal(watch.stepAfter(fault).kind, 'start');

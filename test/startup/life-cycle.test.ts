@@ -9,7 +9,7 @@ import { quotaError } from '../common/quota-error.ts';
 const error = new Error('a file cannot be written', { cause: quotaError('fsync') });
 
 function start(options: Partial<LifeCycleOptions> = {}) {
-  const { incarnate = () => Promise.reject(error) } = options;
+  const { runIncarnation = () => Promise.reject(error) } = options;
   const clock = new VirtualClock();
   const startsMs: number[] = [];
   const unexpected = (): never => assert.fail('no file is damaged or unreadable');
@@ -17,15 +17,15 @@ function start(options: Partial<LifeCycleOptions> = {}) {
     clock,
     diskOf: unexpected,
     repairRequester: unexpected,
-    setAside: () => Promise.reject(error),
+    quarantine: () => Promise.reject(error),
     onDamaged: unexpected,
     onUnreadable: unexpected,
     refusal: unexpected,
     onNoSpace: () => 'wait',
     ...options,
-    incarnate(onStarted) {
+    runIncarnation(onStarted) {
       startsMs.push(clock.now());
-      return incarnate(onStarted);
+      return runIncarnation(onStarted);
     },
   });
   const pass = async (ms: number): Promise<void> => {
@@ -38,18 +38,18 @@ function start(options: Partial<LifeCycleOptions> = {}) {
   return { cycle, clock, startsMs, pass, ended: cycle.run() };
 }
 
-const failures: Record<string, LifeCycleOptions['incarnate']> = {
+const failures: Record<string, LifeCycleOptions['runIncarnation']> = {
   startup: () => Promise.reject(error),
-  'self-healing': async () => ({ kind: 'setAside', consent: null as never }),
+  'self-healing': async () => ({ kind: 'setAside', approval: null as never }),
   'a running node': async (onStarted) => {
     onStarted();
     return { kind: 'awaitSpace', error };
   },
 };
 
-for (const [name, incarnate] of Object.entries(failures)) {
+for (const [name, runIncarnation] of Object.entries(failures)) {
   test(`when ${name} hits a full disk, the node restarts with backoff until it is stopped`, async () => {
-    const { cycle, startsMs, pass, ended } = start({ incarnate });
+    const { cycle, startsMs, pass, ended } = start({ runIncarnation });
     await pass(24_000);
     cycle.stop();
     await ended;
@@ -59,7 +59,7 @@ for (const [name, incarnate] of Object.entries(failures)) {
 
 test('the full-disk restart backoff resets once the node has been running for a long time', async () => {
   const node = start({
-    async incarnate() {
+    async runIncarnation() {
       await null;
       await new Promise<void>((resolve) => node.clock.after(100_000, resolve));
       return { kind: 'awaitSpace', error };

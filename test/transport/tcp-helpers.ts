@@ -69,15 +69,15 @@ export async function openTestNode(
     ...rest
   } = options;
   const received: string[] = [];
-  const told: string[] = [];
+  const events: string[] = [];
   const network = new TcpNetwork({
     addresses,
     observer: {
-      onConnected: (peer) => told.push(`connected ${peer}`),
-      onDisconnected: (peer, reason) => told.push(`disconnected ${peer}: ${reason}`),
-      onRefused: (peer, reason) => told.push(`refused by ${peer}: ${reason}`),
-      onTurnedAway: (peer, reason) => told.push(`turned away ${peer}: ${reason}`),
-      onMessageLost: (peer, reason) => told.push(`lost to ${peer}: ${reason}`),
+      onConnected: (peer) => events.push(`connected ${peer}`),
+      onDisconnected: (peer, reason) => events.push(`disconnected ${peer}: ${reason}`),
+      onRefused: (peer, reason) => events.push(`refused by ${peer}: ${reason}`),
+      onTurnedAway: (peer, reason) => events.push(`turned away ${peer}: ${reason}`),
+      onMessageLost: (peer, reason) => events.push(`lost to ${peer}: ${reason}`),
     },
     ...rest,
   });
@@ -90,12 +90,12 @@ export async function openTestNode(
     random: createRandom(id.charCodeAt(0)),
     receive:
       receive ?? ((from, message) => received.push(`${from}: ${Buffer.from(message).toString()}`)),
-    lost: (peer) => told.push(`perhaps lost to ${peer}`),
-    alive: (peer) => told.push(`alive ${peer}`),
-    added: (peer) => told.push(`added ${peer}`),
+    lost: (peer) => events.push(`perhaps lost to ${peer}`),
+    alive: (peer) => events.push(`alive ${peer}`),
+    added: (peer) => events.push(`added ${peer}`),
   });
-  const say = (to: string, text: string): void => links.send(to, Buffer.from(text));
-  return { links, network, received, events: told, send: say };
+  const send = (to: string, text: string): void => links.send(to, Buffer.from(text));
+  return { links, network, received, events, send };
 }
 
 /** Addresses on this host that are free. */

@@ -48,20 +48,20 @@ function statusOfAll(session: Session, members: readonly Member[]): Promise<Memb
 
 function statusRow({ member, status }: MemberStatus): string[] {
   const { name, ID, clientURLs } = member;
-  const beginning = [name || hex(ID), clientURLs.join()];
-  if (typeof status === 'string') return [...beginning, 'unknown', '', '', '', '', '', status];
+  const firstCells = [name || hex(ID), clientURLs.join()];
+  if (typeof status === 'string') return [...firstCells, 'unknown', '', '', '', '', '', status];
   const { leader, isLearner, version, dbSize, raftTerm, raftIndex, raftAppliedIndex, errors } =
     status;
   const role = leader === ID ? 'leader' : isLearner ? 'learner' : 'follower';
   const numbers = [raftTerm, raftIndex, raftAppliedIndex].map(String);
-  return [...beginning, role, version, sizeText(dbSize), ...numbers, errors.join('; ')];
+  return [...firstCells, role, version, sizeText(dbSize), ...numbers, errors.join('; ')];
 }
 
 function jsonStatus({ ID, ...member }: Member, status: StatusResponse | string): object {
-  const beginning = { id: hex(ID), ...member };
-  if (typeof status === 'string') return { ...beginning, error: status };
+  const identity = { id: hex(ID), ...member };
+  if (typeof status === 'string') return { ...identity, error: status };
   const { header, leader, ...more } = status;
-  return { ...beginning, ...more, leader: hex(leader), revision: header?.revision };
+  return { ...identity, ...more, leader: hex(leader), revision: header?.revision };
 }
 
 function idOf(text = ''): bigint {
@@ -74,13 +74,13 @@ function idOf(text = ''): bigint {
 const memberCommand = (
   name: string,
   method: string,
-  about: string,
+  description: string,
   flags: readonly string[] = [],
 ): CtlCommand => ({
   name: `member ${name}`,
   usage: 'ID',
   flags,
-  about,
+  description,
   async run(session, [id], { json, peerURLs }) {
     const ID = idOf(id);
     if (flags.includes('peer-urls') && peerURLs.length === 0) {
@@ -98,7 +98,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'endpoint status',
     usage: '',
     flags: [],
-    about: 'print the state of each member',
+    description: 'print the state of each member',
     async run(session, _, { json }) {
       const all = await statusOfAll(session, await session.members());
       if (json) {
@@ -114,7 +114,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'member list',
     usage: '',
     flags: [],
-    about: 'print all members with their ids',
+    description: 'print all members with their ids',
     async run(session, _, { json }) {
       const members = await session.members();
       if (json) {
@@ -133,7 +133,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'member add',
     usage: 'NAME',
     flags: ['learner', 'peer-urls'],
-    about: 'add a member; start it afterwards',
+    description: 'add a member; start it afterwards',
     async run(session, [first = ''], { json, learner: isLearner, peerURLs: given }) {
       // Without --peer-urls, the positional argument is the new member's peer URL instead of its name.
       const [name, peerURLs] = given.length > 0 ? [first, given] : ['NAME', [first]];
@@ -160,7 +160,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'move-leader',
     usage: 'ID',
     flags: [],
-    about: 'transfer leadership to a member',
+    description: 'transfer leadership to a member',
     async run(session, [id], { json }) {
       const all = await statusOfAll(session, await session.members());
       const leader = all.find(
@@ -178,7 +178,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'drain',
     usage: 'ID',
     flags: [],
-    about: 'move leadership and clients away from a member',
+    description: 'move leadership and clients away from a member',
     async run(session, [id], { json }) {
       const member = (await session.members()).find(({ ID }) => ID === idOf(id));
       if (member === undefined) throw new UsageError(`there is no member ${id}`);
@@ -195,7 +195,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'alarm list',
     usage: '',
     flags: [],
-    about: 'print alarms, such as NOSPACE',
+    description: 'print alarms, such as NOSPACE',
     async run(session, _, { json }) {
       const answer = await session.call('Maintenance/Alarm', alarmRequest.encode({}), {
         isRepeatable: true,
@@ -212,7 +212,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'compaction',
     usage: 'REVISION',
     flags: [],
-    about: 'delete the history before a revision',
+    description: 'delete the history before a revision',
     async run(session, [text = ''], { json }) {
       const revision = Number(text);
       if (!Number.isSafeInteger(revision) || revision < 1) {

@@ -77,7 +77,7 @@ export async function collectReports(session: Session): Promise<CollectedReports
   const answers: EndpointResponse[] = [];
   const failures = new Map<string, Failure>();
   const queries = new Map<string, Promise<void>>();
-  let isOver = false;
+  let isFinished = false;
   let end = (): void => {};
   const ended = new Promise<void>((resolve) => {
     end = resolve;
@@ -102,7 +102,7 @@ export async function collectReports(session: Session): Promise<CollectedReports
       const answer = await queryMember(channel, client, () =>
         setTimeoutFailure('waiting', 'the member is running, but has not authenticated the user'),
       );
-      if (isOver) return;
+      if (isFinished) return;
       failures.delete(endpoint);
       if (answers.push({ endpoint, ...answer }) === 1) {
         cancel();
@@ -131,7 +131,7 @@ export async function collectReports(session: Session): Promise<CollectedReports
     await pending;
   };
   await Promise.race([ended, Promise.all(session.endpoints.map((url) => queryOnce([url])))]);
-  isOver = true;
+  isFinished = true;
   cancel();
   return {
     ...mergeReports(answers),
@@ -209,8 +209,9 @@ function mergeReports(answers: readonly EndpointResponse[]): Omit<CollectedRepor
   const countOf = ({ cluster }: Report): number =>
     cluster === '' ? 0 : full.filter((other) => other.cluster === cluster).length;
   const [best] = full.toSorted((a, b) => countOf(b) - countOf(a));
-  const isOurs = ({ cluster }: Report): boolean => cluster === '' || cluster === best?.cluster;
-  const ours = full.filter(isOurs);
+  const isSameCluster = ({ cluster }: Report): boolean =>
+    cluster === '' || cluster === best?.cluster;
+  const ours = full.filter(isSameCluster);
   const briefs = answers.flatMap(({ brief }) => brief ?? []);
   // A `BasicStatus` identifies members only by ID, so look up their node names in a full health report, if any.
   const known = (best ?? (briefs[0] && reportOf(briefs[0], [])))?.members ?? [];
@@ -220,7 +221,7 @@ function mergeReports(answers: readonly EndpointResponse[]): Omit<CollectedRepor
   return {
     reports: all.filter((one, at) => all.findIndex(({ node }) => node === one.node) === at),
     foreignEndpoints: answers
-      .filter(({ reports, brief }) => !reports.every(isOurs) || (brief && !isKnown(brief)))
+      .filter(({ reports, brief }) => !reports.every(isSameCluster) || (brief && !isKnown(brief)))
       .map(({ endpoint }) => endpoint),
   };
 }

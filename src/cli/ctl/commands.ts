@@ -24,7 +24,7 @@ export interface CtlCommand {
   readonly usage: string;
   /** The command's own flags, besides the common ones. */
   readonly flags: readonly string[];
-  readonly about: string;
+  readonly description: string;
   /**
    * Runs the command. May resolve to an exit status; the default is success.
    *

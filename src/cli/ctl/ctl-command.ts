@@ -20,8 +20,8 @@ const commands: readonly CtlCommand[] = [
   ...userCommands,
 ];
 
-const commandLines = commands.map(({ name, usage, about }) => {
-  return `  ${`${name} ${usage}`.padEnd(43)}${about}`;
+const commandLines = commands.map(({ name, usage, description }) => {
+  return `  ${`${name} ${usage}`.padEnd(43)}${description}`;
 });
 
 const help = `Usage: raftwright ctl COMMAND [arguments] [flags]
@@ -88,9 +88,9 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
       throw new UsageError(`${command.name} has no flag --${name}`);
     }
   }
-  const text = (name: (typeof stringFlags)[number], otherwise = ''): string => {
+  const text = (name: (typeof stringFlags)[number], fallback = ''): string => {
     const variable = `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`;
-    return String(given[name] ?? process.env[variable] ?? otherwise);
+    return String(given[name] ?? process.env[variable] ?? fallback);
   };
   const seconds = text('command-timeout', '5').replace(/s$/, '');
   const session = new Session({
@@ -121,8 +121,8 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
     return (await command.run(session, rest, flags)) ?? exitStatus.valid;
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    const isUnclear = error instanceof StoreError && error.mayHaveHappened;
-    const note = isUnclear ? '. The change may have taken effect' : '';
+    const isOutcomeUnknown = error instanceof StoreError && error.mayHaveHappened;
+    const note = isOutcomeUnknown ? '. The change may have taken effect' : '';
     process.stderr.write(`raftwright ctl: ${escapeControls(explanationOf(error))}${note}\n`);
     return exitStatus.invalid;
   } finally {

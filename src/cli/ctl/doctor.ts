@@ -36,7 +36,7 @@ export const doctorCommand: CtlCommand = {
   name: 'doctor',
   usage: '',
   flags: [],
-  about: "check the cluster's health and suggest remedies",
+  description: "check the cluster's health and suggest remedies",
   async run(session, _, { json }) {
     let collected = await collectReports(session);
     if (mayBeElecting(collected)) {

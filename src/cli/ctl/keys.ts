@@ -24,7 +24,7 @@ export const keyCommands: readonly CtlCommand[] = [
     name: 'get',
     usage: 'KEY [RANGE_END]',
     flags: ['prefix', 'from-key', 'rev', 'limit', 'keys-only', 'count-only', 'print-value-only'],
-    about: 'print keys and their values',
+    description: 'print keys and their values',
     async run({ store }, args, flags) {
       const keys = keysOf(args, flags);
       const options = flags.rev === 0 ? {} : { revision: flags.rev };
@@ -46,7 +46,7 @@ export const keyCommands: readonly CtlCommand[] = [
     name: 'put',
     usage: 'KEY [VALUE]',
     flags: [],
-    about: 'store a value, from stdin if none is given',
+    description: 'store a value, from stdin if none is given',
     async run({ store }, [key = '', value], flags) {
       const revision = await store.put(
         key,
@@ -60,7 +60,7 @@ export const keyCommands: readonly CtlCommand[] = [
     name: 'del',
     usage: 'KEY [RANGE_END]',
     flags: ['prefix', 'from-key'],
-    about: 'delete keys, and print how many there were',
+    description: 'delete keys, and print how many there were',
     async run({ store }, args, flags) {
       const deleted = await store.delete(keysOf(args, flags));
       if (flags.json) printJson({ deleted });
@@ -71,7 +71,7 @@ export const keyCommands: readonly CtlCommand[] = [
     name: 'watch',
     usage: 'KEY [RANGE_END]',
     flags: ['prefix', 'from-key', 'rev'],
-    about: 'print changes until you press Ctrl-C',
+    description: 'print changes until you press Ctrl-C',
     async run({ store }, args, flags) {
       const from = flags.rev === 0 ? {} : { from: flags.rev };
       const watch = untilStdoutCloses(store.watch(keysOf(args, flags), from));

@@ -24,7 +24,7 @@ export const snapshotCommands: readonly CtlCommand[] = [
     name: 'snapshot save',
     usage: 'FILE',
     flags: [],
-    about: 'take a backup, for raftwright restore or etcdutl',
+    description: 'take a backup, for raftwright restore or etcdutl',
     async run(session, [file = ''], { json }) {
       const bytes = await withProgress((onProgress, signal) =>
         save(session, file, onProgress, signal),
@@ -37,7 +37,7 @@ export const snapshotCommands: readonly CtlCommand[] = [
     name: 'snapshot status',
     usage: 'FILE',
     flags: [],
-    about: 'check a backup, and print a summary',
+    description: 'check a backup, and print a summary',
     async run(_, [file = ''], { json }) {
       const status = await withProgress((onProgress) =>
         readBackup(file, { onProgress }, (backup) => statusOf(backup, onProgress)),

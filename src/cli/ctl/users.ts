@@ -33,13 +33,13 @@ function rangeOf(key: string, end: string, isPrefix: boolean): { key: string; ra
 const mutationCommand = (
   name: string,
   usage: string,
-  about: string,
+  description: string,
   method: string,
   encode: (args: readonly string[], isPrefix: boolean) => Uint8Array,
 ): CtlCommand => ({
   name,
   usage,
-  about,
+  description,
   flags: name.endsWith('-permission') ? ['prefix'] : [],
   async run(session, args, { json, prefix }) {
     await session.call(`Auth/${method}`, encode(args, prefix), { isRepeatable: false });
@@ -51,14 +51,14 @@ const mutationCommand = (
 const listCommand = (
   name: string,
   usage: string,
-  about: string,
+  description: string,
   method: string,
   encode: (args: readonly string[]) => Uint8Array,
   decode: (answer: Buffer) => readonly string[],
 ): CtlCommand => ({
   name,
   usage,
-  about,
+  description,
   flags: [],
   async run(session, args, { json }) {
     const answer = await session.call(`Auth/${method}`, encode(args), { isRepeatable: true });

@@ -13,7 +13,7 @@ import { samplePath } from './sample-file.ts';
 export const samplesType = 'application/x-ndjson';
 
 /** The maximum total size of all nodes' metric samples in one `/cluster` response. */
-const answerBytesMax = 4 * 1024 * 1024;
+const maxResponseBytes = 4 * 1024 * 1024;
 
 /** How long a `/cluster` request waits for a node's samples before reporting the node as paused. */
 const nodeTimeoutMs = 1000;
@@ -32,12 +32,12 @@ export interface ClusterSamplesOptions {
   readonly portOf: (node: string) => number | null;
 }
 
-interface Answer {
+interface SamplesResponse {
   readonly reach: Reach;
   readonly lines: string;
 }
 
-const noResponse: Answer = { reach: 'paused', lines: '' };
+const noResponse: SamplesResponse = { reach: 'paused', lines: '' };
 
 export class ClusterSamples {
   readonly #options: ClusterSamplesOptions;
@@ -48,7 +48,7 @@ export class ClusterSamples {
 
   constructor(options: ClusterSamplesOptions) {
     this.#options = options;
-    this.#bytesMax = Math.floor(answerBytesMax / options.nodes.length);
+    this.#bytesMax = Math.floor(maxResponseBytes / options.nodes.length);
   }
 
   /** Returns this node's metric samples for `/samples`, or null if the query is for another node or test run. */
@@ -67,7 +67,11 @@ export class ClusterSamples {
         const port = portOf(node);
         const afterMs = known[position] || 0;
         const fromFile = afterMs === 0 ? await this.#readFile(node, 0) : '';
-        const { reach, lines } = await this.#ask(node, port, fromFile === '' ? afterMs : nowMs);
+        const { reach, lines } = await this.#queryNode(
+          node,
+          port,
+          fromFile === '' ? afterMs : nowMs,
+        );
         const mayHaveGap = afterMs !== 0 && (reach !== 'up' || lines.includes('"sequence":0,'));
         const earlier = mayHaveGap ? await this.#readFile(node, afterMs) : fromFile;
         return { member: { node, port, reach }, lines: `${earlier}\n${lines}` };
@@ -103,7 +107,7 @@ export class ClusterSamples {
     }
   }
 
-  async #ask(node: string, port: number | null, afterMs: number): Promise<Answer> {
+  async #queryNode(node: string, port: number | null, afterMs: number): Promise<SamplesResponse> {
     const { own, run } = this.#options;
     if (node === this.#options.node) {
       return { reach: 'up', lines: own.after(afterMs, this.#bytesMax) };
@@ -125,7 +129,7 @@ export class ClusterSamples {
   }
 
   /** Fetches a peer's metric samples, and never rejects. Validates the response, as any program may own the port. */
-  async #fetch(url: string): Promise<Answer> {
+  async #fetch(url: string): Promise<SamplesResponse> {
     const options = { agent: this.#agent, signal: AbortSignal.timeout(requestTimeoutMs) };
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {

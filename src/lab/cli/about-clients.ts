@@ -3,20 +3,22 @@
 import type { Clients } from '../check/checker/index.ts';
 
 /** Lists the processes whose events were ignored, and the numbers assigned to named clients. */
-export function aboutClients({ others, names }: Clients): readonly string[] {
-  const left = [...others].map(([name, count]) => `${count} of ${name}`);
+export function describeClients({ others, names }: Clients): readonly string[] {
+  const ignored = [...others].map(([name, count]) => `${count} of ${name}`);
   const numbered = names.map((name, number) => `${number} is ${name}`);
   return [
-    ...(left.length === 0 ? [] : [`Ignored events of non-client processes: ${few(left)}.`]),
+    ...(ignored.length === 0
+      ? []
+      : [`Ignored events of non-client processes: ${abbreviateList(ignored)}.`]),
     ...(names[0] === ''
       ? ['The events have no process field, so all are assigned to one client, process 0.']
       : names.length === 0
         ? []
-        : [`Processes are numbered in order of appearance: ${few(numbered)}.`]),
+        : [`Processes are numbered in order of appearance: ${abbreviateList(numbered)}.`]),
   ];
 }
 
-function few(things: readonly string[]): string {
-  const shown = things.slice(0, 10).join(', ');
-  return things.length > 10 ? `${shown}, and ${things.length - 10} more` : shown;
+function abbreviateList(items: readonly string[]): string {
+  const shown = items.slice(0, 10).join(', ');
+  return items.length > 10 ? `${shown}, and ${items.length - 10} more` : shown;
 }

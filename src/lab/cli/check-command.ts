@@ -9,8 +9,8 @@ import { readTextFile, TextFileFault } from '../../common/text-file.ts';
 import { MalformedHistory } from '../check/checker/index.ts';
 import { linKv } from '../check/workloads/lin-kv.ts';
 import type { WorkloadDefinition } from '../check/workloads/workload-definition.ts';
-import { judgeRecorded } from '../run/bench/judge-run.ts';
-import { type BenchResults, readBenchResults } from '../run/recorded/bench-results.ts';
+import { checkRecordedHistory } from '../run/bench/judge-run.ts';
+import { type HarnessResults, readHarnessResults } from '../run/recorded/bench-results.ts';
 import { RunFiles } from '../run/recorded/files.ts';
 import {
   type HistoryText,
@@ -18,11 +18,11 @@ import {
   parseHistoryText,
   rebuiltHistoryNote,
 } from '../run/recorded/maelstrom-log.ts';
-import { RunFault } from '../run/recorded/run-fault.ts';
-import { workloadIn } from '../run/recorded/workload-in.ts';
-import { aboutClients } from './about-clients.ts';
+import { RunFileError } from '../run/recorded/run-fault.ts';
+import { detectWorkload } from '../run/recorded/workload-in.ts';
+import { describeClients } from './about-clients.ts';
 import { checkRegisters, registerFlagDefinitions } from './check-registers.ts';
-import { figuresLines, parseConsistencyModels, parseWorkload } from './workload-flags.ts';
+import { formatStatistics, parseConsistencyModels, parseWorkload } from './workload-flags.ts';
 
 export const checkHelp = `Usage: raftwright check FILE [flags]
 
@@ -72,8 +72,8 @@ export function checkCommand(args: readonly string[]): number {
   const history = readHistoryText(file);
   const { text } = history;
   const results = resultsBeside(file, values.workload !== undefined);
-  const told = values.workload ?? results?.options?.workload;
-  const workload = told === undefined ? workloadIn(text) : parseWorkload(told);
+  const workloadName = values.workload ?? results?.options?.workload;
+  const workload = workloadName === undefined ? detectWorkload(text) : parseWorkload(workloadName);
   const asked = parseConsistencyModels(values['consistency-models'], workload);
   if (workload !== linKv && (values['initial-value'] ?? values['ignore-nil-reads'])) {
     throw new UsageError(`--initial-value and --ignore-nil-reads apply only to ${linKv.name}`);
@@ -104,12 +104,12 @@ function read(file: string): string {
     return readTextFile(file);
   } catch (error) {
     if (!(error instanceof TextFileFault)) throw error;
-    throw new UsageError(`${error.message}${historyIn(file)}`);
+    throw new UsageError(`${error.message}${historyFileHint(file)}`);
   }
 }
 
 /** If `path` is a directory that contains a history file, returns an error message suffix that points to the file. */
-function historyIn(path: string): string {
+function historyFileHint(path: string): string {
   const names = ['history.jsonl', 'history.edn', 'history.txt', 'jepsen.log'];
   const name = names.find((it) => existsSync(join(path, it)));
   return name === undefined ? '' : `; its history is ${join(path, name)}`;
@@ -119,35 +119,35 @@ function historyIn(path: string): string {
  * Reads the results.json next to a history.jsonl. Returns null if results.json is missing, or if it is malformed and
  * --workload was given.
  */
-function resultsBeside(file: string, isWorkloadKnown: boolean): BenchResults | null {
+function resultsBeside(file: string, isWorkloadKnown: boolean): HarnessResults | null {
   if (!basename(file).startsWith('history.jsonl')) return null;
   try {
-    return readBenchResults(new RunFiles(dirname(file)));
+    return readHarnessResults(new RunFiles(dirname(file)));
   } catch (error) {
-    if (!(error instanceof RunFault)) throw error;
+    if (!(error instanceof RunFileError)) throw error;
     if (isWorkloadKnown) return null;
     throw new UsageError(`${error.message}; name the workload with --workload`);
   }
 }
 
-interface Beside {
-  readonly results: BenchResults | null;
+interface CheckSettings {
+  readonly results: HarnessResults | null;
   readonly asked: readonly string[];
 }
 
 function checkOther(
   workload: WorkloadDefinition,
   history: HistoryText,
-  { results, asked }: Beside,
+  { results, asked }: CheckSettings,
 ): number {
   const { events, lines, clients } = parseHistoryText(history, workload.functions);
   const { nodes = [], concurrency = 1, consistencyModels = [] } = results?.options ?? {};
   const models = asked.length > 0 ? asked : consistencyModels;
   const context = { nodes, concurrency, strict: false, consistencyModels: models };
-  const { verdict, reasons, figures } = judgeRecorded(workload, events, context, lines);
+  const { verdict, reasons, figures } = checkRecordedHistory(workload, events, context, lines);
   const claim = workload.claim(context);
   const last = verdict === 'valid' ? `Valid: ${claim}.` : `${workload.name}: ${verdict}.`;
-  for (const line of [...reasons, ...aboutClients(clients), ...figuresLines(figures), last])
+  for (const line of [...reasons, ...describeClients(clients), ...formatStatistics(figures), last])
     print(line);
   return exitStatus[verdict];
 }

@@ -16,8 +16,8 @@ import {
   showValue,
   type Value,
 } from '../check/checker/index.ts';
-import { nothingEndedOk } from '../run/bench/judge-run.ts';
-import { aboutClients } from './about-clients.ts';
+import { noSuccessReason } from '../run/bench/judge-run.ts';
+import { describeClients } from './about-clients.ts';
 
 export const registerFlagDefinitions = {
   strict: { type: 'boolean', default: false },
@@ -44,12 +44,12 @@ export function checkRegisters(
   };
   const result = checkHistory(history, rules);
   const { ok, fail, info, open } = result.operations;
-  const nothing = nothingEndedOk(ok + fail + info + open, ok);
-  const isUnknown = nothing !== null && result.verdict === 'valid';
+  const inconclusiveReason = noSuccessReason(ok + fail + info + open, ok);
+  const isUnknown = inconclusiveReason !== null && result.verdict === 'valid';
   const lines = isUnknown
-    ? [nothing, 'lin-kv: unknown.']
+    ? [inconclusiveReason, 'lin-kv: unknown.']
     : [describeResult(result), ...hintOf(history, result, rules)];
-  for (const line of [...lines, ...aboutClients(clients)]) print(line);
+  for (const line of [...lines, ...describeClients(clients)]) print(line);
   return exitStatus[isUnknown ? 'unknown' : result.verdict];
 }
 
@@ -75,40 +75,40 @@ function formsIn(text: string): ReturnType<typeof readEdn> {
 }
 
 /** Limits the extra linearizability searches that look for flags to suggest. The main check has a higher limit. */
-const maxConfigurationsOfHint = 200_000;
+const maxHintConfigurations = 200_000;
 
-const onlyStrict = `
+const strictOnlyHint = `
 The violation is visible only in errors 20 and 22. Maelstrom ignores them, and accepts the history.`;
 
 /** Suggests flags that would make an invalid history linearizable. Usually there are none. */
 function hintOf(history: History, result: CheckResult, rules: RegisterRules): readonly string[] {
   if (result.verdict !== 'invalid') return [];
-  const judge = (others: RegisterRules): CheckResult =>
+  const checkWith = (others: RegisterRules): CheckResult =>
     checkHistory(history, {
       ...rules,
       ...others,
-      maxConfigurations: maxConfigurationsOfHint,
+      maxConfigurations: maxHintConfigurations,
     });
   const withInitial = (before: CheckResult, others: RegisterRules): RegisterRules | null => {
-    const initialValue = rules.initialValue === undefined ? seenAtFirst(before) : undefined;
+    const initialValue = rules.initialValue === undefined ? guessInitialValue(before) : undefined;
     return initialValue === undefined ? null : { ...others, initialValue };
   };
   const initial = withInitial(result, {});
-  if (initial !== null && judge(initial).verdict === 'valid') return [told(initial)];
+  if (initial !== null && checkWith(initial).verdict === 'valid') return [formatHint(initial)];
   const ignoring: RegisterRules = { ignoreNullReads: true };
-  const ignored = judge(ignoring);
-  if (ignored.verdict === 'valid') return [told(ignoring)];
+  const ignored = checkWith(ignoring);
+  if (ignored.verdict === 'valid') return [formatHint(ignoring)];
   const both = withInitial(ignored, ignoring);
-  if (both !== null && judge(both).verdict === 'valid') return [told(both)];
-  const isOnlyStrict = rules.strict === true && judge({ strict: false }).verdict === 'valid';
-  return isOnlyStrict ? [onlyStrict] : [];
+  if (both !== null && checkWith(both).verdict === 'valid') return [formatHint(both)];
+  const isOnlyStrict = rules.strict === true && checkWith({ strict: false }).verdict === 'valid';
+  return isOnlyStrict ? [strictOnlyHint] : [];
 }
 
 /**
  * Guesses the keys' initial value from a counterexample. Returns the value that the non-linearizable operation observed
  * at a point when its key may not have been written yet.
  */
-function seenAtFirst({ keys }: CheckResult): Value | undefined {
+function guessInitialValue({ keys }: CheckResult): Value | undefined {
   for (const key of keys) {
     if (key.verdict !== 'invalid') continue;
     const { operation, possible } = key.counterexample;
@@ -119,7 +119,7 @@ function seenAtFirst({ keys }: CheckResult): Value | undefined {
   return undefined;
 }
 
-function told({ initialValue, ignoreNullReads }: RegisterRules): string {
+function formatHint({ initialValue, ignoreNullReads }: RegisterRules): string {
   const value = initialValue === undefined ? null : showValue(initialValue);
   const conditions = [
     ...(value === null

@@ -15,14 +15,14 @@ import type { Rule } from '../check/wire/mistake.ts';
 import { rules as clusterRules } from '../check/wire/rules.ts';
 import { ChildProgram } from '../teach/course/child-program.ts';
 import { failureDiagram } from '../teach/course/failure-diagram.ts';
-import { failureText, type Showing, wrap } from '../teach/course/failure-text.ts';
+import { type DisplayOptions, failureText, wrap } from '../teach/course/failure-text.ts';
 import { ownCommand, pagePath } from '../teach/course/files.ts';
 import { type Launch, launchOf } from '../teach/course/launch.ts';
-import { realTimeMistake } from '../teach/course/real-time.ts';
+import { detectWallClockUse } from '../teach/course/real-time.ts';
 import type { Failure, Stage } from '../teach/course/stage.ts';
 import { failureOfPreVotes, preVote } from '../teach/course/stages/14-pre-vote.ts';
 import { stages } from '../teach/course/stages.ts';
-import { LaunchFault } from '../teach/course/tools.ts';
+import { LaunchError } from '../teach/course/tools.ts';
 import { type CheckFlags, readCheckFlags } from './course-check-flags.ts';
 
 /** The stages that introduce timers. */
@@ -55,7 +55,7 @@ export async function checkCourse(args: readonly string[]): Promise<number> {
     check = new Check(flags, launchOf(flags.words, scratch));
     return (await check.run()) ? exitStatus.valid : exitStatus.invalid;
   } catch (error) {
-    throw error instanceof LaunchFault ? new UsageError(error.message) : error;
+    throw error instanceof LaunchError ? new UsageError(error.message) : error;
   } finally {
     cleanUp();
   }
@@ -66,7 +66,7 @@ class Check {
   readonly #launch: Launch;
   readonly #program: ChildProgram;
   readonly #progress = new ProgressLine(process.stdout);
-  #hasToldOfWait = false;
+  #hasWarnedSlowNode = false;
   #leftOutLines = 0;
 
   constructor(flags: CheckFlags, launch: Launch) {
@@ -76,7 +76,7 @@ class Check {
       command: launch,
       clock: realClock,
       hangSeconds: flags.hangSeconds,
-      onSlow: (node) => this.#tellOfWait(node),
+      onSlow: (node) => this.#warnSlowNode(node),
       onStderr: flags.showsStderr ? (node, line) => this.#showStderr(node, line) : null,
     });
     process.stderr.on('error', () => {}); // the reader may have closed the pipe
@@ -105,16 +105,16 @@ class Check {
       }
       return false;
     }
-    print(`\n${this.#outlook()}`);
+    print(`\n${this.#summary()}`);
     return true;
   }
 
   async #check(stage: Stage): Promise<Failure | null> {
     const failure = await stage.check(this.#program);
     await this.#program.stop();
-    const isOfWire = failure?.mistake.rule.guide.startsWith('course/wire.md');
-    if (failure === null || isOfWire || !stagesWithTimers.includes(stage.number)) return failure;
-    const mistake = await realTimeMistake(this.#program, this.#program.lastInput, realClock);
+    const isWireRule = failure?.mistake.rule.guide.startsWith('course/wire.md');
+    if (failure === null || isWireRule || !stagesWithTimers.includes(stage.number)) return failure;
+    const mistake = await detectWallClockUse(this.#program, this.#program.lastInput, realClock);
     return mistake === null ? failure : { ...failure, mistake };
   }
 
@@ -123,9 +123,9 @@ class Check {
    * cluster tests of earlier stages, where the cause is much harder to diagnose.
    */
   async #causeInPreVotes(stage: Stage, { mistake }: Failure): Promise<Failure | null> {
-    const isOfCluster = Object.values<Rule>(clusterRules).includes(mistake.rule);
+    const isClusterRule = Object.values<Rule>(clusterRules).includes(mistake.rule);
     const isChosen = stage !== preVote && this.#flags.stages.includes(preVote);
-    return isOfCluster && isChosen ? failureOfPreVotes(this.#program) : null;
+    return isClusterRule && isChosen ? failureOfPreVotes(this.#program) : null;
   }
 
   #explain(stage: Stage, failure: Failure, passed: number): void {
@@ -140,7 +140,7 @@ class Check {
     if (chosen.length > 1) print(`Stages passed: ${passed} of ${chosen.length}.`);
   }
 
-  #draw(stage: Stage, failure: Failure): Pick<Showing, 'diagram' | 'cluster'> {
+  #draw(stage: Stage, failure: Failure): Pick<DisplayOptions, 'diagram' | 'cluster'> {
     if (!failure.story.some(({ kind }) => kind === 'message')) return { diagram: null };
     const name = `stage-${String(stage.number).padStart(2, '0')}.html`;
     const path = this.#flags.diagram ?? join('store', 'course', name);
@@ -158,7 +158,7 @@ class Check {
   }
 
   /** Summarizes the passed stages, and suggests the next step. */
-  #outlook(): string {
+  #summary(): string {
     const numbers = this.#flags.stages.map(({ number }) => number);
     const last = numbers.at(-1) ?? 0;
     const verdict = numbers.length === 1 ? `Stage ${last} passes.` : `Stages 0 to ${last} pass.`;
@@ -187,9 +187,9 @@ class Check {
     ].join('\n');
   }
 
-  #tellOfWait(node: string): void {
-    if (this.#hasToldOfWait) return;
-    this.#hasToldOfWait = true;
+  #warnSlowNode(node: string): void {
+    if (this.#hasWarnedSlowNode) return;
+    this.#hasWarnedSlowNode = true;
     this.#progress.clear();
     const text = `Waiting for ${node}, which has not answered sync for some seconds. Does it flush stdout? Is it in a loop? After ${this.#flags.hangSeconds} s the grader gives up and prints a diagnosis (--hang-timeout).`;
     process.stderr.write(`${wrap(text, columns())}\n`);

@@ -9,11 +9,11 @@ import { messageOf } from '../../common/message-of.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
 import { makeDirectories } from '../../persistence/make-directories.ts';
 import { plural } from '../ground/counts.ts';
-import { isBenchRun, readBenchRun } from '../run/recorded/bench-run.ts';
+import { isHarnessRun, readHarnessRun } from '../run/recorded/bench-run.ts';
 import { RunFiles } from '../run/recorded/files.ts';
 import { type FoundRun, findRun } from '../run/recorded/find-run.ts';
 import { readMaelstromRun } from '../run/recorded/maelstrom-run.ts';
-import { RunFault } from '../run/recorded/run-fault.ts';
+import { RunFileError } from '../run/recorded/run-fault.ts';
 import { samplesAsOpenMetrics } from '../run/recorded/samples-openmetrics.ts';
 import { storeCallsName } from '../run/store/report.ts';
 import type { RunRecord } from '../show/runs/run-record.ts';
@@ -63,9 +63,9 @@ export function reportCommand(args: readonly string[]): number {
   const { found, run } = readRun(directory);
   const output = values.output ?? found.directory;
   orUsageError('--output', () => makeDirectories(output));
-  if (found.among !== null) {
+  if (found.runCount !== null) {
     print(
-      `${directory} has ${plural(found.among, 'run')}; this is the newest with a history: ${found.directory}\n`,
+      `${directory} has ${plural(found.runCount, 'run')}; this is the newest with a history: ${found.directory}\n`,
     );
   }
   for (const warning of run.warnings) print(`WARNING: ${warning}`);
@@ -109,9 +109,9 @@ function readRun(path: string): { readonly found: FoundRun; readonly run: RunRec
     if (files.has(storeCallsName)) {
       throw new UsageError(`${found.directory}: the report of a store test cannot be regenerated`);
     }
-    return { found, run: isBenchRun(files) ? readBenchRun(files) : readMaelstromRun(files) };
+    return { found, run: isHarnessRun(files) ? readHarnessRun(files) : readMaelstromRun(files) };
   } catch (error) {
-    if (!(error instanceof RunFault)) throw error;
+    if (!(error instanceof RunFileError)) throw error;
     throw new UsageError(error.message);
   }
 }

@@ -7,7 +7,7 @@ import { makeDirectories } from '../../persistence/make-directories.ts';
  *
  * @throws UsageError if the directory cannot be created or written
  */
-export function demandResultsDirectory(path: string): void {
+export function ensureResultsDirectory(path: string): void {
   orUsageError('--store cannot be written', () => {
     makeDirectories(path);
     accessSync(path, constants.W_OK | constants.X_OK);

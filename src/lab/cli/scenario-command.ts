@@ -54,7 +54,7 @@ function play(file: string, trace: string | null): boolean {
   const recorder = trace === null ? null : new ScenarioRecorder();
   try {
     const script = parseScript(file, text);
-    demandCommands(script);
+    validateCommands(script);
     const { text: played, failures, breach } = playScenario(script, recorder);
     process.stdout.write(played);
     for (const failure of failures) process.stdout.write(`${failure}\n`);
@@ -64,7 +64,7 @@ function play(file: string, trace: string | null): boolean {
     if (!(error instanceof ScriptError)) throw error;
     throw new UsageError(error.message);
   } finally {
-    if (trace !== null && recorder !== null) writeDown(recorder, file, trace);
+    if (trace !== null && recorder !== null) saveTrace(recorder, file, trace);
   }
 }
 
@@ -74,7 +74,7 @@ function play(file: string, trace: string | null): boolean {
  *
  * @throws ScriptError when there is no command, or an indented one
  */
-function demandCommands({ path, lines, text }: Scenario): void {
+function validateCommands({ path, lines, text }: Scenario): void {
   if (lines.every(({ step }) => step === null)) {
     throw new ScriptError(`${path}: the script has no command; see test/scenarios/README.md`);
   }
@@ -88,7 +88,7 @@ function demandCommands({ path, lines, text }: Scenario): void {
 }
 
 /** Writes the trace file, even if the script stopped early. */
-function writeDown(recorder: ScenarioRecorder, script: string, path: string): void {
+function saveTrace(recorder: ScenarioRecorder, script: string, path: string): void {
   orUsageError('the trace cannot be written', () =>
     writeTrace({ header: recorder.header({ script }), events: recorder.events }, path),
   );

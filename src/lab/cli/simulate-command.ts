@@ -14,17 +14,17 @@ import { runSeed, type SeedOptions, type SeedResult } from '../simulate/raft/run
 import { runPlan } from '../simulate/raft/simulate.ts';
 import { soak } from '../simulate/raft/soak.ts';
 import { simulationHeader } from '../simulate/raft/trace.ts';
-import { allNets } from '../simulate/raft/violation.ts';
+import { allDetectors } from '../simulate/raft/violation.ts';
 import { explainFailure } from '../simulate/shrinking/explain-failure.ts';
 import type { RunPlan } from '../simulate/shrinking/shrink-plan.ts';
 import { identityCommand } from './identity-command.ts';
 import { interruptible } from './interruptible.ts';
 import { libraryCommand } from './library-command.ts';
-import { demandResultsDirectory } from './results-directory.ts';
+import { ensureResultsDirectory } from './results-directory.ts';
 import { parseSeeds } from './seed-flags.ts';
 import { runWithPages, writeSoakPages } from './simulation-pages.ts';
 import { SimulationSummary } from './simulation-summary.ts';
-import { isOfStore, storeSimulationCommand } from './store-simulation-command.ts';
+import { isStoreSimulation, storeSimulationCommand } from './store-simulation-command.ts';
 
 export const simulateHelp: string = `Usage: raftwright simulate [--seed N | --seeds FROM..TO] [flags]
 
@@ -82,13 +82,13 @@ interface SimulateFlags {
 export async function simulateCommand(args: readonly string[]): Promise<number> {
   if (args.includes('--identity')) return await identityCommand(args);
   if (args.includes('--library')) return await libraryCommand(args);
-  if (isOfStore(args)) return await storeSimulationCommand(args);
+  if (isStoreSimulation(args)) return await storeSimulationCommand(args);
   const flags = parse(args);
   if (flags === null) {
     process.stdout.write(simulateHelp);
     return exitStatus.valid;
   }
-  if (flags.hasPages) demandResultsDirectory(flags.store);
+  if (flags.hasPages) ensureResultsDirectory(flags.store);
   // Much of the CPU time is spent in the JIT compiler. With less inlining, code compiles faster and runs about as fast.
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=300');
   // Make full garbage collections rare: each discards the machine code of functions that are not in use at that moment,
@@ -122,7 +122,7 @@ async function runOne(flags: SimulateFlags): Promise<SeedResult> {
     return result;
   };
   if (trace === null) return await run(null);
-  return await writingTo(trace, simulationHeader(drawPlan(seed, changes)), run);
+  return await withTraceWriter(trace, simulationHeader(drawPlan(seed, changes)), run);
 }
 
 /** Shrinks a failing run, and prints the shortest reproduction found. */
@@ -181,7 +181,7 @@ function parse(args: readonly string[]): SimulateFlags | null {
     maxFailures: integerFlag('max-failures', values['max-failures'], 1, 1_000_000),
     options: {
       hasSpecification: !values['no-specification'],
-      nets: values.net?.map((name) => choiceFlag('net', name, allNets)) ?? allNets,
+      nets: values.net?.map((name) => choiceFlag('net', name, allDetectors)) ?? allDetectors,
     },
     isShrinking: !values['no-shrink'] && !values.json,
     isJson: values.json,
@@ -226,7 +226,7 @@ function parseSets(texts: readonly string[]): PlanChanges {
  *
  * @throws UsageError when the file cannot be opened or written
  */
-export async function writingTo<T>(
+export async function withTraceWriter<T>(
   path: string,
   header: TraceHeader,
   run: (writer: TraceWriter) => T | Promise<T>,

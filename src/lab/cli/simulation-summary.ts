@@ -29,7 +29,7 @@ export class SimulationSummary {
   readonly #options: SummaryOptions;
   readonly #startMs = realClock.now();
   readonly #startCpu = process.cpuUsage();
-  #lastToldMs = this.#startMs;
+  #lastProgressMs = this.#startMs;
   readonly #failures: SeedResult[] = [];
   readonly #undecided: number[] = [];
   #seeds = 0;
@@ -52,8 +52,8 @@ export class SimulationSummary {
     if (result.verdict === 'unknown') this.#undecided.push(result.seed);
     if (result.verdict === 'invalid') this.#fail(result);
     const nowMs = realClock.now();
-    if (nowMs - this.#lastToldMs < progressMs) return;
-    this.#lastToldMs = nowMs;
+    if (nowMs - this.#lastProgressMs < progressMs) return;
+    this.#lastProgressMs = nowMs;
     const { from, to } = this.#options;
     this.#print(`${this.#seeds} of ${to - from + 1} seeds; ${this.#speed()}`);
   }
@@ -105,11 +105,11 @@ export class SimulationSummary {
     }
     this.#print('');
     const missing = this.#missing > 0 ? ` ${plural(this.#missing, 'more seed')} did not run.` : '';
-    this.#print(`${this.#verdict.toUpperCase()}: ${this.#claim}${missing}`);
+    this.#print(`${this.#verdict.toUpperCase()}: ${this.#conclusion}${missing}`);
     return exitStatus[this.#verdict];
   }
 
-  get #claim(): string {
+  get #conclusion(): string {
     if (this.#verdict === 'valid') return 'every rule held, and every history is linearizable.';
     if (this.#verdict === 'unknown') return 'no violation was found, but the check is incomplete.';
     return `${this.#failures.length} of ${this.#seeds} seeds failed; see above.`;

@@ -48,7 +48,7 @@ Exit status: 0 all valid, 1 a run was invalid, 2 interrupted before all seeds ha
  * Whether `--store` appears without a value, which selects the key-value store simulator. `--store DIRECTORY` only sets
  * the results directory.
  */
-export function isOfStore(args: readonly string[]): boolean {
+export function isStoreSimulation(args: readonly string[]): boolean {
   return args.some((arg, at) => arg === '--store' && (args[at + 1]?.startsWith('-') ?? true));
 }
 
@@ -77,8 +77,8 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
   const jobs = integerFlag('jobs', values.jobs, 1, 1024);
   const maxFailures = integerFlag('max-failures', values['max-failures'], 1, 1_000_000);
   const selection = selectionOf(values, from);
-  const isWhole = Object.keys(selection).length === 0;
-  if (!isWhole && from !== to)
+  const isFullPlan = Object.keys(selection).length === 0;
+  if (!isFullPlan && from !== to)
     throw new UsageError('--steps, --thresholds and --links require a single --seed');
   const tally = new Tally(values.json ? () => {} : print);
   if (from === to) tally.add(await simulateStore(from, selection));
@@ -99,7 +99,7 @@ export async function storeSimulationCommand(args: readonly string[]): Promise<n
   if (values.json) print(tally.json());
   else {
     tally.printSummary();
-    if (failed !== undefined && isWhole && !values['no-shrink']) await printReduced(failed.seed);
+    if (failed !== undefined && isFullPlan && !values['no-shrink']) await printReduced(failed.seed);
   }
   if (failed !== undefined) return exitStatus.invalid;
   return tally.runs > to - from ? exitStatus.valid : exitStatus.unknown;
@@ -135,7 +135,7 @@ class Progress {
   readonly #tally: Tally;
   readonly #total: number;
   readonly #startMs = realClock.now();
-  #toldMs = Number.NEGATIVE_INFINITY;
+  #lastPrintedMs = Number.NEGATIVE_INFINITY;
 
   constructor(tally: Tally, total: number) {
     this.#tally = tally;
@@ -149,8 +149,8 @@ class Progress {
     const left = runs === 0 ? '' : `, about ${minutes} min left`;
     const text = `${runs} of ${this.#total} seeds, ${failures.length} failed${left}`;
     this.line.show(text, 0, 0);
-    if (process.stderr.isTTY || nowMs - this.#toldMs < progressMs) return;
-    this.#toldMs = nowMs;
+    if (process.stderr.isTTY || nowMs - this.#lastPrintedMs < progressMs) return;
+    this.#lastPrintedMs = nowMs;
     process.stderr.write(`${text}\n`);
   }
 }
@@ -161,10 +161,10 @@ type Counts<Name> = ReadonlyMap<Name, { times: number; runs: number }>;
 const noCounts = <Name>(names: readonly Name[]): Counts<Name> =>
   new Map(names.map((name) => [name, { times: 0, runs: 0 }]));
 
-function addRun<Name>(all: Counts<Name>, ofRun: ReadonlyMap<Name, number>): void {
+function addRun<Name>(all: Counts<Name>, runCounts: ReadonlyMap<Name, number>): void {
   for (const [name, counts] of all) {
-    counts.times += ofRun.get(name) ?? 0;
-    if (ofRun.has(name)) counts.runs++;
+    counts.times += runCounts.get(name) ?? 0;
+    if (runCounts.has(name)) counts.runs++;
   }
 }
 

@@ -11,7 +11,7 @@ import { ownStoreFaults, storeFaults } from '../run/store/fault-kinds.ts';
 import { ClusterStartError, runStoreTest, type StoreTestResult } from '../run/store/run.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
-import { demandResultsDirectory } from './results-directory.ts';
+import { ensureResultsDirectory } from './results-directory.ts';
 
 export const storeTestHelp: string = `Usage: raftwright test -w store [flags]
 
@@ -96,7 +96,7 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
     process.stdout.write(storeTestHelp);
     return exitStatus.valid;
   }
-  demandResultsDirectory(values.store);
+  ensureResultsDirectory(values.store);
   const count = integerFlag('node-count', values['node-count'], 1, 9);
   const possible = storeFaults.filter(
     (it) => values.bin === undefined || !ownStoreFaults.includes(it),

@@ -14,13 +14,13 @@ import { workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
 import { type FaultKind, faultKinds } from '../ground/faults/nemesis.ts';
 import { latencyDistributions } from '../ground/network/latency.ts';
-import { runBench } from '../run/bench/bench.ts';
-import type { BenchOptions } from '../run/bench/bench-options.ts';
+import { runHarness } from '../run/bench/bench.ts';
+import type { HarnessOptions } from '../run/bench/bench-options.ts';
 import { ClusterFailure } from '../run/bench/cluster.ts';
 import { maxDrawnNodes } from '../show/runs/traced-cluster.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
-import { demandResultsDirectory } from './results-directory.ts';
+import { ensureResultsDirectory } from './results-directory.ts';
 import { storeTestCommand } from './store-test-command.ts';
 import { announce, printResult } from './test-summary.ts';
 import { parseWorkloadFlags, workloadFlagDefinitions } from './workload-flags.ts';
@@ -114,8 +114,8 @@ export async function testCommand(args: readonly string[]): Promise<number> {
     return exitStatus.valid;
   }
   if (options.play === true) checkPlayFlags(options, testCount);
-  if (options.trace !== null) demandWritable(options.trace);
-  demandResultsDirectory(options.store);
+  if (options.trace !== null) requireWritable(options.trace);
+  ensureResultsDirectory(options.store);
   for (let run = 0; ; run++) {
     const status = await runOnce({ ...options, seed: options.seed + run });
     if (status !== exitStatus.valid || run + 1 === testCount) return status;
@@ -123,7 +123,7 @@ export async function testCommand(args: readonly string[]): Promise<number> {
 }
 
 function checkPlayFlags(
-  { workload, faults, isolateLeader, nodes }: BenchOptions,
+  { workload, faults, isolateLeader, nodes }: HarnessOptions,
   testCount: number,
 ): void {
   if (workload.name !== 'lin-kv') throw new UsageError('--play supports only the workload lin-kv');
@@ -137,11 +137,11 @@ function checkPlayFlags(
     throw new UsageError(`--play supports at most ${maxDrawnNodes} nodes`);
 }
 
-async function runOnce(options: BenchOptions): Promise<number> {
+async function runOnce(options: HarnessOptions): Promise<number> {
   return interruptible(print, async (interrupt) => {
     print(announce(options));
     try {
-      const result = await runBench({ ...options, interrupt });
+      const result = await runHarness({ ...options, interrupt });
       printResult(result, options);
       return exitStatus[result.verdict];
     } catch (error) {
@@ -180,7 +180,7 @@ const flagDefinitions = {
 export function parseTestFlags(
   args: readonly string[],
   print: (line: string) => void,
-): { options: BenchOptions; testCount: number; isHelp: boolean } {
+): { options: HarnessOptions; testCount: number; isHelp: boolean } {
   const separator = args.indexOf('--');
   const own = separator < 0 ? args : args.slice(0, separator);
   const { values, positionals } = parseOwnFlags(own);
@@ -246,7 +246,7 @@ function parseOwnFlags(args: readonly string[]) {
 }
 
 /** Fails before the run, not after it, when the trace file cannot be written. */
-function demandWritable(path: string): void {
+function requireWritable(path: string): void {
   orUsageError('--trace cannot be written', () => new FileSink(path).close());
 }
 
@@ -255,7 +255,7 @@ function parseSeed(text: string): number {
 }
 
 /** Matches invalid node names: client and service names, and names with a slash, which cannot name a log file. */
-const notForNodes = /^(c\d+|lin-kv|seq-kv|lww-kv|lin-tso)$|\//;
+const reservedNodeNames = /^(c\d+|lin-kv|seq-kv|lww-kv|lin-tso)$|\//;
 
 /** Returns the node names. As in Maelstrom, --node-count gives n0, n1, …, and the default is n1 … n5. */
 function parseNodes(count: string | undefined, names: string | undefined): string[] {
@@ -268,7 +268,7 @@ function parseNodes(count: string | undefined, names: string | undefined): strin
   if (nodes.includes('') || new Set(nodes).size !== nodes.length) {
     throw new UsageError(`--nodes must be distinct names, separated by commas: ${names}`);
   }
-  const wrong = nodes.find((name) => notForNodes.test(name));
+  const wrong = nodes.find((name) => reservedNodeNames.test(name));
   if (wrong !== undefined) {
     throw new UsageError(
       `--nodes: a node name must not contain "/" or be the name of a client or service: ${wrong}`,

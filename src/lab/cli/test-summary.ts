@@ -6,12 +6,16 @@ import { pathToFileURL } from 'node:url';
 import { print } from '../../cli/print.ts';
 import { lessons } from '../../observe/pages/cluster/story.ts';
 import type { AnswersAlone } from '../ground/history/availability-bound.ts';
-import { type BenchOptions, type BenchResult, verdictLine } from '../run/bench/bench-options.ts';
+import {
+  type HarnessOptions,
+  type HarnessResult,
+  verdictLine,
+} from '../run/bench/bench-options.ts';
 import { percent, whyAnsweredAnyway } from '../show/pages/report/words.ts';
 import type { InvariantResult } from '../show/runs/traced-cluster.ts';
-import { figuresLines } from './workload-flags.ts';
+import { formatStatistics } from './workload-flags.ts';
 
-export function announce(options: BenchOptions): string {
+export function announce(options: HarnessOptions): string {
   const { nodes, concurrency, rate, timeLimitSeconds, faults, latency, messageCostMs, seed } =
     options;
   const kinds = faults.map((kind) => `${kind}s`).join(', ');
@@ -29,18 +33,18 @@ export function announce(options: BenchOptions): string {
 }
 
 export function printResult(
-  result: BenchResult,
-  { workload, consistencyModels }: BenchOptions,
+  result: HarnessResult,
+  { workload, consistencyModels }: HarnessOptions,
 ): void {
   const { all, longestWithoutOkMs, faults, messages } = result.statistics;
   const { latencyMs } = all;
   print('');
   for (const warning of result.warnings) print(`WARNING: ${warning}`);
   for (const reason of result.reasons) print(reason);
-  for (const line of describeEnds(result)) print(line);
+  for (const line of describeOutcomes(result)) print(line);
   const answersAlone = workload.answersAlone?.(consistencyModels) ?? false;
   for (const line of describeBound(result, answersAlone)) print(line);
-  for (const line of figuresLines(result.figures)) print(line);
+  for (const line of formatStatistics(result.figures)) print(line);
   if (latencyMs !== null) {
     const { median, p99, max } = latencyMs;
     print(`latency of ok operations: median ${median} ms, p99 ${p99} ms, max ${max} ms`);
@@ -75,22 +79,22 @@ export function printResult(
  * Formats the operation counts by outcome. Negative replies (cas mismatch or missing key) count as served, although the
  * history records them as `fail`.
  */
-function describeEnds({ statistics, bound }: BenchResult): string[] {
+function describeOutcomes({ statistics, bound }: HarnessResult): string[] {
   const { invoked, ok, fail, info } = statistics.all;
   const { attained, unattainable, uncertain } = bound;
   const answered = attained + unattainable.answered + uncertain.answered;
-  const no = answered - ok;
+  const negative = answered - ok;
   const share = percent(answered / Math.max(1, invoked));
-  if (no === 0)
+  if (negative === 0)
     return [`${invoked} operations: ${ok} ok, ${fail} fail, ${info} info`, `${share} ok`];
   return [
-    `${invoked} operations: ${ok} ok, ${no} negative replies, ${fail - no} fail, ${info} info`,
+    `${invoked} operations: ${ok} ok, ${negative} negative replies, ${fail - negative} fail, ${info} info`,
     `${share} served, including negative replies (cas mismatch or missing key)`,
   ];
 }
 
 function describeBound(
-  { bound, forwardsAsClient }: BenchResult,
+  { bound, forwardsAsClient }: HarnessResult,
   answersAlone: AnswersAlone,
 ): string[] {
   const { attainable, attained, attainedShare, unattainable } = bound;

@@ -96,7 +96,7 @@ export function traceCommand(args: readonly string[]): number {
     return values.help ? exitStatus.valid : exitStatus.usage;
   }
   const subcommand = choiceFlag('trace', word, subcommands);
-  demandOwnFlags(subcommand, values);
+  rejectUnsupportedFlags(subcommand, values);
   if (files.length === 0)
     throw new UsageError(`trace ${word} requires at least one file; see --help`);
   try {
@@ -107,7 +107,7 @@ export function traceCommand(args: readonly string[]): number {
   }
 }
 
-function demandOwnFlags(subcommand: (typeof subcommands)[number], values: object): void {
+function rejectUnsupportedFlags(subcommand: (typeof subcommands)[number], values: object): void {
   for (const [name, value] of Object.entries(values)) {
     const isGiven = Array.isArray(value)
       ? value.length > 0
@@ -121,7 +121,7 @@ function demandOwnFlags(subcommand: (typeof subcommands)[number], values: object
 function open(files: readonly string[], output: string | undefined): PlacedTrace {
   const traces = files.flatMap(tracesAt);
   const isRead = (path: string): boolean => traces.some((trace) => isSameFile(trace, path));
-  if (output !== undefined && orSayWhy(() => isRead(output))) {
+  if (output !== undefined && withOutputError(() => isRead(output))) {
     throw new UsageError(`--output ${output} is one of the traces: choose another name`);
   }
   return mergeTraces(traces.map(readPlacedTrace));
@@ -152,23 +152,23 @@ function show({ header, events }: PlacedTrace, values: Values): number {
   const kinds = (values.kind ?? []).map((kind) => choiceFlag('kind', kind, eventKinds));
   const { fromMs, toMs } = windowOf(values);
   const hasNetwork = hasNetworkEvents(header);
-  const teller = new TraceFormatter({ isAll: values.all || kinds.length > 0, hasNetwork });
+  const formatter = new TraceFormatter({ isAll: values.all || kinds.length > 0, hasNetwork });
   // The header lists only nodes. Client names are found in the events.
   const unknown = new Set(names);
   for (const node of header.nodes) unknown.delete(node);
-  writeLines(null, function* told() {
+  writeLines(null, function* formattedLines() {
     for (const { event } of events) {
       if (event.timeMs > toMs && unknown.size === 0) break;
       // The formatter needs every event, because later events refer to earlier ones.
-      const lines = teller.format(event);
-      const involved = names.size === 0 ? [] : teller.nodesOf(event);
+      const lines = formatter.format(event);
+      const involved = names.size === 0 ? [] : formatter.nodesOf(event);
       for (const name of involved) unknown.delete(name);
-      const isMeant =
+      const matchesFilters =
         event.timeMs >= fromMs &&
         event.timeMs <= toMs &&
         (kinds.length === 0 || kinds.includes(event.kind)) &&
         (names.size === 0 || involved.some((name) => names.has(name)));
-      if (!isMeant) continue;
+      if (!matchesFilters) continue;
       for (const line of lines)
         yield `${event.timeMs.toFixed(3).padStart(12)}  ${escapeControls(line)}`;
     }
@@ -192,9 +192,9 @@ function merge(trace: PlacedTrace, output: string | undefined): number {
 function shiviz(trace: PlacedTrace, values: Values): number {
   const { fromMs, toMs } = windowOf(values);
   const hasNetwork = hasNetworkEvents(trace.header);
-  const teller = new TraceFormatter({ isAll: true, hasNetwork });
+  const formatter = new TraceFormatter({ isAll: true, hasNetwork });
   const describe = (event: TraceEvent): string =>
-    teller
+    formatter
       .format(event)
       .map((line) => line.trim())
       .join('; ');
@@ -229,51 +229,48 @@ function explain(trace: PlacedTrace, { node = [], at, index }: Values): number {
 
 function check(trace: PlacedTrace): number {
   const { header } = trace;
-  const isLawless = header.about[forgedTraceField] !== undefined;
-  const isWhole = coversAllNodes(header) && !isLawless;
-  const judgement = checkTrace(trace, { isWhole });
-  const why = isLawless
+  const isForged = header.about[forgedTraceField] !== undefined;
+  const isWhole = coversAllNodes(header) && !isForged;
+  const result = checkTrace(trace, { isWhole });
+  const why = isForged
     ? 'The script creates states that no cluster can reach'
     : 'The trace does not have all nodes';
-  const whyNotWhole = isWhole ? null : why;
-  if (judgement.starts === 0) throw new TraceFault('the trace has no steps of any node');
-  print(linesOfJudgement(judgement, whyNotWhole).map(escapeControls).join('\n'));
-  return judgement.breach === null ? exitStatus.valid : exitStatus.invalid;
+  const skipReason = isWhole ? null : why;
+  if (result.starts === 0) throw new TraceFault('the trace has no steps of any node');
+  print(formatCheckResult(result, skipReason).map(escapeControls).join('\n'));
+  return result.breach === null ? exitStatus.valid : exitStatus.invalid;
 }
 
 /** @param skipReason why the cluster-wide invariants were not checked; null if they were */
-function linesOfJudgement(
-  judgement: TraceCheckResult,
-  whyNotWhole: string | null,
-): readonly string[] {
-  const { breach, starts, steps, drains, leaders, committed, hasInvariants } = judgement;
+function formatCheckResult(result: TraceCheckResult, skipReason: string | null): readonly string[] {
+  const { breach, starts, steps, drains, leaders, committed, hasInvariants } = result;
   const counts = `${starts} starts, ${steps} steps, ${drains} drains`;
   if (breach !== null) {
     const { place, timeMs, rule, node, detail, by } = breach;
     const who = node === '' ? '' : ` (${node})`;
-    const said = detail === '' ? [] : detail.split('\n').map((line) => `  ${line}`);
+    const detailLines = detail === '' ? [] : detail.split('\n').map((line) => `  ${line}`);
     return [
       counts,
       `${place}: at ${timeMs.toFixed(3)} ms: ${rule}${who}`,
-      ...said,
+      ...detailLines,
       '',
       by === 'replay'
         ? 'DIFFERENT: a replayed core does not behave as recorded.'
         : 'BROKEN: see above.',
     ];
   }
-  if (whyNotWhole !== null) {
+  if (skipReason !== null) {
     return [
       counts,
       '',
-      `Every core behaves as recorded. ${whyNotWhole}, so the other rules were not checked.`,
+      `Every core behaves as recorded. ${skipReason}, so the other rules were not checked.`,
     ];
   }
-  const judged = hasInvariants
+  const summary = hasInvariants
     ? `${leaders} leaders, ${committed} entries committed`
     : 'nodes started with data from before the trace, so only the specification was checked';
   return [
-    `${counts}; ${judged}`,
+    `${counts}; ${summary}`,
     '',
     'VALID: every core behaves as recorded, and every rule held.',
   ];
@@ -297,11 +294,11 @@ function hasNetworkEvents({ source }: TraceHeader): boolean {
 
 /** Writes to `path`, or to stdout if it is null. */
 function writeLines(path: string | null, lines: () => Iterable<string>): void {
-  const file = path === null ? null : orSayWhy(() => new FileSink(path));
+  const file = path === null ? null : withOutputError(() => new FileSink(path));
   const stdout = { write: (text: string) => void process.stdout.write(text) };
   try {
     const writer = new TraceWriter(
-      file === null ? stdout : { write: (text) => orSayWhy(() => file.write(text)) },
+      file === null ? stdout : { write: (text) => withOutputError(() => file.write(text)) },
     );
     for (const line of lines()) writer.writeLine(line);
     writer.flush();
@@ -311,6 +308,6 @@ function writeLines(path: string | null, lines: () => Iterable<string>): void {
 }
 
 /** Runs a file operation on the --output path, and rethrows any file system error as a UsageError. */
-function orSayWhy<T>(act: () => T): T {
+function withOutputError<T>(act: () => T): T {
   return orUsageError('--output cannot be written', act);
 }

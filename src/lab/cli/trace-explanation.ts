@@ -9,7 +9,7 @@ import {
   TraceFault,
 } from '../../observe/trace/index.ts';
 
-export interface Question {
+export interface ExplainRequest {
   readonly node: string;
   readonly atMs: number;
   /** The index of the uncommitted log entry to explain, or null for the next entry to be committed. */
@@ -27,58 +27,58 @@ export interface Explanation {
  *
  * @throws TraceFault if the trace is unreadable or lacks the node's events
  */
-export function explainNode(trace: PlacedTrace, question: Question): Explanation {
-  return new Explainer(question).run(trace);
+export function explainNode(trace: PlacedTrace, request: ExplainRequest): Explanation {
+  return new Explainer(request).run(trace);
 }
 
 class Explainer {
-  readonly #question: Question;
+  readonly #request: ExplainRequest;
   #core: CoreReplay | null = null;
   #lastMs: number | null = null;
   #lastPlace = '';
   /** Why the node is not running. */
-  #absence = 'it has not started yet';
+  #downReason = 'it has not started yet';
 
-  constructor(question: Question) {
-    this.#question = question;
+  constructor(request: ExplainRequest) {
+    this.#request = request;
   }
 
   run({ header, events }: PlacedTrace): Explanation {
-    const { node, atMs, index } = this.#question;
+    const { node, atMs, index } = this.#request;
     if (!header.nodes.includes(node)) {
       throw new TraceFault(`no node ${node} in this trace; it has ${header.nodes.join(' ')}`);
     }
     for (const { event, place } of events) {
       if (event.timeMs > atMs) break;
       if (event.kind === 'fault' && event.fault === 'kill' && event.phase === 'begin') {
-        if (event.nodes.includes(node)) this.#end(`it was killed at ${shown(event.timeMs)}`);
+        if (event.nodes.includes(node)) this.#end(`it was killed at ${formatTime(event.timeMs)}`);
       }
       if (!isNodeEvent(event, node)) continue;
       this.#lastMs = event.timeMs;
       this.#lastPlace = place;
       try {
-        this.#take(event, event.timeMs, place);
+        this.#replay(event, event.timeMs, place);
       } catch (error) {
         if (!(error instanceof ReplayDifference)) throw error;
-        const text = `${place}: at ${shown(event.timeMs)}: ${error.message}`;
+        const text = `${place}: at ${formatTime(event.timeMs)}: ${error.message}`;
         return { text, isFaithful: false };
       }
     }
-    const when = Number.isFinite(atMs) ? `at ${shown(atMs)}` : 'at the end';
+    const when = Number.isFinite(atMs) ? `at ${formatTime(atMs)}` : 'at the end';
     if (this.#core === null) {
-      return { text: `${node} is not running ${when}: ${this.#absence}`, isFaithful: true };
+      return { text: `${node} is not running ${when}: ${this.#downReason}`, isFaithful: true };
     }
-    const last = `${when}, its last event ${this.#lastPlace} at ${shown(this.#lastMs ?? 0)}:`;
-    const told = this.#core.explain(index ?? undefined);
-    return { text: `${node} ${last}\n${told}`, isFaithful: true };
+    const last = `${when}, its last event ${this.#lastPlace} at ${formatTime(this.#lastMs ?? 0)}:`;
+    const explanation = this.#core.explain(index ?? undefined);
+    return { text: `${node} ${last}\n${explanation}`, isFaithful: true };
   }
 
-  #end(absence: string): void {
+  #end(downReason: string): void {
     this.#core = null;
-    this.#absence = absence;
+    this.#downReason = downReason;
   }
 
-  #take(event: NodeEvent, timeMs: number, place: string): void {
+  #replay(event: NodeEvent, timeMs: number, place: string): void {
     switch (event.kind) {
       case 'start':
         if (event.core === null) {
@@ -95,15 +95,15 @@ class Explainer {
         return;
       case 'halt':
         if (event.input !== null) this.#core?.halt(event.input);
-        return this.#end(`it halted at ${shown(timeMs)}: ${event.reason.split('\n')[0]}`);
+        return this.#end(`it halted at ${formatTime(timeMs)}: ${event.reason.split('\n')[0]}`);
       case 'crash':
-        return this.#end(`it crashed at ${shown(timeMs)}`);
+        return this.#end(`it crashed at ${formatTime(timeMs)}`);
       default:
         return;
     }
   }
 }
 
-function shown(timeMs: number): string {
+function formatTime(timeMs: number): string {
   return `${timeMs.toFixed(3)} ms`;
 }

@@ -9,7 +9,7 @@ import {
   defaultWorkloadOptions,
   type WorkloadDefinition,
 } from '../check/workloads/workload-definition.ts';
-import type { Availability, BenchOptions } from '../run/bench/bench-options.ts';
+import type { Availability, HarnessOptions } from '../run/bench/bench-options.ts';
 
 export const workloadFlagDefinitions = {
   workload: { type: 'string', short: 'w', default: 'lin-kv' },
@@ -24,7 +24,7 @@ export const workloadFlagDefinitions = {
 } as const;
 
 type WorkloadFlags = Pick<
-  BenchOptions,
+  HarnessOptions,
   | 'workload'
   | 'workloadOptions'
   | 'concurrency'
@@ -107,12 +107,12 @@ export function parseConsistencyModels(
   { name, consistencyModels: known }: WorkloadDefinition,
 ): readonly string[] {
   if (text === undefined) return [];
-  const asked = text.split(',').map((model) => {
+  const requested = text.split(',').map((model) => {
     const plain = model.trim().replace(/^:/, '').toLowerCase();
     return known.find((it) => it.toLowerCase() === plain) ?? model.trim();
   });
-  const unknown = asked.find((model) => !known.includes(model));
-  if (unknown === undefined) return [...new Set(asked)];
+  const unknown = requested.find((model) => !known.includes(model));
+  if (unknown === undefined) return [...new Set(requested)];
   const what =
     known.length === 0
       ? `${name} supports no consistency models`
@@ -121,13 +121,13 @@ export function parseConsistencyModels(
 }
 
 /** The checker's statistics, wrapped into lines. Empty when there are none. */
-export function figuresLines(figures: { readonly [name: string]: Json }): readonly string[] {
+export function formatStatistics(figures: { readonly [name: string]: Json }): readonly string[] {
   const lines: string[] = [];
   for (const [name, figure] of Object.entries(figures)) {
-    const told = `${name}: ${typeof figure === 'string' ? figure : stringifyJson(figure)}`;
-    const longer = `${lines.at(-1)}; ${told}`;
+    const item = `${name}: ${typeof figure === 'string' ? figure : stringifyJson(figure)}`;
+    const longer = `${lines.at(-1)}; ${item}`;
     if (lines.length > 0 && longer.length <= 100) lines[lines.length - 1] = longer;
-    else lines.push(told);
+    else lines.push(item);
   }
   return lines;
 }

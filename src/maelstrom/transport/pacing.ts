@@ -51,7 +51,7 @@ const longRoundTripMs = 350;
 const maxByRoundTrip = { ms: 300, share: 0.3 };
 
 /** As CPU utilization rises from `idle` to `busy`, the batch interval grows linearly across `batchIntervalsMs`. */
-const loads = { idle: 0.6, busy: 0.8 };
+const cpuLoadRange = { idle: 0.6, busy: 0.8 };
 
 /** The fraction of the batch interval for which a response waits for other messages. */
 const lingerShare = 1 / 4;
@@ -179,9 +179,10 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
     const gained = (nowMs - this.#refilledAtMs) / this.#batchIntervalMs;
     this.#tokens = Math.min(burst, this.#tokens + gained);
     this.#refilledAtMs = nowMs;
-    const busyness = (this.#options.cpuLoad() - loads.idle) / (loads.busy - loads.idle);
+    const loadFraction =
+      (this.#options.cpuLoad() - cpuLoadRange.idle) / (cpuLoadRange.busy - cpuLoadRange.idle);
     const longer =
-      (batchIntervalsMs.busy - batchIntervalsMs.idle) * Math.min(1, Math.max(0, busyness));
+      (batchIntervalsMs.busy - batchIntervalsMs.idle) * Math.min(1, Math.max(0, loadFraction));
     this.#batchIntervalMs = batchIntervalsMs.idle + longer + this.#congestionDelayMs;
   }
 

@@ -3,7 +3,7 @@
  * missing key) are counted separately from other failures (`fail`).
  */
 
-export const outcomeLooks = {
+export const outcomeStyles = {
   ok: { name: 'ok', colour: 'ok' },
   no: { name: 'negative reply', colour: 'accent' },
   fail: { name: 'failed', colour: 'fail' },
@@ -11,7 +11,7 @@ export const outcomeLooks = {
 } as const;
 
 /** Classifies the reply to a request of the given `type`. `code` is Maelstrom's error code, or `ok`. */
-export function outcomeOfAnswer(type: string, code: string): keyof typeof outcomeLooks {
+export function outcomeOfAnswer(type: string, code: string): keyof typeof outcomeStyles {
   if (code === 'ok') return 'ok';
   // Maelstrom's code 20 means that the key does not exist, and 22 is a compare-and-set mismatch.
   if (code === '20' || code === '22') return 'no';

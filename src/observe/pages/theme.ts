@@ -41,7 +41,7 @@ nav.pages [aria-current] { color: var(--ink); font-weight: 600; text-decoration:
   color: var(--soft); font-size: .85rem; }
 .tiles strong { display: block; color: var(--ink); font-size: 1.35rem; font-weight: 600;
   font-variant-numeric: tabular-nums; }
-/* A shadow at an edge beyond which there is more; paper that scrolls along covers it at the end. */
+/* Scroll shadows. A background that scrolls with the content hides each shadow at its end of the content. */
 .scroll { overflow-x: auto; --edge: color-mix(in srgb, var(--ink) 38%, transparent);
   background: linear-gradient(to right, var(--paper) 40%, transparent) left top / 2.5rem calc(100% + 2px) no-repeat local,
     linear-gradient(to left, var(--paper) 40%, transparent) right top / 2.5rem calc(100% + 2px) no-repeat local,

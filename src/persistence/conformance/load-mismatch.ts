@@ -38,9 +38,9 @@ function entriesMismatch(
   found: readonly Entry<string>[],
 ): string | null {
   const coveredIndex = snapshot?.meta.index ?? 0;
-  const isBeyond = ({ index }: Entry<string>): boolean => index > coveredIndex;
-  const wanted = entries.filter(isBeyond);
-  const beyond = found.filter(isBeyond);
+  const isAfterSnapshot = ({ index }: Entry<string>): boolean => index > coveredIndex;
+  const wanted = entries.filter(isAfterSnapshot);
+  const beyond = found.filter(isAfterSnapshot);
   const length = Math.max(wanted.length, beyond.length);
   for (let position = 0; position < length; position++) {
     const where = `entry ${wanted[position]?.index ?? beyond[position]?.index}`;

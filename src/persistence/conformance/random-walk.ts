@@ -117,10 +117,10 @@ class Walk {
   /** Saves a snapshot at a random index that is both committed and durable, as a real node would. */
   async #save(): Promise<void> {
     await this.#settle();
-    const { acknowledged: reported } = this.#tester;
-    const durable = reported.entries.filter(({ index }) => index <= this.#committedIndex);
+    const { acknowledged } = this.#tester;
+    const durable = acknowledged.entries.filter(({ index }) => index <= this.#committedIndex);
     const last = durable[this.#rng(durable.length)];
-    if (last === undefined || last.index <= (reported.snapshot?.meta.index ?? 0)) return;
+    if (last === undefined || last.index <= (acknowledged.snapshot?.meta.index ?? 0)) return;
     const data = bytes(this.#rng(3000), last.index);
     this.#outcomes.push(this.#tester.queueSave(metaAt(last.index, last.term), data));
   }
@@ -140,12 +140,12 @@ class Walk {
     const part = await this.#tester.read(snapshot.meta.index, offset, maxBytes);
     if (part === null && isReplaced) return;
     const end = Math.min(length, offset + maxBytes);
-    const isRight =
+    const isCorrect =
       part !== null &&
       Buffer.compare(part.data, snapshot.data.subarray(offset, end)) === 0 &&
       part.isLast === (end === length);
     assertThat(
-      isRight,
+      isCorrect,
       () => `wrong result for a read of ${maxBytes} bytes at offset ${offset} of ${length}`,
     );
   }
@@ -158,12 +158,12 @@ class Walk {
   async #reopen(ending: 'crash' | 'close'): Promise<void> {
     this.#outcomes = [];
     await this.#tester.reopen(ending);
-    const { acknowledged: reported } = this.#tester;
+    const { acknowledged } = this.#tester;
     this.#receiving = null;
-    this.#lastIndex = reported.lastIndex;
-    const covered = reported.snapshot?.meta.index ?? 0;
+    this.#lastIndex = acknowledged.lastIndex;
+    const covered = acknowledged.snapshot?.meta.index ?? 0;
     this.#committedIndex = Math.max(covered, Math.min(this.#committedIndex, this.#lastIndex));
-    this.#term = Math.max(this.#term, reported.hardState.currentTerm);
+    this.#term = Math.max(this.#term, acknowledged.hardState.currentTerm);
   }
 }
 

@@ -46,10 +46,10 @@ function explainMembership(state: RaftState<unknown>): string[] {
   const { index, membership } = latestMembership(state);
   const { voters, outgoing, learners } = membership;
   const names = (nodes: readonly NodeId[]): string => nodes.join(' ') || 'nobody';
-  const learning = learners.length > 0 ? `; learners ${learners.join(' ')}` : '';
+  const learnersText = learners.length > 0 ? `; learners ${learners.join(' ')}` : '';
   const lines = isJoint(membership)
-    ? [`voters change from ${names(outgoing)} to ${names(voters)}: both must agree${learning}`]
-    : [`voters ${names(voters)}${learning}`];
+    ? [`voters change from ${names(outgoing)} to ${names(voters)}: both must agree${learnersText}`]
+    : [`voters ${names(voters)}${learnersText}`];
   if (index > state.commitIndex) lines.push(`the membership at index ${index} is not committed`);
   return lines;
 }
@@ -87,13 +87,13 @@ function describeReplication(
   index: LogIndex,
 ): string {
   const reached = (voter: NodeId): LogIndex => matchIndexOf(state, leader, voter);
-  const having = voters.filter((voter) => reached(voter) >= index);
+  const upToDate = voters.filter((voter) => reached(voter) >= index);
   const missing = voters.filter((voter) => reached(voter) < index);
-  const lacking = missing.map((voter) => `${voter} (has ${reached(voter)})`).join(', ');
-  const has = having.length === 1 ? 'has' : 'have';
-  const count = `${having.length} of ${pluralize(voters.length, 'voter')} ${has} index ${index} on disk`;
+  const missingText = missing.map((voter) => `${voter} (has ${reached(voter)})`).join(', ');
+  const has = upToDate.length === 1 ? 'has' : 'have';
+  const count = `${upToDate.length} of ${pluralize(voters.length, 'voter')} ${has} index ${index} on disk`;
   const needed = majority(voters.length);
-  return `${count}, ${needed} ${needed === 1 ? 'is' : 'are'} needed; missing: ${lacking || 'nobody'}`;
+  return `${count}, ${needed} ${needed === 1 ? 'is' : 'are'} needed; missing: ${missingText || 'nobody'}`;
 }
 
 function describeLeader(role: Exclude<Role, Leader>): string {
@@ -168,8 +168,8 @@ function explainPeer(state: RaftState<unknown>, progress: Progress, time: Format
     ticksSinceContact >= silenceLimit(state, peer)
       ? `, unreachable for ${time(ticksSinceContact)}`
       : '';
-  const leaving = progress.isDeparting ? ', no longer a member' : '';
-  const has = `${peer} has ${matchIndex} of ${lastIndex(state.log)}${silent}${leaving}`;
+  const departingText = progress.isDeparting ? ', no longer a member' : '';
+  const has = `${peer} has ${matchIndex} of ${lastIndex(state.log)}${silent}${departingText}`;
   switch (mode.kind) {
     case 'probe':
       return mode.sentRound === null

@@ -176,8 +176,8 @@ export function parseOrThrow<Command>(
     case 'readIndexRequest':
       return { kind, from, to, term, sequence: count(fields, 'sequence') };
     case 'readIndexResponse': {
-      const isRefused = fields['index'] === null;
-      const answer = isRefused ? null : indexIn(fields, 'index');
+      const isRejected = fields['index'] === null;
+      const answer = isRejected ? null : indexIn(fields, 'index');
       return { kind, from, to, term, sequence: count(fields, 'sequence'), index: answer };
     }
     case 'timeoutNow':

@@ -109,9 +109,9 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
   const forStalls = Math.max(delayMargin(state), stallMargin * state.stallTicks);
   const targetTicks = Math.max(byNetwork, leader.intervalTicks + forStalls, state.alarmTicks);
   const maxTicks = growthPerRound * state.electionTicks;
-  const quietBefore = quietTime(state);
+  const previousQuietTime = quietTime(state);
   state.electionTicks = clampElectionTicks(state, Math.min(targetTicks, maxTicks));
-  if (quietTime(state) < quietBefore) capUnpolledSilence(state, leader);
+  if (quietTime(state) < previousQuietTime) capUnpolledSilence(state, leader);
 }
 
 /**
@@ -146,11 +146,15 @@ function intervalFor(
 
 /** Records how late a tick was, to estimate how long this process stalls. Old stalls decay. */
 export function recordStall(state: RaftState<unknown>, lateTicks: number): void {
-  const remembered = state.stallTicks * (1 - stallDecay);
-  const usualTicks = Math.ceil(defaultSettings.electionTimeoutTicks.min * clusterScaleOf(state));
-  const maxTicks = stallLimit * Math.min(state.settings.electionTimeoutTicks.min, usualTicks);
-  const longer = Math.min(lateTicks, maxTicks) - remembered;
-  state.stallTicks = longer > 0 ? remembered + longer * stallGain : remembered;
+  const decayedStallTicks = state.stallTicks * (1 - stallDecay);
+  const defaultTimeoutTicks = Math.ceil(
+    defaultSettings.electionTimeoutTicks.min * clusterScaleOf(state),
+  );
+  const maxTicks =
+    stallLimit * Math.min(state.settings.electionTimeoutTicks.min, defaultTimeoutTicks);
+  const excessTicks = Math.min(lateTicks, maxTicks) - decayedStallTicks;
+  state.stallTicks =
+    excessTicks > 0 ? decayedStallTicks + excessTicks * stallGain : decayedStallTicks;
   const isBusy = state.stallTicks >= busyStallTicks;
   state.alarmTicks *= 1 - (isBusy ? alarmDecay.busy : alarmDecay.quiet);
 }

@@ -34,8 +34,8 @@ export function tickVoteRequests(
  */
 function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Candidate): number {
   const { heartbeatTicks } = state.settings;
-  const isTrial = role.kind === 'preCandidate' && role.isTrial;
-  const factor = isTrial
+  const isProbing = role.kind === 'preCandidate' && role.isTrial;
+  const factor = isProbing
     ? Math.max(2 * backoffFactor(state), minProbingFactor)
     : backoffFactor(state);
   if (factor === 1) return shortInterval(state);

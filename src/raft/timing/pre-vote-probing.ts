@@ -31,9 +31,9 @@ const resetAfterTimeouts = 2;
  * Hearing from the previous leader does not reset that count, because congestion may have delayed its message.
  */
 export function startsWithProbing(state: RaftState<unknown>): boolean {
-  const ticksSinceAsked = state.ticks - (state.preVoteStarts.at(-1)?.ticks ?? 0);
+  const ticksSinceRequest = state.ticks - (state.preVoteStarts.at(-1)?.ticks ?? 0);
   const { max } = state.settings.electionTimeoutTicks;
-  if (ticksSinceAsked > resetAfterTimeouts * max) state.unansweredPreVotes = 0;
+  if (ticksSinceRequest > resetAfterTimeouts * max) state.unansweredPreVotes = 0;
   return state.unansweredPreVotes >= maxUnanswered;
 }
 
@@ -46,8 +46,8 @@ export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): rea
   const missing = voters.filter((voter) => !role.granted.includes(voter));
   if (state.unansweredPreVotes >= maxUnanswered) {
     // Offset the rotation by this node's position in the voter list, so that different nodes ask different voters.
-    const turn = (state.preVoteRound + voters.indexOf(state.id)) % missing.length;
-    return missing.slice(turn, turn + 1);
+    const rotation = (state.preVoteRound + voters.indexOf(state.id)) % missing.length;
+    return missing.slice(rotation, rotation + 1);
   }
   state.unansweredPreVotes += missing.length;
   return missing;

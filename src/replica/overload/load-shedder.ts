@@ -50,11 +50,12 @@ export class LoadShedder<Command, Query, Result> {
    */
   #enter(sizeClass: number, request: NewRequest<Command, Query, Result>, startMs: number): void {
     const { bytes, deadlineMs, latestMs } = request;
-    const isPassing = sizeClass < sizeClassOf(bytes);
-    const cost = isPassing ? 0 : bytes + requestOverheadBytes;
+    const bypassesLimit = sizeClass < sizeClassOf(bytes);
+    const cost = bypassesLimit ? 0 : bytes + requestOverheadBytes;
     const waiting = { client: 'application', cost, startMs, deadlineMs, latestMs, request };
     const { queue, inFlight } = this.#lanes.at(sizeClass);
-    if (queue.size === 0 && (isPassing || inFlight.hasCapacity)) this.#leave(sizeClass, waiting);
+    if (queue.size === 0 && (bypassesLimit || inFlight.hasCapacity))
+      this.#dispatch(sizeClass, waiting);
     else queue.add(waiting);
   }
 
@@ -66,7 +67,7 @@ export class LoadShedder<Command, Query, Result> {
     }
   }
 
-  #leave(sizeClass: number, waiting: Waiting<Command, Query, Result>): void {
+  #dispatch(sizeClass: number, waiting: Waiting<Command, Query, Result>): void {
     const { request, cost, startMs } = waiting;
     if (sizeClass < sizeClassOf(request.bytes)) return this.#enter(sizeClass + 1, request, startMs);
     const lane = this.#lanes.at(sizeClass);
@@ -96,7 +97,7 @@ export class LoadShedder<Command, Query, Result> {
         while (lane.inFlight.hasCapacity) {
           const next = lane.queue.take();
           if (next === null) break;
-          this.#leave(sizeClass, next);
+          this.#dispatch(sizeClass, next);
         }
       }
     });

@@ -56,8 +56,8 @@ const slowestBytesPerMs = 1000;
 export class FailureDetector {
   readonly #linkTimeoutMs: () => number;
   /** When the oldest unanswered request was sent, or null. */
-  #askedAtMs: number | null = null;
-  #lastAskedAtMs = 0;
+  #oldestRequestAtMs: number | null = null;
+  #lastRequestAtMs = 0;
   /** The mean round-trip time, smoothed as in TCP (RFC 6298, section 2). */
   #meanMs: number | null = null;
   #deviationMs = 0;
@@ -73,8 +73,8 @@ export class FailureDetector {
 
   /** When the peer will be suspected if it does not respond; null if no request is outstanding. */
   get suspectAtMs(): number | null {
-    if (this.#askedAtMs === null) return null;
-    return Math.max(this.#askedAtMs + this.#timeoutMs(), this.#congestedUntilMs);
+    if (this.#oldestRequestAtMs === null) return null;
+    return Math.max(this.#oldestRequestAtMs + this.#timeoutMs(), this.#congestedUntilMs);
   }
 
   /** Whether messages to the peer may be delayed merely by the volume of data sent. */
@@ -109,20 +109,20 @@ export class FailureDetector {
   /** Records a sent message. Returns true if it is a request and no other request was outstanding. */
   recordSent(kind: PeerMessageKind, nowMs: number): boolean {
     if (messageRoles[kind] !== 'request') return false;
-    this.#lastAskedAtMs = nowMs;
-    if (this.#askedAtMs !== null) return false;
-    this.#askedAtMs = nowMs;
+    this.#lastRequestAtMs = nowMs;
+    if (this.#oldestRequestAtMs !== null) return false;
+    this.#oldestRequestAtMs = nowMs;
     return true;
   }
 
   /** Records a direct or relayed message from the peer. Returns true if the message is a response. */
   recordReceived(kind: PeerMessageKind, nowMs: number): boolean {
     if (messageRoles[kind] !== 'response') return false;
-    const askedAtMs = this.#askedAtMs;
+    const askedAtMs = this.#oldestRequestAtMs;
     if (askedAtMs === null) return true;
     this.#measure(nowMs - askedAtMs);
     // This response may be for the oldest request only, so later requests remain outstanding.
-    this.#askedAtMs = this.#lastAskedAtMs > askedAtMs ? this.#lastAskedAtMs : null;
+    this.#oldestRequestAtMs = this.#lastRequestAtMs > askedAtMs ? this.#lastRequestAtMs : null;
     return true;
   }
 
@@ -133,7 +133,7 @@ export class FailureDetector {
 
   /** Stops waiting for responses, because the outstanding requests may be lost. */
   clearPendingRequests(): void {
-    this.#askedAtMs = null;
+    this.#oldestRequestAtMs = null;
   }
 
   #measure(tookMs: number): void {

@@ -36,12 +36,12 @@ export class LinkProbe {
   /** For each node, the senders it has heard from. The lists are immutable, because outgoing messages share them. */
   readonly #heard = new Map<NodeId, readonly NodeId[]>();
   /** The number of participants plus working links known to this node. It only grows during a probe. */
-  #facts = 0;
+  #factCount = 0;
   /**
    * For each peer, the largest number of participants plus links that it has reported. Every report is merged into
    * `#heard`, so a peer whose count equals `#facts` knows everything that this node knows.
    */
-  readonly #factsFrom = new Map<NodeId, number>();
+  readonly #factCountByNode = new Map<NodeId, number>();
   /** The cached outgoing message, or null if it must be rebuilt. */
   #message: SurveyWord | null = null;
 
@@ -60,8 +60,8 @@ export class LinkProbe {
   begin(number: number = this.#number + 1): void {
     this.#number = number;
     this.#heard.clear();
-    this.#facts = 0;
-    this.#factsFrom.clear();
+    this.#factCount = 0;
+    this.#factCountByNode.clear();
     this.#recordLinks(this.#id, []);
   }
 
@@ -76,7 +76,7 @@ export class LinkProbe {
     if (number < this.#number) return 'old';
     const isLater = number > this.#number;
     if (isLater) this.begin(number);
-    const factsBefore = this.#facts;
+    const previousFactCount = this.#factCount;
     this.#recordLinks(this.#id, [from]);
     let facts = 0;
     for (const receiver of this.#nodes) {
@@ -85,14 +85,14 @@ export class LinkProbe {
       // Record the receiver as a probe participant even if it has not heard from any node yet.
       facts += 1 + this.#recordLinks(receiver, heard[receiver] ?? []);
     }
-    this.#factsFrom.set(from, Math.max(facts, this.#factsFrom.get(from) ?? 0));
+    this.#factCountByNode.set(from, Math.max(facts, this.#factCountByNode.get(from) ?? 0));
     if (isLater) return 'joined';
-    return this.#facts > factsBefore ? 'more' : 'nothing';
+    return this.#factCount > previousFactCount ? 'more' : 'nothing';
   }
 
   /** Whether `node` has heard from this node, and already knows all participants and links that this node knows. */
   isPeerUpToDate(node: NodeId): boolean {
-    return this.isLinkUp(this.#id, node) && this.#factsFrom.get(node) === this.#facts;
+    return this.isLinkUp(this.#id, node) && this.#factCountByNode.get(node) === this.#factCount;
   }
 
   /** Records working links from `senders` to `receiver`. Returns how many senders are other members of the cluster. */
@@ -104,11 +104,11 @@ export class LinkProbe {
       if (!known.includes(sender)) {
         if (receiver === sender || !this.#nodes.includes(sender)) continue;
         known = [...known, sender];
-        this.#facts++;
+        this.#factCount++;
       }
       others++;
     }
-    if (before === undefined) this.#facts++;
+    if (before === undefined) this.#factCount++;
     if (known === before) return others;
     this.#heard.set(receiver, known);
     this.#message = null;

@@ -211,10 +211,10 @@ export class LinkProber {
   }
 
   #schedule(waitMs: number): void {
-    const { clock, hasSuspects: hasDoubts } = this.#options;
+    const { clock, hasSuspects } = this.#options;
     this.#cancelNext();
     this.#cancelNext = clock.after(waitMs, () => {
-      if (!this.probe.isComplete || hasDoubts()) return this.begin();
+      if (!this.probe.isComplete || hasSuspects()) return this.begin();
       this.#isProbing = false;
       this.#overlaps = 0;
     });

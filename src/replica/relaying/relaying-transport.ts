@@ -76,7 +76,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
       send: (to, word) => sendOver(to, { kind: 'survey', word }),
       onUpdate: () => this.#updateRoutes(),
       onEnd: () => this.#dropDeadRoutes(),
-      hasSuspects: () => [...this.#peers.values()].some(({ isSuspected: isDoubted }) => isDoubted),
+      hasSuspects: () => [...this.#peers.values()].some(({ isSuspected }) => isSuspected),
     });
     this.#nextNumber = life * sequencesPerIncarnation;
     for (const node of nodes) if (node !== id) this.#addPeer(node);
@@ -137,8 +137,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     // A broken direct link is tested with copies of relayed messages, but two kinds must not be copied. A forwarded
     // command must not arrive twice, and a receiver that restarts between the copies would accept both. A copy of a
     // small snapshot chunk could overtake a large chunk and cause its retransmission.
-    const mayCopy = kind !== 'forwardRequest' && kind !== 'snapshotRequest';
-    const isChecking = !isDirect(peer) && mayCopy && claimDirectLinkCheck(peer, nowMs);
+    const mayDuplicate = kind !== 'forwardRequest' && kind !== 'snapshotRequest';
+    const isChecking = !isDirect(peer) && mayDuplicate && claimDirectLinkCheck(peer, nowMs);
     this.#sendTo(peer, encode(message), isChecking);
   }
 
@@ -203,14 +203,14 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   /** In clusters too large for link probes, marks a packet's sender as reachable and updates the route back to it. */
   #recordArrival(peer: Peer, from: NodeId): void {
     if (this.#prober.initiatesProbes) return;
-    const { isSuspected: isDoubted } = peer;
+    const { isSuspected } = peer;
     const wasDirect = isDirect(peer);
     adoptReversePath(peer, from, this.#options.clock.now());
     peer.isSuspected = false;
     if (isDirect(peer)) {
       // The direct link works, so a suspected peer was merely slow. Report no loss, as retransmissions would add load.
-      if (isDoubted) peer.detector.recordFalseSuspicion();
-    } else if (isDoubted || wasDirect) this.#reportLoss(peer);
+      if (isSuspected) peer.detector.recordFalseSuspicion();
+    } else if (isSuspected || wasDirect) this.#reportLoss(peer);
   }
 
   #deliver(peer: Peer, payload: Payload): void {
@@ -238,8 +238,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   #watch(): void {
     if (this.#cancelWatch !== null || this.#isStopped) return;
     let earliestMs = Number.POSITIVE_INFINITY;
-    for (const { detector: conversation } of this.#peers.values()) {
-      earliestMs = Math.min(earliestMs, conversation.suspectAtMs ?? Number.POSITIVE_INFINITY);
+    for (const { detector } of this.#peers.values()) {
+      earliestMs = Math.min(earliestMs, detector.suspectAtMs ?? Number.POSITIVE_INFINITY);
     }
     if (earliestMs === Number.POSITIVE_INFINITY) return;
     const { clock } = this.#options;
@@ -253,7 +253,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   #suspectOverduePeers(nowMs: number): void {
     const peers = [...this.#peers.values()];
     const late = peers.filter(
-      ({ detector: { suspectAtMs: doubtAtMs } }) => doubtAtMs !== null && doubtAtMs <= nowMs,
+      ({ detector: { suspectAtMs } }) => suspectAtMs !== null && suspectAtMs <= nowMs,
     );
     // A peer that is known to be out of reach needs no new link probe.
     const isNew = late.some((peer) => !peer.isSuspected || this.#isReachable(peer));
@@ -267,8 +267,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
 
   #isReachable({ id: peer }: Peer): boolean {
     const { id } = this.#options;
-    const { probe: survey } = this.#prober;
-    return survey.path(id, peer) !== null && survey.path(peer, id) !== null;
+    const { probe } = this.#prober;
+    return probe.path(id, peer) !== null && probe.path(peer, id) !== null;
   }
 
   /**
@@ -318,24 +318,24 @@ export class RelayingTransport<Message extends Addressed, Payload> {
    * otherwise keep the dead route, because the next probe can start before it has found a replacement.
    */
   #dropDeadRoutes(): void {
-    const { probe: survey } = this.#prober;
+    const { probe } = this.#prober;
     for (const peer of this.#peers.values()) {
-      const isDead = peer.path.some((node) => node !== peer.id && !survey.isParticipant(node));
-      if (isDead && survey.isLinkUp(peer.id, this.#options.id)) peer.path = [peer.id];
+      const isDead = peer.path.some((node) => node !== peer.id && !probe.isParticipant(node));
+      if (isDead && probe.isLinkUp(peer.id, this.#options.id)) peer.path = [peer.id];
     }
   }
 
   /** Marks a suspected peer as reachable. If its direct link works in both directions, also raises its timeout. */
   #clearSuspicion(peer: Peer): void {
     const { id } = this.#options;
-    const { probe: survey } = this.#prober;
+    const { probe } = this.#prober;
     peer.isSuspected = false;
-    if (survey.isLinkUp(id, peer.id) && survey.isLinkUp(peer.id, id))
+    if (probe.isLinkUp(id, peer.id) && probe.isLinkUp(peer.id, id))
       peer.detector.recordFalseSuspicion();
   }
 
-  #reportLoss({ id, detector: conversation }: Peer): void {
-    conversation.clearPendingRequests();
+  #reportLoss({ id, detector }: Peer): void {
+    detector.clearPendingRequests();
     this.#options.onLost(id);
   }
 }

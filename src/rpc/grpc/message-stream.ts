@@ -90,7 +90,7 @@ export class MessageStream {
     if (this.#isClosed) return;
     const inflated = this.#isInflating ? maxMessageBytes : 0;
     const more = Math.max(this.#neededBytes, this.#pending.length) + inflated - this.#reservedBytes;
-    if (more > 0 && !account.arriving.hasRoom(more)) throw account.refuse();
+    if (more > 0 && !account.arriving.hasCapacity(more)) throw account.refuse();
     account.arriving.add(more);
     this.#reservedBytes += more;
   }
@@ -99,7 +99,7 @@ export class MessageStream {
   close(): void {
     this.#isClosed = true;
     this.#pending.take();
-    this.#options.account?.arriving.giveBack(this.#reservedBytes);
+    this.#options.account?.arriving.release(this.#reservedBytes);
     this.#reservedBytes = 0;
   }
 

@@ -330,7 +330,7 @@ export function serveCall(
     call.fail(new GrpcError(codes.unimplemented, unknownMethod(path, methods)));
   } else if (timeoutMs === null) {
     call.fail(new GrpcError(codes.internal, `malformed grpc-timeout: ${timeout}`));
-  } else if (!call.account.calls.hasRoom(0)) call.fail(call.account.refuse());
+  } else if (!call.account.calls.hasCapacity(0)) call.fail(call.account.refuse());
   else receiver.begin(method);
   return receiver;
 }

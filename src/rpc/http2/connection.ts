@@ -357,7 +357,7 @@ export class Connection implements StreamConnection {
   }
 
   #drop(stream: Stream): void {
-    this.#options.streams?.giveBack(stream.bytes);
+    this.#options.streams?.release(stream.bytes);
     stream.bytes = 0;
     stream.drop();
   }

@@ -51,7 +51,7 @@ export class BoltWriter {
   }
 
   /** Returns the first pages of the file: the two meta pages, the free list and the root bucket. */
-  beginning(): Uint8Array {
+  headerPages(): Uint8Array {
     const buckets = this.#plan.buckets.map(({ name, rootPage }) => {
       const value = Buffer.alloc(bucketBytes);
       value.writeBigUInt64LE(BigInt(rootPage));

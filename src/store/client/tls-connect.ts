@@ -34,7 +34,7 @@ export class UntrustedServerError extends Error {}
  * receive `secureConnect`.
  */
 export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
-  const { authorities } = tls;
+  const { caCertificates } = tls;
   const { servername = address.host } = tls.options;
   const host = servername || address.host;
   const options = {
@@ -47,7 +47,7 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
   };
   const { rejectUnauthorized = process.env['NODE_TLS_REJECT_UNAUTHORIZED'] !== '0' } = options;
   if (rejectUnauthorized === false) return connect(options);
-  if (authorities === null) {
+  if (caCertificates === null) {
     return connect({
       ...options,
       checkServerIdentity: (_, leaf) => verifyAfterNode(leaf as DetailedPeerCertificate, host, tls),
@@ -55,7 +55,7 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
   }
   const socket = connectUnenforced(options);
   return socket.once('secureConnect', () => {
-    const error = verifyAgainstCa(socket, authorities.usable, host, tls);
+    const error = verifyAgainstCa(socket, caCertificates.usable, host, tls);
     if (error) socket.destroy(error);
   });
 }
@@ -63,20 +63,20 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
 /** Verifies the server's certificate chain against the `ca` option. The chain must also pass OpenSSL's verification. */
 function verifyAgainstCa(
   socket: TLSSocket,
-  authorities: readonly Certificate[],
+  caCertificates: readonly Certificate[],
   host: string,
   tls: Tls,
 ): Error | undefined {
   let path: readonly Certificate[] = [];
   const fault = peerChains.faultOf(socket, (presented) => {
-    const verdict = checkServerChain(presented, authorities, host, tls);
+    const verdict = checkServerChain(presented, caCertificates, host, tls);
     path = verdict.path;
     const fault = trustSettingsFault(verdict, tls) ?? verdict.fault;
     if (fault !== null) return fault;
     return opensslFault(socket, {
       presented,
       path: verdict.path,
-      authorities,
+      caCertificates,
       purpose: 'serverAuth',
       nowMs: timeOfDayMs(),
       hasCustomContext: tls.hasCustomContext,
@@ -102,11 +102,11 @@ function verifyAfterNode(leaf: DetailedPeerCertificate, host: string, tls: Tls):
 /** Verifies the server's certificate chain. Skips the host name check if a custom `checkServerIdentity` is set. */
 function checkServerChain(
   presented: Chain,
-  authorities: readonly Certificate[],
+  caCertificates: readonly Certificate[],
   host: string,
   { options, revoked, crlWarnings }: Tls,
 ): Verdict {
-  const trust = { authorities, revoked, nowMs: timeOfDayMs() };
+  const trust = { caCertificates, revoked, nowMs: timeOfDayMs() };
   const [leaf, ...rest] = presented;
   const verdict = options.checkServerIdentity
     ? verifyServer([withCommonNames(leaf), ...rest], trust, null)
@@ -119,9 +119,12 @@ function checkServerChain(
  * Returns a failure if the certificate chain depends on a CA whose trust settings exclude server authentication. That
  * CA is either part of the chain, or the missing issuer of its last certificate.
  */
-function trustSettingsFault({ path, fault }: Verdict, { authorities }: Tls): VerifyFailure | null {
+function trustSettingsFault(
+  { path, fault }: Verdict,
+  { caCertificates }: Tls,
+): VerifyFailure | null {
   const missingIssuer = fault?.kind === 'untrusted' ? path.at(-1)?.issuer : undefined;
-  const ca = authorities?.distrusted.find(
+  const ca = caCertificates?.distrusted.find(
     (it) => it.subject === missingIssuer || path.some((link) => isSameCa(link, it)),
   );
   if (ca === undefined) return null;
@@ -137,8 +140,8 @@ function toUntrustedError({ kind, text }: VerifyFailure, tls: Tls): UntrustedSer
   );
 }
 
-export function unknownIssuer({ authorities, names }: Tls): string {
-  const [fault] = authorities?.faults ?? [];
+export function unknownIssuer({ caCertificates, names }: Tls): string {
+  const [fault] = caCertificates?.faults ?? [];
   const text = `the certificate of the server was not issued by a CA in ${names.ca}`;
   return fault === undefined ? text : `${text} (${fault})`;
 }

@@ -33,7 +33,7 @@ export interface Tls {
   /** The options to pass to `tls.connect`. */
   readonly options: ConnectionOptions;
   /** The trusted CAs. Null if the `ca` option is not set, in which case Node.js uses its default CAs. */
-  readonly authorities: CaBundle | null;
+  readonly caCertificates: CaBundle | null;
   /** Whether the program has passed its own `secureContext`. */
   readonly hasCustomContext: boolean;
   readonly revoked: Revoked;
@@ -75,14 +75,14 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
       'ca must be a certificate, and not its path: write readFileSync(path)',
     );
   }
-  const authorities = ca ? read(names.ca, () => parseCaBundle([ca].flat().map(textOf))) : null;
+  const caCertificates = ca ? read(names.ca, () => parseCaBundle([ca].flat().map(textOf))) : null;
   // A CA that is not trusted for servers may still have issued the client's certificate.
-  const issuers = authorities ? [...authorities.usable, ...authorities.distrusted] : [];
+  const issuers = caCertificates ? [...caCertificates.usable, ...caCertificates.distrusted] : [];
   const lists = [crl || []].flat();
   const options: ConnectionOptions = {
     ciphers: withSecurityLevel(DEFAULT_CIPHERS),
     ...rest,
-    ...(authorities && { ca: caOption(authorities.usable) }),
+    ...(caCertificates && { ca: caOption(caCertificates.usable) }),
     cert: cert
       ? read(names.cert, () => [cert].flat().map((file) => presentedChain(file, issuers)))
       : undefined,
@@ -93,7 +93,7 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
   const crls = read('tls.crl', () => crlsIn(lists.map((list) => Buffer.from(list))));
   return {
     options: { secureContext, ...options },
-    authorities,
+    caCertificates,
     hasCustomContext: Boolean(tls.secureContext),
     revoked: revokedBy(crls),
     crlWarnings: new CrlWarnings(crls),
@@ -113,16 +113,16 @@ function read<Result>(name: string, take: () => Result): Result {
  * Returns the certificate chain that the client presents. As in node:tls, if the file has only one certificate, its
  * intermediate CAs are added from the `ca` option.
  */
-function presentedChain(file: File, authorities: readonly Certificate[]): string {
+function presentedChain(file: File, caCertificates: readonly Certificate[]): string {
   const [own, ...rest] = certificatesIn(textOf(file));
-  if (rest.length > 0) return exactCertOption([own, ...rest], authorities);
-  const candidates = authorities.filter(({ isSelfIssued }) => !isSelfIssued);
+  if (rest.length > 0) return exactCertOption([own, ...rest], caCertificates);
+  const candidates = caCertificates.filter(({ isSelfIssued }) => !isSelfIssued);
   const path = new Set([own]);
   for (const { x509 } of path) {
     const issuer = candidates.find((it) => x509.checkIssued(it.x509));
     if (issuer) path.add(issuer);
   }
-  return exactCertOption([own, ...[...path].slice(1)], authorities);
+  return exactCertOption([own, ...[...path].slice(1)], caCertificates);
 }
 
 function parseCaBundle(files: readonly string[]): CaBundle {

@@ -18,7 +18,7 @@ export async function createPrivate(directory: string): Promise<void> {
 }
 
 /** Whether a data directory belongs to a store started without `peers`. Only such a store advertises peer port 0. */
-export function isOfLoneStore(directory: string): boolean {
+export function isStandaloneDirectory(directory: string): boolean {
   try {
     const { published } = JSON.parse(readFileSync(join(directory, 'members.json'), 'utf8'));
     return published.peerURLs[0].endsWith(':0');

@@ -4,7 +4,12 @@ import { onAbort } from '../../common/on-abort.ts';
 import { isError } from '../../common/realm.ts';
 import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
-import { createPrivate, createTemporary, isOfLoneStore, removeTemporary } from './directories.ts';
+import {
+  createPrivate,
+  createTemporary,
+  isStandaloneDirectory,
+  removeTemporary,
+} from './directories.ts';
 import { logOf, warnOfUnset } from './log.ts';
 import { codedError, MemberThread } from './member-thread.ts';
 import {
@@ -80,7 +85,12 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
     ...backupFlags(options),
     ...sharedFlags(options, isTemporary),
   ];
-  if (!isTemporary && peers && membersIn(peers).length > 1 && isOfLoneStore(persistentDirectory)) {
+  if (
+    !isTemporary &&
+    peers &&
+    membersIn(peers).length > 1 &&
+    isStandaloneDirectory(persistentDirectory)
+  ) {
     const message = `${persistentDirectory} is the directory of a store without peers, which would form a separate cluster (split brain). Give this member a new directory`;
     throw codedError('DIRECTORY_MISMATCH', message);
   }

@@ -28,13 +28,13 @@ export interface Owner {
  */
 export interface DiskState {
   /** Returns the bytes available for the given kind of work. Disk space counts as low if `roomFor('merges') < 0`. */
-  roomFor(work: 'merges' | 'deletions'): number;
+  availableBytesFor(work: 'merges' | 'deletions'): number;
   /** The size of one new data file. While space is low, a deletion may increase disk usage by about this much. */
   readonly fileBytes: number;
 }
 
 const unlimitedDisk: DiskState = {
-  roomFor: () => Number.POSITIVE_INFINITY,
+  availableBytesFor: () => Number.POSITIVE_INFINITY,
   fileBytes: Number.POSITIVE_INFINITY,
 };
 
@@ -61,7 +61,7 @@ export class DeferredDeletions {
   }
 
   get isLowOnSpace(): boolean {
-    return this.disk.roomFor('merges') < 0;
+    return this.disk.availableBytesFor('merges') < 0;
   }
 
   /** A range deletion is deferred if copying its keys to the history would write more than this many bytes. */
@@ -144,7 +144,7 @@ export class DeferredDeletions {
     const limit = deferredDeletions + (keys >= manyKeys ? reservedDeletions : 0);
     if (this.overlaps(range)) return false;
     if (this.#all.length < limit) return true;
-    const freeBytes = Math.max(0, this.disk.roomFor('deletions'));
+    const freeBytes = Math.max(0, this.disk.availableBytesFor('deletions'));
     if ((yield* copyBytesIn(newest, range, freeBytes)) <= freeBytes) return false;
     this.#thresholds.onMode?.('a deletion has no space for its copies');
     return true;

@@ -58,11 +58,11 @@ export function* choosePath(newest: Newest, request: TxnRequest): Steps<Path> {
 function* holds(newest: Newest, comparison: Compare): Steps<boolean> {
   const { live, values } = newest;
   const { stepEntries, stepBytes } = newest.thresholds;
-  const isOfValues = comparison.target === compareTargets.value;
+  const comparesValues = comparison.target === compareTargets.value;
   if (comparison.rangeEnd === '') {
     const kv = yield* valueAt(live, comparison.key);
     if (kv === undefined) return holdsForNone(comparison);
-    return compares(comparison, isOfValues ? yield* pairOf(values, kv) : kv);
+    return compares(comparison, comparesValues ? yield* pairOf(values, kv) : kv);
   }
   let isEmpty = true;
   for (let rest: KeyRange | null = rangeOf(comparison); rest !== null; ) {
@@ -72,7 +72,7 @@ function* holds(newest: Newest, comparison: Compare): Steps<boolean> {
     const check = (kvs: readonly Version[]): void => {
       isTrue &&= kvs.every((kv) => compares(comparison, kv));
     };
-    if (isOfValues) yield* streamPairs(newest, versions, check);
+    if (comparesValues) yield* streamPairs(newest, versions, check);
     else check(versions);
     if (!isTrue) return false;
     if (found.length > 0) isEmpty = false;

@@ -28,7 +28,7 @@ export interface Host {
    */
   readonly clock: Clock;
   readonly loop: EventLoop;
-  readonly sideWork: BackgroundIo;
+  readonly backgroundIo: BackgroundIo;
   readonly randomBytes: (length: number) => Buffer;
   /** Hashing and checking a password are slow, but do not block the event loop. */
   readonly hashPassword: typeof hashPassword;
@@ -63,7 +63,7 @@ async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
 export const realHost: Host = {
   clock: { ...realClock, defer: working.add },
   loop: realLoop,
-  sideWork: backgroundIo,
+  backgroundIo,
   randomBytes,
   hashPassword,
   isPassword,

@@ -70,11 +70,11 @@ export async function serve(
     stopMeasuring();
     stopMeasuring = registerNodejsFamilies(registry);
     const shared = { flags: whole, log, registry, ...keyMaterial };
-    const front = new Listeners({ ...shared, ports });
+    const frontend = new Listeners({ ...shared, ports });
     return await startMember({
       ...shared,
       host,
-      front,
+      frontend,
       bootstrap,
       wrapNetwork,
       maxFiles,

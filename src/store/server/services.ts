@@ -70,7 +70,7 @@ export interface ServicesOptions {
   readonly state: MemberState;
   readonly disk: Pick<
     DiskSpaceOptions,
-    'volumes' | 'logStore' | 'snapshotBytes' | 'deleteSetAside'
+    'volumes' | 'logStore' | 'snapshotBytes' | 'deleteQuarantined'
   >;
   readonly flags: MemberFlags;
   readonly host: Host;
@@ -81,7 +81,7 @@ export interface ServicesOptions {
   readonly maxMessageBytes: number;
   readonly clock: Clock;
   /** Sends bytes to `receive` of another member. They may be lost. */
-  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly sendToPeer: (member: string, bytes: Uint8Array) => void;
   /** Called when the member list may have changed. */
   readonly onMembers: () => void;
   readonly log: Log;
@@ -89,7 +89,7 @@ export interface ServicesOptions {
   /** Null: there is no audit log. */
   readonly auditFile: OpenFile | null;
   /** Inputs that only the doctor needs. */
-  readonly vitals: Pick<ReporterOptions, 'version' | 'levels' | 'isDrained'>;
+  readonly doctorInputs: Pick<ReporterOptions, 'version' | 'levels' | 'isDrained'>;
   readonly evidence: Pick<HealthOptions, 'leadership' | 'files' | 'logDisk'> & {
     readonly peers: Peers;
   };
@@ -148,8 +148,8 @@ function createParts(options: ServicesOptions, unscopedClock: Clock) {
     member,
     clock,
     intervalMs: flags.corruptCheckMs,
-    isFirst: flags.isComparedFirst,
-    tell: senderOn(options, channels.hashes),
+    isFirst: flags.hasInitialCorruptCheck,
+    sendToPeer: senderOn(options, channels.hashes),
     log,
   });
   const spaceManagement = createSpaceManagement(options);
@@ -162,13 +162,13 @@ function createParts(options: ServicesOptions, unscopedClock: Clock) {
 function createHub({ member, state, clock, log, problems }: ServicesOptions): WatchHub {
   // Defer by a microtask, so that watch events go out with the write's response. A promise is cheaper than
   // `queueMicrotask`.
-  const soon: Pick<Clock, 'after' | 'defer'> = {
+  const microtaskClock: Pick<Clock, 'after' | 'defer'> = {
     after: (ms, action) => clock.after(ms, action),
     defer: (action) => void Promise.resolve().then(action),
   };
   return new WatchHub({
     keyspace: () => state.machine.keyspace,
-    clock: soon,
+    clock: microtaskClock,
     log,
     loop: member.loop,
     onTooLarge: ({ from }, revision) =>
@@ -194,9 +194,9 @@ function createLeases(options: ServicesOptions) {
     roundTripMs: () => roundTripMs(member),
     submit: (expiry) => ownCommand(member, commandKinds.leaseExpire, leaseExpiry.encode(expiry)),
   });
-  const tell = senderOn(options, channels.leases);
+  const sendToPeer = senderOn(options, channels.leases);
   const firstNumber = host.randomBytes(5).readUIntBE(0, 5);
-  const leaseTimes = new LeaseTimes({ member, leaseClock, clock, tell, firstNumber });
+  const leaseTimes = new LeaseTimes({ member, leaseClock, clock, sendToPeer, firstNumber });
   return { leaseClock, leaseTimes };
 }
 
@@ -241,7 +241,7 @@ function createSpaceManagement(options: ServicesOptions) {
     state,
     garbage,
     reports,
-    tell: senderOn(options, channels.space),
+    sendToPeer: senderOn(options, channels.space),
   };
   const space = new DiskSpace({ ...spaceOptions, member, clock, onReport: admission.advance });
   return { garbage, reports, quota, admission, space };
@@ -253,7 +253,7 @@ function createOperations(
   { quota, space, reports }: ReturnType<typeof createSpaceManagement>,
   unscopedClock: Clock,
 ) {
-  const { member, flags, host, guard, clock, log, problems, evidence, vitals } = options;
+  const { member, flags, host, guard, clock, log, problems, evidence, doctorInputs } = options;
   const shared = { member, flags, clock, log, problems };
   const stalls = new StallDetector({
     member,
@@ -261,14 +261,15 @@ function createOperations(
     peers: evidence.peers,
     logDisk: evidence.logDisk,
     intake: space.intake,
-    notify: (node) => options.tell(node, Uint8Array.of(channels.stalls)),
+    notify: (node) => options.sendToPeer(node, Uint8Array.of(channels.stalls)),
   });
   const health = new Health({ ...shared, ...evidence, stalls, quota, space, reports });
   const preferredLeader = new PreferredLeader({
     ...shared,
-    ask: (leader) => options.tell(leader, Uint8Array.of(channels.leadership)),
+    ask: (leader) => options.sendToPeer(leader, Uint8Array.of(channels.leadership)),
     isReady: () =>
-      health.obstacles.length === 0 && space.volumes.every((it) => it.roomFor('merges') >= 0),
+      health.obstacles.length === 0 &&
+      space.volumes.every((it) => it.availableBytesFor('merges') >= 0),
   });
   // The audit log flushes after the services' timers have stopped, so its `after` timers use the unscoped clock.
   const auditClock = {
@@ -279,21 +280,24 @@ function createOperations(
   const file = options.auditFile;
   const auditLog = file && new AuditLog({ ...shared, file, clock: auditClock });
   watchRestoreClock(member, clock, problems);
-  const taking = {
+  const backupOptions = {
     dataDir: flags.dataDir,
     budgetBytes: member.thresholds.budgetBytes,
-    spare: async (directory: string) => {
+    availableSpace: async (directory: string) => {
       const { device } = await host.statfs(directory);
       const own = space.volumes.filter((volume) => volume.device === device);
-      return Math.min(await availableOnDisk(directory), ...own.map((it) => it.roomFor('merges')));
+      return Math.min(
+        await availableOnDisk(directory),
+        ...own.map((it) => it.availableBytesFor('merges')),
+      );
     },
   };
   const backups =
     flags.backups &&
     new BackupSchedule({
       flags: flags.backups,
-      source: sourceOf({ member, clusterName: options.clusterName, guard, ...taking }),
-      spare: taking.spare,
+      source: sourceOf({ member, clusterName: options.clusterName, guard, ...backupOptions }),
+      availableSpace: backupOptions.availableSpace,
       clock: unscopedClock,
       loop: member.loop,
       timeOfDayMs,
@@ -301,13 +305,19 @@ function createOperations(
       problems,
     });
   const syncs = evidence.logDisk;
-  const reporter = new Reporter({ ...shared, ...vitals, guard, backups, health, syncs });
-  const doctor = new Doctor({ member, reporter, clock, tell: senderOn(options, channels.doctor) });
-  return { health, stalls, preferredLeader, auditLog, taking, backups, doctor };
+  const reporter = new Reporter({ ...shared, ...doctorInputs, guard, backups, health, syncs });
+  const doctor = new Doctor({
+    member,
+    reporter,
+    clock,
+    sendToPeer: senderOn(options, channels.doctor),
+  });
+  return { health, stalls, preferredLeader, auditLog, backupOptions, backups, doctor };
 }
 
 function createMethods(options: ServicesOptions, parts: Parts): Services['methods'] {
-  const { member, flags, host, guard, clock, problems, signedTokens, vitals, drain } = options;
+  const { member, flags, host, guard, clock, problems, signedTokens, doctorInputs, drain } =
+    options;
   const { hub, leaseTimes: times, admission, space, garbage, health, tokens } = parts;
   const { machine, thresholds, loop } = member;
   const reads = new Reads(thresholds, clock, loop);
@@ -332,11 +342,11 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
       admission,
     ),
     ...browseService(member, clock),
-    ...snapshotService(member, { clock, problems, ...parts.taking }),
+    ...snapshotService(member, { clock, problems, ...parts.backupOptions }),
     ...clusterService(member, {
       clock,
       guard,
-      levels: vitals.levels,
+      levels: doctorInputs.levels,
       randomBytes: host.randomBytes,
       isChecked: flags.isReconfigChecked,
       maxLearners: flags.maxLearners,
@@ -405,9 +415,9 @@ function receive(parts: Parts, from: string, bytes: Uint8Array): void {
 }
 
 const senderOn =
-  ({ tell }: ServicesOptions, channel: number): ServicesOptions['tell'] =>
+  ({ sendToPeer }: ServicesOptions, channel: number): ServicesOptions['sendToPeer'] =>
   (to, bytes) =>
-    tell(to, Buffer.concat([Uint8Array.of(channel), bytes]));
+    sendToPeer(to, Buffer.concat([Uint8Array.of(channel), bytes]));
 
 const compactorOf = (member: Member) => (revision: number) =>
   ownCommand(member, commandKinds.ownCompact, compactionRequest.encode({ revision }));

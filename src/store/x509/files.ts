@@ -45,12 +45,12 @@ export function keyIn(contents: string): string {
 
 /** Creates the error for a PEM file that lacks the expected certificate or private key. */
 export function missingBlockError(wanted: 'certificate' | 'private key', contents: string): Error {
-  const lack = `it has no ${wanted}`;
+  const problem = `it has no ${wanted}`;
   if (contents.includes('\0')) {
-    return new Error(`${lack}: it is DER or UTF-16, and must be PEM in UTF-8`);
+    return new Error(`${problem}: it is DER or UTF-16, and must be PEM in UTF-8`);
   }
-  if (!hasMalformedBlock(contents)) return new Error(lack);
+  if (!hasMalformedBlock(contents)) return new Error(problem);
   return new Error(
-    `${lack}: a PEM block needs BEGIN and END at the start of separate lines, and only base64 between them`,
+    `${problem}: a PEM block needs BEGIN and END at the start of separate lines, and only base64 between them`,
   );
 }

@@ -56,9 +56,9 @@ function isException(code: string, verified: Verified): boolean {
  * Whether OpenSSL may fail to find the certificate chain that `verify` found. OpenSSL takes the first matching issuer,
  * does not backtrack, and directly trusts a leaf certificate only if it is self-signed.
  */
-function mayMissPath({ path, presented, authorities }: Verified): boolean {
+function mayMissPath({ path, presented, caCertificates }: Verified): boolean {
   if (path.length === 1) return true;
-  const candidates = [...presented, ...authorities];
+  const candidates = [...presented, ...caCertificates];
   return path.some((certificate, at) => {
     const { x509, issuer } = certificate;
     const next = path[at + 1];
@@ -91,9 +91,9 @@ function hasStricterConstraints(path: Chain): boolean {
 const hasShortKey = ({ key }: Certificate): boolean => key.kind === 'RSA' && key.bits < 2048;
 
 /** Checks, independently of `verify`, that the chain leads from the peer's certificate to a trusted certificate. */
-function isTrustedPath({ path, presented, authorities, purpose, nowMs }: Verified): boolean {
+function isTrustedPath({ path, presented, caCertificates, purpose, nowMs }: Verified): boolean {
   if (!isSame(path[0], presented[0])) return false;
-  const isTrusted = (one: Certificate): boolean => authorities.some((it) => isSame(it, one));
+  const isTrusted = (one: Certificate): boolean => caCertificates.some((it) => isSame(it, one));
   return path.every((certificate, depth) => {
     const { fromMs, toMs, signatureFault, x509 } = certificate;
     if (nowMs < fromMs || nowMs > toMs || !allows(certificate, purpose)) return false;

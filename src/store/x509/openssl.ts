@@ -19,12 +19,12 @@ export const certOption = ([leaf, ...rest]: Chain): string =>
  * Given a single certificate, OpenSSL appends its issuers from `ca`, and a server rejects the connection if an issuer's
  * serial number happens to be in its CRL. Node.js cannot disable this, so the single certificate is listed twice.
  */
-export function exactCertOption(chain: Chain, authorities: readonly Certificate[]): string {
+export function exactCertOption(chain: Chain, caCertificates: readonly Certificate[]): string {
   const [{ x509 }, ...rest] = chain;
   const wouldBeCompleted =
     !rest.some(canBeSent) &&
     !x509.checkIssued(x509) &&
-    authorities.some((it) => x509.checkIssued(it.x509));
+    caCertificates.some((it) => x509.checkIssued(it.x509));
   return wouldBeCompleted ? String(x509).repeat(2) : certOption(chain);
 }
 
@@ -32,8 +32,8 @@ export function exactCertOption(chain: Chain, authorities: readonly Certificate[
  * Builds the `ca` option of node:tls. OpenSSL uses these CAs to verify peers, to tell clients which issuers it accepts,
  * and to complete its own certificate chain.
  */
-export const caOption = (authorities: readonly Certificate[]): string[] =>
-  withoutCycles(authorities.filter(canBeSent)).map(({ x509 }) => String(x509));
+export const caOption = (caCertificates: readonly Certificate[]): string[] =>
+  withoutCycles(caCertificates.filter(canBeSent)).map(({ x509 }) => String(x509));
 
 /**
  * Whether OpenSSL can send a CA certificate: the handshake fails if it has a weak key or signature. Omitting such a
@@ -44,10 +44,10 @@ export const canBeSent = ({ key, signatureFault, isSelfIssued }: Certificate): b
   (isSelfIssued || !/SHA-1|MD5/.test(signatureFault ?? ''));
 
 /** Removes cycles of cross-signed CAs, which Node.js would follow until it runs out of memory. */
-function withoutCycles(authorities: readonly Certificate[]): Certificate[] {
+function withoutCycles(caCertificates: readonly Certificate[]): Certificate[] {
   const issuersOf = ({ x509 }: Certificate): Certificate[] =>
-    x509.checkIssued(x509) ? [] : authorities.filter((it) => x509.checkIssued(it.x509));
-  return authorities.filter((ca) => {
+    x509.checkIssued(x509) ? [] : caCertificates.filter((it) => x509.checkIssued(it.x509));
+  return caCertificates.filter((ca) => {
     const above = new Set(issuersOf(ca));
     for (const issuer of above) for (const next of issuersOf(issuer)) above.add(next);
     return !above.has(ca);

@@ -7,7 +7,7 @@ import { type Chain, type Verdict, type VerifyFailure, verify } from './verify.t
 
 export interface Trust {
   /** The trusted CAs, which need not be roots. */
-  readonly authorities: readonly Certificate[];
+  readonly caCertificates: readonly Certificate[];
   /** The revoked certificates, or an error if the CRL is unusable. In that case every certificate is rejected. */
   readonly revoked: Revoked | Error | null;
   /** The wall-clock time. */
@@ -37,8 +37,8 @@ export function verifyServer(presented: Chain, trust: Trust, host: string | null
   };
 }
 
-const isTrusted = (certificate: Certificate, { authorities }: Trust): boolean =>
-  authorities.some((it) => isSame(it, certificate));
+const isTrusted = (certificate: Certificate, { caCertificates }: Trust): boolean =>
+  caCertificates.some((it) => isSame(it, certificate));
 
 const isRevokedByIssuer = ({ serial, issuer }: Certificate, { revoked }: Trust): boolean =>
   !(revoked instanceof Error) && (revoked?.get(serial)?.includes(issuer) ?? false);

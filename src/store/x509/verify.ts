@@ -19,7 +19,7 @@ export type Chain = readonly [Certificate, ...Certificate[]];
 
 export interface VerifyOptions {
   /** The trusted CAs, which need not be roots. */
-  readonly authorities: readonly Certificate[];
+  readonly caCertificates: readonly Certificate[];
   readonly purpose: Purpose;
   /** The wall-clock time. */
   readonly nowMs: number;
@@ -78,7 +78,7 @@ export const allows = ({ purposes: own }: Certificate, purpose: Purpose): boolea
  */
 export function verify(presented: Chain, options: VerifyOptions): Verdict {
   const [leaf, ...intermediates] = presented;
-  const { authorities } = options;
+  const { caCertificates } = options;
   const huge = presented.find(({ key }) => key.bits > maxRsaBits);
   if (huge) {
     return refused(
@@ -95,12 +95,12 @@ export function verify(presented: Chain, options: VerifyOptions): Verdict {
       return refused(path, last.signatureFault);
     }
     const failures: Verdict[] = [];
-    for (const pool of [authorities, intermediates]) {
+    for (const pool of [caCertificates, intermediates]) {
       for (const issuer of possibleIssuers(last, pool)) {
-        triesLeft -= pool === authorities ? tries.ofTrusted : tries.ofShown;
+        triesLeft -= pool === caCertificates ? tries.ofTrusted : tries.ofShown;
         if (triesLeft < 0) return refused([leaf], 'has too many candidate issuers');
         if (path.some((it) => isTwin(it, issuer)) || !isSignedBy(last, issuer)) continue;
-        const verdict = search([...path, issuer], pool === authorities);
+        const verdict = search([...path, issuer], pool === caCertificates);
         if (verdict.fault === null) return verdict;
         failures.push(verdict);
       }
@@ -110,7 +110,7 @@ export function verify(presented: Chain, options: VerifyOptions): Verdict {
   };
   return search(
     [leaf],
-    authorities.some((it) => isSame(it, leaf)),
+    caCertificates.some((it) => isSame(it, leaf)),
   );
 }
 

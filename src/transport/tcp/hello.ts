@@ -131,8 +131,8 @@ export function parseJoin(body: Uint8Array): Join {
 
 /** Makes untrusted text safe to log, by truncating it and replacing control characters. */
 export function sanitizeForLog(text: string): string {
-  const beginning = text.length <= maxLoggedLength ? text : `${text.slice(0, maxLoggedLength)}…`;
-  return beginning.replace(/\p{Cc}/gu, '?');
+  const truncated = text.length <= maxLoggedLength ? text : `${text.slice(0, maxLoggedLength)}…`;
+  return truncated.replace(/\p{Cc}/gu, '?');
 }
 
 export interface Address extends SocketAddress {

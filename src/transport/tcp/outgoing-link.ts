@@ -41,7 +41,7 @@ export interface OutgoingLinkOptions {
   readonly from: string;
   readonly to: string;
   readonly cluster: string;
-  readonly life: string;
+  readonly incarnation: string;
   readonly isDurable: boolean;
   readonly about: TcpNetworkOptions['about'];
   readonly gate: Gate | undefined;
@@ -152,12 +152,12 @@ export class OutgoingLink {
   }
 
   #connect(): void {
-    const { from, to, cluster, life, isDurable, about, gate, clock } = this.#options;
+    const { from, to, cluster, incarnation, isDurable, about, gate, clock } = this.#options;
     const lane = this.#openLane('main', () => {
       const credentials = checkpoint?.greeting();
       lane.writeFrame(
         'hello',
-        helloBody({ cluster, from, to, life, isDurable, about, credentials }),
+        helloBody({ cluster, from, to, life: incarnation, isDurable, about, credentials }),
       );
       this.#helloAtMs = clock.now();
     });

@@ -277,7 +277,7 @@ export class PeerListener {
       // Run the identity check even for unknown nodes, because this node may have lost its own member list.
       checkpoint = gate?.watch(hello.from, {
         isOutgoing: false,
-        tell: (greeting) => void socket.write(frame('greeting', Buffer.from(greeting))),
+        tell: (handshake) => void socket.write(frame('greeting', Buffer.from(handshake))),
         refuse: reject,
         onOpen: () => {},
       });

@@ -1,7 +1,7 @@
 /** Compares test techniques (detectors) by listing the seeded bugs that only some of the techniques catch. */
 
-import { exhibits, listedCount } from '../../search/museum/exhibits/index.ts';
-import { nets } from '../../search/museum/nets/index.ts';
+import { seededBugs, wellKnownCount } from '../../search/museum/exhibits/index.ts';
+import { detectors } from '../../search/museum/nets/index.ts';
 import { isCaught, readRecord } from '../../search/museum/record.ts';
 
 const form = /^(\w+(?: or \w+)*), and (?:no other|not (\w+(?: or \w+)*))$/;
@@ -17,9 +17,9 @@ export function compare(lines: readonly string[]): readonly string[] {
     .filter((line) => !line.startsWith(' '))
     .flatMap((line) => {
       const isMeant = parse(line);
-      const numbers = exhibits
+      const numbers = seededBugs
         .map(({ number }) => number)
-        .filter((number) => number <= listedCount && isMeant(netsThatCaught(number)));
+        .filter((number) => number <= wellKnownCount && isMeant(netsThatCaught(number)));
       return [line, `  ${numbers.length === 0 ? 'none' : numbers.join(' ')}`];
     });
 }
@@ -32,7 +32,7 @@ function parse(line: string): (caught: readonly string[]) => boolean {
   const wanted = netsIn(these);
   const excluded =
     those === undefined
-      ? nets.map(({ name }) => name).filter((name) => !wanted.includes(name))
+      ? detectors.map(({ name }) => name).filter((name) => !wanted.includes(name))
       : netsIn(those);
   return (caught) =>
     wanted.some((name) => caught.includes(name)) && !excluded.some((name) => caught.includes(name));
@@ -41,7 +41,7 @@ function parse(line: string): (caught: readonly string[]) => boolean {
 function netsIn(words: string): readonly string[] {
   const names = words.split(' or ');
   for (const name of names) {
-    if (!nets.some((net) => net.name === name)) throw new Error(`unknown detector "${name}"`);
+    if (!detectors.some((net) => net.name === name)) throw new Error(`unknown detector "${name}"`);
   }
   return names;
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 import type { ScenarioRun } from '../../../src/lab/simulate/scenario/run.ts';
-import { type Exhibit, mutate } from '../../search/museum/exhibit.ts';
+import { mutate, type SeededBug } from '../../search/museum/exhibit.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 export type Runner = new () => ScenarioRun;
@@ -16,13 +16,13 @@ const made = new Map<number, Promise<Runner>>();
  *
  * @throws Error if the bug is in a file that scenarios do not use
  */
-export function runnerWith(exhibit: Exhibit): Promise<Runner> {
+export function runnerWith(exhibit: SeededBug): Promise<Runner> {
   const runner = made.get(exhibit.number) ?? makeRunner(exhibit);
   made.set(exhibit.number, runner);
   return runner;
 }
 
-async function makeRunner(exhibit: Exhibit): Promise<Runner> {
+async function makeRunner(exhibit: SeededBug): Promise<Runner> {
   const module = await importWith(exhibit, 'src/lab/simulate/scenario/run.ts');
   if (module === null) {
     throw new Error(
@@ -34,7 +34,7 @@ async function makeRunner(exhibit: Exhibit): Promise<Runner> {
 
 /** Bundles a module with the seeded bug and imports it. Returns null if the bundle does not include the buggy file. */
 export async function importWith(
-  exhibit: Exhibit,
+  exhibit: SeededBug,
   file: string,
 ): Promise<{ readonly [name: string]: unknown } | null> {
   const changed = repositoryFile(`src/${exhibit.file}`);

@@ -1,10 +1,10 @@
 /** Renders seeded bugs for the chapters. */
 
 import { readFileSync } from 'node:fs';
-import type { Exhibit } from '../../search/museum/exhibit.ts';
-import { exhibits } from '../../search/museum/exhibits/index.ts';
+import type { SeededBug } from '../../search/museum/exhibit.ts';
+import { seededBugs } from '../../search/museum/exhibits/index.ts';
 import { reaches } from '../../search/museum/net.ts';
-import { nets } from '../../search/museum/nets/index.ts';
+import { detectors } from '../../search/museum/nets/index.ts';
 import { isCaught, readRecord } from '../../search/museum/record.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { wrap } from './wrap.ts';
@@ -17,14 +17,14 @@ const definition = /^(?:export )?(?:async )?(?:function|const|class|interface|ty
  *
  * @throws Error if there is none
  */
-export function exhibitOf(number: number): Exhibit {
-  const exhibit = exhibits.find((other) => other.number === number);
+export function exhibitOf(number: number): SeededBug {
+  const exhibit = seededBugs.find((other) => other.number === number);
   if (exhibit === undefined) throw new Error(`there is no seeded bug ${number}`);
   return exhibit;
 }
 
 /** The diff of a seeded bug, with the name of the enclosing definition. */
-export function diffOf({ file, find, replace }: Exhibit): readonly string[] {
+export function diffOf({ file, find, replace }: SeededBug): readonly string[] {
   const text = readFileSync(repositoryFile(`src/${file}`), 'utf8');
   const at = text.indexOf(find);
   const start = text.lastIndexOf('\n', at) + 1;
@@ -64,11 +64,11 @@ function linesOf(text: string): readonly string[] {
 }
 
 /** Lists the test techniques that catch a seeded bug, each with its failing test, and then those that miss it. */
-export function catchesOf(exhibit: Exhibit): readonly string[] {
+export function catchesOf(exhibit: SeededBug): readonly string[] {
   const findings = readRecord()[exhibit.number] ?? {};
   const caught: string[] = [];
   const missed: string[] = [];
-  for (const { name } of nets.filter((net) => reaches(net, exhibit))) {
+  for (const { name } of detectors.filter((net) => reaches(net, exhibit))) {
     const finding = findings[name];
     if (isCaught(finding)) caught.push(...wrap(finding.by, name.padEnd(15)));
     else if (finding !== undefined) missed.push(name);

@@ -1,7 +1,7 @@
 /** Checks the structure that all chapters share. */
 
 import { basename } from 'node:path';
-import { exhibits } from '../../search/museum/exhibits/index.ts';
+import { seededBugs } from '../../search/museum/exhibits/index.ts';
 import type { Chapter } from './chapter.ts';
 import { linksOf, type Section, sectionsOf } from './markdown.ts';
 import { widthMax } from './wrap.ts';
@@ -66,7 +66,9 @@ function exerciseProblems(sections: readonly Section[]): readonly string[] {
         /\[seeded\sbug\s(\d+)\]\(\.\.\/\.\.\/\.\.\/test\/search\/museum\/README\.md\)/gi,
       ),
     ].map(numberIn);
-    const unknown = numbers.filter((number) => !exhibits.some((other) => other.number === number));
+    const unknown = numbers.filter(
+      (number) => !seededBugs.some((other) => other.number === number),
+    );
     return [
       ...(numbers.length === 0 ? [`the answer to "${title}" names no seeded bug`] : []),
       ...unknown.map((number) => `there is no seeded bug ${number}`),

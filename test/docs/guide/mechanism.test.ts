@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { exhibits } from '../../search/museum/exhibits/index.ts';
+import { seededBugs } from '../../search/museum/exhibits/index.ts';
 import { blocksOf } from './blocks.ts';
 import type { Chapter } from './chapter.ts';
 import { runnerWith } from './defect.ts';
@@ -69,7 +69,7 @@ test('a "scenario" block of the guide with a seeded bug ends at the first safety
 });
 
 test('runnerWith rejects a seeded bug in a file that scenarios do not run', async () => {
-  const exhibit = exhibits.find(({ file }) => file === 'persistence/file-store.ts');
+  const exhibit = seededBugs.find(({ file }) => file === 'persistence/file-store.ts');
   assert.ok(exhibit !== undefined);
   await assert.rejects(runnerWith(exhibit), /no scenario runs src\/persistence\/file-store\.ts/);
 });
@@ -156,7 +156,7 @@ test('the diff of a seeded bug shows whole lines, with unchanged context', () =>
     '- return otherTerm !== ownTerm ? otherTerm > ownTerm : otherIndex >= lastIndex(log);',
     '+ return otherIndex >= lastIndex(log);',
   ]);
-  for (const exhibit of exhibits) assert.ok(diffOf(exhibit).length > 1, exhibit.title);
+  for (const exhibit of seededBugs) assert.ok(diffOf(exhibit).length > 1, exhibit.title);
 });
 
 test('long trace lines are wrapped', () => {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UsageError } from '../../../src/cli/exit-status.ts';
-import { demandResultsDirectory } from '../../../src/lab/cli/results-directory.ts';
+import { ensureResultsDirectory } from '../../../src/lab/cli/results-directory.ts';
 
 test('an unusable --store directory is rejected before the run, with an error that names the flag', () => {
   assert.throws(
-    () => demandResultsDirectory(process.execPath),
+    () => ensureResultsDirectory(process.execPath),
     (error: unknown) => error instanceof UsageError && error.message.startsWith('--store'),
   );
 });

@@ -12,7 +12,7 @@ import { UsageError } from '../../../src/cli/exit-status.ts';
 import { simulateCommand } from '../../../src/lab/cli/simulate-command.ts';
 import { writeSoakPages } from '../../../src/lab/cli/simulation-pages.ts';
 import { SimulationSummary } from '../../../src/lab/cli/simulation-summary.ts';
-import { allNets } from '../../../src/lab/simulate/raft/violation.ts';
+import { allDetectors } from '../../../src/lab/simulate/raft/violation.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 
@@ -154,7 +154,7 @@ test('simulate writes HTML reports for the first ten failing seeds, and links to
   printed.mock.restore();
   const [, hint] = printed.mock.calls.map(({ arguments: [text] }) => String(text));
   assert.match(hint ?? '', /raftwright simulate --seed 1 --set faultyMs=100; /);
-  const options = { hasSpecification: false, nets: allNets };
+  const options = { hasSpecification: false, nets: allDetectors };
   const flags = { changes, options, store: own };
   await writeSoakPages(summary, flags, ['--seeds', '1..12']);
   const directory = join(own, 'simulation');

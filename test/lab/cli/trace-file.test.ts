@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { UsageError } from '../../../src/cli/exit-status.ts';
-import { writingTo } from '../../../src/lab/cli/simulate-command.ts';
+import { withTraceWriter } from '../../../src/lab/cli/simulate-command.ts';
 
 test('writing a trace to a full disk fails with an error that names the file', {
   skip: !existsSync('/dev/full') && 'there is no /dev/full',
@@ -17,7 +17,7 @@ test('writing a trace to a full disk fails with an error that names the file', {
     about: {},
   } as const;
   await assert.rejects(
-    writingTo('/dev/full', header, () => null),
+    withTraceWriter('/dev/full', header, () => null),
     (error: unknown) => error instanceof UsageError && error.message.includes('/dev/full'),
   );
 });

@@ -15,7 +15,7 @@ import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import { kafka } from '../../../src/maelstrom/workloads/kafka.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
 
-const [manner = 'nothing'] = process.argv.slice(2);
+const [mode = 'nothing'] = process.argv.slice(2);
 
 /** The bug triggers once in this many operations. */
 const period = 7;
@@ -25,7 +25,7 @@ class BrokenLogs extends LogsMachine {
   #commits = 0;
 
   override apply(command: LogsCommand): LogsResult {
-    if (command.kind === 'commit' && manner === 'commit-back' && ++this.#commits % 2 === 0) {
+    if (command.kind === 'commit' && mode === 'commit-back' && ++this.#commits % 2 === 0) {
       // The planted bug: forget the offsets that other clients had committed.
       const { logs, committed } = this.snapshot();
       const keys = new Set(command.offsets.map(([key]) => key));
@@ -35,15 +35,15 @@ class BrokenLogs extends LogsMachine {
     if (command.kind === 'send') this.#sends++;
     const result = super.apply(command);
     const isTime = result.kind === 'sent' && this.#sends % period === 0;
-    if (isTime && manner === 'offset-twice' && result.offset > 0) {
+    if (isTime && mode === 'offset-twice' && result.offset > 0) {
       return { kind: 'sent', offset: result.offset - 1 };
     }
-    if (isTime && manner === 'doubled') super.apply(command);
+    if (isTime && mode === 'doubled') super.apply(command);
     return result;
   }
 
   override restore({ logs, committed }: LogsSnapshot): void {
-    const isShort = manner === 'short-restore';
+    const isShort = mode === 'short-restore';
     super.restore({
       logs: logs.map(([key, messages, length]) => [key, messages, isShort ? length - 1 : length]),
       committed,
@@ -56,9 +56,9 @@ type Messages = {
 };
 
 /** Applies the seeded bug to the messages that a poll returns. */
-function spoiled(messages: Messages, asked: { readonly [key: string]: number }): Messages {
+function corruptMessages(messages: Messages, asked: { readonly [key: string]: number }): Messages {
   const entries = Object.entries(messages).map(([key, pairs]) => {
-    switch (manner) {
+    switch (mode) {
       case 'lost':
         return [key, pairs.filter(([offset]) => offset % period !== 3)] as const;
       case 'late':
@@ -80,7 +80,7 @@ node.handle = (type, handler) => {
     const asked = body['offsets'] as { readonly [key: string]: number };
     const reply = (await handler(body as never, context)) as Reply;
     if (reply.type !== 'poll_ok') return reply;
-    return { ...reply, msgs: spoiled(reply['msgs'] as Messages, asked) as never };
+    return { ...reply, msgs: corruptMessages(reply['msgs'] as Messages, asked) as never };
   });
 };
 serveWorkload(

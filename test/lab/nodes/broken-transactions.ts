@@ -17,7 +17,7 @@ import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import { txnListAppend, txnRwRegister } from '../../../src/maelstrom/workloads/transactions.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
 
-const [name, manner = 'nothing'] = process.argv.slice(2);
+const [name, mode = 'nothing'] = process.argv.slice(2);
 const workload = name === 'txn-rw-register' ? txnRwRegister : txnListAppend;
 
 /** The bug triggers once in this many operations. */
@@ -31,9 +31,9 @@ class BrokenMachine extends TransactionsMachine {
     this.#commands++;
     const isTime = this.#commands % period === 0;
     const earlier = this.#before;
-    if (manner === 'stale') this.#before = this.snapshot();
+    if (mode === 'stale') this.#before = this.snapshot();
     if (!isTime) return super.apply(transaction);
-    switch (manner) {
+    switch (mode) {
       case 'half': {
         // Reply as if the whole transaction had been applied.
         const result = this.query(transaction);
@@ -58,7 +58,7 @@ class BrokenMachine extends TransactionsMachine {
 
 const node = new MaelstromNode();
 let local = new TransactionsMachine();
-if (manner === 'local-reads') {
+if (mode === 'local-reads') {
   const handle = node.handle.bind(node);
   node.handle = (type, handler) => {
     handle(type, (body, context) => {

@@ -8,7 +8,7 @@ import type { Json } from '../../../src/machine/json.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 
-const [workload, manner] = process.argv.slice(2);
+const [workload, mode] = process.argv.slice(2);
 const node = new MaelstromNode();
 let state: Json = workload === 'set' ? [] : 0;
 
@@ -22,7 +22,7 @@ node.handle('add', async ({ element, delta }) => {
   return { type: 'add_ok' };
 });
 node.handle('read', async () => {
-  if (manner === 'local') return { type: 'read_ok', value: state };
+  if (mode === 'local') return { type: 'read_ok', value: state };
   const { value } = await node.rpc(node.nodeIds[0] ?? '', { type: 'my_read' });
   return { type: 'read_ok', value: value ?? null };
 });
@@ -35,7 +35,7 @@ node.handle('gossip', ({ value = null }) => {
   state = value;
 });
 node.onInit(() => {
-  if (manner !== 'local' || node.id !== node.nodeIds[0]) return;
+  if (mode !== 'local' || node.id !== node.nodeIds[0]) return;
   setInterval(() => {
     for (const other of node.nodeIds.slice(1)) node.send(other, { type: 'gossip', value: state });
   }, 100).unref();

@@ -7,7 +7,7 @@
 import { RpcError } from '../../../src/maelstrom/errors.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 
-const [manner] = process.argv.slice(2);
+const [mode] = process.argv.slice(2);
 const node = new MaelstromNode();
 /** The sum and count of each node's adds. */
 const sums = new Map<string, { readonly sum: number; readonly count: number }>();
@@ -17,15 +17,15 @@ node.handle('add', ({ delta }) => {
   const { sum, count } = sums.get(node.id) ?? { sum: 0, count: 0 };
   const isBadTurn = ++requests % 7 === 3;
   // Simulates a retry after a lost reply.
-  const times = manner === 'twice' && isBadTurn ? 2 : manner === 'forgets' && isBadTurn ? 0 : 1;
+  const times = mode === 'twice' && isBadTurn ? 2 : mode === 'forgets' && isBadTurn ? 0 : 1;
   sums.set(node.id, { sum: sum + times * Number(delta), count: count + 1 });
-  if (manner === 'phantom' && isBadTurn) throw new RpcError(11, 'try again later');
-  return { type: 'add_ok', ...(manner === 'extra-key' ? { value: 1 } : {}) };
+  if (mode === 'phantom' && isBadTurn) throw new RpcError(11, 'try again later');
+  return { type: 'add_ok', ...(mode === 'extra-key' ? { value: 1 } : {}) };
 });
 node.handle('read', () => {
   const value = [...sums.values()].reduce((total, { sum }) => total + sum, 0);
-  if (manner === 'boasts') return { type: 'read_ok', value: value + 1_000_000 };
-  return { type: 'read_ok', value: manner === 'text' ? `${value}` : value };
+  if (mode === 'boasts') return { type: 'read_ok', value: value + 1_000_000 };
+  return { type: 'read_ok', value: mode === 'text' ? `${value}` : value };
 });
 node.handle('gossip', ({ sums: heard }) => {
   for (const [name, of] of Object.entries(heard as object)) {
@@ -35,7 +35,7 @@ node.handle('gossip', ({ sums: heard }) => {
 node.onInit(() => {
   setInterval(() => {
     for (const other of node.nodeIds) {
-      if (other === node.id || manner === 'loner') continue;
+      if (other === node.id || mode === 'loner') continue;
       node.send(other, { type: 'gossip', sums: Object.fromEntries(sums) });
     }
   }, 50).unref();

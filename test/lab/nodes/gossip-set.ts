@@ -8,12 +8,12 @@ import { canonicalJson, type Json } from '../../../src/machine/json.ts';
 import { RpcError } from '../../../src/maelstrom/errors.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 
-const [manner, workload] = process.argv.slice(2);
+const [mode, workload] = process.argv.slice(2);
 const node = new MaelstromNode();
 const elements = new Map<string, Json>();
 let requests = 0;
 
-function tellOthers(what: readonly Json[]): void {
+function sendToPeers(what: readonly Json[]): void {
   for (const other of node.nodeIds) {
     if (other !== node.id) node.send(other, { type: 'gossip', elements: what });
   }
@@ -22,23 +22,23 @@ function tellOthers(what: readonly Json[]): void {
 function add(element: Json): void {
   const isBadTurn = ++requests % 7 === 3;
   // The dropped element is still acknowledged.
-  if (manner === 'deaf' && isBadTurn) return;
+  if (mode === 'deaf' && isBadTurn) return;
   elements.set(canonicalJson(element), element);
-  if (manner === 'phantom' && isBadTurn) throw new RpcError(11, 'try again later');
+  if (mode === 'phantom' && isBadTurn) throw new RpcError(11, 'try again later');
   // The element is sent only once, so a partitioned node never receives it.
-  if (manner === 'drops') tellOthers([element]);
+  if (mode === 'drops') sendToPeers([element]);
 }
 
 function all(): Json {
   const list = [...elements.values()];
-  if (manner === 'doubles') list.push(...list.slice(0, 1));
-  if (manner === 'invents') list.push('what nobody said');
-  return manner === 'counts' ? list.length : list;
+  if (mode === 'doubles') list.push(...list.slice(0, 1));
+  if (mode === 'invents') list.push('what nobody said');
+  return mode === 'counts' ? list.length : list;
 }
 
-const extra = manner === 'extra-key' ? { version: 2 } : {};
+const extra = mode === 'extra-key' ? { version: 2 } : {};
 node.handle('topology', () => {
-  if (manner === 'no-topology') throw new RpcError(10, 'what is a topology?');
+  if (mode === 'no-topology') throw new RpcError(10, 'what is a topology?');
   return { type: 'topology_ok' };
 });
 node.handle('add', ({ element = null }) => {
@@ -50,7 +50,7 @@ node.handle('broadcast', ({ message = null }) => {
   return { type: 'broadcast_ok', ...extra };
 });
 node.handle('read', () => {
-  if (manner === 'silent' && node.id === node.nodeIds[1]) throw new RpcError(11, 'not today');
+  if (mode === 'silent' && node.id === node.nodeIds[1]) throw new RpcError(11, 'not today');
   return workload === 'broadcast'
     ? { type: 'read_ok', messages: all() }
     : { type: 'read_ok', value: all() };
@@ -59,6 +59,6 @@ node.handle('gossip', ({ elements: heard }) => {
   for (const element of heard as readonly Json[]) elements.set(canonicalJson(element), element);
 });
 node.onInit(() => {
-  if (manner !== 'drops') setInterval(() => tellOthers([...elements.values()]), 50).unref();
+  if (mode !== 'drops') setInterval(() => sendToPeers([...elements.values()]), 50).unref();
 });
 await node.run();

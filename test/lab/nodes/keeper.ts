@@ -24,7 +24,7 @@ import type { Json } from '../../../src/machine/json.ts';
 import { RpcError } from '../../../src/maelstrom/errors.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 
-const [manner = '', root = ''] = process.argv.slice(2);
+const [mode = '', root = ''] = process.argv.slice(2);
 // Each run has its own directory, so that runs share no data.
 const directory = join(root, process.env['RAFTWRIGHT_RUN'] ?? 'no-run');
 const path = join(directory, 'values');
@@ -32,7 +32,7 @@ const path = join(directory, 'values');
 const lazyMs = 300;
 /** Must exceed the message latency on a busy machine, or the stale reads would be undetectable. */
 const staleMs = 100;
-const isOnDisk = ['durable', 'lazy', 'locked'].includes(manner);
+const isOnDisk = ['durable', 'lazy', 'locked'].includes(mode);
 const node = new MaelstromNode();
 let values = new Map<Json | undefined, Json>();
 /** The values of a while ago. */
@@ -42,16 +42,16 @@ node.onInit(() => {
   process.stderr.write(`pid ${process.pid}\n`);
   if (node.id !== node.nodeIds[0] || !isOnDisk) return;
   mkdirSync(directory, { recursive: true });
-  if (manner === 'locked') openSync(join(directory, 'lock'), 'wx');
+  if (mode === 'locked') openSync(join(directory, 'lock'), 'wx');
   values = new Map(JSON.parse(readFileSync(path, { encoding: 'utf8', flag: 'a+' }) || '[]'));
 });
 
 function set(key: Json | undefined, value: Json): void {
   values.set(key, value);
-  if (manner === 'stale') setTimeout(() => past.set(key, value), staleMs);
+  if (mode === 'stale') setTimeout(() => past.set(key, value), staleMs);
   if (!isOnDisk) return;
   const text = JSON.stringify([...values]);
-  if (manner === 'lazy') setTimeout(() => save(text), lazyMs);
+  if (mode === 'lazy') setTimeout(() => save(text), lazyMs);
   else save(text);
 }
 
@@ -65,14 +65,14 @@ function save(text: string): void {
 
 for (const type of ['read', 'write', 'cas']) {
   node.handle(type, async ({ type: _type, msg_id: _id, ...body }) => {
-    const first = manner === 'own' ? node.id : (node.nodeIds[0] ?? '');
+    const first = mode === 'own' ? node.id : (node.nodeIds[0] ?? '');
     const request = { type: `my_${type}`, ...body };
     const { in_reply_to: _reply, ...reply } = await node.rpc(first, request);
     return reply;
   });
 }
 node.handle('my_read', ({ key }) => {
-  const value = (manner === 'stale' ? past : values).get(key);
+  const value = (mode === 'stale' ? past : values).get(key);
   if (value === undefined) throw new RpcError(20, 'absent');
   return { type: 'read_ok', value };
 });

@@ -10,7 +10,7 @@ import { serveLinKv } from '../../../src/maelstrom/lin-kv.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
 
-const isEverybody = process.argv.includes('all');
+const isOnAllNodes = process.argv.includes('all');
 const node = new MaelstromNode();
 let machine = new KeyValueMachine();
 let lastLeader = '';
@@ -19,7 +19,7 @@ let lastLeader = '';
 const handle = node.handle.bind(node);
 node.handle = (type, handler) => {
   handle(type, (body, context) => {
-    const isLocal = type === 'read' && (isEverybody || lastLeader === node.id);
+    const isLocal = type === 'read' && (isOnAllNodes || lastLeader === node.id);
     if (!isLocal) return handler(body as never, context);
     const result = machine.query({ kind: 'read', key: body['key'] ?? null });
     if (result.kind !== 'value') throw new RpcError(20, 'absent');

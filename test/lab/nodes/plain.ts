@@ -6,7 +6,7 @@
 
 import { createInterface } from 'node:readline';
 
-const [manner] = process.argv.slice(2);
+const [mode] = process.argv.slice(2);
 let id = '';
 let count = 0;
 
@@ -18,16 +18,16 @@ function answer(body: { readonly [field: string]: unknown }): object {
       count = 0;
       return { type: 'init_ok' };
     case 'echo': {
-      if (manner === 'misses' && count % 3 === 0) return { type: 'error', code: 11, text: 'busy' };
+      if (mode === 'misses' && count % 3 === 0) return { type: 'error', code: 11, text: 'busy' };
       const text = String(body['echo']);
-      const echo = manner === 'lies' && count % 7 === 3 ? text.toLowerCase() : text;
-      return { type: 'echo_ok', echo, ...(manner === 'extra-key' ? { at: id } : {}) };
+      const echo = mode === 'lies' && count % 7 === 3 ? text.toLowerCase() : text;
+      return { type: 'echo_ok', echo, ...(mode === 'extra-key' ? { at: id } : {}) };
     }
     case 'generate': {
-      const life = manner === 'restarts' ? '' : `-${process.pid}`;
-      return manner === 'no-id'
+      const incarnationSuffix = mode === 'restarts' ? '' : `-${process.pid}`;
+      return mode === 'no-id'
         ? { type: 'generate_ok' }
-        : { type: 'generate_ok', id: `${id}${life}-${count}` };
+        : { type: 'generate_ok', id: `${id}${incarnationSuffix}-${count}` };
     }
     default:
       return { type: 'error', code: 10, text: 'not supported' };

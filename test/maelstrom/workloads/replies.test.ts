@@ -67,7 +67,7 @@ test('broadcast: a message without msg_id takes effect and is not answered', asy
   const cluster = await startWorkload('broadcast');
   const before = cluster.linesTo('c0');
   for (const [position, name] of cluster.names.entries()) {
-    cluster.tell(name, { type: 'broadcast', message: position });
+    cluster.sendOneWay(name, { type: 'broadcast', message: position });
     await cluster.clock.advance(200);
   }
   const { messages } = await cluster.answer('n1', { type: 'read' });

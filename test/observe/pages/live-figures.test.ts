@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { textFormat } from '../../../src/observe/metrics/text-format.ts';
 import { keptMax, Line, type Source } from '../../../src/observe/pages/browser/live/figures.ts';
-import { Memory } from '../../../src/observe/pages/browser/live/memory.ts';
+import { StatusHistory } from '../../../src/observe/pages/browser/live/memory.ts';
 import { parseMetrics } from '../../../src/observe/pages/browser/live/prometheus-text.ts';
 import { scaleOf } from '../../../src/observe/pages/browser/live/scale.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
@@ -124,7 +124,7 @@ const change = (atMs: number) =>
   ({ atMs, role: 'follower', term: 1, leader: null, reason: 'started' }) as const;
 
 test('the node page remembers when its node was unresponsive, and the role changes from before a restart', () => {
-  const memory = new Memory();
+  const memory = new StatusHistory();
   memory.noteSilence();
   assert.equal(memory.silentSinceMs, null, 'nothing has been heard yet, so nothing is missed');
   memory.noteAnswer(answer({ roleChanges: [change(1000)] }), 500);
@@ -142,7 +142,7 @@ test('the node page remembers when its node was unresponsive, and the role chang
 });
 
 test('the node page resets its history when a different node takes over the port', () => {
-  const memory = new Memory();
+  const memory = new StatusHistory();
   memory.noteAnswer(answer({ roleChanges: [change(1000)] }), 0);
   memory.noteSilence();
   memory.noteAnswer(answer({ node: 'n7', roleChanges: [change(5000)] }), 0);
@@ -154,7 +154,7 @@ test('the node page resets its history when a different node takes over the port
 });
 
 test('the history of the node page is bounded', () => {
-  const memory = new Memory();
+  const memory = new StatusHistory();
   for (let life = 1; life <= 500; life++) {
     const roleChanges = [change(life), change(life + 0.5)];
     memory.noteAnswer(answer({ startedMs: life, nowMs: life, roleChanges }), life);

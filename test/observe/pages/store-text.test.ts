@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addressOf, placeOf } from '../../../src/observe/pages/browser/store/place.ts';
+import { addressOf, parseSelection } from '../../../src/observe/pages/browser/store/place.ts';
 import {
   keyOf,
   keyText,
@@ -26,12 +26,12 @@ test('keys round-trip through their display text and their URL', () => {
     );
     assert.equal(keyOf(keyText(key)), key);
     const place = { prefix: '', from: key, key };
-    assert.deepEqual(placeOf(addressOf(place)), place);
+    assert.deepEqual(parseSelection(addressOf(place)), place);
   }
 });
 
 test('the store page parses even a malformed URL fragment to a valid byte string', () => {
-  assert.deepEqual(placeOf('#key=a%2F%E6%97%A5%'), {
+  assert.deepEqual(parseSelection('#key=a%2F%E6%97%A5%'), {
     prefix: 'a/',
     from: '',
     key: utf8Of('a/日%'),

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { FaultEvent } from '../../../src/lab/ground/faults/nemesis.ts';
-import { BenchTrace } from '../../../src/lab/run/bench/bench-trace.ts';
+import { HarnessTrace } from '../../../src/lab/run/bench/bench-trace.ts';
 import { RunDirectory } from '../../../src/lab/run/bench/run-directory.ts';
 import {
   eventKinds,
@@ -70,7 +70,7 @@ test('reports.md documents every kind of trace event, with an example and all it
 
 async function harnessEvents(): Promise<readonly TraceEvent[]> {
   const run = new RunDirectory(directory, 'documentation', new Date(0));
-  const trace = new BenchTrace({
+  const trace = new HarnessTrace({
     file: run.openJsonLines('trace.jsonl'),
     nodes: ['n1', 'n2'],
     about: {},

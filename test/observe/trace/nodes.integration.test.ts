@@ -16,12 +16,12 @@ import {
   tracesAt,
 } from '../../../src/observe/trace/index.ts';
 import {
-  bench,
   linKv,
   nodeProgram,
+  type RunPredicate,
   raftwright,
   resultsOf,
-  type Shows,
+  runHarnessUntil,
   sound,
   store,
 } from '../../lab/run/bench/benching.ts';
@@ -49,12 +49,12 @@ deepTest(
     ];
     const judge = (ended: Ended) =>
       checkTrace(mergeTraces(tracesAt(resultsOf(ended)).map(readPlacedTrace)));
-    const isLively: Shows = (ended) => {
+    const isLively: RunPredicate = (ended) => {
       const { breach, starts, committed } = judge(ended);
       const isEnough = starts > 3 && committed > 50 && ended.status !== 2;
       return breach !== null || ended.status === 1 || isEnough;
     };
-    const ended = await bench(linKv, flags, ['--data-dir', data], isLively);
+    const ended = await runHarnessUntil(linKv, flags, ['--data-dir', data], isLively);
     assert.equal(ended.status, 0, ended.stdout);
     const directory = resultsOf(ended);
     assert.deepEqual(
@@ -100,7 +100,12 @@ deepTest(
     const data = mkdtempSync(join(store, 'data-'));
     const flags = ['--node-count', '3', '--time-limit', '3', '--rate', '100', '--seed', '4'];
     const kills = ['--nemesis', 'kill', '--nemesis-interval', '0.5'];
-    const ended = await bench(linKv, [...flags, ...kills], ['--data-dir', data], restarts);
+    const ended = await runHarnessUntil(
+      linKv,
+      [...flags, ...kills],
+      ['--data-dir', data],
+      restarts,
+    );
     assert.equal(ended.status, 0, ended.stdout);
     const directory = resultsOf(ended);
     const logged = /(follower|preCandidate|candidate|leader) in term (\d+), .* \((\w+)\)$/;
@@ -130,7 +135,7 @@ deepTest('trace checking detects nodes that lose their persistent state', async 
   const whole = join(store, 'forgetful.jsonl');
   const breachIn = () => checkTrace(readPlacedTrace(whole)).breach;
   const all = [...flags, ...kills, '--trace', whole];
-  const ended = await bench(linKv, all, ['--in-memory'], () => breachIn() !== null);
+  const ended = await runHarnessUntil(linKv, all, ['--in-memory'], () => breachIn() !== null);
   const breach = breachIn();
   assert.match(breach?.rule ?? '', /^a node remembers its/, ended.stdout);
   const checked = await run(raftwright, ['trace', 'check', whole]);
@@ -141,7 +146,7 @@ deepTest('trace checking detects nodes that lose their persistent state', async 
 test('the test harness writes its own trace even if the nodes write none', async () => {
   const flags = ['--node-count', '3', '--time-limit', '1', '--rate', '50', '--seed', '1'];
   const whole = join(store, 'bench-only.jsonl');
-  const ended = await bench(nodeProgram('keeper'), [...flags, '--trace', whole], ['own']);
+  const ended = await runHarnessUntil(nodeProgram('keeper'), [...flags, '--trace', whole], ['own']);
   const { header } = readTrace(whole);
   assert.equal(header.level, 'roles');
   const checked = await run(raftwright, ['trace', 'check', resultsOf(ended)]);

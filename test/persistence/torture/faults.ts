@@ -57,10 +57,10 @@ export async function runWithFault(library: string, fault: string, seed = 1): Pr
       FAULT_LOG: log,
     });
     const lines = ended.stdout.split('\n').slice(0, -1);
-    const ledger = new ExpectedWrites();
-    const account = recordEvents(ledger, lines);
+    const expectedWrites = new ExpectedWrites();
+    const account = recordEvents(expectedWrites, lines);
     const calls = existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [];
-    return { ended, account, calls, aftermath: await aftermath(directory, ledger, lines) };
+    return { ended, account, calls, aftermath: await aftermath(directory, expectedWrites, lines) };
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -68,25 +68,27 @@ export async function runWithFault(library: string, fault: string, seed = 1): Pr
 
 async function aftermath(
   directory: string,
-  ledger: ExpectedWrites,
+  expectedWrites: ExpectedWrites,
   lines: readonly string[],
 ): Promise<FaultRun['aftermath']> {
   try {
     const state = await withStore(directory, async (store, loaded) => {
-      const fault = ledger.checkLoaded(loaded);
+      const fault = expectedWrites.checkLoaded(loaded);
       if (fault !== null) return { fault, isBeginning: isPrefixState(lines, loaded) };
       // The store must accept a write, and still have it after a restart.
-      const entry = command(ledger.acknowledged.lastIndex + 1, 2 ** 40);
+      const entry = command(expectedWrites.acknowledged.lastIndex + 1, 2 ** 40);
       const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null };
       const write = { ...nothing, entries: [entry] };
-      const pending = ledger.submit(write);
+      const pending = expectedWrites.submit(write);
       const failure = await new Promise<Error | null>((done) => store.write(write, done));
       if (failure !== null) return { fault: failure.message, isBeginning: true };
-      ledger.acknowledge(pending);
+      expectedWrites.acknowledge(pending);
       return null;
     });
     if (state !== null) return { kind: 'opened', ...state };
-    const fault = await withStore(directory, async (_, loaded) => ledger.checkLoaded(loaded));
+    const fault = await withStore(directory, async (_, loaded) =>
+      expectedWrites.checkLoaded(loaded),
+    );
     return { kind: 'opened', fault, isBeginning: fault === null };
   } catch (error) {
     if (error instanceof StoreRefusal) return { kind: 'refused', refusal: error };
@@ -114,10 +116,10 @@ async function withStore<Result>(
 
 /** Whether the state results from some prefix of the writes, acknowledged or not. */
 function isPrefixState(lines: readonly string[], loaded: StoredState<string>): boolean {
-  const ledger = new ExpectedWrites();
+  const expectedWrites = new ExpectedWrites();
   for (const event of lines.map(decodeEvent)) {
-    if (event.kind === 'write') ledger.submit(event.write);
-    if (event.kind === 'save') ledger.submitSnapshot(event.meta, event.data);
+    if (event.kind === 'write') expectedWrites.submit(event.write);
+    if (event.kind === 'save') expectedWrites.submitSnapshot(event.meta, event.data);
   }
-  return ledger.checkLoaded(loaded) === null;
+  return expectedWrites.checkLoaded(loaded) === null;
 }

@@ -22,10 +22,10 @@ export class KeyValueClient {
 
   /** Checks a key's final value against the writes that were sent and acknowledged. Returns the problem, or null. */
   fault(key: number, found: number): string | null {
-    const least = this.acknowledged.get(key) ?? 0;
-    const most = this.sent.get(key) ?? 0;
-    if (found >= least && found <= most) return null;
-    return `key ${key} is ${found}; ${least} was acknowledged, and ${most} was sent last`;
+    const min = this.acknowledged.get(key) ?? 0;
+    const max = this.sent.get(key) ?? 0;
+    if (found >= min && found <= max) return null;
+    return `key ${key} is ${found}; ${min} was acknowledged, and ${max} was sent last`;
   }
 }
 
@@ -48,10 +48,10 @@ export class LinKvProcess {
     this.#client = client;
     const args = [...longTimeoutFlags, '--data-dir', directory];
     this.child = new Child(repositoryFile('bin/lin-kv'), args, env);
-    this.child.process.stdout.on('data', () => this.#takeIn());
+    this.child.process.stdout.on('data', () => this.#readReplies());
   }
 
-  #takeIn(): void {
+  #readReplies(): void {
     const { lines } = this.child;
     for (const line of lines.slice(this.#seen)) {
       const { body } = JSON.parse(line) as { readonly body: Reply };

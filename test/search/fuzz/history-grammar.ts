@@ -97,10 +97,10 @@ export function asJsonl(events: readonly Event[]): string {
 export function asEdn(events: readonly Event[]): string {
   return events
     .map(({ process, type, f, key, value, error }, at) => {
-      const who = process === 'nemesis' ? ':nemesis' : process;
+      const ednProcess = process === 'nemesis' ? ':nemesis' : process;
       const more = error === undefined ? '' : `, :error ${error}`;
       const tuple = `[${ednOf(key)} ${ednOf(value)}]`;
-      return `{:process ${who}, :type :${type}, :f :${f}, :value ${tuple}, :time ${at}${more}}\n`;
+      return `{:process ${ednProcess}, :type :${type}, :f :${f}, :value ${tuple}, :time ${at}${more}}\n`;
     })
     .join('');
 }

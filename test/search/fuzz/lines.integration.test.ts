@@ -41,7 +41,7 @@ fuzz<Stream>({
 
 /** Detaches a line from the batch it was decoded in, because batches depend on chunk boundaries. */
 function apart(line: Line): Line {
-  return line.kind === 'faulty' ? line : { ...line, among: null };
+  return line.kind === 'faulty' ? line : { ...line, batch: null };
 }
 
 /** The reference implementation: splits a complete byte stream into lines. */
@@ -56,6 +56,6 @@ function linesOf(bytes: Buffer): Line[] {
       return { kind: 'faulty', fault: `${line.length} bytes long`, text: kept };
     }
     if (!isUtf8(line)) return { kind: 'faulty', fault: 'not UTF-8', text };
-    return { kind: 'text', text, bytes: line.length, among: null };
+    return { kind: 'text', text, bytes: line.length, batch: null };
   });
 }

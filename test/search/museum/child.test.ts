@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { runNode } from './child.ts';
 
-const run = (script: string, processorSeconds: number) =>
-  runNode({ directory: tmpdir() }, ['-e', script], { processorSeconds });
+const run = (script: string, cpuSeconds: number) =>
+  runNode({ directory: tmpdir() }, ['-e', script], { cpuSeconds });
 
 test('runNode reports a process that exceeds its CPU time limit as timed out', async () => {
   assert.equal((await run('for (;;);', 1)).end, 'timed out');

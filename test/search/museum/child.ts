@@ -3,7 +3,7 @@
 import { type ChildProcess, type ExecFileException, execFile } from 'node:child_process';
 import type { Build } from './net.ts';
 
-export interface Ended {
+export interface ChildResult {
   readonly isSuccess: boolean;
   readonly stdout: string;
   readonly stderr: string;
@@ -17,19 +17,19 @@ export interface ChildOptions {
    * The CPU time limit. Set it far above the expected time, because exceeding it counts as an infinite loop. Unlike
    * wall-clock time, it does not depend on other load on the machine.
    */
-  readonly processorSeconds: number;
+  readonly cpuSeconds: number;
 }
 
 /** Limits the heap, so that a bug with unbounded growth cannot exhaust the machine's memory. */
 const heapMiB = 1024;
 
 /** The wall-clock time beyond its CPU time limit after which a process counts as hung. */
-const patienceMs = 30 * 60_000;
+const hangTimeoutMs = 30 * 60_000;
 
 const running = new Set<ChildProcess>();
 
 /** Kills the child when this process exits, because the child may never terminate. */
-function endWithThisProcess(child: ChildProcess): void {
+function killOnExit(child: ChildProcess): void {
   running.add(child);
   child.once('close', () => running.delete(child));
 }
@@ -41,19 +41,19 @@ process.once('exit', () => {
 export function runNode(
   { directory }: Build,
   args: readonly string[],
-  { env = {}, processorSeconds }: ChildOptions,
-): Promise<Ended> {
+  { env = {}, cpuSeconds }: ChildOptions,
+): Promise<ChildResult> {
   // This process may itself be a test. The child must not report to its test runner.
   const { NODE_TEST_CONTEXT: _context, ...inherited } = process.env;
   const options = {
     cwd: directory,
     env: { ...inherited, ...env },
     maxBuffer: 64 * 1024 * 1024,
-    timeout: processorSeconds * 1000 + patienceMs,
+    timeout: cpuSeconds * 1000 + hangTimeoutMs,
     killSignal: 'SIGKILL',
   } as const;
   // At a soft limit the kernel sends SIGXCPU, which would write a core file.
-  const limited = `ulimit -c 0; ulimit -S -t ${processorSeconds}; exec "$0" "$@"`;
+  const limited = `ulimit -c 0; ulimit -S -t ${cpuSeconds}; exec "$0" "$@"`;
   // Node.js 20 sometimes hangs at exit while it waits for its own threads.
   const flags = [`--max-old-space-size=${heapMiB}`, '--single-threaded'];
   const all = ['-c', limited, process.execPath, ...flags, ...args];
@@ -61,9 +61,9 @@ export function runNode(
     const child = execFile('/bin/sh', all, options, (error, stdout, stderr) => {
       if (isKilledFromOutside(error))
         reject(new Error(`${error?.signal} killed ${args.join(' ')}`));
-      else resolve({ isSuccess: error === null, stdout, stderr, end: endOf(error) });
+      else resolve({ isSuccess: error === null, stdout, stderr, end: terminationOf(error) });
     });
-    endWithThisProcess(child);
+    killOnExit(child);
   });
 }
 
@@ -71,7 +71,7 @@ function isKilledFromOutside(error: ExecFileException | null): boolean {
   return error?.killed === false && ['SIGKILL', 'SIGTERM', 'SIGINT'].includes(error.signal ?? '');
 }
 
-function endOf(error: ExecFileException | null): string | null {
+function terminationOf(error: ExecFileException | null): string | null {
   const signal = error?.signal ?? null;
   if (signal === 'SIGKILL' || signal === 'SIGXCPU') return 'timed out';
   return signal === null ? null : `killed by ${signal}`;

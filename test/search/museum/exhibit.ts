@@ -1,6 +1,6 @@
 /** A seeded bug: a known bug of Raft implementations, expressed as one text replacement in this source. */
 
-export interface Exhibit {
+export interface SeededBug {
   /** The bug's ID. Numbers 1 to 50 are the well-known bugs. */
   readonly number: number;
   /** What the code does wrong. */
@@ -22,18 +22,18 @@ export interface Exhibit {
 }
 
 /** The seeded bug cannot be applied, because the source has changed. */
-export class MovedExhibit extends Error {}
+export class StaleBugError extends Error {}
 
 /**
  * Returns the file's text with the bug applied.
  *
  * @throws StaleBugError when the text to replace does not occur exactly once.
  */
-export function mutate(exhibit: Exhibit, text: string): string {
-  const { number, title, file, find, replace } = exhibit;
+export function mutate(bug: SeededBug, text: string): string {
+  const { number, title, file, find, replace } = bug;
   const count = text.split(find).length - 1;
   if (count !== 1) {
-    throw new MovedExhibit(
+    throw new StaleBugError(
       `seeded bug ${number} (${title}): its text occurs ${count} times in src/${file}, expected once. ` +
         `Update "find" to match the source:\n${find}`,
     );

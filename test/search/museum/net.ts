@@ -1,6 +1,6 @@
 /** A detector: one kind of test, run on a build of the project to find a seeded bug. */
 
-import type { Exhibit } from './exhibit.ts';
+import type { SeededBug } from './exhibit.ts';
 
 /** Compiled sources and tests, with or without a seeded bug, laid out like the repository. */
 export interface Build {
@@ -8,7 +8,7 @@ export interface Build {
 }
 
 /** How much a detector searches. */
-export interface Task {
+export interface SearchOptions {
   /** How many seeds a randomized detector tries. */
   readonly seeds: number;
   /** The bug's `caughtBy` entry for this detector, or null. */
@@ -17,7 +17,7 @@ export interface Task {
   readonly isQuick: boolean;
 }
 
-export interface Catch {
+export interface Detection {
   /** The test or check that detected the bug. */
   readonly by: string;
   /** For randomized detectors: how many seeds ran, including the failing one. */
@@ -25,37 +25,37 @@ export interface Catch {
 }
 
 /** Whether a file belongs to the file store, which most detectors do not use. */
-export function isOfFileStore(file: string): boolean {
+export function isFileStoreFile(file: string): boolean {
   return file.startsWith('persistence/') && file !== 'persistence/memory.ts';
 }
 
 /** Whether a file belongs to the etcd-compatible store. */
-export function isOfServer(file: string): boolean {
+export function isServerFile(file: string): boolean {
   return file.startsWith('store/');
 }
 
 /** Whether a file belongs to the peer transport or the identity checks. */
-export function isOfIdentity(file: string): boolean {
+export function isIdentityFile(file: string): boolean {
   return /^(identity|transport)\//.test(file);
 }
 
-export function isOfCore(file: string): boolean {
-  return !isOfFileStore(file) && !isOfServer(file) && !isOfIdentity(file);
+export function isCoreFile(file: string): boolean {
+  return !isFileStoreFile(file) && !isServerFile(file) && !isIdentityFile(file);
 }
 
-export interface Net {
+export interface Detector {
   readonly name: string;
   /** A description for the README. */
-  readonly what: string;
+  readonly description: string;
   /** Whether the detector is randomized, so that the number of seeds needed measures its sensitivity. */
   readonly isRandom: boolean;
   /** Whether the detector executes this file of `src`. It skips bugs in other files. Default: all files. */
   readonly reaches?: (file: string) => boolean;
   /** Searches the build for a bug. Resolves to null if it finds none. */
-  run(build: Build, task: Task): Promise<Catch | null>;
+  run(build: Build, task: SearchOptions): Promise<Detection | null>;
 }
 
 /** Whether a detector executes the file that a seeded bug changes. */
-export function reaches(net: Net, { file }: Pick<Exhibit, 'file'>): boolean {
-  return net.reaches?.(file) ?? true;
+export function reaches(detector: Detector, { file }: Pick<SeededBug, 'file'>): boolean {
+  return detector.reaches?.(file) ?? true;
 }

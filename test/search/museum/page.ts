@@ -1,8 +1,15 @@
 /** Generates test/search/museum/README.md. */
 
-import type { Exhibit } from './exhibit.ts';
-import { listedCount } from './exhibits/index.ts';
-import { isOfCore, isOfFileStore, isOfIdentity, isOfServer, type Net, reaches } from './net.ts';
+import type { SeededBug } from './exhibit.ts';
+import { wellKnownCount } from './exhibits/index.ts';
+import {
+  type Detector,
+  isCoreFile,
+  isFileStoreFile,
+  isIdentityFile,
+  isServerFile,
+  reaches,
+} from './net.ts';
 import { type Finding, type Findings, isCaught, seedsOf } from './record.ts';
 
 const seedBudgets = [200, 1_000, 20_000];
@@ -18,84 +25,94 @@ called a *detector*, on every bug. The runner selects bugs with \`--exhibits\` a
 `;
 
 export function renderPage(
-  exhibits: readonly Exhibit[],
-  nets: readonly Net[],
+  seededBugs: readonly SeededBug[],
+  detectors: readonly Detector[],
   findings: Findings,
 ): string {
-  const listed = exhibits.filter(({ number }) => number <= listedCount);
-  const further = exhibits.filter(({ number }) => number > listedCount);
-  const table = (some: readonly Exhibit[]): string => {
-    const looking = nets.filter((net) => some.some((exhibit) => reaches(net, exhibit)));
+  const wellKnown = seededBugs.filter(({ number }) => number <= wellKnownCount);
+  const further = seededBugs.filter(({ number }) => number > wellKnownCount);
+  const table = (some: readonly SeededBug[]): string => {
+    const applicable = detectors.filter((detector) => some.some((bug) => reaches(detector, bug)));
     return [
-      `| | seeded bug | ${looking.map(({ name }) => name).join(' | ')} |`,
-      `|---|---|${looking.map(() => '---|').join('')}`,
-      ...some.map((exhibit) => row(exhibit, looking, findings[exhibit.number] ?? {})),
+      `| | seeded bug | ${applicable.map(({ name }) => name).join(' | ')} |`,
+      `|---|---|${applicable.map(() => '---|').join('')}`,
+      ...some.map((bug) => row(bug, applicable, findings[bug.number] ?? {})),
     ].join('\n');
   };
   return [
     head,
-    `The detectors:\n\n${nets.map(({ name, what }) => `- *${name}*: ${what}`).join('\n')}\n`,
-    `${summary(listed, nets, findings)}\n`,
-    `## Well-known bugs\n\n${table(listed)}\n`,
-    `## Other bugs in the core\n\n${table(further.filter(({ file }) => isOfCore(file)))}\n`,
-    `## The file store\n\n${table(further.filter(({ file }) => isOfFileStore(file)))}\n`,
-    `## The networked store\n\n${table(further.filter(({ file }) => isOfServer(file)))}\n`,
-    `## Identity\n\n${table(further.filter(({ file }) => isOfIdentity(file)))}\n`,
-    `## Causes and consequences\n\n${exhibits.map(account).join('\n')}\n`,
+    `The detectors:\n\n${detectors.map(({ name, description: what }) => `- *${name}*: ${what}`).join('\n')}\n`,
+    `${summary(wellKnown, detectors, findings)}\n`,
+    `## Well-known bugs\n\n${table(wellKnown)}\n`,
+    `## Other bugs in the core\n\n${table(further.filter(({ file }) => isCoreFile(file)))}\n`,
+    `## The file store\n\n${table(further.filter(({ file }) => isFileStoreFile(file)))}\n`,
+    `## The networked store\n\n${table(further.filter(({ file }) => isServerFile(file)))}\n`,
+    `## Identity\n\n${table(further.filter(({ file }) => isIdentityFile(file)))}\n`,
+    `## Causes and consequences\n\n${seededBugs.map(describeBug).join('\n')}\n`,
   ].join('\n');
 }
 
-function summary(listed: readonly Exhibit[], nets: readonly Net[], findings: Findings): string {
-  const count = (isMeant: (found: { readonly [net: string]: Finding }) => boolean): number =>
-    listed.filter(({ number }) => isMeant(findings[number] ?? {})).length;
-  const caught = count((found) => nets.some(({ name }) => isCaught(found[name])));
-  const tried = listed.flatMap(({ number }) => Object.values(findings[number] ?? {}).map(seedsOf));
+function summary(
+  wellKnown: readonly SeededBug[],
+  detectors: readonly Detector[],
+  findings: Findings,
+): string {
+  const count = (matches: (found: { readonly [detector: string]: Finding }) => boolean): number =>
+    wellKnown.filter(({ number }) => matches(findings[number] ?? {})).length;
+  const caught = count((found) => detectors.some(({ name }) => isCaught(found[name])));
+  const tried = wellKnown.flatMap(({ number }) =>
+    Object.values(findings[number] ?? {}).map(seedsOf),
+  );
   const budgets = seedBudgets.filter((seeds) => seeds <= Math.max(...tried));
-  const byChance = budgets.map((seeds) => {
+  const bySeedBudget = budgets.map((seeds) => {
     const within = count((found) =>
-      nets.some(({ name, isRandom }) => {
+      detectors.some(({ name, isRandom }) => {
         const finding = found[name];
         return isRandom && isCaught(finding) && (finding.seeds ?? seeds + 1) <= seeds;
       }),
     );
     return `${within} within ${seeds.toLocaleString('en')} seeds`;
   });
-  const looking = nets.filter((net) => listed.some((exhibit) => reaches(net, exhibit)));
-  const names = looking.filter(({ isRandom }) => isRandom).map(({ name }) => `*${name}*`);
-  const each = looking
+  const applicable = detectors.filter((detector) =>
+    wellKnown.some((bug) => reaches(detector, bug)),
+  );
+  const names = applicable.filter(({ isRandom }) => isRandom).map(({ name }) => `*${name}*`);
+  const each = applicable
     .filter(({ isRandom }) => !isRandom)
     .map(({ name }) => `*${name}* catches ${count((found) => isCaught(found[name]))}`);
   return (
-    `Of ${listedCount} well-known bugs, ${listed.length} are seeded, and ${caught} of these ` +
-    `are caught: ${each.join(', ')}; ${names.join(', ')}: ${byChance.join(', ')}.`
+    `Of ${wellKnownCount} well-known bugs, ${wellKnown.length} are seeded, and ${caught} of these ` +
+    `are caught: ${each.join(', ')}; ${names.join(', ')}: ${bySeedBudget.join(', ')}.`
   );
 }
 
 function row(
-  exhibit: Exhibit,
-  nets: readonly Net[],
-  found: { readonly [net: string]: Finding },
+  bug: SeededBug,
+  detectors: readonly Detector[],
+  found: { readonly [detector: string]: Finding },
 ): string {
-  const { number, title } = exhibit;
-  const cells = nets.map((net) => (reaches(net, exhibit) ? cell(net.name, found[net.name]) : ''));
+  const { number, title } = bug;
+  const cells = detectors.map((detector) =>
+    reaches(detector, bug) ? cell(detector.name, found[detector.name]) : '',
+  );
   return `| ${number} | ${title} | ${cells.join(' | ')} |`;
 }
 
-function cell(net: string, finding: Finding | undefined): string {
+function cell(detector: string, finding: Finding | undefined): string {
   if (finding === undefined) return 'not run';
   if (!isCaught(finding)) {
     return finding.missedIn === null
       ? '–'
       : `missed in ${finding.missedIn.toLocaleString('en')} seeds`;
   }
-  if (net === 'rules' && finding.by.includes('/')) {
+  if (detector === 'rules' && finding.by.includes('/')) {
     return `[${finding.by}](../../scenarios/${finding.by}.txt)`;
   }
   return finding.by;
 }
 
 /** Renders a bug as a list item with its file, its note and its public report. */
-function account({ number, title, note, seen, file }: Exhibit): string {
+function describeBug({ number, title, note, seen, file }: SeededBug): string {
   const text = `- ${number}, ${title} (\`${file}\`): ${note}`;
   return seen === undefined ? text : `${text} Seen: [${shortened(seen)}](${seen})`;
 }

@@ -3,19 +3,19 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { repositoryFile } from '../../support/process.ts';
 import { control } from './exhibits/index.ts';
-import type { Catch } from './net.ts';
+import type { Detection } from './net.ts';
 
 /** The result of one detector on one bug: the detection, or the number of seeds that missed it. */
-export type Finding = Catch | { readonly missedIn: number | null };
+export type Finding = Detection | { readonly missedIn: number | null };
 
 /** Findings by bug number, then by detector name. */
 export interface Findings {
-  readonly [number: string]: { readonly [net: string]: Finding };
+  readonly [number: string]: { readonly [detector: string]: Finding };
 }
 
 const file = repositoryFile('test/search/museum/record.json');
 
-export function isCaught(finding: Finding | undefined): finding is Catch {
+export function isCaught(finding: Finding | undefined): finding is Detection {
   return finding !== undefined && 'by' in finding;
 }
 
@@ -31,15 +31,15 @@ export function writeRecord(findings: Findings): void {
 export function withFinding(
   findings: Findings,
   { number }: { readonly number: number },
-  net: string,
+  detector: string,
   finding: Finding,
 ): Findings {
   if (number === control.number) return findings;
-  const before = findings[number]?.[net];
+  const before = findings[number]?.[detector];
   const isShorter =
     'missedIn' in finding && finding.missedIn !== null && finding.missedIn < seedsOf(before);
   if (isShorter) return findings;
-  return { ...findings, [number]: { ...findings[number], [net]: finding } };
+  return { ...findings, [number]: { ...findings[number], [detector]: finding } };
 }
 
 /** The number of seeds that ran for a finding. */

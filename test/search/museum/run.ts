@@ -13,14 +13,14 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { repositoryFile } from '../../support/process.ts';
-import type { Exhibit } from './exhibit.ts';
-import { control, exhibits } from './exhibits/index.ts';
-import { type Net, reaches } from './net.ts';
-import { nets } from './nets/index.ts';
+import type { SeededBug } from './exhibit.ts';
+import { control, seededBugs } from './exhibits/index.ts';
+import { type Detector, reaches } from './net.ts';
+import { detectors } from './nets/index.ts';
 import { renderPage } from './page.ts';
 import { inParallel } from './parallel.ts';
 import { type Finding, isCaught, readRecord, withFinding, writeRecord } from './record.ts';
-import { Workshop } from './workshop.ts';
+import { MutantBuilder } from './workshop.ts';
 
 const { values } = parseArgs({
   options: {
@@ -34,64 +34,65 @@ const { values } = parseArgs({
 });
 const seeds = Number(values.seeds);
 const { quick: isQuick, write: isWritten } = values;
-const netNames = values.nets?.split(',');
+const detectorNames = values.nets?.split(',');
 const numbers = values.exhibits?.split(',').map(Number);
-const chosenNets = nets.filter(({ name }) => netNames?.includes(name) ?? true);
-const chosen = exhibits.filter(({ number }) => numbers?.includes(number) ?? true);
+const chosenDetectors = detectors.filter(({ name }) => detectorNames?.includes(name) ?? true);
+const chosen = seededBugs.filter(({ number }) => numbers?.includes(number) ?? true);
 
 /** Runs one detector on one bug. Resolves to null if the detector is skipped. */
-async function look(net: Net, exhibit: Exhibit): Promise<Finding | null> {
-  if (exhibit !== control && !reaches(net, exhibit)) return null;
-  const known = exhibit.caughtBy[net.name] ?? null;
+async function runDetector(detector: Detector, bug: SeededBug): Promise<Finding | null> {
+  if (bug !== control && !reaches(detector, bug)) return null;
+  const known = bug.caughtBy[detector.name] ?? null;
   if (isQuick && known === null) return null;
-  const caught = await workshop.withBuild(exhibit, (build) =>
-    net.run(build, { seeds, known, isQuick }),
+  const caught = await builder.withBuild(bug, (build) =>
+    detector.run(build, { seeds, known, isQuick }),
   );
-  return caught ?? { missedIn: net.isRandom ? seeds : null };
+  return caught ?? { missedIn: detector.isRandom ? seeds : null };
 }
 
-function say(exhibit: Exhibit, net: Net, finding: Finding): void {
+function printFinding(bug: SeededBug, detector: Detector, finding: Finding): void {
   const outcome = isCaught(finding) ? finding.by : 'missed';
-  process.stdout.write(`${exhibit.number} ${exhibit.title}: ${net.name}: ${outcome}\n`);
+  process.stdout.write(`${bug.number} ${bug.title}: ${detector.name}: ${outcome}\n`);
 }
 
 let findings = readRecord();
-let isSound = true;
+let controlPasses = true;
 
 /** Called after each finding, so that an interrupted run keeps its findings. */
-function writeDown(): void {
+function saveFindings(): void {
   writeRecord(findings);
   writeFileSync(
     repositoryFile('test/search/museum/README.md'),
-    renderPage(exhibits, nets, findings),
+    renderPage(seededBugs, detectors, findings),
   );
 }
 
-async function lookForAll(exhibit: Exhibit): Promise<void> {
-  for (const net of chosenNets) {
-    const finding = await look(net, exhibit);
+async function runAllDetectors(bug: SeededBug): Promise<void> {
+  for (const detector of chosenDetectors) {
+    const finding = await runDetector(detector, bug);
     if (finding === null) continue;
-    say(exhibit, net, finding);
-    findings = withFinding(findings, exhibit, net.name, finding);
-    if (isWritten) writeDown();
-    if (exhibit === control && isCaught(finding)) isSound = false;
+    printFinding(bug, detector, finding);
+    findings = withFinding(findings, bug, detector.name, finding);
+    if (isWritten) saveFindings();
+    if (bug === control && isCaught(finding)) controlPasses = false;
   }
 }
 
 // A signal must run the exit handlers, which remove the builds.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
-const workshop = await Workshop.open([control, ...chosen]);
+const builder = await MutantBuilder.open([control, ...chosen]);
 try {
-  await lookForAll(control);
-  if (!isSound) throw new Error('a detector fails without a seeded bug; fix that failure first');
-  await inParallel(chosen, Number(values.jobs), lookForAll);
+  await runAllDetectors(control);
+  if (!controlPasses)
+    throw new Error('a detector fails without a seeded bug; fix that failure first');
+  await inParallel(chosen, Number(values.jobs), runAllDetectors);
 } finally {
-  workshop.close();
+  builder.close();
 }
 
-const isAtLarge = ({ number }: Exhibit): boolean =>
-  !nets.some(({ name }) => isCaught(findings[number]?.[name]));
-for (const { number, title } of exhibits.filter(isAtLarge)) {
+const isUndetected = ({ number }: SeededBug): boolean =>
+  !detectors.some(({ name }) => isCaught(findings[number]?.[name]));
+for (const { number, title } of seededBugs.filter(isUndetected)) {
   process.stdout.write(`undetected: ${number} ${title}\n`);
   process.exitCode = 1;
 }

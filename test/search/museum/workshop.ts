@@ -14,14 +14,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { repositoryFile } from '../../support/process.ts';
-import { type Exhibit, mutate } from './exhibit.ts';
+import { mutate, type SeededBug } from './exhibit.ts';
 import type { Build } from './net.ts';
 
 const run = promisify(execFile);
 
 /** `raft/reads.ts` with bug 3 is compiled as `raft/reads.mutant-3.ts`. */
-function nameOf({ file, number }: Exhibit, ending: string): string {
-  return file.replace(/\.ts$/, `.mutant-${number}${ending}`);
+function nameOf({ file, number }: SeededBug, extension: string): string {
+  return file.replace(/\.ts$/, `.mutant-${number}${extension}`);
 }
 
 /** A mutated file may have unused imports and variables, but must otherwise type-check. */
@@ -38,7 +38,7 @@ const configuration = {
   include: ['src', 'test'],
 };
 
-export class Workshop {
+export class MutantBuilder {
   readonly #directory: string;
   #builds = 0;
   /** Unmodified builds that are free for reuse. */
@@ -54,24 +54,24 @@ export class Workshop {
    * @throws StaleBugError when a bug no longer applies to the source.
    * @throws Error with the compiler's output when a mutated file does not compile.
    */
-  static async open(exhibits: readonly Exhibit[]): Promise<Workshop> {
+  static async open(seededBugs: readonly SeededBug[]): Promise<MutantBuilder> {
     const directory = mkdtempSync(join(tmpdir(), 'museum-'));
-    const workshop = new Workshop(directory);
-    process.once('exit', () => workshop.close());
+    const builder = new MutantBuilder(directory);
+    process.once('exit', () => builder.close());
     try {
       for (const folder of ['src', 'test', 'course']) {
         cpSync(repositoryFile(folder), join(directory, folder), { recursive: true });
       }
-      for (const exhibit of exhibits) {
-        const text = readFileSync(join(directory, 'src', exhibit.file), 'utf8');
-        writeFileSync(join(directory, 'src', nameOf(exhibit, '.ts')), mutate(exhibit, text));
+      for (const bug of seededBugs) {
+        const text = readFileSync(join(directory, 'src', bug.file), 'utf8');
+        writeFileSync(join(directory, 'src', nameOf(bug, '.ts')), mutate(bug, text));
       }
-      await workshop.#compile();
+      await builder.#compile();
     } catch (error) {
-      workshop.close();
+      builder.close();
       throw error;
     }
-    return workshop;
+    return builder;
   }
 
   async #compile(): Promise<void> {
@@ -88,14 +88,14 @@ export class Workshop {
   }
 
   /** Calls `use` with a build that contains the given bug, or no bug if it is null. */
-  async withBuild<T>(exhibit: Exhibit | null, use: (build: Build) => Promise<T>): Promise<T> {
+  async withBuild<T>(bug: SeededBug | null, use: (build: Build) => Promise<T>): Promise<T> {
     // Builds are reused, because copying all files takes longer than detecting a bug.
     const build = this.#idle.pop() ?? this.#makeBuild();
     const place = (name: string, file: string): void =>
       cpSync(join(this.#directory, 'dist/src', name), join(build.directory, 'dist/src', file));
-    const file = exhibit?.file.replace(/\.ts$/, '.js') ?? null;
+    const file = bug?.file.replace(/\.ts$/, '.js') ?? null;
     try {
-      if (exhibit !== null && file !== null) place(nameOf(exhibit, '.js'), file);
+      if (bug !== null && file !== null) place(nameOf(bug, '.js'), file);
       return await use(build);
     } finally {
       if (file !== null) place(file, file);

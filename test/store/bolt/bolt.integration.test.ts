@@ -96,7 +96,7 @@ test('BoltWriter throws if the written entries do not match the precomputed page
   planner.bucket('a');
   planner.entry('b', 1);
   const writer = new BoltWriter(planner.finish());
-  writer.beginning();
+  writer.headerPages();
   writer.bucket('a');
   writer.entry({ key: 'b', value: Buffer.alloc(5000) });
   assert.throws(() => writer.finish(), /differ from its plan/);

@@ -15,7 +15,7 @@ export function written(buckets: Buckets): Buffer {
     for (const [key, value] of entries) planner.entry(key, value.length);
   }
   const writer = new BoltWriter(planner.finish());
-  const parts = [writer.beginning()];
+  const parts = [writer.headerPages()];
   for (const [name, entries] of buckets) {
     parts.push(writer.bucket(name));
     for (const [key, value] of entries) {

@@ -54,7 +54,7 @@ export class SlowLink {
   /** How many connections were opened. */
   opened = 0;
   /** The limit on connections. Further ones are closed at once. */
-  mostOpened: number = Number.POSITIVE_INFINITY;
+  maxConnections: number = Number.POSITIVE_INFINITY;
   nowMs = 0;
 
   private constructor(t: TestContext, shape: Shape) {
@@ -83,7 +83,7 @@ export class SlowLink {
     ]);
     const serverPort = await serve(t, Object.fromEntries(methods));
     const port = await listen(t, (socket) => {
-      if (++link.opened > link.mostOpened) return void socket.destroy();
+      if (++link.opened > link.maxConnections) return void socket.destroy();
       const other = connect({ port: serverPort, host: '127.0.0.1' });
       link.up.link(socket, other);
       link.down.link(other, socket);

@@ -160,7 +160,7 @@ test('the client reports a lease as lost in time if renewals get no response, an
 
 test('lease renewals share the main connection if the server allows no second one', async (t) => {
   const link = await SlowLink.start(t, thin, quick);
-  link.mostOpened = 1;
+  link.maxConnections = 1;
   using store = connect({ endpoints: [link.endpoint] });
   await link.run(store.put('a', 'x'));
   const lease = await link.run(store.lease(5));

@@ -11,7 +11,7 @@ import { connect as connectTls } from 'node:tls';
 import { build } from 'esbuild';
 import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
 import { connect, json } from '../../../src/store/client/index.ts';
-import { isOfLoneStore } from '../../../src/store/embedded/directories.ts';
+import { isStandaloneDirectory } from '../../../src/store/embedded/directories.ts';
 import { type LogLine, type StoreOptions, startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
 import { foreign, own } from '../../transport/certificates.ts';
@@ -254,7 +254,7 @@ test("an embedded store's client works with fake timers", async (t) => {
 test('startStore rejects peers for a directory that was created without peers', async (t) => {
   const options = { ...longTimeout, name: 'a', directory: scratch(t) };
   const alone = await startStore(options);
-  while (!isOfLoneStore(options.directory)) await alone.client.get('k');
+  while (!isStandaloneDirectory(options.directory)) await alone.client.get('k');
   await alone.stop();
   const peers = await peersOf(['a', 'b', 'c']);
   await assert.rejects(startStore({ ...options, peers }), {

@@ -172,7 +172,7 @@ test('compacted versions are garbage-collected while a later deferred deletion i
 
 test("keys put into a deferred deletion's range are not reported as deleted, and too many of them throttle puts", () => {
   // When disk space is low, puts are not throttled.
-  const disk = { roomFor: () => -1, fileBytes: 0 };
+  const disk = { availableBytesFor: () => -1, fileBytes: 0 };
   const keyspace = keyspaceInMemory(defaultThresholds, disk);
   for (const key of ['a', 'y', 'z']) runSync(keyspace.put(putOf(key)));
   keyspace.restore(5, 0);
@@ -188,7 +188,7 @@ test("keys put into a deferred deletion's range are not reported as deleted, and
   }
   const { live } = keyspace.view();
   assert.equal(paged(live, everything, 1000).length, countIn(keyspace, 'live') - 3);
-  disk.roomFor = () => 0;
+  disk.availableBytesFor = () => 0;
   runSync(keyspace.put(putOf('b')));
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });

@@ -26,12 +26,12 @@ export class FarCluster {
   readonly machines: Machine[] = [];
   readonly hosts: Hosts;
   readonly #options: FarOptions;
-  readonly #dice: Rng;
+  readonly #rng: Rng;
 
   private constructor(options: FarOptions) {
     this.#options = options;
-    this.#dice = new Rng(options.seed ?? 1);
-    this.hosts = new Hosts(this.world.clock, this.#dice.random, 0.2, {
+    this.#rng = new Rng(options.seed ?? 1);
+    this.hosts = new Hosts(this.world.clock, this.#rng.random, 0.2, {
       linkOf: (from, to) => ({ ...perfectLink, ...options.linkOf(from, to) }),
     });
   }
@@ -41,7 +41,7 @@ export class FarCluster {
     const cluster = new FarCluster(options);
     for (let count = 0; count < options.size; count++) cluster.add(options.size).start();
     await cluster.until('the founding', () =>
-      cluster.machines.every(({ process: life }) => life?.isReady),
+      cluster.machines.every(({ process }) => process?.isReady),
     );
     return cluster;
   }
@@ -57,7 +57,7 @@ export class FarCluster {
       world,
       hosts,
       activeFaults: new ActiveFaults(world.clock, 0),
-      seed: this.#dice.seed(),
+      seed: this.#rng.seed(),
       diskMs: 1,
       flags: [`--initial-cluster=${all}`, ...flags],
       thresholds: this.#options.thresholds ?? {},
@@ -74,8 +74,8 @@ export class FarCluster {
 
   /** The machines, with the leader first. */
   get byRole(): [leader: Machine, follower: Machine, ...others: Machine[]] {
-    const leads = ({ process: life }: Machine): number =>
-      Number(life?.offer?.member.replica.status().role === 'leader');
+    const leads = ({ process }: Machine): number =>
+      Number(process?.frontend?.member.replica.status().role === 'leader');
     const [leader, follower, ...others] = this.machines.toSorted((a, b) => leads(b) - leads(a));
     assert.ok(leader && follower && leads(leader), 'there is a leader');
     return [leader, follower, ...others];
@@ -95,12 +95,12 @@ export class FarCluster {
 
   /** Starts a unary call. */
   begin(machine: Machine, path: string, request: Uint8Array): Promise<Buffer> {
-    const { process: life } = machine;
-    assert.ok(life?.offer, `${machine.name} takes calls`);
-    const connection = new Connection(life, life.offer, Number.POSITIVE_INFINITY);
+    const { process } = machine;
+    assert.ok(process?.frontend, `${machine.name} takes calls`);
+    const connection = new Connection(process, process.frontend, Number.POSITIVE_INFINITY);
     return new Promise((resolve, reject) => {
       const sender = connection.call(path.startsWith('/') ? path : `/etcdserverpb.${path}`, {
-        caller: null,
+        credentials: null,
         timeoutMs: Number.POSITIVE_INFINITY,
         onMessage: resolve,
         onEnd: (error) => error && reject(new Error(`${path}: ${error.message}`)),
@@ -132,7 +132,7 @@ export class FarCluster {
   }
 }
 
-export function memberAt({ name, process: life }: Machine): Member {
-  assert.ok(life?.offer, `${name} takes calls`);
-  return life.offer.member;
+export function memberAt({ name, process }: Machine): Member {
+  assert.ok(process?.frontend, `${name} takes calls`);
+  return process.frontend.member;
 }

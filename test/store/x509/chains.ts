@@ -248,10 +248,10 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   'very many issuers of one name': [
     /too many candidate issuers/,
     arranged(({ own, lower, upper, root }) => {
-      const namesakes = Array.from({ length: 101 }, () =>
+      const sameNameCas = Array.from({ length: 101 }, () =>
         issueCa(root, { subject: lower.subject }),
       );
-      return { shown: [own, ...namesakes, lower, upper] };
+      return { shown: [own, ...sameNameCas, lower, upper] };
     }),
   ],
   'an issuer in other letters': [notTrusted, respelt(commonName('Case'), commonName('case'))],

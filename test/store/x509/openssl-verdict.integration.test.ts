@@ -52,8 +52,8 @@ written('package.json', '{ "type": "module" }');
 appendFileSync(
   join(directory, 'store/x509/verify.js'),
   `
-  verify = (shown, { authorities }) => ({
-    path: [...shown, ...authorities.filter((it) => it.subject === shown.at(-1).issuer)],
+  verify = (shown, { caCertificates }) => ({
+    path: [...shown, ...caCertificates.filter((it) => it.subject === shown.at(-1).issuer)],
     fault: null,
   });`,
 );

@@ -13,7 +13,7 @@ import { der, type Issued, issueCa, leaf } from './issuing.ts';
 
 const root = issueCa(null);
 const between = issueCa(root);
-const verifyOptions = { authorities: certificatesIn(root.cert), purpose: 'clientAuth' } as const;
+const verifyOptions = { caCertificates: certificatesIn(root.cert), purpose: 'clientAuth' } as const;
 const check = (chain: Chain): VerifyFailure | null =>
   verify(chain, { ...verifyOptions, nowMs: Date.now() }).fault;
 

@@ -159,25 +159,25 @@ export function randomHandshake(rng: Rng, drawn: 'server' | 'client'): Handshake
   const between: Issued[] = [];
   for (let left = rng.below(3); left > 0; left--)
     between.unshift(randomCa(rng, between[0] ?? root));
-  const [called, ...fitting] = rng.pick(targets);
+  const [dialledHost, ...fitting] = rng.pick(targets);
   const names = [
     ...maybe(0.85, rng.pick(fitting)),
     ...maybe(0.3, host(rng.pick([...hosts, ...patterns]))),
   ];
   const own = issue(between[0] ?? root, {
     ...randomSpec(rng, names.length > 0 ? [has.names(...names)] : []),
-    subject: sequence(commonName(called)),
+    subject: sequence(commonName(dialledHost)),
   });
   const further = [...between, ...maybe(0.2, root), ...maybe(0.1, unrelatedCa)];
   if (rng.chance(0.2)) further.reverse();
   const trusted = rng.chance(0.8) ? root : rng.pick([own, ...between]);
   const isOneFile = rng.chance(0.2);
   const cert = fileOf([...certsOf([own, ...further]), ...(isOneFile ? [own.key] : [])]);
-  const judged = { cert, key: isOneFile ? cert : fileOf([own.key]), ca: plainRoot.cert };
+  const presenter = { cert, key: isOneFile ? cert : fileOf([own.key]), ca: plainRoot.cert };
   const ca = fileOf(certsOf([...maybe(0.5, unrelatedCa), trusted, ...maybe(0.5, plainRoot)]));
-  const judging = { cert: plain.cert, key: plain.key, ca };
-  if (drawn === 'server') return { server: judged, client: judging, host: called };
+  const verifier = { cert: plain.cert, key: plain.key, ca };
+  if (drawn === 'server') return { server: presenter, client: verifier, host: dialledHost };
   // etcd applies a CRL only to inbound connections.
   const crl = revoke(root, [plain, ...maybe(0.15, rng.pick([own, ...between]))]);
-  return { server: { ...judging, crl }, client: judged, host: '127.0.0.1' };
+  return { server: { ...verifier, crl }, client: presenter, host: '127.0.0.1' };
 }

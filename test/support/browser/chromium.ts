@@ -103,7 +103,7 @@ export class Chromium {
     await page.send('Emulation.setEmulatedMedia', {
       features: [{ name: 'prefers-color-scheme', value: scheme }],
     });
-    const loaded = page.hear('Page.loadEventFired');
+    const loaded = page.waitForEvent('Page.loadEventFired');
     await page.send('Page.navigate', { url });
     await loaded;
     return page;
@@ -210,7 +210,7 @@ export class Page {
   }
 
   /** Resolves at the next occurrence of a protocol event. */
-  hear(method: string): Promise<void> {
+  waitForEvent(method: string): Promise<void> {
     return within(method, (resolve) => {
       this.#listeners.set(method, [...(this.#listeners.get(method) ?? []), resolve]);
     });

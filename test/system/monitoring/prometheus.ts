@@ -22,14 +22,14 @@ export class Prometheus {
   readonly #process: ChildProcess;
   readonly #directory: string;
   readonly #base: string;
-  #said = '';
+  #output = '';
 
   private constructor(process: ChildProcess, directory: string, port: number) {
     this.#process = process;
     this.#directory = directory;
     this.#base = `http://127.0.0.1:${port}/api/v1/`;
     process.stderr?.on('data', (chunk: Buffer) => {
-      this.#said += chunk.toString();
+      this.#output += chunk.toString();
     });
   }
 
@@ -38,9 +38,9 @@ export class Prometheus {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-prometheus-'));
     mkdirSync(join(directory, 'targets'));
     const config = readFileSync(repositoryFile('monitoring/prometheus.yml'), 'utf8');
-    const hasty = config.replace(/(scrape|evaluation)_interval: 5s/g, '$1_interval: 250ms');
-    assert.notEqual(hasty, config);
-    writeFileSync(join(directory, 'prometheus.yml'), hasty);
+    const fastConfig = config.replace(/(scrape|evaluation)_interval: 5s/g, '$1_interval: 250ms');
+    assert.notEqual(fastConfig, config);
+    writeFileSync(join(directory, 'prometheus.yml'), fastConfig);
     copyFileSync(repositoryFile('monitoring/alerts.yml'), join(directory, 'alerts.yml'));
     prepare(join(directory, 'data'));
     const port = await freePort();
@@ -113,7 +113,7 @@ export class Prometheus {
       const found = await ask();
       if (found !== null && found !== undefined && found !== false) return found;
       const isOver = performance.now() > endMs || this.#process.exitCode !== null;
-      assert.ok(!isOver, `not in ${hangMs} ms: ${what}\n${this.#said}`);
+      assert.ok(!isOver, `not in ${hangMs} ms: ${what}\n${this.#output}`);
       await wait(50);
     }
   }

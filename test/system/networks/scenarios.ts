@@ -125,7 +125,7 @@ export function assertSentOnce(bytes: number, missingBytes: number): void {
 export async function replaceMember(cluster: Cluster): Promise<void> {
   const [asked, added] = [lastOf(cluster), lastOf(cluster) + 1];
   /** Retries a membership change. Like etcd, the store rejects it until members are stably connected or caught up. */
-  const patiently = async (change: () => Promise<Buffer>): Promise<Buffer> => {
+  const withRetries = async (change: () => Promise<Buffer>): Promise<Buffer> => {
     let outcome: Promise<Buffer> = Promise.resolve(Buffer.alloc(0));
     await eventually(() => {
       outcome = change();
@@ -136,11 +136,11 @@ export async function replaceMember(cluster: Cluster): Promise<void> {
   await cluster.client(asked).put('before', 'written');
   const addition = { peerURLs: [peerUrlOf(added)], isLearner: true };
   const { member } = memberAddResponse.decode(
-    await patiently(() => cluster.call(asked, 'Cluster/MemberAdd', memberAddRequest, addition)),
+    await withRetries(() => cluster.call(asked, 'Cluster/MemberAdd', memberAddRequest, addition)),
   );
   await cluster.start(added);
   const change = (method: string, ID = 0n): Promise<Buffer> =>
-    patiently(() => cluster.call(asked, `Cluster/${method}`, memberUpdateRequest, { ID }));
+    withRetries(() => cluster.call(asked, `Cluster/${method}`, memberUpdateRequest, { ID }));
   await change('MemberPromote', member?.ID);
   await change('MemberRemove', await cluster.idOf(1));
   await cluster.kill(1);

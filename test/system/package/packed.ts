@@ -50,11 +50,11 @@ export function pack(): Tarball {
 
 function packInto(directory: string): Tarball {
   const root = repositoryFile('');
-  const said: unknown = JSON.parse(
+  const output: unknown = JSON.parse(
     npm(root, ['pack', '--json', '--ignore-scripts', '--pack-destination', directory]),
   );
   // `npm pack --json` prints an array or, in newer versions of npm, an object keyed by package name.
-  const [facts] = Object.values(said as object) as {
+  const [facts] = Object.values(output as object) as {
     readonly filename: string;
     readonly size: number;
     readonly files: readonly PackedFile[];

@@ -35,7 +35,7 @@ export interface Change {
 const token = 'secret';
 
 export class ApiServer {
-  readonly #authority = new TestCa();
+  readonly #ca = new TestCa();
   readonly #port: number;
   readonly #child: Child;
 
@@ -46,7 +46,7 @@ export class ApiServer {
     writeFileSync(tokens, `${token},admin,1,system:masters\n`);
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     writeFileSync(accountKey, privateKey.export({ type: 'sec1', format: 'pem' }));
-    const { certFile, keyFile } = this.#authority.issue('kube-apiserver');
+    const { certFile, keyFile } = this.#ca.issue('kube-apiserver');
     this.#child = new Child(repositoryFile('.tools/kubernetes/bin/kube-apiserver'), [
       ...['--bind-address=127.0.0.1', '--advertise-address=127.0.0.1', `--secure-port=${port}`],
       ...[`--tls-cert-file=${certFile}`, `--tls-private-key-file=${keyFile}`],
@@ -70,7 +70,7 @@ export class ApiServer {
 
   async #open(method: string, path: string, body?: object): Promise<IncomingMessage> {
     const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' };
-    const address = { host: '127.0.0.1', port: this.#port, ca: this.#authority.cert };
+    const address = { host: '127.0.0.1', port: this.#port, ca: this.#ca.cert };
     const sent = request({ ...address, method, path, headers }).end(JSON.stringify(body));
     const [response] = await once(sent, 'response');
     return response;
@@ -95,8 +95,8 @@ export class ApiServer {
       const response = await this.#open(method, path, body).catch(() => null);
       const answer = response === null ? 'no answer' : await text(response);
       if ([status].flat().includes(response?.statusCode ?? 0)) return;
-      const mayCome = this.#child.process.exitCode === null && performance.now() < endMs;
-      assert.ok(mayCome, `${method} ${path}: ${answer}\n${this.#child.stderr.slice(-4000)}`);
+      const mayStillStart = this.#child.process.exitCode === null && performance.now() < endMs;
+      assert.ok(mayStillStart, `${method} ${path}: ${answer}\n${this.#child.stderr.slice(-4000)}`);
     }
   }
 

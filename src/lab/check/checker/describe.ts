@@ -171,8 +171,8 @@ export function showValue(value: Value): string {
   return `${text.slice(0, maxValueCharacters - 1)}…`;
 }
 
-function plural(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? '' : 's'}`;
+function plural(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** Formats rows as an indented table. */

@@ -30,7 +30,7 @@ const others: readonly (readonly [beginning: RegExp, what: string])[] = [
 export function eventsIn(whole: string): EventSource {
   // Text copied from a Markdown page may include the fences of its code block.
   const text = /^\s*```/.test(whole) ? whole.replaceAll(/^[ \t]*```.*$/gm, '') : whole;
-  const [, other] = others.find(([beginning]) => beginning.test(text)) ?? [];
+  const [, other] = others.find(([pattern]) => pattern.test(text)) ?? [];
   if (other !== undefined) throw new MalformedHistory(1, other);
   const again = <T>(read: (text: string) => Iterator<T>): Iterable<T> => ({
     [Symbol.iterator]: () => read(text),

@@ -204,8 +204,8 @@ class JsonReader {
   }
 
   private word(): LosslessJson {
-    const isThere = this.at < this.text.length && !']},:'.includes(this.text.charAt(this.at));
-    if (!isThere) throw this.syntaxError('a value is missing');
+    const isPresent = this.at < this.text.length && !']},:'.includes(this.text.charAt(this.at));
+    if (!isPresent) throw this.syntaxError('a value is missing');
     const word = this.match(wordPattern);
     return word === 'null' ? { kind: 'null' } : { kind: 'boolean', value: word === 'true' };
   }

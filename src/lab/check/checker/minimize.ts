@@ -166,8 +166,8 @@ class Minimizer {
         it.completed !== undefined &&
         it.completed.rank < from,
     );
-    const isThere = this.#part.some((it) => writtenValue(it) === seen);
-    if (source === undefined || isThere) return;
+    const isPresent = this.#part.some((it) => writtenValue(it) === seen);
+    if (source === undefined || isPresent) return;
     const more = [source, ...this.#part].sort((a, b) => a.invoked.rank - b.invoked.rank);
     this.#tryCandidate(more);
   }

@@ -87,7 +87,7 @@ class States {
   readonly contents: Contents[] = [];
   readonly absent: State;
   private readonly states = new Map<Value, State>();
-  private readonly sights = new Map<Value, Precondition>();
+  private readonly preconditions = new Map<Value, Precondition>();
   private readonly groups = new Map<string, number>();
 
   constructor(initialValue: Value | undefined) {
@@ -107,11 +107,11 @@ class States {
   }
 
   /** Returns the precondition of a read that returned `value`, or of a successful cas that expected it. */
-  sightOf(value: Value): Precondition {
-    let precondition = this.sights.get(value);
+  preconditionFor(value: Value): Precondition {
+    let precondition = this.preconditions.get(value);
     if (precondition === undefined) {
       precondition = sightOf(value === null ? [this.absent, this.of(null)] : [this.of(value)]);
-      this.sights.set(value, precondition);
+      this.preconditions.set(value, precondition);
     }
     return precondition;
   }
@@ -136,14 +136,14 @@ function stepOf(operation: Operation, states: States, rules: RegisterRules): Ste
       // A read without a response has no effect and imposes no constraint.
       if (outcome !== 'ok') return undefined;
       if (operation.value === null && rules.ignoreNullReads === true) return undefined;
-      return observationOf(operation, states.sightOf(operation.value));
+      return observationOf(operation, states.preconditionFor(operation.value));
     case 'write': {
       const result = states.of(operation.value);
       const group = states.group(undefined, result);
       return toStep(operation, 'write', anything, result, group);
     }
     case 'cas': {
-      const precondition = states.sightOf(operation.from);
+      const precondition = states.preconditionFor(operation.from);
       // A cas that writes the value it expects is read-only. The exception is null, where the cas may create an absent
       // key.
       if (operation.from === operation.to && operation.from !== null) {
@@ -162,7 +162,7 @@ function failureOf(operation: Operation, states: States): Step | undefined {
   if (operation.observation === 'key-does-not-exist')
     return observationOf(operation, sightOf([states.absent]));
   if (operation.observation !== 'precondition-failed' || operation.f !== 'cas') return undefined;
-  const expected = states.sightOf(operation.from);
+  const expected = states.preconditionFor(operation.from);
   const admits = (state: State): boolean => state !== states.absent && !expected.admits(state);
   return observationOf(operation, { sees: 'any', admits });
 }

@@ -95,7 +95,7 @@ interface SavedFrontier {
   readonly complete: boolean;
 }
 
-const beginning: SavedFrontier = { frontier: [initialConfiguration], complete: true };
+const initial: SavedFrontier = { frontier: [initialConfiguration], complete: true };
 
 class Search {
   private readonly segments: readonly HistorySegment[];
@@ -111,7 +111,7 @@ class Search {
     this.segments = segments;
     this.meter = meter;
     this.tuning = tuning;
-    this.walk = this.walkFrom(0, beginning);
+    this.walk = this.walkFrom(0, initial);
   }
 
   run(): Finding {
@@ -184,8 +184,8 @@ class Search {
     const back = Math.max(0, stuck - Math.ceil(this.vicinity));
     this.level += 1;
     this.walk = this.isExhaustive
-      ? this.walkFrom(0, beginning)
-      : this.walkFrom(back, this.savedFrontiers[back] ?? beginning);
+      ? this.walkFrom(0, initial)
+      : this.walkFrom(back, this.savedFrontiers[back] ?? initial);
   }
 
   private walkFrom(at: number, { frontier, complete }: SavedFrontier): Walk {

@@ -94,35 +94,36 @@ function eventsOf(steps: readonly Step[]): readonly { step: Step; rank: number }
  * never is. A completed operation may observe the value directly, or through a chain of indeterminate cas operations.
  */
 function lastObservations(steps: readonly Step[]): (step: Step) => number {
-  const sights = new Map<State, number>();
-  const sightOf = ({ result }: Step): number =>
-    result === undefined ? -1 : (sights.get(result) ?? -1);
+  const lastObservedAt = new Map<State, number>();
+  const lastObservationOfResult = ({ result }: Step): number =>
+    result === undefined ? -1 : (lastObservedAt.get(result) ?? -1);
   const see = (states: Iterable<State>, rank: number): boolean => {
     let hasChanged = false;
     for (const state of states) {
-      if ((sights.get(state) ?? -1) >= rank) continue;
-      sights.set(state, rank);
+      if ((lastObservedAt.get(state) ?? -1) >= rank) continue;
+      lastObservedAt.set(state, rank);
       hasChanged = true;
     }
     return hasChanged;
   };
-  let sightOfAny = -1;
+  let lastObservationOfAny = -1;
   for (const { sees, completed } of steps.filter((it) => !isPending(it))) {
-    if (sees === 'any') sightOfAny = Math.max(sightOfAny, completed);
+    if (sees === 'any') lastObservationOfAny = Math.max(lastObservationOfAny, completed);
     else see(sees, completed);
   }
   const chain = steps.filter((it) => isPending(it) && it.kind === 'cas');
   see(
     chain.flatMap(({ result }) => result ?? []),
-    sightOfAny,
+    lastObservationOfAny,
   );
   for (let hasChanged = true; hasChanged; ) {
     hasChanged = false;
     for (const step of chain) {
-      if (step.sees !== 'any') hasChanged = see(step.sees, sightOf(step)) || hasChanged;
+      if (step.sees !== 'any')
+        hasChanged = see(step.sees, lastObservationOfResult(step)) || hasChanged;
     }
   }
-  return (step) => Math.max(sightOf(step), sightOfAny);
+  return (step) => Math.max(lastObservationOfResult(step), lastObservationOfAny);
 }
 
 /** Allocates bits, reusing freed ones first so that the bitsets stay small. */

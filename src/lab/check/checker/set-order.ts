@@ -106,9 +106,9 @@ function findIncomparableReads(chain: readonly SetRead[]): SetDisorder | null {
     if (isBefore(smaller, larger)) {
       return { kind: 'back', reads: [smaller, larger], element: missing };
     }
-    const had = new Set(smaller.elements);
+    const smallerElements = new Set(smaller.elements);
     // The larger set must have an element that the smaller one lacks.
-    const other = larger.elements.find((element) => !had.has(element)) ?? '';
+    const other = larger.elements.find((element) => !smallerElements.has(element)) ?? '';
     return isBefore(larger, smaller)
       ? { kind: 'back', reads: [larger, smaller], element: other }
       : { kind: 'apart', reads: [smaller, larger], elements: [missing, other] };

@@ -241,7 +241,7 @@ export class ClusterInvariants {
 
   #checkLog(node: NodeWatch, view: RaftView): void {
     const baseBefore = node.baseIndex;
-    const { removed, added } = node.lookAtLog(view);
+    const { removed, added } = node.diffLog(view);
     if (removed !== null) {
       this.#expect(
         !this.#committed.has(removed),
@@ -272,12 +272,12 @@ export class ClusterInvariants {
     if (actual === undefined) return;
     const entry = node.findMembership() ?? this.#committed.membershipAt(node.baseIndex);
     node.membership = actual;
-    const isRight =
+    const isCorrect =
       entry === null
         ? actual.index === 0
         : actual.index === entry.index && isSameValue(actual.membership, entry.membership);
     this.#expect(
-      isRight,
+      isCorrect,
       'the last membership in the log is in effect',
       node,
       () => `in effect ${actual.index}, in the log ${entry?.index ?? 0}`,

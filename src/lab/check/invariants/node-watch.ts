@@ -57,7 +57,7 @@ export class NodeWatch {
   }
 
   /** Returns the log entries removed and added since the previous call. Takes constant time if nothing changed. */
-  lookAtLog({ log }: RaftView): LogChange {
+  diffLog({ log }: RaftView): LogChange {
     const { entries, baseIndex } = log;
     const known = this.#entries;
     const isSame =

@@ -280,10 +280,10 @@ class TraceCheck {
     const { view } = watched.replay;
     this.#invariants?.drained(node, effects, view);
     this.#specification?.drained(node, effects, view);
-    for (const effect of effects) this.#carriedOut(watched, effect);
+    for (const effect of effects) this.#noteExecuted(watched, effect);
   }
 
-  #carriedOut(watched: ReplayedNode, effect: Effect<unknown>): void {
+  #noteExecuted(watched: ReplayedNode, effect: Effect<unknown>): void {
     if (effect.kind === 'persist') watched.pending.push(effect);
     if (effect.kind === 'send') this.#invariants?.sent(effect.message);
   }

@@ -146,7 +146,7 @@ export interface Node {
   readonly pending: WriteView[];
   lastToken: number;
   /** The snapshots that the node has started to take, and that have neither finished nor failed. */
-  readonly taking: SnapshotView[];
+  readonly requestedSnapshots: SnapshotView[];
   /** Snapshots that were reported as failed. They may be on disk nevertheless. */
   readonly notTaken: SnapshotView[];
   readonly window: Window;
@@ -188,7 +188,7 @@ export function createNode(
     written: disk.copy(),
     pending: [],
     lastToken: 0,
-    taking: [],
+    requestedSnapshots: [],
     notTaken: [],
     window: {
       leftTerms: [],
@@ -254,13 +254,13 @@ const maxRequests = 1 << 17;
 export class ReadIndexRequests<Fact> {
   readonly #bySender = new Map<string, Map<number, Fact>>();
 
-  get(asker: string, sequence: number): Fact | undefined {
-    return this.#bySender.get(asker)?.get(sequence);
+  get(requester: string, sequence: number): Fact | undefined {
+    return this.#bySender.get(requester)?.get(sequence);
   }
 
-  set(asker: string, sequence: number, fact: Fact): void {
-    const facts = this.#bySender.get(asker) ?? new Map<number, Fact>();
-    if (facts.size === 0) this.#bySender.set(asker, facts);
+  set(requester: string, sequence: number, fact: Fact): void {
+    const facts = this.#bySender.get(requester) ?? new Map<number, Fact>();
+    if (facts.size === 0) this.#bySender.set(requester, facts);
     facts.set(sequence, fact);
     if (facts.size > maxRequests) facts.delete(facts.keys().next().value as number);
   }

@@ -22,12 +22,12 @@ import { assertRule } from './violation.ts';
 
 function createRead(
   leading: LeaderState | null,
-  askedAt: number,
-  { requester: asker = null, isByLease = false }: Partial<Pick<Read, 'requester' | 'isByLease'>>,
+  minIndex: number,
+  { requester = null, isByLease = false }: Partial<Pick<Read, 'requester' | 'isByLease'>>,
 ): Read {
   const read: Read = {
-    minIndex: askedAt,
-    requester: asker,
+    minIndex,
+    requester,
     roundBefore: leading?.sentRound ?? null,
     isByLease,
     isConfirmed: false,
@@ -118,12 +118,12 @@ function noteReadIndexRequest(
   { from, sequence }: ReadIndexRequestView,
 ): void {
   if (leading === null) return;
-  const { readIndexRequests: questions } = leading;
+  const { readIndexRequests } = leading;
   // Treat a retransmitted ReadIndex request as the original. A quorum confirmation obtained for the original is also
   // valid for the retransmission, because both cover the same reads.
-  if (questions.get(from, sequence) !== undefined) return;
-  const askedAt = world.readIndexRequests.get(from, sequence) ?? 0;
-  questions.set(from, sequence, createRead(leading, askedAt, { requester: from }));
+  if (readIndexRequests.get(from, sequence) !== undefined) return;
+  const minIndex = world.readIndexRequests.get(from, sequence) ?? 0;
+  readIndexRequests.set(from, sequence, createRead(leading, minIndex, { requester: from }));
 }
 
 /** A ReadIndex response is valid for all reads that arrived before its request was sent. */
@@ -160,12 +160,12 @@ export function confirmReads(node: Node): void {
  * earlier term does not cover reads that arrived after the term change.
  */
 export function noteReadIndexRequestSent(
-  { history, readIndexRequests: questions }: ClusterState,
+  { history, readIndexRequests }: ClusterState,
   node: Node,
   { from, sequence, term }: ReadIndexRequestView,
 ): void {
-  if (questions.get(from, sequence) === undefined) {
-    questions.set(from, sequence, history.committedIndex);
+  if (readIndexRequests.get(from, sequence) === undefined) {
+    readIndexRequests.set(from, sequence, history.committedIndex);
   }
   if (term !== node.term) return;
   for (const read of node.reads.values()) read.sequence ??= sequence;

@@ -17,11 +17,11 @@ export function checkSnapshot(world: ClusterState, node: Node, snapshot: Snapsho
   const known = history.committedTerm(index);
   assertRule(term === known, id, 'a snapshot ends in what is committed there', term, known);
   const inEffect = history.membershipAt(index);
-  const isRight =
+  const isCorrect =
     inEffect !== null &&
     inEffect.index === membership.index &&
     isSameMembership(inEffect.membership, membership.membership);
-  assertRule(isRight, id, 'a snapshot has the membership at its end', index, membership.index);
+  assertRule(isCorrect, id, 'a snapshot has the membership at its end', index, membership.index);
 }
 
 /** Checks that a node takes a snapshot exactly at its applied index, and records the snapshot as in progress. */
@@ -35,13 +35,13 @@ export function checkTakeSnapshot(world: ClusterState, node: Node, snapshot: Sna
     node.applied,
   );
   checkSnapshot(world, node, snapshot);
-  node.taking.push(snapshot);
+  node.requestedSnapshots.push(snapshot);
 }
 
 /** Records that a snapshot has become durable. */
 export function noteTaken(node: Node, index: number): void {
-  const at = node.taking.findIndex((snapshot) => snapshot.index === index);
-  const [snapshot] = at === -1 ? [] : node.taking.splice(at, 1);
+  const at = node.requestedSnapshots.findIndex((snapshot) => snapshot.index === index);
+  const [snapshot] = at === -1 ? [] : node.requestedSnapshots.splice(at, 1);
   assertRule(snapshot !== undefined, node.id, 'only what was asked for is taken', index);
   for (const disk of [node.disk, node.written]) {
     if (index > (disk.snapshot?.index ?? 0)) disk.snapshot = snapshot;
@@ -49,8 +49,8 @@ export function noteTaken(node: Node, index: number): void {
 }
 
 export function noteNotTaken(node: Node, index: number): void {
-  const at = node.taking.findIndex((snapshot) => snapshot.index === index);
-  if (at !== -1) node.notTaken.push(...node.taking.splice(at, 1));
+  const at = node.requestedSnapshots.findIndex((snapshot) => snapshot.index === index);
+  if (at !== -1) node.notTaken.push(...node.requestedSnapshots.splice(at, 1));
 }
 
 /**

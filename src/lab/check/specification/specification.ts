@@ -94,11 +94,11 @@ export class Specification {
     this.#names = new Set(nodes);
     this.#first = { index: 0, membership: { voters, outgoing: [], learners } };
     const history = new History(this.#first);
-    const questions = new ReadIndexRequests<number>();
+    const readIndexRequests = new ReadIndexRequests<number>();
     this.#world = {
       history,
       network: new SentMessages(),
-      readIndexRequests: questions,
+      readIndexRequests,
       doClocksAgree,
       leaseTicks,
     };

@@ -92,7 +92,7 @@ const lastIndexOf = ({ log }: NodeView): number => log.baseIndex + log.entries.l
 /** Whether loading the node's modelled disk would produce the in-memory state `view`. */
 function isMemoryOf(
   world: ClusterState,
-  { disk, taking, notTaken }: Node,
+  { disk, requestedSnapshots, notTaken }: Node,
   view: NodeView,
 ): boolean {
   // A sole voter campaigns immediately, so it may already be a candidate in the next term when it is first observed.
@@ -100,7 +100,7 @@ function isMemoryOf(
   const isHardState = view.currentTerm === disk.term && view.votedFor === disk.votedFor;
   if (!hasBegun && !isHardState) return false;
   const { latest } = view.snapshots;
-  const isTaken = [...taking, ...notTaken].some(
+  const isTaken = [...requestedSnapshots, ...notTaken].some(
     ({ index }) => index === latest?.index && index > (disk.snapshot?.index ?? 0),
   );
   if (!isTaken && latest?.index !== disk.snapshot?.index) return false;

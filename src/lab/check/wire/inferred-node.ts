@@ -2,8 +2,8 @@
 
 import type { ShownState } from '../../../observe/pages/cluster/history.ts';
 import type { TermRun } from '../../../observe/samples/sample.ts';
-import type { Line } from './journal.ts';
-import { type AppendEntries, isOfType, type Place, requestOf, termOf } from './lines.ts';
+import type { RecordedMessage } from './journal.ts';
+import { type AppendEntries, isOfType, type LogPosition, requestOf, termOf } from './lines.ts';
 import { type LogTree, root } from './log-tree.ts';
 
 /** State changes that only extend the log or advance the commit index are merged within intervals of this length. */
@@ -20,7 +20,7 @@ const maxPendingRequests = 10_000;
 /** A follower accepted a request that conflicts with an entry which it knew to be committed. */
 export interface Overwrite {
   readonly index: number;
-  readonly evidence: readonly Line[];
+  readonly evidence: readonly RecordedMessage[];
 }
 
 export class InferredNode {
@@ -31,12 +31,12 @@ export class InferredNode {
   #term = 0;
   #leader: string | null = null;
   /** The position of the node's last log entry, or null until a message reveals it. */
-  #last: Place | null = null;
+  #last: LogPosition | null = null;
   #commitIndex = 0;
   /** The request that last raised the commit index. */
-  #committedBy: Line | null = null;
+  #committedBy: RecordedMessage | null = null;
   /** The leaders' requests that have arrived and have no response yet. */
-  #pending: Line[] = [];
+  #pending: RecordedMessage[] = [];
   #lastActiveMs = 0;
   /**
    * Whether the last recorded state only advanced the log or commit index, so that the next such state may replace it.
@@ -57,12 +57,12 @@ export class InferredNode {
     return this.#persistence === 'unverified' || this.#persistence === 'lost';
   }
 
-  arrived(line: Line): void {
+  arrived(line: RecordedMessage): void {
     if (!isOfType(line, 'AppendEntries') && !isOfType(line, 'InstallSnapshot')) return;
     if (this.#pending.push(line) > maxPendingRequests) this.#pending.shift();
   }
 
-  sent(line: Line): Overwrite | null {
+  sent(line: RecordedMessage): Overwrite | null {
     const { src, body } = line.message;
     const term = termOf(line);
     if (this.#persistence === 'crashed') this.#persistence = 'unverified';
@@ -139,7 +139,7 @@ export class InferredNode {
     if (this.#persistence === 'unverified') this.#persistence = lastIndex > 0 ? 'intact' : 'lost';
   }
 
-  #replicated(line: Line): void {
+  #replicated(line: RecordedMessage): void {
     const request = requestOf(line);
     this.#tree.add(request);
     const end = endOf(request, Number.POSITIVE_INFINITY);
@@ -147,13 +147,13 @@ export class InferredNode {
     this.#commit(Math.min(request.leaderCommit, this.#last.index), line);
   }
 
-  #commit(index: number, request: Line): void {
+  #commit(index: number, request: RecordedMessage): void {
     if (index <= this.#commitIndex) return;
     this.#commitIndex = index;
     this.#committedBy = request;
   }
 
-  #responded(response: Line): Overwrite | null {
+  #responded(response: RecordedMessage): Overwrite | null {
     const { dest, body } = response.message;
     const request = this.#takeRequest(response);
     const term = termOf(response);
@@ -170,10 +170,10 @@ export class InferredNode {
    * Removes and returns the pending request that a response answers. Requests without a `msg_id` are matched in arrival
    * order.
    */
-  #takeRequest(response: Line): Line | null {
+  #takeRequest(response: RecordedMessage): RecordedMessage | null {
     const { dest, body } = response.message;
     const id = body['in_reply_to'] ?? null;
-    const fits = ({ message }: Line): boolean =>
+    const fits = ({ message }: RecordedMessage): boolean =>
       message.src === dest &&
       `${message.body.type}Result` === body.type &&
       (message.body['msg_id'] ?? id) === id;
@@ -187,7 +187,7 @@ export class InferredNode {
    * Updates the inferred log and commit index after the node accepted an `AppendEntries` request. (Paper, Figure 2,
    * receiver steps 3 to 5)
    */
-  #accepted(line: Line, response: Line): Overwrite | null {
+  #accepted(line: RecordedMessage, response: RecordedMessage): Overwrite | null {
     const request = requestOf(line);
     const end = endOf(
       request,
@@ -252,7 +252,10 @@ export class InferredNode {
  * Returns the position of an AppendEntries request's last entry at or below `maxIndex`, or its `prevLogIndex` position
  * if there is none.
  */
-function endOf({ prevLogIndex, prevLogTerm, entries }: AppendEntries, maxIndex: number): Place {
+function endOf(
+  { prevLogIndex, prevLogTerm, entries }: AppendEntries,
+  maxIndex: number,
+): LogPosition {
   const count = Math.max(0, Math.min(entries.length, maxIndex - prevLogIndex));
   return { index: prevLogIndex + count, term: entries[count - 1]?.term ?? prevLogTerm };
 }

@@ -1,6 +1,6 @@
 /** Accessors for recorded messages, whose format has already been validated. */
 
-import type { Line } from './journal.ts';
+import type { RecordedMessage } from './journal.ts';
 
 export interface AppendEntries {
   readonly term: number;
@@ -10,26 +10,26 @@ export interface AppendEntries {
   readonly leaderCommit: number;
 }
 
-export function isOfType(line: Line, type: string): boolean {
+export function isOfType(line: RecordedMessage, type: string): boolean {
   return line.message.body.type === type;
 }
 
-export function requestOf(line: Line): AppendEntries {
+export function requestOf(line: RecordedMessage): AppendEntries {
   return line.message.body as unknown as AppendEntries;
 }
 
-export function termOf(line: Line): number {
+export function termOf(line: RecordedMessage): number {
   return Number(line.message.body['term']);
 }
 
 /** Serializes a command's standard fields, ignoring any that the program has added. */
-export function showCommand(command: unknown): string {
+export function formatCommand(command: unknown): string {
   if (command === null || command === undefined) return 'no command';
   return JSON.stringify(command, ['type', 'key', 'value', 'from', 'to']).slice(0, 100);
 }
 
 /** A log position: an entry's term and index. */
-export interface Place {
+export interface LogPosition {
   readonly term: number;
   readonly index: number;
 }

@@ -4,20 +4,20 @@
  */
 
 import type { TermRun } from '../../../observe/samples/sample.ts';
-import type { AppendEntries, Place } from './lines.ts';
+import type { AppendEntries, LogPosition } from './lines.ts';
 
 /** The end of an empty log. */
-export const root: Place = { index: 0, term: 0 };
+export const root: LogPosition = { index: 0, term: 0 };
 
 /** The maximum number of terms in a reconstructed log. Older terms are omitted. */
 const maxRuns = 8;
 
 export class LogTree {
   /** Maps each term to the log position that precedes its first entry. */
-  readonly #parents = new Map<number, Place>();
+  readonly #parents = new Map<number, LogPosition>();
 
   add({ prevLogIndex, prevLogTerm, entries }: AppendEntries): void {
-    let previous: Place = { index: prevLogIndex, term: prevLogTerm };
+    let previous: LogPosition = { index: prevLogIndex, term: prevLogTerm };
     for (const { term } of entries) {
       if (term > previous.term && !this.#parents.has(term)) this.#parents.set(term, previous);
       previous = { index: previous.index + 1, term };
@@ -28,9 +28,9 @@ export class LogTree {
    * Returns the index range of each recent term in the log that ends at `last`, as far as the observed messages reveal
    * it.
    */
-  runsOf(last: Place): TermRun[] {
+  runsOf(last: LogPosition): TermRun[] {
     const runs: TermRun[] = [];
-    let end: Place | null = last;
+    let end: LogPosition | null = last;
     while (end !== null && end.index > 0 && runs.length < maxRuns) {
       const parent = this.#parentOf(end);
       runs.unshift([end.term, parent === null ? end.index : parent.index + 1, end.index]);
@@ -40,9 +40,9 @@ export class LogTree {
   }
 
   /** The last index at which two logs agree, or null if that is unknown. */
-  commonIndex(first: Place, second: Place): number | null {
-    let a: Place | null = first;
-    let b: Place | null = second;
+  commonIndex(first: LogPosition, second: LogPosition): number | null {
+    let a: LogPosition | null = first;
+    let b: LogPosition | null = second;
     while (a !== null && b !== null) {
       if (a.term === b.term) return Math.min(a.index, b.index);
       if (a.term > b.term) a = this.#parentOf(a);
@@ -51,7 +51,7 @@ export class LogTree {
     return null;
   }
 
-  #parentOf({ index, term }: Place): Place | null {
+  #parentOf({ index, term }: LogPosition): LogPosition | null {
     const parent = this.#parents.get(term);
     return parent !== undefined && parent.index < index ? parent : null;
   }

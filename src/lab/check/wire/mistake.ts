@@ -24,22 +24,22 @@ export interface Rule {
 }
 
 /** An event during a check, with its virtual time in milliseconds. */
-export type Happening = { readonly atMs: number } & (
+export type TraceEvent = { readonly atMs: number } & (
   | { readonly kind: 'message'; readonly message: Message; readonly arrivesMs: number | null }
   | { readonly kind: 'crash' | 'restart'; readonly node: string }
   | { readonly kind: 'remark'; readonly text: string }
 );
 
 /** Thrown when the node program under test violates a course rule. */
-export class Mistake extends Error {
+export class RuleViolation extends Error {
   readonly rule: Rule;
   readonly expected: string;
-  readonly came: string;
+  readonly actual: string;
 
-  constructor(rule: Rule, expected: string, came: string) {
-    super(`${rule.name}: expected ${expected}, but ${came}`);
+  constructor(rule: Rule, expected: string, actual: string) {
+    super(`${rule.name}: expected ${expected}, but ${actual}`);
     this.rule = rule;
     this.expected = expected;
-    this.came = came;
+    this.actual = actual;
   }
 }

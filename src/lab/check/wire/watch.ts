@@ -3,62 +3,66 @@
  * notices it. Each check holds for every correct Raft, regardless of its internal design.
  */
 
-import { Breach, type Journal, type Line } from './journal.ts';
-import type { Place } from './lines.ts';
-import { type AppendEntries, isOfType, requestOf, showCommand, termOf } from './lines.ts';
-import { type Happening, Mistake, type Rule } from './mistake.ts';
+import { type Journal, type RecordedMessage, ViolationWithEvidence } from './journal.ts';
+import type { LogPosition } from './lines.ts';
+import { type AppendEntries, formatCommand, isOfType, requestOf, termOf } from './lines.ts';
+import { type Rule, RuleViolation, type TraceEvent } from './mistake.ts';
 import { rules, snapshotRule } from './rules.ts';
 
 /** The term of one entry in a leader's log, and the first message that revealed it. */
 interface Slot {
   readonly term: number;
-  readonly line: Line;
+  readonly line: RecordedMessage;
 }
 
 /** One node's leadership of one term, as inferred from its requests. */
 interface Leadership {
   readonly node: string;
   readonly term: number;
-  readonly first: Line;
+  readonly first: RecordedMessage;
   readonly log: Map<number, Slot>;
   /** The part of `log` that this leader has not declared committed yet. */
   readonly uncommitted: Map<number, Slot>;
 }
 
-interface Entry extends Place {
+interface Entry extends LogPosition {
   readonly command: string;
-  readonly line: Line;
+  readonly line: RecordedMessage;
   /** The nodes that have sent or received this entry, each with the first message that shows it. */
-  readonly holders: Map<string, Line>;
+  readonly holders: Map<string, RecordedMessage>;
 }
 
 interface Commitment {
   readonly slot: Slot;
   readonly by: Leadership;
-  readonly line: Line;
+  readonly line: RecordedMessage;
 }
 
-export class Watch {
+export class SafetyChecker {
   readonly #nodeCount: number;
   readonly #journal: Journal;
-  readonly #onViolation: (violation: Breach) => void;
+  readonly #onViolation: (violation: ViolationWithEvidence) => void;
   readonly #reportedChecks = new Set<string>();
   /** The leaders of each term. A term has more than one only after a violation. */
   readonly #leaderships = new Map<number, Leadership[]>();
   /** Each node's first vote in each term: a granted vote, or its own RequestVote. */
-  readonly #votes = new Map<string, Line>();
+  readonly #votes = new Map<string, RecordedMessage>();
   /** The votes that each candidate has received in each term, keyed by voter. */
-  readonly #voters = new Map<string, Map<string, Line>>();
+  readonly #voters = new Map<string, Map<string, RecordedMessage>>();
   /** Each node's highest-term response that granted a vote or accepted entries. */
-  readonly #promises = new Map<string, Line>();
+  readonly #promises = new Map<string, RecordedMessage>();
   /** For each node, the highest-term vote or append acknowledgement that it sent before its last crash. */
-  readonly #promisesBeforeCrash = new Map<string, Line>();
+  readonly #promisesBeforeCrash = new Map<string, RecordedMessage>();
   /** All entries seen so far, keyed by index and term. */
   readonly #entries = new Map<string, Entry>();
   readonly #committed = new Map<number, Commitment>();
 
   /** @param onViolation is called for the first violation of each check. It may throw to end the run */
-  constructor(nodeCount: number, journal: Journal, onViolation: (violation: Breach) => void) {
+  constructor(
+    nodeCount: number,
+    journal: Journal,
+    onViolation: (violation: ViolationWithEvidence) => void,
+  ) {
     this.#onViolation = onViolation;
     this.#nodeCount = nodeCount;
     this.#journal = journal;
@@ -73,12 +77,12 @@ export class Watch {
   }
 
   /** The first entry with this command that a leader has sent. */
-  entryOf(command: unknown): (Place & { readonly line: Line }) | undefined {
-    const text = showCommand(command);
+  entryOf(command: unknown): (LogPosition & { readonly line: RecordedMessage }) | undefined {
+    const text = formatCommand(command);
     return [...this.#entries.values()].find((it) => it.command === text);
   }
 
-  sent(line: Line): void {
+  sent(line: RecordedMessage): void {
     const { src, dest, body } = line.message;
     if (!/^(RequestVote|PreVote|AppendEntries|InstallSnapshot)/.test(body.type)) return;
     this.#checkTerm(line);
@@ -88,15 +92,15 @@ export class Watch {
     if (body.type === 'InstallSnapshot') this.#checkSnapshot(line);
   }
 
-  arrived(line: Line): void {
+  arrived(line: RecordedMessage): void {
     const { src, dest, body } = line.message;
     if (body.type === 'RequestVoteResult' && body['voteGranted']) {
-      remember(this.#voters, `${dest} ${termOf(line)}`, new Map()).set(src, line);
+      getOrInsert(this.#voters, `${dest} ${termOf(line)}`, new Map()).set(src, line);
     }
     if (body.type !== 'AppendEntries') return;
     const { prevLogIndex, entries } = requestOf(line);
     for (const [offset, { term }] of entries.entries()) {
-      remember(this.#holdersOf(prevLogIndex + 1 + offset, term), dest, line);
+      getOrInsert(this.#holdersOf(prevLogIndex + 1 + offset, term), dest, line);
     }
   }
 
@@ -113,21 +117,21 @@ export class Watch {
    * Reports only the first violation of each check. A buggy node repeats a violation with every heartbeat, and
    * collecting the evidence is expensive.
    */
-  #report(check: string, describe: () => Breach): void {
+  #report(check: string, describe: () => ViolationWithEvidence): void {
     if (this.#reportedChecks.has(check)) return;
     this.#reportedChecks.add(check);
     this.#onViolation(describe());
   }
 
-  #checkTerm(line: Line): void {
+  #checkTerm(line: RecordedMessage): void {
     const { src, body } = line.message;
     const term = termOf(line);
     const before = this.#promisesBeforeCrash.get(src);
     if (before !== undefined && term < termOf(before)) {
       const expected = `term ${termOf(before)} or higher from ${src}, which had agreed to a request of that term`;
       const evidence = [before, line, ...this.#journal.lastCrashOf(src)];
-      const came = `after its restart it sent term ${term}`;
-      this.#report('term', () => breach(rules.term, expected, came, evidence));
+      const actual = `after its restart it sent term ${term}`;
+      this.#report('term', () => createViolation(rules.term, expected, actual, evidence));
     }
     const latest = this.#promises.get(src);
     const isVote = body.type === 'RequestVoteResult' && body['voteGranted'] === true;
@@ -135,31 +139,31 @@ export class Watch {
     if (isPromise && (latest === undefined || term > termOf(latest))) this.#promises.set(src, line);
   }
 
-  #checkVote(line: Line, candidate: string): void {
+  #checkVote(line: RecordedMessage, candidate: string): void {
     const { src } = line.message;
-    const first = remember(this.#votes, `${src} ${termOf(line)}`, line);
+    const first = getOrInsert(this.#votes, `${src} ${termOf(line)}`, line);
     const chosen = first.message.body.type === 'RequestVote' ? src : first.message.dest;
     if (chosen === candidate) return;
     const expected = `at most one vote from ${src} in term ${termOf(line)}`;
-    const came = `it voted for ${chosen}, and then for ${candidate}`;
-    this.#report('vote', () => breach(rules.vote, expected, came, [first, line]));
+    const actual = `it voted for ${chosen}, and then for ${candidate}`;
+    this.#report('vote', () => createViolation(rules.vote, expected, actual, [first, line]));
   }
 
   /**
    * Returns the record for the leader and term of a request. On a leader's first request, also checks that it was
    * validly elected.
    */
-  #leadershipOf(line: Line): Leadership {
+  #leadershipOf(line: RecordedMessage): Leadership {
     const [node, term] = [line.message.src, termOf(line)];
-    const leaders = remember(this.#leaderships, term, []);
+    const leaders = getOrInsert(this.#leaderships, term, []);
     const known = leaders.find((it) => it.node === node);
     if (known !== undefined) return known;
     const [rival] = leaders;
     if (rival !== undefined) {
       const expected = `at most one leader in term ${term}`;
-      const came = `both ${rival.node} and ${node} acted as its leader`;
+      const actual = `both ${rival.node} and ${node} acted as its leader`;
       const evidence = [rival.first, line, ...this.#votesIn(term)];
-      this.#report('two leaders', () => breach(rules.leader, expected, came, evidence));
+      this.#report('two leaders', () => createViolation(rules.leader, expected, actual, evidence));
     }
     const leader = { node, term, first: line, log: new Map(), uncommitted: new Map() };
     leaders.push(leader);
@@ -172,7 +176,7 @@ export class Watch {
    * Checks that an InstallSnapshot request ends at a committed entry. Only AppendEntries counts towards that entry's
    * majority, because the entry must be committed before the snapshot is taken.
    */
-  #checkSnapshot(line: Line): void {
+  #checkSnapshot(line: RecordedMessage): void {
     const leader = this.#leadershipOf(line);
     const index = Number(line.message.body['lastIncludedIndex']);
     const slot = { term: Number(line.message.body['lastIncludedTerm']), line };
@@ -185,15 +189,17 @@ export class Watch {
         known.term === slot.term
           ? 'no majority has such an entry'
           : `the entry there has term ${known.term}`;
-      const came = `it ends at index ${index} with term ${slot.term}, but ${fact}`;
+      const actual = `it ends at index ${index} with term ${slot.term}, but ${fact}`;
       const evidence = [line, known.line, ...holders.values()];
-      return this.#report('snapshot', () => breach(snapshotRule, expected, came, evidence));
+      return this.#report('snapshot', () =>
+        createViolation(snapshotRule, expected, actual, evidence),
+      );
     }
     rememberSlot(leader, index, slot);
     this.#checkCommitments(leader, index, line);
   }
 
-  #checkEntries(line: Line): void {
+  #checkEntries(line: RecordedMessage): void {
     const { prevLogIndex, prevLogTerm, entries, leaderCommit } = requestOf(line);
     const leader = this.#leadershipOf(line);
     if (prevLogIndex > 0) this.#checkSlot(leader, prevLogIndex, { term: prevLogTerm, line });
@@ -205,7 +211,7 @@ export class Watch {
     this.#checkCommitments(leader, leaderCommit, line);
   }
 
-  #checkCommitments(leader: Leadership, lastIndex: number, line: Line): void {
+  #checkCommitments(leader: Leadership, lastIndex: number, line: RecordedMessage): void {
     for (const [index, slot] of leader.uncommitted) {
       if (index > lastIndex) continue;
       leader.uncommitted.delete(index);
@@ -215,25 +221,27 @@ export class Watch {
 
   #checkElection(leader: Leadership): void {
     const { node, term, first: line } = leader;
-    const votes = this.#voters.get(`${node} ${term}`) ?? new Map<string, Line>();
+    const votes = this.#voters.get(`${node} ${term}`) ?? new Map<string, RecordedMessage>();
     const voters = new Set([node, ...votes.keys()]);
     const candidacy = this.#votes.get(`${node} ${term}`);
     if (!this.#isMajority(voters.size)) {
       const expected = `that ${node} leads term ${term} only with the votes of a majority in this term`;
-      const came = `it sent ${line.message.body.type} with only the votes of ${[...voters].join(' and ')}`;
+      const actual = `it sent ${line.message.body.type} with only the votes of ${[...voters].join(' and ')}`;
       const results = ['RequestVoteResult', 'PreVoteResult'].flatMap((type) =>
         this.#resultsFor(node, type),
       );
       const evidence = [line, candidacy ?? line, ...votes.values(), ...results];
-      this.#report('quorum of votes', () => breach(rules.leader, expected, came, evidence));
+      this.#report('quorum of votes', () =>
+        createViolation(rules.leader, expected, actual, evidence),
+      );
     }
     const lastIndex = Number(candidacy?.message.body['lastLogIndex'] ?? Number.POSITIVE_INFINITY);
     for (const [index, commitment] of this.#committed) {
       if (index <= lastIndex || commitment.by.term > term) continue;
-      const came = `its log ended at index ${lastIndex}`;
+      const actual = `its log ended at index ${lastIndex}`;
       const proof = [line, candidacy ?? line];
       return this.#report('missing entry', () =>
-        this.#lost(index, commitment, leader, came, proof),
+        this.#lostEntryViolation(index, commitment, leader, actual, proof),
       );
     }
   }
@@ -242,49 +250,59 @@ export class Watch {
     const known = rememberSlot(leader, index, slot);
     if (known.term !== slot.term) {
       const expected = `that ${leader.node} keeps its entries while it leads term ${leader.term}`;
-      const came = `its entry at index ${index} had term ${known.term}, and then term ${slot.term}`;
+      const actual = `its entry at index ${index} had term ${known.term}, and then term ${slot.term}`;
       this.#report('append only', () =>
-        breach(rules.matching, expected, came, [known.line, slot.line]),
+        createViolation(rules.matching, expected, actual, [known.line, slot.line]),
       );
     }
     const commitment = this.#committed.get(index);
     if (commitment === undefined || commitment.slot.term === slot.term) return;
     // A stale leader from an earlier term may still send entries that a later leader has replaced.
     if (commitment.by.term > leader.term) return;
-    const came = `it has one of term ${slot.term} there`;
-    this.#report('other entry', () => this.#lost(index, commitment, leader, came, [slot.line]));
+    const actual = `it has one of term ${slot.term} there`;
+    this.#report('other entry', () =>
+      this.#lostEntryViolation(index, commitment, leader, actual, [slot.line]),
+    );
   }
 
-  #checkCommand(index: number, entry: AppendEntries['entries'][number], line: Line): void {
-    const command = showCommand(entry.command);
+  #checkCommand(
+    index: number,
+    entry: AppendEntries['entries'][number],
+    line: RecordedMessage,
+  ): void {
+    const command = formatCommand(entry.command);
     const fresh = { index, term: entry.term, command, line, holders: new Map() };
-    const known = remember(this.#entries, `${index} ${entry.term}`, fresh);
-    remember(known.holders, line.message.src, line);
+    const known = getOrInsert(this.#entries, `${index} ${entry.term}`, fresh);
+    getOrInsert(known.holders, line.message.src, line);
     if (known.command === command) return;
     const expected = `the same command in every entry with index ${index} and term ${entry.term}`;
-    const came = `one holds ${known.command}, and another ${command}`;
-    this.#report('command', () => breach(rules.matching, expected, came, [known.line, line]));
+    const actual = `one holds ${known.command}, and another ${command}`;
+    this.#report('command', () =>
+      createViolation(rules.matching, expected, actual, [known.line, line]),
+    );
   }
 
   #checkCommitment(index: number, commitment: Commitment): void {
     const { slot, by, line } = commitment;
-    const known = remember(this.#committed, index, commitment);
+    const known = getOrInsert(this.#committed, index, commitment);
     if (known.slot.term !== slot.term) {
-      const came = `it has committed one of term ${slot.term} there`;
-      this.#report('other entry', () => this.#lost(index, known, by, came, [line, slot.line]));
+      const actual = `it has committed one of term ${slot.term} there`;
+      this.#report('other entry', () =>
+        this.#lostEntryViolation(index, known, by, actual, [line, slot.line]),
+      );
     }
     const holders = this.#holdersOf(index, slot.term);
     const nodes = new Set([by.node, ...holders.keys()]);
     if (this.#isMajority(nodes.size)) return;
     const expected = `that ${by.node} commits index ${index} only when a majority has its entry`;
-    const deed = isOfType(line, 'AppendEntries')
+    const commitSignal = isOfType(line, 'AppendEntries')
       ? `leaderCommit ${requestOf(line).leaderCommit}`
       : 'a snapshot';
-    const came = `it sent ${deed} when the entry had reached only ${[...nodes].join(' and ')}`;
+    const actual = `it sent ${commitSignal} when the entry had reached only ${[...nodes].join(' and ')}`;
     this.#report('quorum of copies', () => {
       const results = this.#resultsFor(by.node, 'AppendEntriesResult');
       const evidence = [line, slot.line, ...holders.values(), ...results];
-      return breach(rules.majority, expected, came, evidence);
+      return createViolation(rules.majority, expected, actual, evidence);
     });
   }
 
@@ -297,17 +315,17 @@ export class Watch {
   }
 
   /** Returns the last n - 1 responses of a given type that a node received, where n is the cluster size. */
-  #resultsFor(node: string, type: string): Line[] {
+  #resultsFor(node: string, type: string): RecordedMessage[] {
     return this.#journal.arrivals(node, (it) => isOfType(it, type)).slice(1 - this.#nodeCount);
   }
 
-  #lost(
+  #lostEntryViolation(
     index: number,
     known: Commitment,
     leader: Leadership,
-    came: string,
-    proof: readonly Line[],
-  ): Breach {
+    actual: string,
+    proof: readonly RecordedMessage[],
+  ): ViolationWithEvidence {
     const expected =
       `that ${leader.node}, the leader of term ${leader.term}, has the entry of term ${known.slot.term} ` +
       `at index ${index}, which ${known.by.node} has committed in term ${known.by.term}`;
@@ -323,30 +341,30 @@ export class Watch {
       return first === undefined ? [] : [first, ...got.slice(-1)];
     });
     const evidence = [...proof, known.slot.line, known.line, ...votes, ...logs];
-    return breach(rules.committed, expected, came, evidence);
+    return createViolation(rules.committed, expected, actual, evidence);
   }
 
-  #votesIn(term: number): Line[] {
+  #votesIn(term: number): RecordedMessage[] {
     return [...this.#votes.values()].filter((line) => termOf(line) === term);
   }
 }
 
 /** Stores the value unless the key is present, and returns the stored value. */
-function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: NoInfer<Value>): Value {
+function getOrInsert<Key, Value>(map: Map<Key, Value>, key: Key, value: NoInfer<Value>): Value {
   if (!map.has(key)) map.set(key, value);
   return map.get(key) ?? value;
 }
 
 function rememberSlot(leader: Leadership, index: number, slot: Slot): Slot {
   if (!leader.log.has(index)) leader.uncommitted.set(index, slot);
-  return remember(leader.log, index, slot);
+  return getOrInsert(leader.log, index, slot);
 }
 
-function breach(
+function createViolation(
   rule: Rule,
   expected: string,
-  came: string,
-  evidence: readonly Happening[],
-): Breach {
-  return new Breach(new Mistake(rule, expected, came), evidence);
+  actual: string,
+  evidence: readonly TraceEvent[],
+): ViolationWithEvidence {
+  return new ViolationWithEvidence(new RuleViolation(rule, expected, actual), evidence);
 }

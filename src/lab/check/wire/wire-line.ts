@@ -1,7 +1,7 @@
 /** Parses a line of a node's stdout as JSON, and diagnoses common formatting errors. */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
-import { Mistake, type Rule } from './mistake.ts';
+import { type Rule, RuleViolation } from './mistake.ts';
 import { jsonLines } from './wire-rules.ts';
 
 export type JsonObject = { readonly [field: string]: Json };
@@ -15,8 +15,13 @@ export function excerpt(text: string, length = 300): string {
 }
 
 /** Creates a violation that quotes the offending line. */
-export function mistakeIn(line: string, rule: Rule, expected: string, came: string): Mistake {
-  return new Mistake(rule, expected, `${came}:\n  ${excerpt(line)}`);
+export function violationInLine(
+  line: string,
+  rule: Rule,
+  expected: string,
+  actual: string,
+): RuleViolation {
+  return new RuleViolation(rule, expected, `${actual}:\n  ${excerpt(line)}`);
 }
 
 /**
@@ -28,13 +33,13 @@ export function parseLine(line: string): JsonObject {
   const value = tryParse(line);
   const expected = 'one JSON object on each line of stdout';
   if (line.trim() === '') {
-    throw new Mistake(jsonLines, expected, 'an empty line: is a newline written twice?');
+    throw new RuleViolation(jsonLines, expected, 'an empty line: is a newline written twice?');
   }
   if (value === undefined || !isJsonObject(value)) {
-    throw mistakeIn(line, jsonLines, expected, describe(line, value));
+    throw violationInLine(line, jsonLines, expected, describe(line, value));
   }
   if (line.length > 2 * maxDepth && isDeeper(value, maxDepth)) {
-    throw mistakeIn(line, jsonLines, expected, `JSON that is nested over ${maxDepth} deep`);
+    throw violationInLine(line, jsonLines, expected, `JSON that is nested over ${maxDepth} deep`);
   }
   return value;
 }
@@ -53,7 +58,7 @@ function isDeeper(value: unknown, depth: number): boolean {
 }
 
 /** Common formatting errors with their diagnoses. The first match is used. */
-const lookalikes: readonly (readonly [RegExp, string])[] = [
+const commonErrors: readonly (readonly [RegExp, string])[] = [
   [/^\uFEFF/, 'a byte order mark before the message; write UTF-8 without one'],
   [/\0/, 'text with zero bytes, as in UTF-16; write UTF-8'],
   [/^\{'src'|^\{'dest'|^\{'body'/, 'a dict as Python prints it; use json.dumps, not print or str'],
@@ -81,6 +86,6 @@ function describe(line: string, value: Json | undefined): string {
   if (typeof value === 'string' && value.startsWith('{')) return 'JSON that was encoded twice';
   // Limit the input, because the patterns take superlinear time.
   const start = line.slice(0, 2000);
-  const known = lookalikes.find(([pattern]) => pattern.test(start));
+  const known = commonErrors.find(([pattern]) => pattern.test(start));
   return known?.[1] ?? 'text that is not a JSON message; debugging text belongs on stderr';
 }

@@ -6,17 +6,17 @@
  */
 
 import { InferredNode, type Overwrite } from './inferred-node.ts';
-import { type Breach, Journal, type Line } from './journal.ts';
+import { Journal, type RecordedMessage, type ViolationWithEvidence } from './journal.ts';
 import { LogTree } from './log-tree.ts';
-import { type Happening, type Message, Mistake, type Rule } from './mistake.ts';
-import { Watch } from './watch.ts';
-import { WireCheck } from './wire.ts';
+import { type Message, type Rule, RuleViolation, type TraceEvent } from './mistake.ts';
+import { SafetyChecker } from './watch.ts';
+import { WireValidator } from './wire.ts';
 
 export interface Violation {
   readonly atMs: number;
-  readonly mistake: Mistake;
+  readonly mistake: RuleViolation;
   /** The events that prove the violation, most important first. */
-  readonly evidence: readonly Happening[];
+  readonly evidence: readonly TraceEvent[];
 }
 
 /**
@@ -49,17 +49,21 @@ export class WireMonitor {
   /** When and why the checks ended. Null while they run. */
   end: { readonly atMs: number; readonly reason: string } | null = null;
   readonly #journal = new Journal();
-  readonly #formats = new Map<string, WireCheck>();
-  readonly #watch: Watch;
+  readonly #formats = new Map<string, WireValidator>();
+  readonly #watch: SafetyChecker;
   #nowMs = 0;
 
   constructor(names: readonly string[]) {
     const tree = new LogTree();
     this.nodes = new Map(names.map((name) => [name, new InferredNode(tree)]));
-    this.#watch = new Watch(names.length, this.#journal, (breach) => this.#report(breach));
+    this.#watch = new SafetyChecker(names.length, this.#journal, (breach) => this.#report(breach));
     for (const name of names) {
-      const check = new WireCheck();
-      check.told({ src: 'c0', dest: name, body: { type: 'init', node_id: name, node_ids: names } });
+      const check = new WireValidator();
+      check.recordInput({
+        src: 'c0',
+        dest: name,
+        body: { type: 'init', node_id: name, node_ids: names },
+      });
       this.#formats.set(name, check);
     }
   }
@@ -68,7 +72,7 @@ export class WireMonitor {
    * Checks a message that one node sends to another. Returns a record to pass to `arrived` on delivery, or null if the
    * message is invalid.
    */
-  sent(atMs: number, message: Message): Line | null {
+  sent(atMs: number, message: Message): RecordedMessage | null {
     this.#nowMs = atMs;
     if (this.format === 'foreign' || !this.#isValid(message)) return null;
     if (message.body.type === 'AppendEntries') this.format = 'course';
@@ -83,10 +87,10 @@ export class WireMonitor {
     return line;
   }
 
-  arrived(atMs: number, line: Line): void {
+  arrived(atMs: number, line: RecordedMessage): void {
     const { dest } = line.message;
     line.arrivesMs = atMs;
-    this.#formats.get(dest)?.told(line.message);
+    this.#formats.get(dest)?.recordInput(line.message);
     this.nodes.get(dest)?.arrived(line);
     if (this.end === null) this.#watch.arrived(line);
   }
@@ -106,9 +110,9 @@ export class WireMonitor {
       this.#formats.get(message.src)?.read(JSON.stringify(message));
       return true;
     } catch (error) {
-      if (!(error instanceof Mistake)) throw error;
+      if (!(error instanceof RuleViolation)) throw error;
       if (this.format === 'undecided') this.format = 'foreign';
-      const [got] = error.came.split(':\n');
+      const [got] = error.actual.split(':\n');
       this.#endChecks(
         `${message.src} sent an invalid message (expected ${error.expected}; got ${got})`,
       );
@@ -120,10 +124,10 @@ export class WireMonitor {
     if (this.violations.some(({ mistake }) => mistake.rule === keepCommitted)) return;
     const expected = `that ${node} keeps its committed entry at index ${index}`;
     const came = 'it accepted a request that overwrites this entry';
-    this.#report({ mistake: new Mistake(keepCommitted, expected, came), evidence });
+    this.#report({ mistake: new RuleViolation(keepCommitted, expected, came), evidence });
   }
 
-  #report({ mistake, evidence }: Pick<Breach, 'mistake' | 'evidence'>): void {
+  #report({ mistake, evidence }: Pick<ViolationWithEvidence, 'mistake' | 'evidence'>): void {
     const [node] = this.nodesWithLostState;
     if (node !== undefined) this.#endChecks(`${node} may have lost its state in a restart`);
     // One message can fail several checks of the same rule. Report the rule only once.

@@ -3,7 +3,7 @@
 import { nearest } from '../../../common/options.ts';
 import { isJsonObject, type Json } from '../../../machine/json.ts';
 import type { Message, Rule } from './mistake.ts';
-import { excerpt, type JsonObject, mistakeIn, parseLine } from './wire-line.ts';
+import { excerpt, type JsonObject, parseLine, violationInLine } from './wire-line.ts';
 import { addresses, indexFromOne, inReplyTo, messageForm } from './wire-rules.ts';
 
 /** The JSON types of fields. An `index` is not negative, and `self` is the name of the sender. */
@@ -21,7 +21,7 @@ const kinds = {
 
 type Fields = { readonly [name: string]: keyof typeof kinds };
 
-interface Form {
+interface MessageSchema {
   readonly to: 'node' | 'client' | 'node or client' | 'grader' | 'disk';
   readonly fields: Fields;
   /** Fields that may be missing or null. */
@@ -36,19 +36,19 @@ const commands: ReadonlyMap<string, Fields> = new Map<string, Fields>([
   ['cas', { key: 'any', from: 'any', to: 'any' }],
 ]);
 
-const voteRequest: Form = {
+const voteRequest: MessageSchema = {
   to: 'node',
   fields: { term: 'index', candidateId: 'self', lastLogIndex: 'index', lastLogTerm: 'index' },
 };
 
-const voteResult: Form = {
+const voteResult: MessageSchema = {
   to: 'node',
   fields: { term: 'index', voteGranted: 'boolean' },
   answer: 'open',
 };
 
 /** The schema of each message type that a node may send. */
-export const forms: ReadonlyMap<string, Form> = new Map<string, Form>([
+export const schemas: ReadonlyMap<string, MessageSchema> = new Map<string, MessageSchema>([
   ['init_ok', { to: 'client', fields: {}, answer: 'closed' }],
   ['sync_ok', { to: 'grader', fields: {}, answer: 'open' }],
   ['save', { to: 'disk', fields: { state: 'object' } }],
@@ -112,7 +112,7 @@ const isClient = (name: string): boolean => /^c\d+$/.test(name);
 const show = (value: Json | undefined): string => excerpt(JSON.stringify(value ?? null), 60);
 
 /** Validates the output of one process. It tracks the input too, because that determines which output is valid. */
-export class WireCheck {
+export class WireValidator {
   #id = '';
   #nodes: readonly unknown[] = [];
   /**
@@ -121,18 +121,18 @@ export class WireCheck {
    */
   #isAlone = false;
   /** The `msg_id`s of the requests so far, by sender. Null stands for a request without one. */
-  readonly #asked = new Map<string, Set<unknown>>();
+  readonly #requestIds = new Map<string, Set<unknown>>();
   #line = '';
 
   /** Records a message delivered to the node. */
-  told({ src, body }: Message): void {
+  recordInput({ src, body }: Message): void {
     if (body.type === 'init') {
       this.#id = String(body['node_id']);
       this.#nodes = Array.isArray(body['node_ids']) ? body['node_ids'] : [];
       this.#isAlone = this.#nodes.length === 1 && Object.keys(body['saved'] ?? {}).length === 0;
     }
-    if (forms.get(body.type)?.answer !== undefined) return;
-    this.#asked.set(src, (this.#asked.get(src) ?? new Set()).add(body['msg_id'] ?? null));
+    if (schemas.get(body.type)?.answer !== undefined) return;
+    this.#requestIds.set(src, (this.#requestIds.get(src) ?? new Set()).add(body['msg_id'] ?? null));
   }
 
   /**
@@ -149,20 +149,20 @@ export class WireCheck {
     this.#checkFields('the body', body, { type: 'string' });
     const message = value as unknown as Message;
     const { type } = message.body;
-    const form = forms.get(type) ?? this.#failType(type);
-    this.#checkAddresses(message, form);
-    this.#checkFields(type, body, form.fields);
-    this.#checkFields(type, body, { msg_id: 'integer', ...form.optional }, true);
-    if (form.answer !== undefined) this.#checkAnswer(message, body, form);
+    const schema = schemas.get(type) ?? this.#failType(type);
+    this.#checkAddresses(message, schema);
+    this.#checkFields(type, body, schema.fields);
+    this.#checkFields(type, body, { msg_id: 'integer', ...schema.optional }, true);
+    if (schema.answer !== undefined) this.#checkAnswer(message, body, schema);
     return message;
   }
 
-  #fail(rule: Rule, expected: string, came: string): never {
-    throw mistakeIn(this.#line, rule, expected, came);
+  #fail(rule: Rule, expected: string, actual: string): never {
+    throw violationInLine(this.#line, rule, expected, actual);
   }
 
   #failType(type: string): never {
-    const types = [...forms.keys()];
+    const types = [...schemas.keys()];
     const plain = type.slice(0, 100).replace(/_?(res|resp|response|reply|ok)$/i, 'Result');
     const meant = nearest(type.slice(0, 100), types) ?? nearest(plain, types);
     const expected =
@@ -170,7 +170,7 @@ export class WireCheck {
     return this.#fail(messageForm, expected, `the type ${show(type)}`);
   }
 
-  #checkAddresses({ src, dest, body: { type } }: Message, { to }: Form): void {
+  #checkAddresses({ src, dest, body: { type } }: Message, { to }: MessageSchema): void {
     // A node may forward a request with its original `src`.
     if (src !== this.#id && !(commands.has(type) && (isClient(src) || this.#nodes.includes(src)))) {
       this.#fail(addresses, `"src": "${this.#id}", the node_id of init`, `"src": ${show(src)}`);
@@ -185,27 +185,27 @@ export class WireCheck {
     this.#fail(addresses, `${type} goes to ${wanted}`, `"dest": ${show(dest)}${why}`);
   }
 
-  #checkAnswer({ dest, body: { type } }: Message, body: JsonObject, form: Form): void {
-    const asked = this.#asked.get(dest);
+  #checkAnswer({ dest, body: { type } }: Message, body: JsonObject, schema: MessageSchema): void {
+    const asked = this.#requestIds.get(dest);
     const isToNode = this.#nodes.includes(dest);
     if (isToNode && asked?.has(null) === true) return;
     if ((body['in_reply_to'] ?? null) === null) {
       const expected = `"in_reply_to" in ${type}, with the msg_id of the request`;
-      this.#fail(inReplyTo, expected, missing(body, 'in_reply_to'));
+      this.#fail(inReplyTo, expected, describeMissing(body, 'in_reply_to'));
     }
     this.#checkFields(type, body, { in_reply_to: 'integer' });
     // A node may reply to a client request that it knows only from the log, for example after a restart.
-    const mustBeAsked = form.to !== 'grader' && (form.to !== 'node or client' || this.#isAlone);
+    const mustBeAsked = schema.to !== 'grader' && (schema.to !== 'node or client' || this.#isAlone);
     if (mustBeAsked && asked?.has(body['in_reply_to']) !== true) {
-      const came = `${excerpt(dest)} has sent no request with the msg_id ${body['in_reply_to']}`;
+      const actual = `${excerpt(dest)} has sent no request with the msg_id ${body['in_reply_to']}`;
       this.#fail(
         inReplyTo,
         `src and msg_id of the ${requestOf(type)} as dest and in_reply_to`,
-        came,
+        actual,
       );
     }
-    if (isToNode || form.answer !== 'closed') return;
-    this.#checkClosed(type, body, ['type', 'in_reply_to', 'msg_id', ...Object.keys(form.fields)]);
+    if (isToNode || schema.answer !== 'closed') return;
+    this.#checkClosed(type, body, ['type', 'in_reply_to', 'msg_id', ...Object.keys(schema.fields)]);
     if (body['msg_id'] === null) this.#checkFields(type, body, { msg_id: 'integer' });
   }
 
@@ -221,10 +221,18 @@ export class WireCheck {
       const value = object[name];
       if (isOptional && (value ?? null) === null) continue;
       if (value === undefined) {
-        this.#fail(messageForm, `"${name}" in ${owner}: ${kinds[kind]}`, missing(object, name));
+        this.#fail(
+          messageForm,
+          `"${name}" in ${owner}: ${kinds[kind]}`,
+          describeMissing(object, name),
+        );
       }
       if (!isOfKind(value, kind)) {
-        this.#fail(messageForm, `"${name}" of ${owner} is ${kinds[kind]}`, misfit(value, kind));
+        this.#fail(
+          messageForm,
+          `"${name}" of ${owner} is ${kinds[kind]}`,
+          describeWrongType(value, kind),
+        );
       }
       if (kind === 'index' && Number(value) < 0) {
         this.#fail(indexFromOne, `"${name}" of ${owner} is 0 or more`, `"${name}": ${value}`);
@@ -286,8 +294,8 @@ const synonyms: { readonly [name: string]: RegExp } = {
 };
 
 /** Describes a missing field, and suggests a rename if the object has a similar one. */
-function missing(object: JsonObject, name: string): string {
-  const known = [...forms.values()].flatMap(({ fields }) => Object.keys(fields));
+function describeMissing(object: JsonObject, name: string): string {
+  const known = [...schemas.values()].flatMap(({ fields }) => Object.keys(fields));
   const instead = Object.keys(object).find((other) => {
     if (other.length > 100 || other === name || known.includes(other)) return false;
     const plain = other.toLowerCase().replaceAll('_', '');
@@ -299,7 +307,7 @@ function missing(object: JsonObject, name: string): string {
 }
 
 /** Describes a value of the wrong type, with advice for common causes. */
-function misfit(value: Json, kind: keyof typeof kinds): string {
+function describeWrongType(value: Json, kind: keyof typeof kinds): string {
   if (value === null && kind === 'entries') {
     return 'null; an empty list is [], but Go writes a nil slice as null';
   }

@@ -43,6 +43,6 @@ export const broadcast: WorkloadDefinition = {
     },
   }),
   final: finalReads,
-  judge: (events, context) =>
-    checkSetWorkload(events, context, { add: 'broadcast', thing: 'message' }),
+  check: (events, context) =>
+    checkSetWorkload(events, context, { add: 'broadcast', noun: 'message' }),
 };

@@ -130,8 +130,8 @@ function undecided(
   if (isDisputed) {
     const values = [...new Set(finalReads.map(({ value }) => value))].slice(0, maxDescribed);
     const read = values.map((value) => {
-      const those = finalReads.filter((it) => it.value === value);
-      return `${value} by ${nodesOf(those, context)}`;
+      const matching = finalReads.filter((it) => it.value === value);
+      return `${value} by ${nodesOf(matching, context)}`;
     });
     reasons.push(
       `Disagreement: final reads differ (${read.join('; ')}). Only adds whose outcome is unknown can explain that.`,

@@ -40,7 +40,7 @@ function counter(name: string, minDelta: number): WorkloadDefinition {
       },
     }),
     final: finalReads,
-    judge: checkCounterWorkload,
+    check: checkCounterWorkload,
   };
 }
 

@@ -12,7 +12,7 @@ import type {
   WorkloadResult,
 } from './workload-definition.ts';
 
-function judge(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
+function check(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
   const echoes = answered(callsOf(events, context.lineOf), 'echo');
   const wrong = echoes.filter(({ asked, result }) => textOf(asked) !== textOf(result));
   const reasons = describeFindings(
@@ -49,5 +49,5 @@ export const echo: WorkloadDefinition = {
       result: 'echo',
     },
   }),
-  judge,
+  check,
 };

@@ -30,5 +30,5 @@ export const gSet: WorkloadDefinition = {
     },
   }),
   final: finalReads,
-  judge: (events, context) => checkSetWorkload(events, context, { add: 'add', thing: 'element' }),
+  check: (events, context) => checkSetWorkload(events, context, { add: 'add', noun: 'element' }),
 };

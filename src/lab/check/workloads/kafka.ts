@@ -88,11 +88,11 @@ export const kafka: WorkloadDefinition = {
     ({ nodes }, load) =>
     (client) =>
       load instanceof KafkaLoad && client < nodes.length ? load.finalOperations(client) : [],
-  judge,
+  check,
 };
 
-function judge(
-  events: Parameters<WorkloadDefinition['judge']>[0],
+function check(
+  events: Parameters<WorkloadDefinition['check']>[0],
   context: CheckContext,
 ): WorkloadResult {
   const { consistencyModels } = context;

@@ -106,7 +106,7 @@ export const linKvProtocol: Protocol<ClientOperation, Completion, Body> = strict
   },
 });
 
-function judge(
+function check(
   events: readonly ClientEvent[],
   { strict, lineOf }: Pick<CheckContext, 'strict' | 'lineOf'>,
 ): WorkloadResult {
@@ -127,5 +127,5 @@ export const linKv: WorkloadDefinition = {
   reusesClients: true,
   create: ({ nodes, concurrency, random }) => new LinKvWorkload(nodes.length, concurrency, random),
   protocol: linKvProtocol,
-  judge,
+  check,
 };

@@ -26,7 +26,7 @@ import type { CheckContext, ClientEvent, WorkloadResult } from './workload-defin
 export interface SetTerms {
   readonly add: string;
   /** The noun used in messages, such as "element". */
-  readonly thing: string;
+  readonly noun: string;
 }
 
 interface Reason {
@@ -70,9 +70,9 @@ export function checkSetWorkload(
 /** Returns the sentence printed after "VALID:", which states what was verified about the set. */
 export function setClaim(
   { consistencyModels }: Pick<CheckContext, 'consistencyModels'>,
-  thing: string,
+  noun: string,
 ): string {
-  const inTheEnd = `every acknowledged ${thing} is in every final read`;
+  const inTheEnd = `every acknowledged ${noun} is in every final read`;
   return consistencyModels.includes('linearizable')
     ? `${inTheEnd}, and the history is linearizable`
     : inTheEnd;
@@ -94,7 +94,7 @@ function describeAnomalies(
   words: SetTerms,
 ): string[] {
   const { lost, unexpected, duplicated } = findings;
-  const { thing } = words;
+  const { noun } = words;
   const asked = (adds: readonly SetAdd[]): string =>
     adds.map((add) => `${endings[add.outcome]} ${describeClient(add, context)}`).join(', ');
   return [
@@ -110,27 +110,27 @@ function describeAnomalies(
           isKnownByReads && firstSeen !== null
             ? `; read by ${describeClient(firstSeen, context)}`
             : '';
-        return `Lost: ${thing} ${truncate(element)}, ${asked(adds)}${seen}. It is missing in the final reads of ${nodesOf(missingIn, context)}; ${had}.`;
+        return `Lost: ${noun} ${truncate(element)}, ${asked(adds)}${seen}. It is missing in the final reads of ${nodesOf(missingIn, context)}; ${had}.`;
       },
-      `${thing}s lost`,
+      `${noun}s lost`,
     ),
     ...describeFindings(
       unexpected,
       ({ element, why, adds, read }) =>
-        `Unexpected: ${thing} ${truncate(element)} in the read of ${describeClient(read, context)}: ${
+        `Unexpected: ${noun} ${truncate(element)} in the read of ${describeClient(read, context)}: ${
           why === 'never-added'
             ? 'it was never added'
             : why === 'failed'
               ? `it was definitely ${asked(adds)}`
               : `it was added only later, ${asked(adds)}`
         }.`,
-      `unexpected ${thing}s`,
+      `unexpected ${noun}s`,
     ),
     ...describeFindings(
       duplicated,
       ({ element, times, read }) =>
-        `Duplicated: ${thing} ${truncate(element)} appears ${times} times in the read of ${describeClient(read, context)}.`,
-      `${thing}s more than once in a read`,
+        `Duplicated: ${noun} ${truncate(element)} appears ${times} times in the read of ${describeClient(read, context)}.`,
+      `${noun}s more than once in a read`,
     ),
   ];
 }
@@ -145,29 +145,29 @@ const endings: { readonly [O in SetAdd['outcome']]: string } = {
 function describeDisorder(
   disorder: SetDisorder,
   context: CheckContext,
-  { thing }: SetTerms,
+  { noun }: SetTerms,
 ): string {
-  const who = (call: SetAdd | SetRead): string => describeClient(call, context);
+  const clientOf = (call: SetAdd | SetRead): string => describeClient(call, context);
   switch (disorder.kind) {
     case 'stale': {
       const { add, read } = disorder;
-      return `Not linearizable: ${thing} ${truncate(add.element)} was acknowledged to ${who(add)} before ${who(read)} began to read, and that read did not find it.`;
+      return `Not linearizable: ${noun} ${truncate(add.element)} was acknowledged to ${clientOf(add)} before ${clientOf(read)} began to read, and that read did not find it.`;
     }
     case 'back': {
       const { reads, element } = disorder;
-      return `Not linearizable: ${who(reads[0])} read ${thing} ${truncate(element)} before ${who(reads[1])} began to read, and that read did not find it.`;
+      return `Not linearizable: ${clientOf(reads[0])} read ${noun} ${truncate(element)} before ${clientOf(reads[1])} began to read, and that read did not find it.`;
     }
     case 'apart': {
       const { reads, elements } = disorder;
-      return `Not linearizable: ${who(reads[0])} read ${thing} ${truncate(elements[0])} and not ${truncate(elements[1])}, ${who(reads[1])} ${truncate(elements[1])} and not ${truncate(elements[0])}.`;
+      return `Not linearizable: ${clientOf(reads[0])} read ${noun} ${truncate(elements[0])} and not ${truncate(elements[1])}, ${clientOf(reads[1])} ${truncate(elements[1])} and not ${truncate(elements[0])}.`;
     }
     case 'overtaken': {
       const { adds, read } = disorder;
-      return `Not linearizable: ${thing} ${truncate(adds[0].element)} was acknowledged to ${who(adds[0])} before ${who(adds[1])} began to add ${truncate(adds[1].element)}; and ${who(read)} read the second without the first.`;
+      return `Not linearizable: ${noun} ${truncate(adds[0].element)} was acknowledged to ${clientOf(adds[0])} before ${clientOf(adds[1])} began to add ${truncate(adds[1].element)}; and ${clientOf(read)} read the second without the first.`;
     }
     case 'early': {
       const { add, read } = disorder;
-      return `Not linearizable: ${who(read)} read ${thing} ${truncate(add.element)} before ${who(add)} began to add it.`;
+      return `Not linearizable: ${clientOf(read)} read ${noun} ${truncate(add.element)} before ${clientOf(add)} began to add it.`;
     }
   }
 }
@@ -184,7 +184,7 @@ interface Setting {
 function undecided(
   { finalReads, disputed, attempted }: SetFindings,
   silent: readonly string[],
-  { context, words: { thing }, isLinearizable }: Setting,
+  { context, words: { noun }, isLinearizable }: Setting,
 ): Reason[] {
   const texts: string[] = [];
   // A linearizable set needs no final read, because each read must include all earlier adds.
@@ -200,20 +200,20 @@ function undecided(
     ...describeFindings(
       disputed,
       ({ element, missingIn, presentIn }) =>
-        `Disagreement: ${thing} ${truncate(element)}, whose add has an unknown outcome, is in the final reads of ${nodesOf(presentIn, context)} and not in those of ${nodesOf(missingIn, context)}.`,
-      `${thing}s on which final reads disagree`,
+        `Disagreement: ${noun} ${truncate(element)}, whose add has an unknown outcome, is in the final reads of ${nodesOf(presentIn, context)} and not in those of ${nodesOf(missingIn, context)}.`,
+      `${noun}s on which final reads disagree`,
     ),
   );
   return texts.map((text) => ({ verdict: 'unknown', text }));
 }
 
-function statisticsOf(findings: SetFindings, { thing }: SetTerms): WorkloadResult['figures'] {
+function statisticsOf(findings: SetFindings, { noun }: SetTerms): WorkloadResult['figures'] {
   const { attempted, acknowledged, lost, stale, neverRead, unexpected, duplicated } = findings;
   const { visibleAfterMs: latencies, finalReads } = findings;
   const at = (share: number): string =>
     showMs(latencies[Math.max(0, Math.ceil(share * latencies.length) - 1)] ?? 0);
   return {
-    [`${thing}s asked for`]: attempted,
+    [`${noun}s asked for`]: attempted,
     acknowledged,
     lost: lost.length,
     unexpected: unexpected.length,

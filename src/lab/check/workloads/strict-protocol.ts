@@ -34,17 +34,12 @@ export function strictProtocol(exchanges: {
   return {
     toRequest: (operation) => exchangeOf(operation).toRequest(operation),
     toCompletion(operation, reply) {
-      const {
-        reply: type,
-        result: name,
-        validate: faultOf,
-        isReadOnly = false,
-      } = exchangeOf(operation);
+      const { reply: type, result: name, validate, isReadOnly = false } = exchangeOf(operation);
       if (reply.type === 'error') return errorCompletion(reply, isReadOnly);
       validateReplyFields(reply, type, name === undefined ? [] : [name]);
       if (name === undefined) return { type: 'ok' };
       const value = reply[name] as Json;
-      const fault = faultOf?.(value, operation) ?? null;
+      const fault = validate?.(value, operation) ?? null;
       if (fault !== null) throw new MalformedReply(`"${name}" of ${type} ${fault}`);
       return { type: 'ok', value };
     },

@@ -98,7 +98,7 @@ export function transactionWorkload<Read>(kind: TransactionKind<Read>): Workload
         validate: (result, { value }) => validateReply(kind, value, result),
       },
     }),
-    judge: (events, context) => checkTransactions(kind, callsOf(events, context.lineOf), context),
+    check: (events, context) => checkTransactions(kind, callsOf(events, context.lineOf), context),
   };
 }
 

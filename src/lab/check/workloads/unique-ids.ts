@@ -12,7 +12,7 @@ import type {
   WorkloadResult,
 } from './workload-definition.ts';
 
-function judge(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
+function check(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
   const given = answered(callsOf(events, context.lineOf), 'generate').map((call) => ({
     ...call,
     id: textOf(call.result),
@@ -21,9 +21,10 @@ function judge(events: readonly ClientEvent[], context: CheckContext): WorkloadR
   const reasons = describeFindings(
     repeated,
     ({ id, calls }) => {
-      const who = calls.slice(0, maxDescribed).map((call) => describeClient(call, context));
-      const more = calls.length > who.length ? `, and ${calls.length - who.length} more` : '';
-      return `Not unique: ${truncate(id)} was given to ${who.join(', ')}${more}.`;
+      const clients = calls.slice(0, maxDescribed).map((call) => describeClient(call, context));
+      const more =
+        calls.length > clients.length ? `, and ${calls.length - clients.length} more` : '';
+      return `Not unique: ${truncate(id)} was given to ${clients.join(', ')}${more}.`;
     },
     'ids that were given out more than once',
   );
@@ -53,5 +54,5 @@ export const uniqueIds: WorkloadDefinition = {
       result: 'id',
     },
   }),
-  judge,
+  check,
 };

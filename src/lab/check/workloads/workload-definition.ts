@@ -121,5 +121,5 @@ export interface WorkloadDefinition {
     workload: Workload<ClientOperation, Completion>,
   ) => (client: number) => Iterable<ClientOperation>;
   /** Checks a history. The events are in chronological order. */
-  readonly judge: (events: readonly ClientEvent[], context: CheckContext) => WorkloadResult;
+  readonly check: (events: readonly ClientEvent[], context: CheckContext) => WorkloadResult;
 }

@@ -2,7 +2,7 @@
 
 import { countByName } from '../../ground/collections.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
-import { RunFault } from '../../run/recorded/run-fault.ts';
+import { RunFileError } from '../../run/recorded/run-fault.ts';
 import { noResults, type Results, type Verdict } from './outcome.ts';
 
 interface Fields {
@@ -25,7 +25,7 @@ export function readHarnessOutcome(files: RunFiles): Results {
     if (text === null) return { ...noResults, reasons: ['results.json is missing'] };
     results = fieldsOf(JSON.parse(text));
   } catch (error) {
-    if (!(error instanceof SyntaxError) && !(error instanceof RunFault)) throw error;
+    if (!(error instanceof SyntaxError) && !(error instanceof RunFileError)) throw error;
     return { ...noResults, reasons: [`cannot read the results: ${error.message}`] };
   }
   const { verdict } = results;

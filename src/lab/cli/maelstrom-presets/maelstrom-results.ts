@@ -6,8 +6,8 @@ import { linKv } from '../../check/workloads/lin-kv.ts';
 import { countByName } from '../../ground/collections.ts';
 import { at, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
-import { RunFault } from '../../run/recorded/run-fault.ts';
-import { workloadIn } from '../../run/recorded/workload-in.ts';
+import { RunFileError } from '../../run/recorded/run-fault.ts';
+import { detectWorkload } from '../../run/recorded/workload-in.ts';
 import { abbreviate } from './abbreviate.ts';
 import { extractNodeError, findingsIn, type LogFindings } from './log-warnings.ts';
 import { noResults, type Results, type Verdict } from './outcome.ts';
@@ -35,7 +35,7 @@ export function readMaelstromOutcome(files: RunFiles): {
     if (error instanceof MalformedHistory) {
       return { results: abortedResults(`history.edn cannot be read: ${error.message}`), findings };
     }
-    if (!(error instanceof EdnError) && !(error instanceof RunFault)) throw error;
+    if (!(error instanceof EdnError) && !(error instanceof RunFileError)) throw error;
     return { results: abortedResults(`results.edn cannot be read: ${error.message}`), findings };
   }
 }
@@ -46,7 +46,7 @@ export function readMaelstromOutcome(files: RunFiles): {
  */
 function withStrictCheck(results: Results, files: RunFiles): Results {
   const text = results.verdict === 'valid' ? (files.text('history.edn') ?? '') : '';
-  if (!text.includes(':f :kill') || workloadIn(text) !== linKv) return results;
+  if (!text.includes(':f :kill') || detectWorkload(text) !== linKv) return results;
   if (checkHistory(readJepsenHistory(text), { strict: true }).verdict !== 'invalid') return results;
   const reason = 'Maelstrom says valid, but it ignores errors 20 and 22, which show lost writes';
   return { ...results, verdict: 'invalid', reasons: [reason] };
@@ -60,7 +60,7 @@ function readLog(files: RunFiles): LogFindings {
   try {
     return findingsIn(files.text('jepsen.log') ?? '');
   } catch (error) {
-    if (!(error instanceof RunFault)) throw error;
+    if (!(error instanceof RunFileError)) throw error;
     return { nodeWarnings: [], others: [{ text: error.message, times: 1 }] };
   }
 }
@@ -184,7 +184,7 @@ function readHistory(files: RunFiles): FromHistory {
     const text = files.text('history.edn') ?? '';
     if (text.length <= maxHistoryCharacters) forms = readEdn(text);
   } catch (error) {
-    if (!(error instanceof EdnError) && !(error instanceof RunFault)) throw error;
+    if (!(error instanceof EdnError) && !(error instanceof RunFileError)) throw error;
   }
   const [only, ...others] = forms;
   const operations = only?.kind === 'sequence' && others.length === 0 ? only.items : forms;

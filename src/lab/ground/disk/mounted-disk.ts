@@ -12,10 +12,10 @@ type Done = (failure: Error | null) => void;
  * @param survivesStep called before each change to the disk, and between a write and its sync; returns false if the
  * process has crashed
  */
-export function mountDisk(disk: SimulatedDisk, acts: () => boolean = () => true): Disk {
-  const life = disk.crashes;
-  const isAlive = (): boolean => life === disk.crashes;
-  return new MountedDisk({ disk, isAlive, acts: () => isAlive() && acts() });
+export function mountDisk(disk: SimulatedDisk, survivesStep: () => boolean = () => true): Disk {
+  const incarnation = disk.crashes;
+  const isAlive = (): boolean => incarnation === disk.crashes;
+  return new MountedDisk({ disk, isAlive, survivesStep: () => isAlive() && survivesStep() });
 }
 
 interface Mount {
@@ -23,7 +23,7 @@ interface Mount {
   /** Whether the process is still running. */
   readonly isAlive: () => boolean;
   /** A crash point: returns whether the process survives to perform the next step. */
-  readonly acts: () => boolean;
+  readonly survivesStep: () => boolean;
 }
 
 class MountedDisk implements Disk {
@@ -37,25 +37,25 @@ class MountedDisk implements Disk {
   }
 
   acquire(): Promise<void> {
-    return this.#look(() => this.#disk.take());
+    return this.#run(() => this.#disk.take());
   }
 
   release(): Promise<void> {
-    return this.#look(() => this.#disk.giveUp());
+    return this.#run(() => this.#disk.giveUp());
   }
 
   list(): Promise<readonly string[]> {
-    return this.#look(() => [...this.#disk.files.keys()]);
+    return this.#run(() => [...this.#disk.files.keys()]);
   }
 
   read(name: string, offset = 0, length: number = Number.POSITIVE_INFINITY): Promise<Uint8Array> {
-    return this.#look(() => this.#disk.file(name).read(offset, length));
+    return this.#run(() => this.#disk.file(name).read(offset, length));
   }
 
   open(name: string): Promise<DiskFile> {
     const known = this.#disk.files.get(name);
-    if (known !== undefined) return this.#look(() => new OpenFile(this.#mount, known));
-    return this.#act(() => {
+    if (known !== undefined) return this.#run(() => new OpenFile(this.#mount, known));
+    return this.#mutate(() => {
       const file = new SimulatedFile();
       this.#disk.changeNames([name, file]);
       return new OpenFile(this.#mount, file);
@@ -63,11 +63,11 @@ class MountedDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#act(() => this.#disk.changeNames([to, this.#disk.file(from)], [from, null]));
+    return this.#mutate(() => this.#disk.changeNames([to, this.#disk.file(from)], [from, null]));
   }
 
   remove(name: string): Promise<void> {
-    return this.#act(() => {
+    return this.#mutate(() => {
       this.#disk.file(name);
       this.#disk.changeNames([name, null]);
     });
@@ -77,7 +77,7 @@ class MountedDisk implements Disk {
     const disk = this.#disk;
     const changes = disk.nameChanges;
     return promise(this.#mount, (settle) => {
-      if (!this.#mount.acts()) return;
+      if (!this.#mount.survivesStep()) return;
       disk.afterSync(() => {
         const failure = disk.syncFailure();
         if (failure === null) disk.syncNames(changes);
@@ -87,12 +87,12 @@ class MountedDisk implements Disk {
     });
   }
 
-  #act<Result>(action: () => Result): Promise<Result> {
-    return this.#mount.acts() ? this.#look(action) : new Promise(() => {});
+  #mutate<Result>(action: () => Result): Promise<Result> {
+    return this.#mount.survivesStep() ? this.#run(action) : new Promise(() => {});
   }
 
   /** Runs the action immediately. If the process has crashed, the promise never settles. */
-  #look<Result>(action: () => Result): Promise<Result> {
+  #run<Result>(action: () => Result): Promise<Result> {
     if (!this.#mount.isAlive()) return new Promise(() => {});
     this.#disk.turn();
     return new Promise((resolve) => resolve(action()));
@@ -111,7 +111,7 @@ class OpenFile implements DiskFile {
   }
 
   persist(data: Uint8Array, position: number, done: Done): void {
-    const { disk, isAlive, acts } = this.#mount;
+    const { disk, isAlive, survivesStep } = this.#mount;
     if (!isAlive()) return;
     this.#expectOpen();
     if (this.#isPersisting) throw new Error('persist must not be called concurrently');
@@ -128,23 +128,23 @@ class OpenFile implements DiskFile {
       return disk.afterSync(() => end(failure));
     }
     file.write(data, position);
-    if (acts()) this.#sync(end);
+    if (survivesStep()) this.#sync(end);
   }
 
   write(data: Uint8Array, position: number): Promise<void> {
-    const { disk, acts } = this.#mount;
+    const { disk, survivesStep } = this.#mount;
     return promise(this.#mount, (settle) => {
       this.#expectOpen();
       const { bytes, failure } = disk.admit(this.#file, data.length, position);
       this.#file.write(copyOf(data, bytes), position);
-      if (acts()) settle(failure);
+      if (survivesStep()) settle(failure);
     });
   }
 
   sync(): Promise<void> {
     return promise(this.#mount, (settle) => {
       this.#expectOpen();
-      if (this.#mount.acts()) this.#sync(settle);
+      if (this.#mount.survivesStep()) this.#sync(settle);
     });
   }
 

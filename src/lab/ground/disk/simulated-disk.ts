@@ -55,7 +55,7 @@ export class SimulatedDisk {
   #changesBefore = 0;
   /** Directory changes whose fsync failed. */
   readonly #failedChanges: NameChange[] = [];
-  #isTaken = false;
+  #isLocked = false;
   #hasFailed = false;
   #crashes = 0;
 
@@ -70,8 +70,8 @@ export class SimulatedDisk {
   }
 
   /** Sets the disk's capacity so that a random amount of space, up to the given number of bytes, remains free. */
-  makeRoom(mostBytes: number): void {
-    this.capacityBytes = this.usedBytes + nextInteger(this.#options.random, 0, mostBytes + 1);
+  makeRoom(maxBytes: number): void {
+    this.capacityBytes = this.usedBytes + nextInteger(this.#options.random, 0, maxBytes + 1);
   }
 
   get usedBytes(): number {
@@ -99,7 +99,7 @@ export class SimulatedDisk {
    */
   kill(): void {
     this.#crashes++;
-    this.#isTaken = false;
+    this.#isLocked = false;
     this.#hasFailed = false;
     for (const file of this.#names.values()) file.detach();
     this.#changes.unshift(...this.#failedChanges.splice(0));
@@ -158,14 +158,14 @@ export class SimulatedDisk {
   // The methods below are used by mounted-disk.ts.
 
   take(): void {
-    if (this.#isTaken) throw new Error('the simulated disk is used by another process');
-    this.#isTaken = true;
+    if (this.#isLocked) throw new Error('the simulated disk is used by another process');
+    this.#isLocked = true;
     // Reopening the directory counts as starting a new process, so failed directory changes are retried, as in `kill`.
     this.#changes.unshift(...this.#failedChanges.splice(0));
   }
 
   giveUp(): void {
-    this.#isTaken = false;
+    this.#isLocked = false;
   }
 
   /** @throws Error when there is no such file */
@@ -178,7 +178,7 @@ export class SimulatedDisk {
   }
 
   changeNames(...change: NameChange): void {
-    carryOut(change, this.#names);
+    applyChange(change, this.#names);
     this.#changes.push(change);
   }
 
@@ -189,7 +189,7 @@ export class SimulatedDisk {
 
   /** Makes the first `changes` directory changes durable. */
   syncNames(changes: number): void {
-    for (const change of this.#takeChanges(changes)) carryOut(change, this.#durableNames);
+    for (const change of this.#takeChanges(changes)) applyChange(change, this.#durableNames);
   }
 
   /** Fails the sync of the first `changes` directory changes. Some may be durable anyway; none is retried. */
@@ -208,7 +208,7 @@ export class SimulatedDisk {
   #keepNames(changes: readonly NameChange[], survival: Survival): void {
     if (changes.length === 0) return;
     const kept = changes.slice(0, survival.names(changes.length));
-    for (const change of kept) carryOut(change, this.#durableNames);
+    for (const change of kept) applyChange(change, this.#durableNames);
   }
 
   failFile(file: SimulatedFile, writes: number): void {
@@ -222,19 +222,19 @@ export class SimulatedDisk {
   /** Decides the outcome of a write, which an injected failure or a full disk may cut short. */
   admit(file: SimulatedFile, bytes: number, position: number): Admission {
     const { random } = this.#options;
-    if (this.#draws(this.faults.diskFailure)) {
+    if (this.#occurs(this.faults.diskFailure)) {
       return { bytes: nextInteger(random, 0, bytes), failure: this.#inject('write') };
     }
     const growth = Math.max(0, position + bytes - file.length);
-    const room = growth === 0 ? 0 : this.#roomBytes;
-    if (growth <= room) return { bytes, failure: null };
+    const free = growth === 0 ? 0 : this.#freeBytes;
+    if (growth <= free) return { bytes, failure: null };
     this.#options.onFailure?.('ENOSPC', false);
-    const fits = Math.max(0, bytes - (growth - room));
+    const fits = Math.max(0, bytes - (growth - free));
     const written = nextFraction(random) < 0.5 ? 0 : nextInteger(random, 0, fits + 1);
     return { bytes: written, failure: this.#fail('ENOSPC', 'no space left') };
   }
 
-  get #roomBytes(): number {
+  get #freeBytes(): number {
     if (Number.isFinite(this.capacityBytes))
       return Math.max(0, this.capacityBytes - this.usedBytes);
     return this.#options.roomBytes?.() ?? Number.POSITIVE_INFINITY;
@@ -242,10 +242,10 @@ export class SimulatedDisk {
 
   /** Decides at random whether an fsync fails. Returns the injected error, or null for success. */
   syncFailure(): Error | null {
-    return this.#draws(this.faults.syncFailure) ? this.#inject('sync') : null;
+    return this.#occurs(this.faults.syncFailure) ? this.#inject('sync') : null;
   }
 
-  #draws(chance: number): boolean {
+  #occurs(chance: number): boolean {
     return chance > 0 && nextFraction(this.#options.random) < chance;
   }
 
@@ -268,9 +268,9 @@ export class SimulatedDisk {
     const { clock, random } = this.#options;
     const { diskMs } = this.faults;
     if (diskMs === 0) return action();
-    const life = this.#crashes;
+    const incarnation = this.#crashes;
     clock.after(2 * diskMs * nextFraction(random), () => {
-      if (life === this.#crashes) action();
+      if (incarnation === this.#crashes) action();
     });
   }
 
@@ -279,7 +279,7 @@ export class SimulatedDisk {
   }
 }
 
-function carryOut(change: NameChange, names: Names): void {
+function applyChange(change: NameChange, names: Names): void {
   for (const [name, file] of change) {
     if (file === null) names.delete(name);
     else names.set(name, file);

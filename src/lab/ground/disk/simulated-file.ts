@@ -27,7 +27,7 @@ export class SimulatedFile {
   #cached: CachedWrite[] = [];
   #writes = 0;
   #length = 0;
-  #hasLost = false;
+  #hasFailedSync = false;
 
   get length(): number {
     return this.#length;
@@ -64,7 +64,7 @@ export class SimulatedFile {
   /** Makes the first `writes` writes durable. */
   sync(writes: number): void {
     const [first] = this.#cached;
-    if (first !== undefined && this.#cached.length === 1 && !this.#hasLost) {
+    if (first !== undefined && this.#cached.length === 1 && !this.#hasFailedSync) {
       // Fast path for the common case of a single cached write.
       if (first.order < writes) this.#put(this.#cached.pop() ?? first);
       return;
@@ -72,10 +72,10 @@ export class SimulatedFile {
     for (const write of this.#dirty(writes)) {
       this.#put(write);
       write.isClean = true;
-      if (this.#hasLost) write.data = copyOf(write.data);
+      if (this.#hasFailedSync) write.data = copyOf(write.data);
     }
     // Failed writes stay in the cache, and remain readable unless overwritten.
-    if (!this.#hasLost) this.#cached = this.#cached.filter(({ isClean }) => !isClean);
+    if (!this.#hasFailedSync) this.#cached = this.#cached.filter(({ isClean }) => !isClean);
   }
 
   /**
@@ -89,7 +89,7 @@ export class SimulatedFile {
     for (const write of failed) {
       write.isClean = true;
       write.data = copyOf(write.data);
-      this.#hasLost = true;
+      this.#hasFailedSync = true;
     }
   }
 
@@ -102,7 +102,7 @@ export class SimulatedFile {
   crash(survival: Survival): void {
     const dirty = this.#dirty(this.#writes);
     this.#cached = [];
-    this.#hasLost = false;
+    this.#hasFailedSync = false;
     if (dirty.length > 0) this.#keep(dirty, survival);
     this.#length = this.#mediumLength;
   }
@@ -130,7 +130,7 @@ export class SimulatedFile {
     copy.#cached = this.#cached.map((write) => ({ ...write, data: copyOf(write.data) }));
     copy.#writes = this.#writes;
     copy.#length = this.#length;
-    copy.#hasLost = this.#hasLost;
+    copy.#hasFailedSync = this.#hasFailedSync;
     return copy;
   }
 

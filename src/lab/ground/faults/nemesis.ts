@@ -16,20 +16,20 @@ export type FaultKind = (typeof faultKinds)[number];
  * The sources of faults that are not chosen at random: a user, or the course's grader. Each such kill or pause affects
  * one node, and several may be active at once.
  */
-export const choosers = ['manual', 'grader'] as const;
-type Chooser = (typeof choosers)[number];
+export const faultSources = ['manual', 'grader'] as const;
+type FaultSource = (typeof faultSources)[number];
 
 /** The start or end of a fault. `f` is the event's name in Jepsen, and `nodes` are the affected nodes. */
 export type FaultEvent =
   | {
       readonly f: 'start-partition';
-      readonly shape: PartitionShape | 'leader' | Chooser;
+      readonly shape: PartitionShape | 'leader' | FaultSource;
       readonly grudge: Grudge;
     }
   | { readonly f: 'stop-partition' }
   | {
       readonly f: 'kill' | 'pause';
-      readonly target: Target | Chooser;
+      readonly target: Target | FaultSource;
       readonly nodes: readonly string[];
     }
   | { readonly f: 'start' | 'resume'; readonly nodes: readonly string[] }

@@ -100,11 +100,11 @@ function largeRing(nodes: readonly string[], random: Random): Grudge {
   const linksOf = (node: string): Set<string> => links.get(node) ?? new Set();
   for (;;) {
     const order = shuffle(nodes, random).sort((a, b) => linksOf(a).size - linksOf(b).size);
-    const [poorest = ''] = order;
-    if (linksOf(poorest).size >= majority) break;
-    const partner = order.find((other) => !linksOf(poorest).has(other)) ?? poorest;
-    linksOf(poorest).add(partner);
-    linksOf(partner).add(poorest);
+    const [leastConnected = ''] = order;
+    if (linksOf(leastConnected).size >= majority) break;
+    const partner = order.find((other) => !linksOf(leastConnected).has(other)) ?? leastConnected;
+    linksOf(leastConnected).add(partner);
+    linksOf(partner).add(leastConnected);
   }
   return new Map(
     nodes.map((node) => [node, new Set(nodes.filter((other) => !linksOf(node).has(other)))]),

@@ -29,7 +29,7 @@
 
 import type { HistoryEvent } from './history.ts';
 import { RoundTrips } from './round-trips.ts';
-import { situationsIn } from './situations.ts';
+import { faultPeriodsIn } from './situations.ts';
 import { type CompletedOperation, completedOperations } from './statistics.ts';
 
 /**
@@ -78,31 +78,31 @@ export interface MissedBurst {
 
 export type Attainability = 'attainable' | 'uncertain' | 'unattainable';
 
-export interface JudgedOperation extends CompletedOperation {
+export interface ClassifiedOperation extends CompletedOperation {
   readonly node: string;
   readonly attainability: Attainability;
 }
 
 /** The minimum time to pipe a message to a node, process it, and pipe the reply back. */
-const leastDelayMs = 1;
+const minDelayMs = 1;
 
 /** Classifies each completed operation by whether any protocol could have answered it. Sorted by invocation time. */
-export function judgeOperations(
+export function classifyOperations(
   events: readonly HistoryEvent[],
   options: AvailabilityOptions,
-): JudgedOperation[] {
+): ClassifiedOperation[] {
   const { nodes, clientTimeoutMs, concurrency = nodes.length, answersAlone = false } = options;
-  const delayMs = Math.max(leastDelayMs, options.latencyMs);
-  const situations = situationsIn(events, nodes);
-  const amongAll = new RoundTrips(situations, nodes);
-  const alone = new Map(nodes.map((node) => [node, new RoundTrips(situations, [node])]));
+  const delayMs = Math.max(minDelayMs, options.latencyMs);
+  const periods = faultPeriodsIn(events, nodes);
+  const amongAll = new RoundTrips(periods, nodes);
+  const alone = new Map(nodes.map((node) => [node, new RoundTrips(periods, [node])]));
   let first = 0;
   return completedOperations(events)
     .toSorted((a, b) => a.startMs - b.startMs)
     .map((operation) => {
       const { process, startMs, durationMs } = operation;
       const node = nodes[(process % concurrency) % nodes.length] ?? '';
-      while ((situations[first]?.toMs ?? 0) <= startMs) first++;
+      while ((periods[first]?.toMs ?? 0) <= startMs) first++;
       const byItself = alone.get(node) ?? amongAll;
       const needed = answersAlone === true ? byItself : amongAll;
       const least = answersAlone === false ? amongAll : byItself;
@@ -118,10 +118,13 @@ export function judgeOperations(
     });
 }
 
-export function availabilityBound(operations: readonly JudgedOperation[]): AvailabilityBound {
+export function availabilityBound(operations: readonly ClassifiedOperation[]): AvailabilityBound {
   const count = (kind: Attainability): { invoked: number; answered: number } => {
-    const those = operations.filter(({ attainability }) => attainability === kind);
-    return { invoked: those.length, answered: those.filter(({ isAnswered }) => isAnswered).length };
+    const matching = operations.filter(({ attainability }) => attainability === kind);
+    return {
+      invoked: matching.length,
+      answered: matching.filter(({ isAnswered }) => isAnswered).length,
+    };
   };
   const { invoked: attainable, answered: attained } = count('attainable');
   return {
@@ -135,11 +138,11 @@ export function availabilityBound(operations: readonly JudgedOperation[]): Avail
 }
 
 /** Whether the operation went unanswered although an ideal protocol could have answered it. */
-export function isMissed({ attainability, isAnswered }: JudgedOperation): boolean {
+export function isMissed({ attainability, isAnswered }: ClassifiedOperation): boolean {
   return attainability === 'attainable' && !isAnswered;
 }
 
-function missedBursts(operations: readonly JudgedOperation[]): MissedBurst[] {
+function missedBursts(operations: readonly ClassifiedOperation[]): MissedBurst[] {
   const bursts: MissedBurst[] = [];
   const open = new Map<string, { node: string; fromMs: number; toMs: number; requests: number }>();
   for (const operation of operations) {

@@ -1,6 +1,6 @@
 /** Extracts the intervals in which faults were active from a history. The report shades and lists them. */
 
-import { choosers, describeGrudge, type FaultKind, transitionOf } from '../faults/nemesis.ts';
+import { describeGrudge, type FaultKind, faultSources, transitionOf } from '../faults/nemesis.ts';
 import type { HistoryEvent, NemesisEvent } from './history.ts';
 
 export interface FaultBand {
@@ -34,14 +34,18 @@ export function faultBands(events: readonly HistoryEvent[], durationMs: number):
     const nodes = value && 'nodes' in value ? value.nodes : [];
     for (const node of nodes) close(`${kind} ${node}`, fromMs);
     if (!transition.isBeginning) continue;
-    const isChosen = value && 'target' in value && choosers.some((it) => it === value.target);
-    open.set(isChosen ? `${kind} ${nodes[0]}` : kind, { kind, fromMs, who: whoIsHit(event) });
+    const isChosen = value && 'target' in value && faultSources.some((it) => it === value.target);
+    open.set(isChosen ? `${kind} ${nodes[0]}` : kind, {
+      kind,
+      fromMs,
+      who: describeTargets(event),
+    });
   }
   for (const key of open.keys()) close(key, durationMs);
   return bands.sort((a, b) => a.fromMs - b.fromMs);
 }
 
-function whoIsHit(event: NemesisEvent): string {
+function describeTargets(event: NemesisEvent): string {
   if (event.f === 'start-partition') {
     const { shape, grudge } = event.value;
     const pairs = Object.entries(grudge).map(([node, heard]) => [node, new Set(heard)] as const);

@@ -1,7 +1,7 @@
 /** Computes which round trips were possible in a cluster during its faults. */
 
 import { distances } from '../network/reach.ts';
-import type { Condition, Situation } from './situations.ts';
+import type { Condition, FaultPeriod } from './situations.ts';
 
 export interface Request {
   readonly node: string;
@@ -13,13 +13,13 @@ export interface Request {
 
 /** Computes whether a node could reach a majority during a request. Results are cached and shared between requests. */
 export class RoundTrips {
-  readonly #situations: readonly Situation[];
+  readonly #periods: readonly FaultPeriod[];
   readonly #nodes: readonly string[];
-  readonly #linksOfTrips = new Map<string, number | null>();
+  readonly #hopCounts = new Map<string, number | null>();
   readonly #conceivable = new Map<string, boolean>();
 
-  constructor(situations: readonly Situation[], nodes: readonly string[]) {
-    this.#situations = situations;
+  constructor(periods: readonly FaultPeriod[], nodes: readonly string[]) {
+    this.#periods = periods;
     this.#nodes = nodes;
   }
 
@@ -49,11 +49,11 @@ export class RoundTrips {
   isConceivable({ node, deadlineMs, first }: Request): boolean {
     let last = first;
     while (this.#fromMs(last + 1) <= deadlineMs) last++;
-    return remembered(this.#conceivable, `${node} ${first} ${last}`, () => {
-      const told = this.#toldBy(node, first, last);
+    return memoize(this.#conceivable, `${node} ${first} ${last}`, () => {
+      const reached = this.#reachableFrom(node, first, last);
       const answering = this.#nodes.filter((other) => {
-        const at = told.get(other);
-        return at !== undefined && this.#toldBy(other, at, last).has(node);
+        const at = reached.get(other);
+        return at !== undefined && this.#reachableFrom(other, at, last).has(node);
       });
       return answering.length >= this.#majority;
     });
@@ -64,11 +64,11 @@ export class RoundTrips {
   }
 
   #fromMs(position: number): number {
-    return this.#situations[position]?.fromMs ?? Number.POSITIVE_INFINITY;
+    return this.#periods[position]?.fromMs ?? Number.POSITIVE_INFINITY;
   }
 
   #condition(position: number, node: string): Condition {
-    return this.#situations[position]?.conditions.get(node) ?? 'down';
+    return this.#periods[position]?.conditions.get(node) ?? 'down';
   }
 
   /**
@@ -76,8 +76,8 @@ export class RoundTrips {
    * to `to`. Returns null if there is no such route.
    */
   #roundTrip(node: string, from: number, to: number): number | null {
-    return remembered(this.#linksOfTrips, `${node} ${from} ${to}`, () => {
-      const lasting = this.#situations.slice(from, to + 1);
+    return memoize(this.#hopCounts, `${node} ${from} ${to}`, () => {
+      const lasting = this.#periods.slice(from, to + 1);
       const works = (sender: string, receiver: string): boolean =>
         lasting.every(
           ({ conditions, grudge }) =>
@@ -105,23 +105,23 @@ export class RoundTrips {
    * period. Messages may have any delay, including zero. Each hop requires, in this order, a running sender, a working
    * link, and a running receiver.
    */
-  #toldBy(from: string, first: number, last: number): ReadonlyMap<string, number> {
-    const told = new Map<string, number>();
+  #reachableFrom(from: string, first: number, last: number): ReadonlyMap<string, number> {
+    const reached = new Map<string, number>();
     const open: [node: string, at: number | null][] = [[from, this.#runsFrom(from, first, last)]];
     for (const [node, at] of open) {
-      if (at === null || at >= (told.get(node) ?? Number.POSITIVE_INFINITY)) continue;
-      told.set(node, at);
+      if (at === null || at >= (reached.get(node) ?? Number.POSITIVE_INFINITY)) continue;
+      reached.set(node, at);
       for (const receiver of this.#nodes) {
         let linked = at;
         while (linked <= last && this.#isCut(linked, node, receiver)) linked++;
         open.push([receiver, this.#runsFrom(receiver, linked, last)]);
       }
     }
-    return told;
+    return reached;
   }
 
   #isCut(position: number, sender: string, receiver: string): boolean {
-    return this.#situations[position]?.grudge.get(receiver)?.has(sender) ?? false;
+    return this.#periods[position]?.grudge.get(receiver)?.has(sender) ?? false;
   }
 
   /**
@@ -136,7 +136,7 @@ export class RoundTrips {
   }
 }
 
-function remembered<Value>(map: Map<string, Value>, key: string, find: () => Value): Value {
+function memoize<Value>(map: Map<string, Value>, key: string, find: () => Value): Value {
   const known = map.get(key);
   if (known !== undefined) return known;
   const found = find();

@@ -7,7 +7,7 @@ import type { HistoryEvent, NemesisEvent } from './history.ts';
 export type Condition = 'up' | 'paused' | 'down' | 'starting';
 
 /** A period in which no node or link changes state. The last period is unbounded. */
-export interface Situation {
+export interface FaultPeriod {
   readonly fromMs: number;
   readonly toMs: number;
   readonly conditions: ReadonlyMap<string, Condition>;
@@ -15,24 +15,24 @@ export interface Situation {
 }
 
 /** Splits a history into consecutive periods at its fault events. The first starts at time 0 with all nodes up. */
-export function situationsIn(
+export function faultPeriodsIn(
   events: readonly HistoryEvent[],
   nodes: readonly string[],
-): Situation[] {
-  const situations: Situation[] = [];
+): FaultPeriod[] {
+  const periods: FaultPeriod[] = [];
   let conditions: ReadonlyMap<string, Condition> = new Map(nodes.map((node) => [node, 'up']));
   let grudge: Grudge = new Map();
   let fromMs = 0;
   for (const event of events) {
     if (event.process !== 'nemesis') continue;
     const toMs = event.time / 1e6;
-    if (toMs > fromMs) situations.push({ fromMs, toMs, conditions, grudge });
+    if (toMs > fromMs) periods.push({ fromMs, toMs, conditions, grudge });
     fromMs = toMs;
     grudge = grudgeAfter(grudge, event);
     conditions = new Map([...conditions, ...conditionsAfter(event)]);
   }
-  situations.push({ fromMs, toMs: Number.POSITIVE_INFINITY, conditions, grudge });
-  return situations;
+  periods.push({ fromMs, toMs: Number.POSITIVE_INFINITY, conditions, grudge });
+  return periods;
 }
 
 function grudgeAfter(grudge: Grudge, event: NemesisEvent): Grudge {

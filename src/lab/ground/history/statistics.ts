@@ -94,7 +94,7 @@ export function computeStatistics(
     all,
     byFunction: Object.fromEntries(functions.map((f) => [f, of(f)])),
     availability: ratio(all.ok, all.invoked),
-    longestWithoutOkMs: longestWithoutOk(beforeTheEnd(events)),
+    longestWithoutOkMs: longestWithoutOk(withoutFinalPhase(events)),
     faults: countFaults(events),
     messages: {
       ...messages,
@@ -104,7 +104,7 @@ export function computeStatistics(
 }
 
 /** Returns the events before the final recovery period, in which clients are deliberately idle. */
-function beforeTheEnd(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
+function withoutFinalPhase(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
   const isFinal = (event: HistoryEvent): boolean => 'final' in event;
   if (!events.some(isFinal)) return events;
   const last = events.findLastIndex((event) => event.process !== 'nemesis' && !isFinal(event));

@@ -45,7 +45,7 @@ export interface ConnectionOptions {
  * The typical compressed size of a handshake update. The simulator uses a constant, because real compression would make
  * runs depend on the zlib version.
  */
-const changeBytes = 50;
+const handshakeUpdateBytes = 50;
 
 /** One end of a connection. */
 interface End {
@@ -68,12 +68,12 @@ export class Connection {
   readonly caller: Host;
   readonly address: string;
   readonly #options: ConnectionOptions;
-  readonly #near: End;
-  #far: End | null = null;
+  readonly #local: End;
+  #remote: End | null = null;
   readonly #sockets = new Map<Lane, Socket>();
   #stopPings: Cancel = () => {};
   #bulkHeardAtMs = 0;
-  #isWelcome = false;
+  #isEstablished = false;
   /** Why the attempt to connect has failed. */
   fault: ConnectionFault | null = null;
   #isBroken = false;
@@ -83,18 +83,18 @@ export class Connection {
     this.#options = options;
     this.caller = caller;
     this.address = address;
-    this.#near = endAt(caller);
+    this.#local = endAt(caller);
     caller.connections.add(this);
-    this.#near.checkpoint = caller.place.gate?.watch(to, {
+    this.#local.checkpoint = caller.place.gate?.watch(to, {
       isOutgoing: true,
-      tell: (greeting) => this.#tell(this.#far, greeting),
-      refuse: () => this.#refuse(this.#near),
+      tell: (handshake) => this.#sendHandshake(this.#remote, handshake),
+      refuse: () => this.#reject(this.#local),
       onOpen: () => caller.place.lost(to),
     });
   }
 
   get callee(): Host | null {
-    return this.#far?.host ?? null;
+    return this.#remote?.host ?? null;
   }
 
   /** Connects to the accepting host and starts the handshake. `out` and `back` are the two directions of the link. */
@@ -102,8 +102,8 @@ export class Connection {
     const { caller, meter } = this.#options;
     const { clock } = caller.place;
     const { roundTripMs } = out.link;
-    const far = endAt(callee);
-    this.#far = far;
+    const remote = endAt(callee);
+    this.#remote = remote;
     callee.connections.add(this);
     // TCP's own handshake takes a round trip.
     const open = (lane: Lane): void =>
@@ -115,33 +115,33 @@ export class Connection {
       });
     open('main');
     const helloAtMs = clock.now() + roundTripMs;
-    const greeting = this.#near.checkpoint?.greeting() ?? null;
-    this.#carry(far, greeting?.length ?? 0, () => {
-      this.#welcome(far, greeting);
-      this.#carry(this.#near, 0, () => {
+    const handshake = this.#local.checkpoint?.greeting() ?? null;
+    this.#sendFrame(remote, handshake?.length ?? 0, () => {
+      this.#accept(remote, handshake);
+      this.#sendFrame(this.#local, 0, () => {
         meter.noteRoundTrip(clock.now() - helloAtMs);
         open('bulk');
-        this.#begin(far);
+        this.#begin(remote);
       });
     });
   }
 
   /** @throws Error with the reason if the inbound connection is rejected */
-  #welcome(far: End, greeting: string | null): void {
-    const { place, options, addresses } = far.host;
+  #accept(remote: End, handshake: string | null): void {
+    const { place, options, addresses } = remote.host;
     const { id, cluster } = this.caller.place;
     const { about } = this.caller.options;
     try {
       if (place.cluster !== cluster) throw new Error('this is another cluster');
       if (place.id !== this.#options.to) throw new Error('this is another node');
       options.admit?.(id, about ?? null);
-      far.checkpoint = place.gate?.watch(id, {
+      remote.checkpoint = place.gate?.watch(id, {
         isOutgoing: false,
-        tell: (greeting) => this.#tell(this.#near, greeting),
-        refuse: () => this.#refuse(far),
+        tell: (handshake) => this.#sendHandshake(this.#local, handshake),
+        refuse: () => this.#reject(remote),
         onOpen: () => {},
       });
-      far.checkpoint?.hear(greeting);
+      remote.checkpoint?.hear(handshake);
       if (!addresses.has(id)) throw new Error(`${id} is no peer`);
     } catch (error) {
       options.observer?.onTurnedAway?.(null, messageOf(error), about);
@@ -151,10 +151,10 @@ export class Connection {
   }
 
   /** Runs when the dialling host receives the handshake response. */
-  #begin(far: End): void {
+  #begin(remote: End): void {
     const { caller, to, meter } = this.#options;
     const { place, options } = caller;
-    this.#isWelcome = true;
+    this.#isEstablished = true;
     this.#bulkHeardAtMs = place.clock.now();
     this.#ping('main');
     this.#stopPings = place.clock.every(pingIntervalMs, () => {
@@ -163,17 +163,23 @@ export class Connection {
       place.measured?.(to);
     });
     options.observer?.onConnected?.(to);
-    if (far.checkpoint === undefined) this.#near.checkpoint?.hear(null);
+    if (remote.checkpoint === undefined) this.#local.checkpoint?.hear(null);
     place.lost(to);
   }
 
   /** Sends a message. Returns false if it was dropped because the connection is not open. */
   send(message: Uint8Array, lane: Lane): boolean {
-    const [near, far] = [this.#near, this.#far];
-    if (far === null || !this.#isWelcome || near.isClosed || near.checkpoint?.isOpen === false)
+    const [local, remote] = [this.#local, this.#remote];
+    if (
+      remote === null ||
+      !this.#isEstablished ||
+      local.isClosed ||
+      local.checkpoint?.isOpen === false
+    )
       return false;
     this.#write(lane, message.length, () => {
-      if (far.checkpoint?.isOpen !== false) far.host.place.receive(this.caller.place.id, message);
+      if (remote.checkpoint?.isOpen !== false)
+        remote.host.place.receive(this.caller.place.id, message);
     });
     return !this.#isBroken;
   }
@@ -183,7 +189,7 @@ export class Connection {
     if (this.#isBroken) return;
     this.#isBroken = true;
     for (const { out } of this.#sockets.values()) out.close();
-    for (const end of [this.#near, this.#far]) {
+    for (const end of [this.#local, this.#remote]) {
       end?.host.place.clock.after(afterMs, () => this.#close(end, retryMs));
     }
   }
@@ -193,14 +199,15 @@ export class Connection {
     this.break(this.#options.meter.silenceMs, retryMs);
   }
 
-  #tell(end: End | null, greeting: string): void {
-    if (end !== null) this.#carry(end, changeBytes, () => end.checkpoint?.hear(greeting));
+  #sendHandshake(end: End | null, handshake: string): void {
+    if (end !== null)
+      this.#sendFrame(end, handshakeUpdateBytes, () => end.checkpoint?.hear(handshake));
   }
 
   /** Sends a frame to the given end of the connection, over the main TCP stream. */
-  #carry(end: End, bodyBytes: number, take: () => void): void {
-    if (end === this.#far) this.#write('main', bodyBytes, take);
-    else this.#writeBack('main', headerBytes + bodyBytes, take);
+  #sendFrame(end: End, bodyBytes: number, onDelivered: () => void): void {
+    if (end === this.#remote) this.#write('main', bodyBytes, onDelivered);
+    else this.#writeBack('main', headerBytes + bodyBytes, onDelivered);
   }
 
   #ping(lane: Lane): void {
@@ -209,56 +216,56 @@ export class Connection {
   }
 
   /** Sends a frame to the accepting host. `onDelivered` is null for a ping. */
-  #write(lane: Lane, bodyBytes: number, take: (() => void) | null): void {
-    const [socket, far] = [this.#sockets.get(lane), this.#far];
-    if (socket === undefined || far === null) return;
+  #write(lane: Lane, bodyBytes: number, onDelivered: (() => void) | null): void {
+    const [socket, remote] = [this.#sockets.get(lane), this.#remote];
+    if (socket === undefined || remote === null) return;
     socket.sending.noteWritten(headerBytes + bodyBytes);
     if (this.#isBroken) return;
     socket.out.write(headerBytes + bodyBytes, (bytes, hasEnd) =>
-      this.#arrive(far, () => {
-        if (hasEnd) take?.();
-        const arrival = { bytes, hasPing: take === null, hasEnd, isUnfinished: !hasEnd };
-        const pong = socket.receiving.noteArrival(arrival, far.host.place.clock.now());
-        if (pong !== null) this.#answer(lane, far, pong);
+      this.#arrive(remote, () => {
+        if (hasEnd) onDelivered?.();
+        const arrival = { bytes, hasPing: onDelivered === null, hasEnd, isUnfinished: !hasEnd };
+        const pong = socket.receiving.noteArrival(arrival, remote.host.place.clock.now());
+        if (pong !== null) this.#sendPong(lane, remote, pong);
       }),
     );
   }
 
-  #answer(lane: Lane, far: End, pong: Pong): void {
+  #sendPong(lane: Lane, remote: End, pong: Pong): void {
     const { caller, to, meter } = this.#options;
     this.#writeBack(lane, pongFrame(pong).length, () => {
       if (lane === 'bulk') this.#bulkHeardAtMs = caller.place.clock.now();
       if (meter.notePong(lane, pong)) caller.place.alive?.(to);
       else caller.place.measured?.(to);
     });
-    if (!pong.isSlow || far.checkpoint?.isOpen === false) return;
-    far.host.meters.get(caller.place.id)?.noteSlow();
-    far.host.place.alive?.(caller.place.id);
+    if (!pong.isSlow || remote.checkpoint?.isOpen === false) return;
+    remote.host.meters.get(caller.place.id)?.noteSlow();
+    remote.host.place.alive?.(caller.place.id);
   }
 
-  #writeBack(lane: Lane, bytes: number, take: () => void): void {
+  #writeBack(lane: Lane, bytes: number, onDelivered: () => void): void {
     if (this.#isBroken) return;
     const back = this.#sockets.get(lane)?.back;
-    back?.write(bytes, (_, hasEnd) => hasEnd && this.#arrive(this.#near, take));
+    back?.write(bytes, (_, hasEnd) => hasEnd && this.#arrive(this.#local, onDelivered));
   }
 
   /** Delivers data to one end. If `onDelivered` throws, that end rejects the connection. */
-  #arrive(end: End, take: () => void): void {
+  #arrive(end: End, onDelivered: () => void): void {
     if (this.#isBroken || end.isClosed) return;
     try {
-      take();
+      onDelivered();
     } catch (error) {
       // A host rejects a connection by throwing a plain Error. A subclass, such as TypeError, indicates a bug.
       if ((error as Error).constructor !== Error)
         throw new Error(messageOf(error), { cause: error });
-      this.#refuse(end);
+      this.#reject(end);
     }
   }
 
-  #refuse(end: End): void {
-    const other = end === this.#near ? this.#far : this.#near;
+  #reject(end: End): void {
+    const other = end === this.#local ? this.#remote : this.#local;
     this.#close(end, maxRetryMs);
-    if (other !== null) this.#carry(other, 0, () => this.#close(other, maxRetryMs));
+    if (other !== null) this.#sendFrame(other, 0, () => this.#close(other, maxRetryMs));
   }
 
   #close(end: End, retryMs: number): void {
@@ -266,13 +273,13 @@ export class Connection {
     end.isClosed = true;
     end.checkpoint?.close();
     end.host.connections.delete(this);
-    if (end !== this.#near) return;
+    if (end !== this.#local) return;
     const { to, meter, again } = this.#options;
     this.#stopPings();
     this.#sockets.get('bulk')?.out.close();
     meter.restart();
     const { observer } = end.host.options;
-    if (this.#isWelcome) observer?.onDisconnected?.(to, 'closed');
+    if (this.#isEstablished) observer?.onDisconnected?.(to, 'closed');
     else if (this.fault !== null) observer?.onDisconnected?.(to, this.fault.message, this.fault);
     again(retryMs);
   }

@@ -21,7 +21,7 @@ import { type Link, perfectLink, Wire } from './wire.ts';
 export type HostNetwork = Network & Pick<TcpNetwork, 'addNode' | 'moveNode' | 'removeNode'>;
 
 /** A message that a host writes to a connection. */
-export interface Sent {
+export interface SentMessage {
   readonly connection: Connection;
   readonly from: string;
   readonly to: string;
@@ -31,7 +31,7 @@ export interface Sent {
 export interface LinkOptions {
   /** Returns the link between two addresses. By default, links have no delay, loss or bandwidth limit. */
   readonly linkOf?: (from: string, to: string) => Link;
-  readonly onSent?: (sent: Sent) => void;
+  readonly onSent?: (sent: SentMessage) => void;
   readonly onPacketLost?: () => void;
 }
 
@@ -60,21 +60,21 @@ export class Hosts {
   /** Creates the network for a process at `address`. `first` maps its initial peers to their addresses. */
   networkAt(
     address: string,
-    first: ReadonlyMap<string, string>,
+    initialAddresses: ReadonlyMap<string, string>,
     options: HostOptions = {},
     afterLookup = (_name: string, connect: () => void): void => connect(),
   ): HostNetwork {
-    const addresses = new Map(first);
+    const addresses = new Map(initialAddresses);
     const outgoing = new Map<string, Connection>();
     const meters = new Map<string, LinkMeter>();
     let host: Host | null = null;
-    const call = (peer: string): void => afterLookup(peer, () => connect(peer));
+    const dial = (peer: string): void => afterLookup(peer, () => connect(peer));
     const connect = (peer: string): void => {
       const [caller, at] = [host, addresses.get(peer)];
       if (caller === null || at === undefined) return;
       const { clock } = caller.place;
       const again = (retryMs: number): void =>
-        void clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => call(peer));
+        void clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => dial(peer));
       const meter = meters.get(peer) ?? new LinkMeter(clock);
       meters.set(peer, meter);
       outgoing.set(peer, this.#connect({ caller, to: peer, address: at, meter, again }));
@@ -84,7 +84,7 @@ export class Hosts {
       host = { address, place, options, addresses, meters, connections: new Set() };
       this.#hosts.set(address, host);
       place.gate?.begin();
-      peers().forEach(call);
+      peers().forEach(dial);
       return {
         get peers() {
           return peers();
@@ -107,7 +107,7 @@ export class Hosts {
       addNode(node, at) {
         if (addresses.has(node)) return;
         addresses.set(node, at);
-        call(node);
+        dial(node);
         host?.place.added(node);
       },
       moveNode: (node, at) => void (addresses.has(node) && addresses.set(node, at)),
@@ -124,13 +124,13 @@ export class Hosts {
     return new Promise((resolve) => {
       const callee = this.#hosts.get(address);
       // One round trip to connect, and one for the request.
-      const wayMs = this.#latencyMs + this.#wire(from, address).link.roundTripMs;
+      const roundTripMs = this.#latencyMs + this.#wire(from, address).link.roundTripMs;
       const unreachable = (): void => resolve({ kind: 'unreachable', reason: 'no answer' });
-      clock.after(callee === undefined ? wayMs : timeoutMs, unreachable);
+      clock.after(callee === undefined ? roundTripMs : timeoutMs, unreachable);
       if (callee === undefined || this.#isCut({ address: from }, callee)) return;
-      callee.place.clock.after(wayMs, async () => {
+      callee.place.clock.after(roundTripMs, async () => {
         const text = await callee.options.introduction?.();
-        if (text) clock.after(wayMs, () => resolve({ kind: 'answer', text }));
+        if (text) clock.after(roundTripMs, () => resolve({ kind: 'answer', text }));
       });
     });
   }

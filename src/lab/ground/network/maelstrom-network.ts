@@ -109,7 +109,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   #capacity = Number.POSITIVE_INFINITY;
   /** Messages queued because of the throughput limit. The first one is being transmitted. */
   readonly #congested: Envelope<B>[] = [];
-  #cancelCarrying: Cancel = () => {};
+  #cancelTransmission: Cancel = () => {};
   #sentAmongServers = 0;
 
   constructor(options: NetworkOptions<B>) {
@@ -165,7 +165,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   /** Delivers the messages that were buffered while their receiver was down, unless a partition now blocks them. */
   redeliver(kept: readonly Envelope<B>[]): void {
     for (const envelope of kept)
-      this.#deliverUncut(this.#endpoint(envelope.message.dest), envelope);
+      this.#deliverUnlessCut(this.#endpoint(envelope.message.dest), envelope);
   }
 
   kindOf(name: string): EndpointKind | null {
@@ -193,8 +193,8 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   /** Limits traffic between servers to `capacity` messages per second. 0 stalls it. */
   limit(capacity: number): void {
     this.#capacity = capacity;
-    this.#cancelCarrying();
-    this.#carryFirst();
+    this.#cancelTransmission();
+    this.#transmitNext();
   }
 
   /** The number of messages that are queued because of the throughput limit. */
@@ -225,15 +225,15 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
     this.#sentAmongServers++;
     const isFree = this.#capacity === Number.POSITIVE_INFINITY && this.#congested.length === 0;
     if (isFree) this.#sendAmongServers(envelope, receiver);
-    else if (this.#congested.push(envelope) === 1) this.#carryFirst();
+    else if (this.#congested.push(envelope) === 1) this.#transmitNext();
   }
 
-  #carryFirst(): void {
+  #transmitNext(): void {
     const [envelope] = this.#congested;
     if (envelope === undefined || this.#capacity === 0) return;
-    this.#cancelCarrying = this.#options.clock.after(1000 / this.#capacity, () => {
+    this.#cancelTransmission = this.#options.clock.after(1000 / this.#capacity, () => {
       this.#congested.shift();
-      this.#carryFirst();
+      this.#transmitNext();
       this.#sendAmongServers(envelope, this.#endpoint(envelope.message.dest));
     });
   }
@@ -253,7 +253,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
       const isHeldUp = spikeChance > 0 && nextFraction(random) < spikeChance;
       const delayMs = this.#drawLatencyMs() + (isHeldUp ? spikeMs : 0);
       if (isReordering) {
-        this.#options.clock.after(delayMs, () => this.#deliverUncut(receiver, envelope));
+        this.#options.clock.after(delayMs, () => this.#deliverUnlessCut(receiver, envelope));
       } else {
         this.#enqueue(envelope, receiver, delayMs);
       }
@@ -263,7 +263,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   #enqueue(envelope: Envelope<B>, receiver: Endpoint<B>, delayMs: number): void {
     // Fast path: the queue is usually empty.
     const isFirst = receiver.queue.length === 0 && !receiver.isWaiting;
-    if (delayMs <= 0 && isFirst) return this.#deliverUncut(receiver, envelope);
+    if (delayMs <= 0 && isFirst) return this.#deliverUnlessCut(receiver, envelope);
     insertByDue(receiver.queue, { dueMs: this.#options.clock.now() + delayMs, envelope });
     this.#advance(receiver);
   }
@@ -285,7 +285,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
       if (head === undefined) return;
       const waitMs = head.dueMs - this.#options.clock.now();
       if (waitMs <= 0) {
-        this.#deliverUncut(receiver, head.envelope);
+        this.#deliverUnlessCut(receiver, head.envelope);
       } else if (this.#isCut(receiver, head.envelope)) {
         this.#options.onEvent('lose', head.envelope);
       } else {
@@ -307,7 +307,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
     return backlog === null && (this.#grudge.get(dest)?.has(src) ?? false);
   }
 
-  #deliverUncut(receiver: Endpoint<B>, envelope: Envelope<B>): void {
+  #deliverUnlessCut(receiver: Endpoint<B>, envelope: Envelope<B>): void {
     if (this.#isCut(receiver, envelope)) this.#options.onEvent('lose', envelope);
     else this.#deliver(receiver, envelope);
   }

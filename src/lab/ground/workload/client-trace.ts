@@ -31,45 +31,45 @@ export class ClientTrace<Operation, Completion extends Ending>
     this.#options = options;
   }
 
-  invoke(_timeMs: number, process: number, asked: Operation, client: string): void {
+  invoke(_timeMs: number, process: number, request: Operation, client: string): void {
     const { nodes, concurrency, emit } = this.#options;
     const operation = this.#count++;
     this.#open.set(process, operation);
     const node = nodes[(process % concurrency) % nodes.length] ?? '';
-    emit({ kind: 'invoke', operation, client, node, ...describeOperation(asked) });
+    emit({ kind: 'invoke', operation, client, node, ...describeOperation(request) });
   }
 
-  complete(_timeMs: number, process: number, asked: Operation, completion: Completion): void {
+  complete(_timeMs: number, process: number, request: Operation, completion: Completion): void {
     const operation = this.#open.get(process);
     if (operation === undefined) return;
     this.#open.delete(process);
     const { type } = completion;
-    const value = outcomeOf(asked, completion);
+    const value = outcomeOf(request, completion);
     const error = type === 'ok' ? null : errorOf(completion);
     this.#options.emit({ kind: 'complete', operation, type, value, error });
   }
 }
 
 /** Converts an operation of a harness workload, or of a user's state machine, to its trace form. */
-function describeOperation(asked: unknown): TracedOperation {
-  const told = asked as TracedOperation | NumberedOperation<unknown, unknown>;
-  if ('f' in told) {
-    const { f, key, value, final } = told;
+function describeOperation(request: unknown): TracedOperation {
+  const typed = request as TracedOperation | NumberedOperation<unknown, unknown>;
+  if ('f' in typed) {
+    const { f, key, value, final } = typed;
     return final === undefined ? { f, key, value } : { f, key, value, final };
   }
-  const { operation } = told;
+  const { operation } = typed;
   const isQuery = operation.kind === 'query';
   return { f: operation.kind, key: null, value: isQuery ? operation.query : operation.command };
 }
 
 /** The result of an operation, or its request if it has no result. */
-export function outcomeOf(asked: unknown, completion: object): unknown {
+export function outcomeOf(request: unknown, completion: object): unknown {
   if ('value' in completion) return completion.value;
   if ('outcome' in completion) {
     const { outcome } = completion as OperationEnding<unknown>;
     if (outcome?.kind === 'done') return outcome.result;
   }
-  return describeOperation(asked).value;
+  return describeOperation(request).value;
 }
 
 function errorOf(completion: object): unknown {

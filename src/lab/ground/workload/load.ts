@@ -128,7 +128,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
     const workers = this.#free.toSorted((a, b) => a.number - b.number);
     await Promise.all(
       workers.map(async (worker) => {
-        for (const operation of operationsOf(worker.number)) await this.#ask(worker, operation);
+        for (const operation of operationsOf(worker.number)) await this.#invoke(worker, operation);
       }),
     );
   }
@@ -140,7 +140,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
     // Choose a process number that maps to this node, because a history records the process but not the node.
     const round = Math.ceil(firstManualProcess / concurrency) + this.#manualCount++;
     const process = round * concurrency + number;
-    await this.#ask(
+    await this.#invoke(
       { number, node, process, client: this.#openClient(process), isOutdated: false },
       operation,
     );
@@ -195,11 +195,11 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   }
 
   async #perform(worker: Worker<B>): Promise<void> {
-    await this.#ask(worker, this.#options.workload.next(worker.number));
+    await this.#invoke(worker, this.#options.workload.next(worker.number));
     this.#release(worker);
   }
 
-  async #ask(worker: Worker<B>, operation: Operation): Promise<void> {
+  async #invoke(worker: Worker<B>, operation: Operation): Promise<void> {
     const { workload, protocol, history, clientTimeoutMs, concurrency } = this.#options;
     const { replacesClients = false } = this.#options;
     if (worker.isOutdated) this.#replaceClient(worker);
@@ -210,7 +210,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
     const completion =
       reply === null
         ? protocol.unanswered(operation, 'net-timeout')
-        : this.#judgeReply(worker.node, operation, reply);
+        : this.#parseReply(worker.node, operation, reply);
     history.complete(this.elapsedMs, worker.process, operation, completion);
     this.counts[completion.type]++;
     if (completion.type === 'fail' && isAnswerOfRegister(completion.error)) this.counts.no++;
@@ -228,7 +228,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
     worker.isOutdated = false;
   }
 
-  #judgeReply(node: string, operation: Operation, reply: B): Completion {
+  #parseReply(node: string, operation: Operation, reply: B): Completion {
     const { protocol, onMalformedReply } = this.#options;
     try {
       return protocol.toCompletion(operation, reply);

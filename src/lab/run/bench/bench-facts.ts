@@ -3,7 +3,7 @@
 import type { Latency } from '../../ground/network/latency.ts';
 
 /** The harness options that the report shows. */
-export interface BenchFactsSource {
+export interface HarnessFactsSource {
   readonly bin: string;
   readonly args: readonly string[];
   readonly nodes: readonly string[];
@@ -18,7 +18,7 @@ export interface BenchFactsSource {
   readonly seed: number;
 }
 
-export function benchFacts(options: BenchFactsSource): (readonly [string, string])[] {
+export function harnessFacts(options: HarnessFactsSource): (readonly [string, string])[] {
   const { bin, args, nodes, latency, seed, rate, concurrency } = options;
   const { faults: kinds, nemesisIntervalSeconds, timeLimitSeconds } = options;
   const faults = `${kinds.join(', ')}; each every ${nemesisIntervalSeconds} s on average`;

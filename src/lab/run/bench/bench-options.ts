@@ -13,7 +13,7 @@ import type { Latency } from '../../ground/network/latency.ts';
 import { maxLatencyMs } from '../../show/pages/play/protocol.ts';
 import type { InvariantResult } from '../../show/runs/traced-cluster.ts';
 
-export interface BenchOptions {
+export interface HarnessOptions {
   readonly workload: WorkloadDefinition;
   readonly workloadOptions: WorkloadOptions;
   /** The path of the node program. It is not looked up in PATH. */
@@ -58,7 +58,7 @@ export type Availability = 'total' | number;
 
 export type Verdict = 'valid' | 'invalid' | 'unknown';
 
-export interface BenchResult {
+export interface HarnessResult {
   readonly verdict: Verdict;
   /** Why the run is not valid; empty when it is. */
   readonly reasons: readonly string[];
@@ -93,7 +93,7 @@ export function timeoutOf({
   workload,
   latency,
   play,
-}: Pick<BenchOptions, 'workload' | 'latency' | 'play'>): number {
+}: Pick<HarnessOptions, 'workload' | 'latency' | 'play'>): number {
   return Math.max(
     clientTimeoutMs(workload.name, latency.meanMs),
     play === true ? playTimeoutMs : 0,
@@ -108,7 +108,7 @@ export function timeoutOf({
 export function replacesClients({
   workload,
   faults,
-}: Pick<BenchOptions, 'workload' | 'faults'>): boolean {
+}: Pick<HarnessOptions, 'workload' | 'faults'>): boolean {
   return workload.reusesClients !== true && !faults.some((kind) => kind !== 'partition');
 }
 
@@ -117,11 +117,11 @@ export function replacesClients({
  * only way to catch a node that loses all its data when it is killed, because its reads then fail instead of returning
  * stale values.
  */
-export function isStrict({ faults, play }: Pick<BenchOptions, 'faults' | 'play'>): boolean {
+export function isStrict({ faults, play }: Pick<HarnessOptions, 'faults' | 'play'>): boolean {
   return play === true || faults.includes('kill');
 }
 
-export function verdictLine({ verdict, claim }: BenchResult, whereReasons: string): string {
+export function verdictLine({ verdict, claim }: HarnessResult, whereReasons: string): string {
   return verdict === 'valid'
     ? `VALID: ${claim}.`
     : `${verdict.toUpperCase()}: see ${whereReasons}.`;

@@ -7,15 +7,15 @@ import { openRunTrace } from '../../show/runs/open-trace.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord, RunTrace } from '../../show/runs/run-record.ts';
 import { writeRunPages } from '../../show/runs/write-run-pages.ts';
-import { benchFacts } from './bench-facts.ts';
-import type { BenchOptions } from './bench-options.ts';
-import type { JudgedRun } from './judge-run.ts';
+import { harnessFacts } from './bench-facts.ts';
+import type { HarnessOptions } from './bench-options.ts';
+import type { CheckedRun } from './judge-run.ts';
 
-export function writeBenchPages(
+export function writeHarnessPages(
   directory: string,
-  options: BenchOptions,
+  options: HarnessOptions,
   events: readonly HistoryEvent[],
-  judged: JudgedRun,
+  judged: CheckedRun,
 ): RunRecord {
   const write = (trace: RunTrace | null): RunRecord => {
     const { workload, nodes, timeLimitSeconds } = options;
@@ -28,7 +28,7 @@ export function writeBenchPages(
       checked: judgement.linearizability ?? null,
       title: `${workload.name}: ${plural(nodes.length, 'node')}`,
       warnings: [],
-      facts: benchFacts(options),
+      facts: harnessFacts(options),
       nodes,
       leastDurationMs: timeLimitSeconds * 1000,
       events,

@@ -2,12 +2,12 @@
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { LoadCounts } from '../../ground/workload/load.ts';
-import type { FaultsInForce } from './faults-in-force.ts';
+import type { ActiveFaults } from './faults-in-force.ts';
 
 export interface ProgressOptions {
   readonly clock: Clock;
   readonly counts: Readonly<LoadCounts>;
-  readonly faults: FaultsInForce;
+  readonly faults: ActiveFaults;
   readonly print: (line: string) => void;
 }
 
@@ -28,7 +28,7 @@ export function showProgress({ clock, counts, faults, print }: ProgressOptions):
         ...(counts.no > 0 ? [`negative ${since('no')}`.padEnd(13)] : []),
         `fail ${since('fail') - since('no')}`.padEnd(9),
         `info ${since('info')}`.padEnd(8),
-        faults.tell(),
+        faults.report(),
       ]
         .join('  ')
         .trimEnd(),

@@ -25,7 +25,7 @@ import type { Ending } from '../../ground/workload/workload.ts';
 import { textOf } from './envelope-text.ts';
 import type { JsonLinesFile } from './run-directory.ts';
 
-export interface BenchTraceOptions {
+export interface HarnessTraceOptions {
   readonly file: JsonLinesFile;
   readonly nodes: readonly string[];
   /** The run's settings, to record in the trace header. */
@@ -38,18 +38,18 @@ export interface BenchTraceOptions {
 }
 
 /** An event that is buffered until the first client request defines time zero. */
-interface Early {
+interface BufferedEvent {
   readonly nowMs: number;
   readonly members: string;
 }
 
-export class BenchTrace {
-  readonly #options: BenchTraceOptions;
+export class HarnessTrace {
+  readonly #options: HarnessTraceOptions;
   readonly #counts = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
-  #early: Early[] = [];
+  #early: BufferedEvent[] = [];
   #originMs: number | null = null;
 
-  constructor(options: BenchTraceOptions) {
+  constructor(options: HarnessTraceOptions) {
     this.#options = options;
   }
 

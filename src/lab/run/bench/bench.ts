@@ -40,21 +40,21 @@ import { Load } from '../../ground/workload/load.ts';
 import type { Workload } from '../../ground/workload/workload.ts';
 import { maxDrawnNodes, TracedCluster } from '../../show/runs/traced-cluster.ts';
 import {
-  type BenchOptions,
-  type BenchResult,
+  type HarnessOptions,
+  type HarnessResult,
   isStrict,
   replacesClients,
   timeoutOf,
   verdictLine,
 } from './bench-options.ts';
-import { writeBenchPages } from './bench-pages.ts';
+import { writeHarnessPages } from './bench-pages.ts';
 import { showProgress } from './bench-progress.ts';
-import { BenchTrace } from './bench-trace.ts';
+import { HarnessTrace } from './bench-trace.ts';
 import { type BadLine, Cluster, ClusterFailure } from './cluster.ts';
 import { textOf } from './envelope-text.ts';
 import { describeFailover, inferLeaders, readLeaders, type TimedLeader } from './failover.ts';
-import { FaultsInForce } from './faults-in-force.ts';
-import { type JudgedRun, judgeRun } from './judge-run.ts';
+import { ActiveFaults } from './faults-in-force.ts';
+import { type CheckedRun, checkRun } from './judge-run.ts';
 import { MessageCost } from './message-cost.ts';
 import { Play } from './play/play.ts';
 import { RunDirectory } from './run-directory.ts';
@@ -66,14 +66,14 @@ import { setUpNodes } from './set-up.ts';
  *
  * @throws ClusterFailure when a node exits unexpectedly or does not answer `init`
  */
-export async function runBench(options: BenchOptions): Promise<BenchResult> {
-  return await new Bench(options).run();
+export async function runHarness(options: HarnessOptions): Promise<HarnessResult> {
+  return await new Harness(options).run();
 }
 
-type BenchLoad = Load<ClientOperation, Completion, Body>;
+type HarnessLoad = Load<ClientOperation, Completion, Body>;
 
-class Bench {
-  readonly #options: BenchOptions;
+class Harness {
+  readonly #options: HarnessOptions;
   readonly #clock = new TimerScope(realClock);
   readonly #directory: RunDirectory;
   readonly #network: MaelstromNetwork;
@@ -84,10 +84,10 @@ class Bench {
   readonly #protocolFaults: string[] = [];
   /** Services and nodes for which a warning was printed. */
   readonly #warnedOf = new Set<string>();
-  readonly #trace: BenchTrace;
+  readonly #trace: HarnessTrace;
   /** The start of the run; times are relative to it. */
   #originMs: number;
-  readonly #faultsInForce: FaultsInForce;
+  readonly #activeFaults: ActiveFaults;
   #isolatedLeader: TimedLeader | null = null;
   /** Infers the nodes' states from their messages while the test runs. Used only with `play` and `isolateLeader`. */
   readonly #traced: TracedCluster;
@@ -95,10 +95,10 @@ class Bench {
   /** How long the load ran: less than the time limit if the run was stopped early, and 0 if it was aborted. */
   #loadSeconds = 0;
 
-  constructor(options: BenchOptions) {
+  constructor(options: HarnessOptions) {
     this.#options = options;
     this.#originMs = this.#clock.now();
-    this.#faultsInForce = new FaultsInForce(options.nodes);
+    this.#activeFaults = new ActiveFaults(options.nodes);
     this.#directory = new RunDirectory(options.store, options.workload.name, new Date());
     this.#traced = new TracedCluster(options.nodes);
     const onEvent = (event: TraceEvent): void => {
@@ -107,7 +107,7 @@ class Bench {
     };
     const isFollowed =
       (options.play || options.isolateLeader) && options.nodes.length <= maxDrawnNodes;
-    this.#trace = new BenchTrace({
+    this.#trace = new HarnessTrace({
       file: this.#directory.openJsonLines(harnessTraceName),
       nodes: options.nodes,
       about: aboutRun(options),
@@ -146,9 +146,9 @@ class Bench {
     });
   }
 
-  async run(): Promise<BenchResult> {
+  async run(): Promise<HarnessResult> {
     try {
-      const result = await this.#runAndJudge();
+      const result = await this.#runAndCheck();
       const report = pathToFileURL(this.#directory.file('report.html'));
       await this.#play?.close(
         `The run has ended. ${verdictLine(result, 'the report')}\nReport: ${report}`,
@@ -160,7 +160,7 @@ class Bench {
     }
   }
 
-  async #runAndJudge(): Promise<BenchResult> {
+  async #runAndCheck(): Promise<HarnessResult> {
     addServices(this.#network, createRandom(this.#options.seed + 1), (service, client, type) =>
       this.#noteUnknownType(service, client, type),
     );
@@ -178,7 +178,7 @@ class Bench {
       await this.#trace.close();
       this.#writeTrace();
     }
-    return this.#judge();
+    return this.#check();
   }
 
   async #runLoad(): Promise<void> {
@@ -186,15 +186,15 @@ class Bench {
     await this.#setUpNodes();
     this.#originMs = this.#clock.now();
     this.#trace.begin(this.#originMs);
-    const drawn = workload.create(this.#setupWith(3));
-    const load = this.#createLoad(drawn);
+    const generator = workload.create(this.#setupWith(3));
+    const load = this.#createLoad(generator);
     const timeLimit = this.#wait(timeLimitSeconds * 1000);
     if (this.#options.play === true) {
       await this.#startPlay(load).run(timeLimit);
       return await this.#finishLoad(load);
     }
     const stopFaults = this.#startFaults();
-    const faults = this.#faultsInForce;
+    const faults = this.#activeFaults;
     const stopProgress = showProgress({ clock: this.#clock, counts: load.counts, faults, print });
     await timeLimit;
     stopFaults();
@@ -202,11 +202,11 @@ class Bench {
     stopProgress();
     if (workload.final === undefined || this.#options.interrupt?.aborted === true) return;
     await this.#recover();
-    const ask = workload.final(this.#setupWith(8), drawn);
+    const ask = workload.final(this.#setupWith(8), generator);
     await load.askAll((client) => asFinal(ask(client)));
   }
 
-  #finishLoad(load: BenchLoad): Promise<void> {
+  #finishLoad(load: HarnessLoad): Promise<void> {
     this.#loadSeconds = Math.min(
       this.#options.timeLimitSeconds,
       Math.ceil(this.#elapsedMs / 100) / 10,
@@ -214,7 +214,7 @@ class Bench {
     return load.finish();
   }
 
-  #startPlay(load: BenchLoad): Play {
+  #startPlay(load: HarnessLoad): Play {
     this.#play = new Play({
       ...this.#options,
       clock: this.#clock,
@@ -253,7 +253,7 @@ class Bench {
     return { nodes, concurrency, random: createRandom(seed + stream), options };
   }
 
-  #createLoad(drawn: Workload<ClientOperation, Completion>): BenchLoad {
+  #createLoad(generator: Workload<ClientOperation, Completion>): HarnessLoad {
     const { workload, concurrency, seed } = this.#options;
     const asked = this.#trace.clients<ClientOperation, Completion>(concurrency);
     return new Load({
@@ -263,7 +263,7 @@ class Bench {
       random: createRandom(seed + 2),
       clientTimeoutMs: timeoutOf(this.#options),
       beforeStart: this.#messageCost?.beforeStart,
-      workload: drawn,
+      workload: generator,
       replacesClients: replacesClients(this.#options),
       protocol: workload.protocol,
       // Ignore the load generator's timestamps, whose clock starts slightly later, and use the same clock as faults and
@@ -278,7 +278,8 @@ class Bench {
           this.#history.complete(this.#elapsedMs, ...event);
         },
       },
-      onMalformedReply: (node, fault) => this.#noteFault(`node ${node} sent a bad reply: ${fault}`),
+      onMalformedReply: (node, fault) =>
+        this.#noteProtocolViolation(`node ${node} sent a bad reply: ${fault}`),
     });
   }
 
@@ -329,7 +330,7 @@ class Bench {
   #noteFaultEvent(event: FaultEvent): void {
     this.#history.fault(this.#elapsedMs, event);
     this.#trace.fault(event);
-    this.#faultsInForce.note(event);
+    this.#activeFaults.note(event);
   }
 
   /** Resolves after a time, or when the run is interrupted. */
@@ -375,7 +376,7 @@ class Bench {
       this.#options.print(`WARNING: ${why}`);
       return this.#noteFaultEvent({ f: 'silenced', node, why });
     }
-    this.#noteFault(
+    this.#noteProtocolViolation(
       `node ${node} printed a line to stdout that is not a valid message (${fault}): ${line}\n` +
         '  Its further output is ignored, as under Maelstrom.',
     );
@@ -400,21 +401,21 @@ class Bench {
   }
 
   /** Records a protocol violation for the verdict. The first 20 are also printed immediately. */
-  #noteFault(fault: string): void {
+  #noteProtocolViolation(fault: string): void {
     this.#protocolFaults.push(fault);
     if (this.#protocolFaults.length <= 20) this.#options.print(`FAULT: ${fault}`);
   }
 
-  #judge(): BenchResult {
+  #check(): HarnessResult {
     const { events } = this.#history;
     this.#directory.writeLines('history.jsonl', linesOf(events));
     const messages = this.#trace.counts;
     const run = { events, messages, protocolFaults: this.#protocolFaults };
-    const judged = judgeRun(this.#options, run);
-    const { verdict, reasons, claim, statistics, bound, judgement } = judged;
-    this.#writeResults(verdict, reasons, judged);
+    const checked = checkRun(this.#options, run);
+    const { verdict, reasons, claim, statistics, bound, judgement } = checked;
+    this.#writeResults(verdict, reasons, checked);
     const options = { ...this.#options, timeLimitSeconds: this.#loadSeconds };
-    const { warnings, traced } = writeBenchPages(this.#directory.path, options, events, judged);
+    const { warnings, traced } = writeHarnessPages(this.#directory.path, options, events, checked);
     const invariants = traced?.invariants ?? null;
     const { figures } = judgement;
     const directory = this.#directory.path;
@@ -441,18 +442,18 @@ class Bench {
   }
 
   #writeResults(
-    verdict: JudgedRun['verdict'] | 'crashed',
+    verdict: CheckedRun['verdict'] | 'crashed',
     reasons: readonly string[],
-    judged: JudgedRun | null,
+    checked: CheckedRun | null,
   ): void {
     const { print: _print, interrupt: _interrupt, workload, ...others } = this.#options;
-    const figures: Json = judged?.judgement.figures ?? {};
+    const figures: Json = checked?.judgement.figures ?? {};
     const results = {
       verdict,
       reasons,
-      statistics: judged?.statistics ?? null,
-      bound: judged?.bound ?? null,
-      history: judged?.judgement.verdict ?? null,
+      statistics: checked?.statistics ?? null,
+      bound: checked?.bound ?? null,
+      history: checked?.judgement.verdict ?? null,
       figures,
       run: this.#directory.runName,
       strict: isStrict(this.#options),
@@ -474,7 +475,7 @@ function* linesOf(events: readonly HistoryEvent[]): Generator<string, void, unde
 }
 
 /** Returns the run's settings for the trace header. */
-function aboutRun(options: BenchOptions): TraceHeader['about'] {
+function aboutRun(options: HarnessOptions): TraceHeader['about'] {
   const { workload, bin, args, seed, rate, concurrency, latency, messageCostMs, faults } = options;
   return {
     workload: workload.name,

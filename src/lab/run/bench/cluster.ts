@@ -9,7 +9,12 @@ import type { MaelstromNetwork } from '../../ground/network/maelstrom-network.ts
 import { Client } from '../../ground/workload/client.ts';
 import { NodeProcess, type NodeProcessOptions } from './node-process.ts';
 import { startFaultOf } from './start-fault.ts';
-import { type Asked, describeStderr, describeStdout, describeUnanswered } from './unanswered.ts';
+import {
+  describeStderr,
+  describeStdout,
+  describeUnanswered,
+  type SentRequest,
+} from './unanswered.ts';
 
 /** The run cannot continue: a node has exited, or did not answer `init`. */
 export class ClusterFailure extends Error {
@@ -99,7 +104,7 @@ export class Cluster implements Processes {
 
   /** Starts all nodes and resolves when each has answered `init`. */
   async start(): Promise<void> {
-    process.on('exit', this.#leaveNobodyBehind);
+    process.on('exit', this.#killAllOnExit);
     for (const name of this.#options.nodes) this.#add(name);
     const initialized = this.#members.map((member) => this.#initialize(member));
     const interrupted = new Promise<never>((_resolve, reject) => {
@@ -113,11 +118,13 @@ export class Cluster implements Processes {
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#members.map((member) => member.process.stop()));
-    process.off('exit', this.#leaveNobodyBehind);
+    process.off('exit', this.#killAllOnExit);
   }
 
   kill(nodes: readonly string[]): string[] {
-    const alive = this.#those((member) => member.state !== 'down' && nodes.includes(member.name));
+    const alive = this.#membersWhere(
+      (member) => member.state !== 'down' && nodes.includes(member.name),
+    );
     for (const member of alive) {
       member.state = 'down';
       member.kills++;
@@ -133,7 +140,7 @@ export class Cluster implements Processes {
   }
 
   restart(nodes: readonly string[]): string[] {
-    const down = this.#those(({ state, name }) => state === 'down' && nodes.includes(name));
+    const down = this.#membersWhere(({ state, name }) => state === 'down' && nodes.includes(name));
     for (const member of down) {
       member.state = 'starting';
       const restart = this.#restart(member)
@@ -150,7 +157,7 @@ export class Cluster implements Processes {
   }
 
   pause(nodes: readonly string[]): string[] {
-    const up = this.#those((member) => member.state === 'up' && nodes.includes(member.name));
+    const up = this.#membersWhere((member) => member.state === 'up' && nodes.includes(member.name));
     for (const member of up) {
       member.state = 'paused';
       member.process.pause();
@@ -163,7 +170,9 @@ export class Cluster implements Processes {
   }
 
   resume(nodes: readonly string[]): string[] {
-    const paused = this.#those(({ state, name }) => state === 'paused' && nodes.includes(name));
+    const paused = this.#membersWhere(
+      ({ state, name }) => state === 'paused' && nodes.includes(name),
+    );
     for (const member of paused) {
       member.state = 'up';
       member.process.resume();
@@ -171,12 +180,12 @@ export class Cluster implements Processes {
     return namesOf(paused);
   }
 
-  #those(isMeant: (member: Member) => boolean): Member[] {
-    return this.#members.filter(isMeant);
+  #membersWhere(predicate: (member: Member) => boolean): Member[] {
+    return this.#members.filter(predicate);
   }
 
   /** Kills all node processes when the harness exits. Paused nodes would otherwise outlive it. */
-  readonly #leaveNobodyBehind = (): void => {
+  readonly #killAllOnExit = (): void => {
     for (const { process } of this.#members) process.kill();
   };
 
@@ -240,11 +249,11 @@ export class Cluster implements Processes {
     if (member?.client.isWaiting !== true) return this.#options.onBadLine(badLine);
     // The node's output is now ignored, so its reply to `init` can never arrive. Fail the run immediately.
     const what = `printed a line to stdout that is not a valid message (${fault}): ${line}`;
-    const words = describeStderr(member.process.lastWords);
+    const output = describeStderr(member.process.recentOutput);
     this.#fail(
       new ClusterFailure(`before it answered init, node ${node} ${what}
 Its further output is ignored. Write log output to stderr.
-${words}`),
+${output}`),
     );
   }
 
@@ -255,15 +264,15 @@ ${words}`),
     const what = process.pid === undefined ? 'could not be started' : 'exited unexpectedly';
     const fault = client.isWaiting ? startFaultOf(this.#options.bin) : null;
     const why = fault === null ? '' : `${fault}\n`;
-    const words = describeStdout(process.lastWords) + describeStderr(process.lastWords);
-    const said = process.pid === undefined ? '' : words;
-    this.#fail(new ClusterFailure(`node ${name} ${what}: ${how}\n${why}${said}`));
+    const output = describeStdout(process.recentOutput) + describeStderr(process.recentOutput);
+    const shownOutput = process.pid === undefined ? '' : output;
+    this.#fail(new ClusterFailure(`node ${name} ${what}: ${how}\n${why}${shownOutput}`));
   }
 
   /** Explains to the user why a node has not answered a request. */
-  explainSilence(node: string, asked: Asked): string {
+  explainSilence(node: string, asked: SentRequest): string {
     const member = this.#members.find(({ name }) => name === node);
-    return member === undefined ? '' : describeUnanswered(asked, member.process.lastWords);
+    return member === undefined ? '' : describeUnanswered(asked, member.process.recentOutput);
   }
 
   /** Resolves when the node has answered `init`, or has been killed meanwhile. */
@@ -280,9 +289,9 @@ ${words}`),
       );
     }
     if (reply.type !== 'init_ok') {
-      const words = describeStderr(member.process.lastWords);
+      const output = describeStderr(member.process.recentOutput);
       throw new ClusterFailure(
-        `node ${name} answered init with ${stringifyJson(reply as Json)}, and not with init_ok\n${words}`,
+        `node ${name} answered init with ${stringifyJson(reply as Json)}, and not with init_ok\n${output}`,
       );
     }
     member.state = 'up';

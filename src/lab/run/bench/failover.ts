@@ -7,7 +7,7 @@ import {
   tracesAt,
 } from '../../../observe/trace/index.ts';
 import { type Leader, successorOf } from '../../ground/faults/leader-isolation.ts';
-import { RoleSpans, reigns } from '../../show/pages/report/lanes.ts';
+import { leadershipPeriods, RoleSpans } from '../../show/pages/report/lanes.ts';
 import { lanesOf } from '../../show/runs/from-history.ts';
 import type { TracedCluster } from '../../show/runs/traced-cluster.ts';
 
@@ -32,13 +32,15 @@ export function readLeaders(directory: string): readonly TimedLeader[] | null {
     return null;
   }
   const roles = spans.finish(Number.POSITIVE_INFINITY);
-  return roles.size === 0 ? null : reigns(Array.from(roles, ([node, roles]) => ({ node, roles })));
+  return roles.size === 0
+    ? null
+    : leadershipPeriods(Array.from(roles, ([node, roles]) => ({ node, roles })));
 }
 
 /** Infers the run's leaders from the nodes' messages. Returns null unless the nodes use the course's wire format. */
 export function inferLeaders(traced: TracedCluster): readonly TimedLeader[] | null {
   return traced.hasStates
-    ? reigns(lanesOf(traced.history, new Map(), Number.POSITIVE_INFINITY))
+    ? leadershipPeriods(lanesOf(traced.history, new Map(), Number.POSITIVE_INFINITY))
     : null;
 }
 

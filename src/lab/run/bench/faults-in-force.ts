@@ -7,7 +7,7 @@ import {
   transitionOf,
 } from '../../ground/faults/nemesis.ts';
 
-interface Told {
+interface FaultDescription {
   readonly kind: FaultKind;
   readonly text: string;
   /** Lists the links that a partition cuts. Printed only on the first progress line after the partition starts. */
@@ -15,9 +15,9 @@ interface Told {
   isOver: boolean;
 }
 
-export class FaultsInForce {
+export class ActiveFaults {
   readonly #nodes: readonly string[];
-  #faults: Told[] = [];
+  #faults: FaultDescription[] = [];
 
   constructor(nodes: readonly string[]) {
     this.#nodes = nodes;
@@ -36,7 +36,7 @@ export class FaultsInForce {
   }
 
   /** Returns the active faults, and those that began or ended since the last call. */
-  tell(): string {
+  report(): string {
     const line = this.#faults.map(({ text, detail }) => text + detail).join('; ');
     this.#faults = this.#faults.filter(({ isOver }) => !isOver);
     for (const fault of this.#faults) fault.detail = '';

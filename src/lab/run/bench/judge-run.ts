@@ -8,8 +8,8 @@ import type {
 import {
   type AvailabilityBound,
   availabilityBound,
-  type JudgedOperation,
-  judgeOperations,
+  type ClassifiedOperation,
+  classifyOperations,
 } from '../../ground/history/availability-bound.ts';
 import { type ClientEvent, type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
 import {
@@ -19,7 +19,7 @@ import {
 } from '../../ground/history/statistics.ts';
 import {
   type Availability,
-  type BenchOptions,
+  type HarnessOptions,
   isStrict,
   timeoutOf,
   type Verdict,
@@ -32,12 +32,12 @@ export interface FinishedRun {
   readonly protocolFaults: readonly string[];
 }
 
-export interface JudgedRun {
+export interface CheckedRun {
   readonly verdict: Verdict;
   readonly reasons: readonly string[];
   readonly claim: string;
   readonly statistics: Statistics;
-  readonly operations: readonly JudgedOperation[];
+  readonly operations: readonly ClassifiedOperation[];
   readonly bound: AvailabilityBound;
   readonly judgement: WorkloadResult;
 }
@@ -45,11 +45,11 @@ export interface JudgedRun {
 /** The maximum number of protocol violations listed in the verdict. */
 const maxProtocolFaults = 5;
 
-export function judgeRun(options: BenchOptions, run: FinishedRun): JudgedRun {
+export function checkRun(options: HarnessOptions, run: FinishedRun): CheckedRun {
   const { workload, nodes, concurrency, latency, consistencyModels } = options;
   const { events, messages, protocolFaults } = run;
   const statistics = computeStatistics(events, messages, workload.functions);
-  const operations = judgeOperations(events, {
+  const operations = classifyOperations(events, {
     nodes,
     concurrency,
     clientTimeoutMs: timeoutOf(options),
@@ -57,12 +57,12 @@ export function judgeRun(options: BenchOptions, run: FinishedRun): JudgedRun {
     answersAlone: workload.answersAlone?.(consistencyModels) ?? false,
   });
   const context = { nodes, concurrency, strict: isStrict(options), consistencyModels };
-  const judgement = judgeHistory(workload, events, context);
+  const judgement = checkWorkloadHistory(workload, events, context);
   const findings: Finding[] = [
     ...protocolFaults.slice(0, maxProtocolFaults).map(invalid),
     ...judgement.reasons.map((reason) => ({ verdict: judgement.verdict, reason })),
-    ...tooLittle(statistics),
-    ...unavailable(statistics, options.availability),
+    ...checkSuccesses(statistics),
+    ...checkAvailability(statistics, options.availability),
   ];
   const verdicts = [judgement.verdict, ...findings.map(({ verdict }) => verdict)];
   return {
@@ -81,7 +81,7 @@ export function judgeRun(options: BenchOptions, run: FinishedRun): JudgedRun {
  *
  * @param places the line of each event; default: one event per line
  */
-export function judgeHistory(
+export function checkWorkloadHistory(
   workload: WorkloadDefinition,
   events: readonly HistoryEvent[],
   context: Omit<CheckContext, 'lineOf' | 'silenced'>,
@@ -98,32 +98,34 @@ export function judgeHistory(
     lineOf: (event: ClientEvent) => lines.get(event) ?? 0,
     silenced: new Set(silencedIn(events).map(({ node }) => node)),
   };
-  const judgement = workload.judge(clientEvents, whole);
-  const { advisoryModels: modelsToTell = [] } = workload;
-  const isToTell = judgement.verdict === 'valid' && context.consistencyModels.length === 0;
-  if (!isToTell || modelsToTell.length === 0 || clientEvents.length === 0) return judgement;
-  const held = workload.judge(clientEvents, { ...whole, consistencyModels: modelsToTell });
-  const [reason = ''] = held.reasons[0]?.split('\n') ?? [];
-  const told = held.verdict === 'valid' ? 'valid' : `${held.verdict}: ${reason}`;
+  const judgement = workload.check(clientEvents, whole);
+  const { advisoryModels: extraModels = [] } = workload;
+  const wantsAdvisory = judgement.verdict === 'valid' && context.consistencyModels.length === 0;
+  if (!wantsAdvisory || extraModels.length === 0 || clientEvents.length === 0) return judgement;
+  const advisory = workload.check(clientEvents, { ...whole, consistencyModels: extraModels });
+  const [reason = ''] = advisory.reasons[0]?.split('\n') ?? [];
+  const advisoryText = advisory.verdict === 'valid' ? 'valid' : `${advisory.verdict}: ${reason}`;
   return {
     ...judgement,
-    figures: { ...judgement.figures, [`if held to ${modelsToTell.join(', ')}`]: told },
+    figures: { ...judgement.figures, [`if held to ${extraModels.join(', ')}`]: advisoryText },
   };
 }
 
 /** Checks a standalone history. Like `checkWorkloadHistory`, but the verdict is `unknown` if no operation succeeded. */
-export function judgeRecorded(...asked: Parameters<typeof judgeHistory>): WorkloadResult {
-  const judgement = judgeHistory(...asked);
+export function checkRecordedHistory(
+  ...asked: Parameters<typeof checkWorkloadHistory>
+): WorkloadResult {
+  const judgement = checkWorkloadHistory(...asked);
   const [, events] = asked;
   const count = (type: HistoryEvent['type']): number =>
     events.filter((event) => event.process !== 'nemesis' && event.type === type).length;
-  const reason = nothingEndedOk(count('invoke'), count('ok'));
+  const reason = noSuccessReason(count('invoke'), count('ok'));
   if (reason === null || judgement.verdict === 'invalid') return judgement;
   return { ...judgement, verdict: 'unknown', reasons: [reason] };
 }
 
 /** If no operation succeeded, returns a message that the history is inconclusive. Otherwise returns null. */
-export function nothingEndedOk(invoked: number, ok: number): string | null {
+export function noSuccessReason(invoked: number, ok: number): string | null {
   if (ok > 0) return null;
   return invoked === 0
     ? 'There are no operations, so there is nothing to check.'
@@ -145,7 +147,7 @@ function worstOf(verdicts: readonly Verdict[]): Verdict {
 }
 
 /** Requires a success for each operation type, because a system that rejects everything is trivially safe. */
-function tooLittle({ byFunction }: Statistics): Finding[] {
+function checkSuccesses({ byFunction }: Statistics): Finding[] {
   return Object.entries(byFunction)
     .filter(([, { ok }]) => ok === 0)
     .map(([f]) => ({
@@ -154,10 +156,10 @@ function tooLittle({ byFunction }: Statistics): Finding[] {
     }));
 }
 
-function unavailable({ all }: Statistics, wanted: Availability | null): Finding[] {
+function checkAvailability({ all }: Statistics, wanted: Availability | null): Finding[] {
   if (wanted === null || all.invoked === 0) return [];
-  const least = wanted === 'total' ? 1 : wanted;
-  if (all.ok >= least * all.invoked) return [];
+  const minShare = wanted === 'total' ? 1 : wanted;
+  if (all.ok >= minShare * all.invoked) return [];
   // Round down, so that an availability just below the requirement is not printed as meeting it.
   const percent = Math.floor((1000 * all.ok) / all.invoked) / 10;
   const asked = wanted === 'total' ? 'all of them (--availability total)' : `${100 * wanted} %`;

@@ -35,8 +35,8 @@ export class MessageCost {
   readonly #iterationsPerMessage: number;
   readonly #threads: readonly Worker[];
   /** The CPU work still to be burned, in hash iterations. Shared with the worker threads, which decrement it. */
-  readonly #owed = new Int32Array(new SharedArrayBuffer(4));
-  readonly #mayOwe: number;
+  readonly #backlog = new Int32Array(new SharedArrayBuffer(4));
+  readonly #maxBacklog: number;
   readonly #waiting: (() => void)[] = [];
 
   /** @param costMs the CPU cost of a short message between nodes */
@@ -45,10 +45,10 @@ export class MessageCost {
     const perMs = iterationsPerMs();
     this.#iterationsPerMessage = costMs * perMs;
     const script = new URL('./message-cost-thread.js', import.meta.url);
-    const workerData = { owed: this.#owed, share: Math.ceil(perMs / 5) };
+    const workerData = { owed: this.#backlog, share: Math.ceil(perMs / 5) };
     const count = Math.min(threadsPerNode * nodeCount, maxThreads);
     this.#threads = Array.from({ length: count }, () => new Worker(script, { workerData }));
-    this.#mayOwe = workerData.share * count;
+    this.#maxBacklog = workerData.share * count;
   }
 
   /**
@@ -56,32 +56,32 @@ export class MessageCost {
    * enough.
    */
   readonly onRead = (chunk: Buffer, done: () => void): void => {
-    this.#owe(costOf(chunk.toString('latin1')));
-    this.#whenPaid(done);
+    this.#addCost(costOf(chunk.toString('latin1')));
+    this.#whenDrained(done);
   };
 
   /** Adds the CPU cost of a client operation to the backlog, and calls `start` once the backlog is small enough. */
   readonly beforeStart = (start: () => void): void => {
-    this.#owe(operationCost);
-    this.#whenPaid(start);
+    this.#addCost(operationCost);
+    this.#whenDrained(start);
   };
 
   async end(): Promise<void> {
     await Promise.all(this.#threads.map((thread) => thread.terminate()));
   }
 
-  #owe(messages: number): void {
-    Atomics.add(this.#owed, 0, Math.ceil(messages * this.#iterationsPerMessage));
-    Atomics.notify(this.#owed, 0, 1);
+  #addCost(messages: number): void {
+    Atomics.add(this.#backlog, 0, Math.ceil(messages * this.#iterationsPerMessage));
+    Atomics.notify(this.#backlog, 0, 1);
   }
 
-  #whenPaid(action: () => void): void {
+  #whenDrained(action: () => void): void {
     this.#waiting.push(action);
     if (this.#waiting.length === 1) this.#completeRead();
   }
 
   #completeRead(): void {
-    while (Atomics.load(this.#owed, 0) <= this.#mayOwe) {
+    while (Atomics.load(this.#backlog, 0) <= this.#maxBacklog) {
       const action = this.#waiting[0];
       if (action === undefined) return;
       action();

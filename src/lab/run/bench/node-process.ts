@@ -11,7 +11,7 @@ import { type Line, LineReader } from '../../../maelstrom/lines.ts';
 import type { MaelstromMessage } from '../../../maelstrom/message.ts';
 import { type Envelope, ReceiverGone } from '../../ground/network/maelstrom-network.ts';
 import { textOf } from './envelope-text.ts';
-import type { LastWords } from './unanswered.ts';
+import type { RecentOutput } from './unanswered.ts';
 
 export interface NodeProcessOptions {
   readonly name: string;
@@ -106,7 +106,7 @@ export class NodeProcess {
     this.#lines = '';
   }
 
-  get lastWords(): LastWords {
+  get recentOutput(): RecentOutput {
     const unfinished = this.#output.unfinished.slice(0, keptLineLength);
     return { stdout: this.#lastStdout, unfinished, stderr: this.#lastStderr };
   }
@@ -165,7 +165,7 @@ export class NodeProcess {
     if (this.#isSilenced) return;
     this.#lastStdout.push(line.text.slice(0, keptLineLength));
     if (this.#lastStdout.length > keptStdoutLines) this.#lastStdout.shift();
-    const fault = line.kind === 'faulty' ? line.fault : this.#tryDeliver(line.text, line.among);
+    const fault = line.kind === 'faulty' ? line.fault : this.#tryDeliver(line.text, line.batch);
     if (fault === null) return;
     this.#isSilenced = true;
     if (typeof fault === 'string') this.#options.onBadLine(fault, line.text, false);

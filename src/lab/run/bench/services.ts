@@ -48,10 +48,10 @@ export function addServices(
 }
 
 /** The value of a key; undefined while the key does not exist. */
-type Held = { readonly value: Json } | undefined;
+type StoredValue = { readonly value: Json } | undefined;
 
 function linearizable(): Service {
-  const map = new Map<string, Held>();
+  const map = new Map<string, StoredValue>();
   return (_client, body) => {
     const key = keyOf(body);
     const done = perform(map.get(key), body);
@@ -63,13 +63,13 @@ function linearizable(): Service {
 const keptStates = 32;
 
 function sequential(random: Random): Service {
-  const newest = new Map<string, Held>();
+  const newest = new Map<string, StoredValue>();
   /** An undo log of recent writes (each key and its previous value), from which older states are reconstructed. */
-  const changes: { readonly key: string; readonly before: Held }[] = [];
+  const changes: { readonly key: string; readonly before: StoredValue }[] = [];
   let lastState = 0;
   /** The latest state that each client has seen. */
   const seen = new Map<string, number>();
-  const heldBefore = (key: string, changeCount: number): Held => {
+  const heldBefore = (key: string, changeCount: number): StoredValue => {
     const first = changes.slice(changes.length - changeCount).find((change) => change.key === key);
     return first === undefined ? newest.get(key) : first.before;
   };
@@ -78,11 +78,11 @@ function sequential(random: Random): Service {
     const state = nextInteger(random, seen.get(client) ?? 0, lastState + 1);
     // If the chosen state is older than the retained ones, wrap around, as Maelstrom does.
     const held = heldBefore(key, (lastState - state) % keptStates);
-    const there = perform(held, body);
-    if (there === null) return null;
-    if (isSame(there.held, held)) {
+    const staleResult = perform(held, body);
+    if (staleResult === null) return null;
+    if (isSame(staleResult.held, held)) {
       seen.set(client, state);
-      return there.answer;
+      return staleResult.answer;
     }
     const before = newest.get(key);
     const done = perform(before, body);
@@ -95,7 +95,7 @@ function sequential(random: Random): Service {
 
 interface Copy {
   clock: number;
-  readonly items: Map<string, { readonly timestamp: number; readonly held: Held }>;
+  readonly items: Map<string, { readonly timestamp: number; readonly held: StoredValue }>;
 }
 
 function lastWriteWins(random: Random): Service {
@@ -133,7 +133,10 @@ function timestamps(): Service {
  * Executes a read, write or cas, and returns the key's new value and the reply. A write always returns a new object, so
  * callers can detect it by identity.
  */
-function perform(held: Held, body: Body): { readonly held: Held; readonly answer: Body } | null {
+function perform(
+  held: StoredValue,
+  body: Body,
+): { readonly held: StoredValue; readonly answer: Body } | null {
   const { value = null, from = null, to = null } = body as { readonly [name: string]: Json };
   switch (body.type) {
     case 'read':
@@ -161,7 +164,7 @@ const keyDoesNotExist: Body = {
   text: 'key does not exist',
 };
 
-function isSame(a: Held, b: Held): boolean {
+function isSame(a: StoredValue, b: StoredValue): boolean {
   if (a === undefined || b === undefined) return a === b;
   return a === b || canonicalJson(a.value) === canonicalJson(b.value);
 }

@@ -6,7 +6,7 @@ import type { MaelstromNetwork } from '../../ground/network/maelstrom-network.ts
 import { Client } from '../../ground/workload/client.ts';
 import { MalformedReply } from '../../ground/workload/workload.ts';
 import { ClusterFailure } from './cluster.ts';
-import type { Asked } from './unanswered.ts';
+import type { SentRequest } from './unanswered.ts';
 
 export interface SetUpOptions {
   readonly network: MaelstromNetwork;
@@ -14,7 +14,7 @@ export interface SetUpOptions {
   readonly nodes: readonly string[];
   readonly requestFor: (node: string) => SetUpRequest;
   /** Explains to the user why a node has not answered. */
-  readonly explainSilence: (node: string, asked: Asked) => string;
+  readonly explainSilence: (node: string, asked: SentRequest) => string;
 }
 
 /** The default timeout of Maelstrom's clients. */
@@ -30,7 +30,7 @@ const firstClient = 1_000_000;
  */
 export async function setUpNodes(options: SetUpOptions): Promise<void> {
   const { network, clock, nodes, requestFor, explainSilence } = options;
-  const tell = async (node: string, position: number): Promise<void> => {
+  const setUpNode = async (node: string, position: number): Promise<void> => {
     const { request, accept } = requestFor(node);
     const { type } = request;
     const client = new Client(network, clock, `c${firstClient + position}`);
@@ -48,5 +48,5 @@ export async function setUpNodes(options: SetUpOptions): Promise<void> {
       throw new ClusterFailure(`node ${node} sent an invalid reply to ${type}: ${error.message}`);
     }
   };
-  await Promise.all(nodes.map(tell));
+  await Promise.all(nodes.map(setUpNode));
 }

@@ -3,7 +3,7 @@
 import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../machine/json.ts';
 
 /** The latest output of a process. */
-export interface LastWords {
+export interface RecentOutput {
   /** Lines on stdout. */
   readonly stdout: readonly string[];
   /** The last line on stdout, if it is not complete yet. */
@@ -12,24 +12,24 @@ export interface LastWords {
   readonly stderr: readonly string[];
 }
 
-export interface Asked {
+export interface SentRequest {
   readonly client: string;
   readonly type: string;
   readonly msgId: number;
 }
 
 /** Describes for the user what came instead of the reply, and the latest lines on stderr. */
-export function describeUnanswered(asked: Asked, words: LastWords): string {
-  return [whatCame(asked, words), describeStderr(words)].join('\n');
+export function describeUnanswered(request: SentRequest, output: RecentOutput): string {
+  return [describeOutput(request, output), describeStderr(output)].join('\n');
 }
 
-export function describeStderr({ stderr }: Pick<LastWords, 'stderr'>): string {
+export function describeStderr({ stderr }: Pick<RecentOutput, 'stderr'>): string {
   if (stderr.length === 0) return 'It printed nothing to stderr.';
   return `Its last lines on stderr:\n${indented(stderr)}`;
 }
 
 /** The latest stdout of a process that has exited; empty when there is none. */
-export function describeStdout({ stdout, unfinished }: LastWords): string {
+export function describeStdout({ stdout, unfinished }: RecentOutput): string {
   const lines = unfinished === '' ? stdout : [...stdout, unfinished];
   return lines.length === 0 ? '' : `Its last lines on stdout:\n${indented(lines)}\n`;
 }
@@ -38,7 +38,7 @@ function indented(lines: readonly string[]): string {
   return lines.map((line) => `  ${line}`).join('\n');
 }
 
-function whatCame(asked: Asked, { stdout, unfinished }: LastWords): string {
+function describeOutput(request: SentRequest, { stdout, unfinished }: RecentOutput): string {
   if (unfinished !== '') {
     return `It printed this to stdout, and no newline after it; a message must be a line:\n  ${unfinished}`;
   }
@@ -46,16 +46,16 @@ function whatCame(asked: Asked, { stdout, unfinished }: LastWords): string {
   if (last === undefined) {
     return 'It printed nothing to stdout. If it did answer, the answer waits in a buffer: flush stdout after each line.';
   }
-  const answers = stdout.map((line) => ({ line, fault: faultOfAnswer(asked, line) }));
-  const meant = answers.findLast(({ fault }) => fault !== null);
-  if (meant === undefined) return `It printed other messages, the last of them:\n  ${last}`;
-  return `It printed this, but ${meant.fault}:\n  ${meant.line}`;
+  const answers = stdout.map((line) => ({ line, fault: replyProblem(request, line) }));
+  const likelyReply = answers.findLast(({ fault }) => fault !== null);
+  if (likelyReply === undefined) return `It printed other messages, the last of them:\n  ${last}`;
+  return `It printed this, but ${likelyReply.fault}:\n  ${likelyReply.line}`;
 }
 
 /**
  * If a stdout line looks like an attempt to answer the request, returns what is wrong with it. Otherwise returns null.
  */
-function faultOfAnswer({ client, type, msgId }: Asked, line: string): string | null {
+function replyProblem({ client, type, msgId }: SentRequest, line: string): string | null {
   const message = tryParse(line);
   const body = isJsonObject(message) ? message['body'] : null;
   if (!isJsonObject(message) || !isJsonObject(body)) return null;

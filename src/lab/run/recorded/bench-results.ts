@@ -1,11 +1,11 @@
 /** Reads the `results.json` written by the test harness. */
 
 import type { MessageCounts } from '../../ground/history/statistics.ts';
-import type { BenchFactsSource } from '../bench/bench-facts.ts';
+import type { HarnessFactsSource } from '../bench/bench-facts.ts';
 import type { RunFiles } from './files.ts';
-import { RunFault } from './run-fault.ts';
+import { RunFileError } from './run-fault.ts';
 
-export interface BenchResults {
+export interface HarnessResults {
   readonly verdict: 'valid' | 'invalid' | 'unknown' | 'crashed';
   readonly reasons: readonly string[];
   /** The consistency checker's verdict, ignoring protocol and availability failures. Null if none was recorded. */
@@ -16,10 +16,10 @@ export interface BenchResults {
   /** The run's message counts, or null if the run was aborted. */
   readonly statistics: { readonly messages: MessageCounts } | null;
   /** The run's options, or null if they are missing or malformed. */
-  readonly options: BenchResultsOptions | null;
+  readonly options: HarnessResultsOptions | null;
 }
 
-interface BenchResultsOptions extends BenchFactsSource {
+interface HarnessResultsOptions extends HarnessFactsSource {
   readonly workload: string;
   readonly consistencyModels: readonly string[];
 }
@@ -27,7 +27,7 @@ interface BenchResultsOptions extends BenchFactsSource {
 const verdicts: readonly unknown[] = ['valid', 'invalid', 'unknown', 'crashed'];
 
 /** Reads a run's `results.json`. Returns null if the file does not exist. */
-export function readBenchResults(files: RunFiles): BenchResults | null {
+export function readHarnessResults(files: RunFiles): HarnessResults | null {
   const text = files.text('results.json');
   if (text === null) return null;
   const path = files.path('results.json');
@@ -35,15 +35,15 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
   try {
     json = JSON.parse(text);
   } catch (error) {
-    throw new RunFault(`${path} is not valid JSON: ${(error as Error).message}`);
+    throw new RunFileError(`${path} is not valid JSON: ${(error as Error).message}`);
   }
-  if (!isObject(json)) throw new RunFault(`${path} is not an object`);
+  if (!isObject(json)) throw new RunFileError(`${path} is not an object`);
   const { verdict, reasons = [], history, strict, statistics, options, clientTimeoutMs } = json;
   if (!verdicts.includes(verdict)) {
-    throw new RunFault(`${path}: invalid verdict: ${JSON.stringify(verdict)?.slice(0, 40)}`);
+    throw new RunFileError(`${path}: invalid verdict: ${JSON.stringify(verdict)?.slice(0, 40)}`);
   }
   if (!Array.isArray(reasons) || !reasons.every((it) => typeof it === 'string')) {
-    throw new RunFault(`${path}: reasons must be an array of strings`);
+    throw new RunFileError(`${path}: reasons must be an array of strings`);
   }
   const messages = isObject(statistics) ? statistics['messages'] : null;
   // Report the actual duration instead of the configured time limit, because the run may have been stopped early.
@@ -51,7 +51,7 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
   const actual =
     isNumber(loadSeconds) && verdict !== 'crashed' ? { timeLimitSeconds: loadSeconds } : {};
   return {
-    verdict: verdict as BenchResults['verdict'],
+    verdict: verdict as HarnessResults['verdict'],
     reasons,
     history: historyVerdict(history, reasons),
     strict: strict === true,
@@ -64,7 +64,7 @@ export function readBenchResults(files: RunFiles): BenchResults | null {
 /**
  * Returns the recorded consistency verdict. Older versions had no `history` field, so fall back to searching `reasons`.
  */
-function historyVerdict(history: unknown, reasons: readonly string[]): BenchResults['history'] {
+function historyVerdict(history: unknown, reasons: readonly string[]): HarnessResults['history'] {
   if (history === 'valid' || history === 'invalid' || history === 'unknown') return history;
   return reasons.some((reason) => reason.startsWith('Not linearizable')) ? 'invalid' : null;
 }
@@ -77,7 +77,7 @@ function isMessages(value: unknown): value is MessageCounts {
   return isObject(value) && ['servers', 'clients', 'lost'].every((it) => isNumber(value[it]));
 }
 
-function isOptions(value: unknown): value is BenchFactsSource & {
+function isOptions(value: unknown): value is HarnessFactsSource & {
   readonly workload: string;
   readonly consistencyModels?: string[];
 } {
@@ -86,7 +86,7 @@ function isOptions(value: unknown): value is BenchFactsSource & {
   return (
     typeof workload === 'string' &&
     typeof bin === 'string' &&
-    [args, nodes, faults, consistencyModels].every(isTexts) &&
+    [args, nodes, faults, consistencyModels].every(isStringArray) &&
     isObject(latency) &&
     isNumber(latency['meanMs']) &&
     typeof latency['distribution'] === 'string' &&
@@ -100,6 +100,6 @@ function isNumber(value: unknown): value is number {
   return typeof value === 'number';
 }
 
-function isTexts(value: unknown): boolean {
+function isStringArray(value: unknown): boolean {
   return Array.isArray(value) && value.every((it) => typeof it === 'string');
 }

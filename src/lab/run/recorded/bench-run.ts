@@ -13,8 +13,8 @@ import { plural } from '../../ground/counts.ts';
 import {
   type AnswersAlone,
   availabilityBound,
-  type JudgedOperation,
-  judgeOperations,
+  type ClassifiedOperation,
+  classifyOperations,
 } from '../../ground/history/availability-bound.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
 import {
@@ -27,14 +27,14 @@ import { openRunTrace } from '../../show/runs/open-trace.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord, RunTrace } from '../../show/runs/run-record.ts';
 import { TraceHistory } from '../../show/runs/trace-history.ts';
-import { benchFacts } from '../bench/bench-facts.ts';
-import { judgeHistory } from '../bench/judge-run.ts';
-import { type BenchResults, readBenchResults } from './bench-results.ts';
+import { harnessFacts } from '../bench/bench-facts.ts';
+import { checkWorkloadHistory } from '../bench/judge-run.ts';
+import { type HarnessResults, readHarnessResults } from './bench-results.ts';
 import { byNumber, type RunFiles } from './files.ts';
 import { type RecordedHistory, readHistoryEvents } from './history-events.ts';
-import { RunFault } from './run-fault.ts';
+import { RunFileError } from './run-fault.ts';
 
-export function isBenchRun(files: RunFiles): boolean {
+export function isHarnessRun(files: RunFiles): boolean {
   return ['history.jsonl', 'results.json', harnessTraceName].some((name) => files.has(name));
 }
 
@@ -43,17 +43,17 @@ export function isBenchRun(files: RunFiles): boolean {
  *
  * @throws RunFileError if one of the run's files is malformed
  */
-export function readBenchRun(files: RunFiles): RunRecord {
+export function readHarnessRun(files: RunFiles): RunRecord {
   try {
     return readRun(files);
   } catch (error) {
     if (!(error instanceof TraceFault)) throw error;
-    throw new RunFault(error.message);
+    throw new RunFileError(error.message);
   }
 }
 
 function readRun(files: RunFiles): RunRecord {
-  const results = readBenchResults(files);
+  const results = readHarnessResults(files);
   const trace = openRunTrace(files.directory);
   const nodes = results?.options?.nodes ?? nodesIn(files, trace);
   const concurrency = results?.options?.concurrency ?? 100 * nodes.length;
@@ -63,23 +63,23 @@ function readRun(files: RunFiles): RunRecord {
   const { consistencyModels = [] } = results?.options ?? {};
   const context = { nodes, concurrency, strict, consistencyModels };
   const isEmpty = events.every(({ process }) => process === 'nemesis');
-  const judgement = isEmpty
+  const checkResult = isEmpty
     ? null
-    : orSayWhere(files, () => judgeHistory(workload, events, context, lines));
+    : withPathInError(files, () => checkWorkloadHistory(workload, events, context, lines));
   const answersAlone = workload.answersAlone?.(consistencyModels) ?? false;
-  const operations = judge(events, nodes, results, answersAlone);
+  const operations = classify(events, nodes, results, answersAlone);
   const messages = results?.statistics?.messages ?? null;
   const statistics = computeStatistics(events, messages ?? noMessages, workload.functions);
-  const judged = operations.filter((it): it is JudgedOperation => 'attainability' in it);
-  const opinion = opinionOf(results, judgement, files);
+  const classified = operations.filter((it): it is ClassifiedOperation => 'attainability' in it);
+  const outcome = combineVerdicts(results, checkResult, files);
   return recordOfHistory({
-    ...opinion,
+    ...outcome,
     validWord: workload.validWord ?? 'valid',
     answersAlone,
-    figures: judgement?.figures ?? {},
+    figures: checkResult?.figures ?? {},
     title: `${workload.name}: ${plural(nodes.length, 'node')}`,
     facts: results?.options
-      ? benchFacts(results.options)
+      ? harnessFacts(results.options)
       : Object.entries(trace?.header.about ?? {}),
     nodes,
     leastDurationMs:
@@ -87,8 +87,8 @@ function readRun(files: RunFiles): RunRecord {
     events,
     operations,
     statistics: { ...statistics, messages: messages === null ? null : statistics.messages },
-    bound: judged.length > 0 ? availabilityBound(judged) : null,
-    checked: judgement?.linearizability ?? null,
+    bound: classified.length > 0 ? availabilityBound(classified) : null,
+    checked: checkResult?.linearizability ?? null,
     trace,
     samples: readSamples(files.directory, nodes, trace?.header.startedAtMs ?? null),
     whyNoRoles: noTraceOfNodes,
@@ -110,7 +110,7 @@ function nodesIn(files: RunFiles, trace: RunTrace | null): readonly string[] {
 }
 
 function workloadOf(
-  results: BenchResults | null,
+  results: HarnessResults | null,
   trace: RunTrace | null,
   files: RunFiles,
 ): WorkloadDefinition {
@@ -118,10 +118,12 @@ function workloadOf(
   const workload = findWorkload(name);
   if (workload !== undefined) return workload;
   const known = workloads.map((it) => it.name).join(', ');
-  throw new RunFault(`${files.directory}: unknown workload "${name}"; expected one of ${known}`);
+  throw new RunFileError(
+    `${files.directory}: unknown workload "${name}"; expected one of ${known}`,
+  );
 }
 
-interface Setting {
+interface RunSettings {
   readonly nodes: readonly string[];
   readonly concurrency: number;
   readonly workload: WorkloadDefinition;
@@ -131,38 +133,38 @@ interface Setting {
 function readEvents(
   files: RunFiles,
   trace: RunTrace | null,
-  { nodes, concurrency, workload }: Setting,
+  { nodes, concurrency, workload }: RunSettings,
 ): Pick<RecordedHistory, 'events' | 'lines' | 'strange'> {
   const text = files.text('history.jsonl');
   if (text !== null) {
-    return orSayWhere(files, () => readHistoryEvents(text, workload.functions));
+    return withPathInError(files, () => readHistoryEvents(text, workload.functions));
   }
   const history = new TraceHistory(nodes, concurrency, workload.functions);
   if (trace !== null) for (const event of trace.events) history.note(event);
   return { events: history.events, lines: [], strange: 0 };
 }
 
-function orSayWhere<T>(files: RunFiles, act: () => T): T {
+function withPathInError<T>(files: RunFiles, act: () => T): T {
   try {
     return act();
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error;
-    throw new RunFault(`${files.path('history.jsonl')}: ${error.message}`);
+    throw new RunFileError(`${files.path('history.jsonl')}: ${error.message}`);
   }
 }
 
-function judge(
+function classify(
   events: readonly HistoryEvent[],
   nodes: readonly string[],
-  results: BenchResults | null,
+  results: HarnessResults | null,
   answersAlone: AnswersAlone,
-): readonly (CompletedOperation | JudgedOperation)[] {
+): readonly (CompletedOperation | ClassifiedOperation)[] {
   const options = results?.options ?? null;
   if (options === null || nodes.length === 0) return completedOperations(events);
   const { latency, concurrency } = options;
   // Earlier versions used the lin-kv client timeout for every workload.
   const timeoutMs = results?.clientTimeoutMs ?? clientTimeoutMs(linKv.name, latency.meanMs);
-  return judgeOperations(events, {
+  return classifyOperations(events, {
     nodes,
     concurrency,
     clientTimeoutMs: timeoutMs,
@@ -172,14 +174,14 @@ function judge(
 }
 
 /** Combines the recorded verdict with the result of rechecking the history. */
-function opinionOf(
-  results: BenchResults | null,
-  judgement: WorkloadResult | null,
+function combineVerdicts(
+  results: HarnessResults | null,
+  checkResult: WorkloadResult | null,
   files: RunFiles,
 ): Pick<RunRecord, 'verdict' | 'reasons' | 'warnings'> {
   const reasons: string[] = [...(results?.reasons ?? [])];
   const warnings: string[] = [];
-  const said = results === null || results.verdict === 'crashed' ? 'unknown' : results.verdict;
+  const recorded = results === null || results.verdict === 'crashed' ? 'unknown' : results.verdict;
   if (results === null) {
     reasons.push(
       `${files.path('results.json')} is missing: the run was aborted. The results are partial.`,
@@ -187,19 +189,19 @@ function opinionOf(
   } else if (results.verdict === 'crashed') {
     reasons.unshift('The run was aborted. The results are partial.');
   }
-  const now = judgement?.verdict ?? 'unknown';
-  const wasBlamed = results?.history === 'invalid';
-  const saidOfHistory = wasBlamed ? 'invalid' : said;
-  if (now === 'invalid' && saidOfHistory !== 'invalid') {
-    if (said !== 'unknown') warnings.push(differing(said, now));
-    reasons.push(...(judgement?.reasons ?? []));
+  const now = checkResult?.verdict ?? 'unknown';
+  const wasInvalid = results?.history === 'invalid';
+  const recordedForHistory = wasInvalid ? 'invalid' : recorded;
+  if (now === 'invalid' && recordedForHistory !== 'invalid') {
+    if (recorded !== 'unknown') warnings.push(mismatchWarning(recorded, now));
+    reasons.push(...(checkResult?.reasons ?? []));
   }
-  if (now === 'valid' && wasBlamed) {
-    warnings.push(differing('invalid', now));
+  if (now === 'valid' && wasInvalid) {
+    warnings.push(mismatchWarning('invalid', now));
   }
-  return { verdict: now === 'invalid' ? 'invalid' : said, reasons, warnings };
+  return { verdict: now === 'invalid' ? 'invalid' : recorded, reasons, warnings };
 }
 
-function differing(said: string, now: string): string {
-  return `The recorded verdict on this history is ${said}, but the checker now reports ${now}. The files have changed since, or one of the two checkers is wrong.`;
+function mismatchWarning(recorded: string, now: string): string {
+  return `The recorded verdict on this history is ${recorded}, but the checker now reports ${now}. The files have changed since, or one of the two checkers is wrong.`;
 }

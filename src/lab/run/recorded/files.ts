@@ -3,7 +3,7 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { readTextFile, TextFileFault } from '../../../common/text-file.ts';
-import { RunFault } from './run-fault.ts';
+import { RunFileError } from './run-fault.ts';
 
 export class RunFiles {
   readonly directory: string;
@@ -15,9 +15,9 @@ export class RunFiles {
     try {
       isDirectory = statSync(directory).isDirectory();
     } catch {
-      throw new RunFault(`${directory}: there is no such directory`);
+      throw new RunFileError(`${directory}: there is no such directory`);
     }
-    if (!isDirectory) throw new RunFault(`${directory} is not a directory`);
+    if (!isDirectory) throw new RunFileError(`${directory} is not a directory`);
   }
 
   path(name: string): string {
@@ -40,12 +40,12 @@ export class RunFiles {
       return readTextFile(path);
     } catch (error) {
       if (!(error instanceof TextFileFault)) throw error;
-      throw new RunFault(error.message);
+      throw new RunFileError(error.message);
     }
   }
 
   /** The beginning of a file, up to `bytes`; empty when there is no file. */
-  beginning(name: string, bytes: number): string {
+  head(name: string, bytes: number): string {
     const path = this.path(name);
     if (!existsSync(path)) return '';
     const file = openSync(path, 'r');
@@ -53,19 +53,19 @@ export class RunFiles {
       const buffer = Buffer.alloc(Math.min(bytes, statSync(path).size));
       return buffer.toString('utf8', 0, readSync(file, buffer, 0, buffer.length, 0));
     } catch (error) {
-      throw new RunFault(`${path} cannot be read: ${(error as Error).message}`);
+      throw new RunFileError(`${path} cannot be read: ${(error as Error).message}`);
     } finally {
       closeSync(file);
     }
   }
 
   /** Lists the files in a subdirectory that have this suffix, without the suffix, in natural order. */
-  names(subdirectory: string, ending: string): string[] {
+  names(subdirectory: string, suffix: string): string[] {
     const path = this.path(subdirectory);
     if (!existsSync(path)) return [];
     return readdirSync(path)
-      .filter((name) => name.endsWith(ending))
-      .map((name) => basename(name, ending))
+      .filter((name) => name.endsWith(suffix))
+      .map((name) => basename(name, suffix))
       .sort(byNumber);
   }
 }

@@ -5,7 +5,7 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isBenchRun } from './bench-run.ts';
+import { isHarnessRun } from './bench-run.ts';
 import { RunFiles } from './files.ts';
 import { hasLoggedHistory } from './maelstrom-log.ts';
 import { isMaelstromRun } from './maelstrom-run.ts';
@@ -13,23 +13,23 @@ import { isMaelstromRun } from './maelstrom-run.ts';
 export interface FoundRun {
   readonly directory: string;
   /** The number of runs in the results directory; null if the path names a single run. */
-  readonly among: number | null;
+  readonly runCount: number | null;
 }
 
 /** Finds the test run at `path`, or returns null. If there are several, prefers the newest that has a history. */
 export function findRun(path: string): FoundRun | null {
   const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   const directory = isFile ? dirname(path) : path;
-  if (isRun(directory)) return { directory, among: null };
+  if (isRun(directory)) return { directory, runCount: null };
   const runs = isFile ? [] : runsIn(directory, 2);
   runs.sort((a, b) => timeOf(a).localeCompare(timeOf(b)));
   const newest = runs.findLast(hasHistory) ?? runs.at(-1);
-  return newest === undefined ? null : { directory: newest, among: runs.length };
+  return newest === undefined ? null : { directory: newest, runCount: runs.length };
 }
 
 function isRun(directory: string): boolean {
   const files = new RunFiles(directory);
-  return isBenchRun(files) || isMaelstromRun(files);
+  return isHarnessRun(files) || isMaelstromRun(files);
 }
 
 function hasHistory(directory: string): boolean {

@@ -15,7 +15,7 @@ import { Clients, MalformedHistory } from '../../check/checker/index.ts';
 import type { ClientEvent, HistoryEvent, NemesisEvent } from '../../ground/history/history.ts';
 import { type EventFields, fieldsOfEdn } from './edn-fields.ts';
 import { fromJepsen } from './jepsen-conventions.ts';
-import { assign, idleFunctions } from './maelstrom-kafka.ts';
+import { assign, ignoredFunctions } from './maelstrom-kafka.ts';
 import { NemesisReader } from './maelstrom-nemesis.ts';
 
 export interface RecordedHistory {
@@ -47,20 +47,23 @@ export function readHistoryEvents(text: string, functions: readonly string[]): R
     events.push(event);
     lines.push(line);
   };
-  const addOfClient = (event: ClientEvent, line: number, fields: EventFields): void => {
+  const addClientEvent = (event: ClientEvent, line: number, fields: EventFields): void => {
     const [index, time] = [numberIn(fields['index']), numberIn(fields['time'])];
     order.add({ ...event, line, index, time });
     add(event, line);
   };
   for (const { fields, line, form } of fieldsIn(text)) {
     const event = reader.read(fields, line);
-    if (event !== null) addOfClient(event, line, fields);
+    if (event !== null) addClientEvent(event, line, fields);
     else if (form !== null) for (const each of nemesis.read(form)) add(each, line);
     else if (isNemesisEvent(fields)) add(fields, line);
     else strange++;
   }
-  const told = reader.hasKeys ? events : fromJepsen(events, functions, lines);
-  const whole = reader.unasked === null ? { events: told, lines } : withInvocations(told, lines);
+  const normalized = reader.hasKeys ? events : fromJepsen(events, functions, lines);
+  const whole =
+    reader.missingInvocation === null
+      ? { events: normalized, lines }
+      : withInvocations(normalized, lines);
   return { ...whole, clients, strange };
 }
 
@@ -72,13 +75,13 @@ function withInvocations(
   events: readonly HistoryEvent[],
   lines: readonly number[],
 ): Pick<RecordedHistory, 'events' | 'lines'> {
-  const ends = events.map((event, process) =>
+  const completions = events.map((event, process) =>
     event.process === 'nemesis' ? event : { ...event, process },
   );
-  const beginnings = ends.map((event) =>
+  const invocations = completions.map((event) =>
     event.process === 'nemesis' ? event : { ...event, type: 'invoke' as const },
   );
-  return { events: [...beginnings, ...ends], lines: [...lines, ...lines] };
+  return { events: [...invocations, ...completions], lines: [...lines, ...lines] };
 }
 
 /** Yields the fields of each event. `form` is the parsed event if the history is in EDN. */
@@ -127,7 +130,7 @@ class ClientEventReader {
    * Set if the history starts with a completion that has no invocation. Histories with only completions, like Elle's
    * examples, are accepted, so this error is thrown only if an invocation appears later.
    */
-  unasked: MalformedHistory | null = null;
+  missingInvocation: MalformedHistory | null = null;
 
   constructor(functions: readonly string[], clients: Clients) {
     this.#functions = functions.includes('poll') ? [...functions, assign] : functions;
@@ -136,7 +139,7 @@ class ClientEventReader {
 
   /** Parses a client event. Returns null for other events, such as those of the nemesis. */
   read(fields: EventFields, line: number): ClientEvent | null {
-    if (idleFunctions.includes(fields['f']) && this.#functions.includes(assign)) return null;
+    if (ignoredFunctions.includes(fields['f']) && this.#functions.includes(assign)) return null;
     const type = wordOf(fields, 'type', types, line);
     const process = this.#clients.numberOf(processIn(fields, line), type === 'info', line);
     if (process === undefined) return null;
@@ -144,11 +147,11 @@ class ClientEventReader {
     const { time, error, final } = fields;
     const open = this.#open.get(process);
     if (this.#isFirst && f === 'txn' && type !== 'invoke') {
-      this.unasked = notInvoked({ process, f }, line);
+      this.missingInvocation = notInvoked({ process, f }, line);
     }
     this.#isFirst = false;
-    if (this.unasked === null) this.#demandAlternation(open, { process, type, f }, line);
-    else if (type === 'invoke') throw this.unasked;
+    if (this.missingInvocation === null) this.#requireAlternation(open, { process, type, f }, line);
+    else if (type === 'invoke') throw this.missingInvocation;
     if (fields['key'] !== undefined) this.hasKeys = true;
     const { key = open?.asked.key ?? null } = fields;
     const event: ClientEvent = {
@@ -179,7 +182,7 @@ class ClientEventReader {
   }
 
   /** Requires each process to alternate between an invocation and its matching completion. */
-  #demandAlternation(
+  #requireAlternation(
     open: { readonly asked: ClientEvent; readonly line: number } | undefined,
     { process, type, f }: Pick<ClientEvent, 'process' | 'type' | 'f'>,
     line: number,
@@ -226,8 +229,8 @@ function wordOf<Word extends string>(
 ): Word {
   const value = fields[name];
   if (value === undefined) throw new MalformedHistory(line, `no ${name}`);
-  const said = typeof value === 'string' ? plainWord(value) : undefined;
-  const word = words.find((it) => it === said);
+  const plain = typeof value === 'string' ? plainWord(value) : undefined;
+  const word = words.find((it) => it === plain);
   if (word !== undefined) return word;
   throw new MalformedHistory(line, `${name} is ${show(value)}, not one of ${words.join(', ')}`);
 }

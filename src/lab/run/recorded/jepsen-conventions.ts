@@ -51,8 +51,8 @@ function withEcho(event: HistoryEvent): HistoryEvent {
 /** If the test did not mark its final reads, marks each client's last read that began after all adds completed. */
 function withFinalReads(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
   if (events.some((event) => 'final' in event)) return events;
-  const isOfClient = (event: HistoryEvent): boolean => event.process !== 'nemesis';
-  const lastAdd = events.findLastIndex((event) => isOfClient(event) && event.f !== 'read');
+  const isClientEvent = (event: HistoryEvent): boolean => event.process !== 'nemesis';
+  const lastAdd = events.findLastIndex((event) => isClientEvent(event) && event.f !== 'read');
   const last = new Map<HistoryEvent['process'], HistoryEvent>();
   for (const event of events) if (event.type === 'invoke') last.set(event.process, event);
   return events.map((event, position) =>
@@ -64,7 +64,7 @@ function withFinalReads(events: readonly HistoryEvent[]): readonly HistoryEvent[
 
 /** Whether every invocation's value is a `[key value]` tuple, as in tests that use `jepsen.independent`. */
 function haveKeys(events: readonly HistoryEvent[]): boolean {
-  return events.every((event) => event.type !== 'invoke' || isOfKey(event));
+  return events.every((event) => event.type !== 'invoke' || hasKey(event));
 }
 
 function withKeys(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
@@ -79,7 +79,7 @@ function withKeys(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
   });
 }
 
-function isOfKey({ f, value }: ClientEvent): boolean {
+function hasKey({ f, value }: ClientEvent): boolean {
   const pair = pairIn(value);
   return pair !== null && (f !== 'cas' || pairIn(pair[1]) !== null);
 }

@@ -12,7 +12,7 @@ import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts'
 /** The operation that subscribes a Maelstrom client to a set of keys. */
 export const assign = 'assign';
 /** Maelstrom operation types that the checker ignores. */
-export const idleFunctions: readonly unknown[] = ['crash', 'debug-topic-partitions'];
+export const ignoredFunctions: readonly unknown[] = ['crash', 'debug-topic-partitions'];
 
 /** A client's next offset for each key, and whether it belongs to the final polling phase. */
 interface Client {
@@ -33,21 +33,22 @@ export function fromMaelstromKafka(
   const clients = new Map<number, Client>();
   return events.map((event, at) => {
     if (event.process === 'nemesis') return event;
-    if (isOfSteps(event.value)) {
+    if (hasMultipleSteps(event.value)) {
       throw new MalformedHistory(lines[at], `a ${event.f} with several steps is not supported`);
     }
     const client = clients.get(event.process) ?? { positions: new Map(), isFinal: at > lastSend };
     clients.set(event.process, client);
-    const told = event.f === assign ? assigned(event, client) : stepped(event, client);
-    return client.isFinal ? { ...told, final: true } : told;
+    const converted =
+      event.f === assign ? convertAssign(event, client) : convertStep(event, client);
+    return client.isFinal ? { ...converted, final: true } : converted;
   });
 }
 
-function isOfSteps(value: Json): boolean {
+function hasMultipleSteps(value: Json): boolean {
   return Array.isArray(value) && value.length > 1 && value.every(Array.isArray);
 }
 
-function assigned(event: ClientEvent, client: Client): ClientEvent {
+function convertAssign(event: ClientEvent, client: Client): ClientEvent {
   const keys = Array.isArray(event.value) ? event.value.map(topicOf) : [];
   if (event.type === 'ok') {
     const { positions } = client;
@@ -56,14 +57,14 @@ function assigned(event: ClientEvent, client: Client): ClientEvent {
   return { ...event, f: 'list_committed_offsets', value: event.type === 'invoke' ? keys : {} };
 }
 
-function stepped(event: ClientEvent, { positions }: Client): ClientEvent {
+function convertStep(event: ClientEvent, { positions }: Client): ClientEvent {
   const [step] = Array.isArray(event.value) ? event.value : [];
   if (!Array.isArray(step)) return event;
   const isOk = event.type === 'ok';
   if (event.f === 'send') {
     const [, key, value = null] = step;
-    const isPlaced = isOk && Array.isArray(value);
-    return { ...event, key: topicOf(key), value: isPlaced ? (value[0] ?? null) : value };
+    const hasOffset = isOk && Array.isArray(value);
+    return { ...event, key: topicOf(key), value: hasOffset ? (value[0] ?? null) : value };
   }
   const messages = isOk && isJsonObject(step[1]) ? step[1] : null;
   if (messages === null) return { ...event, value: Object.fromEntries(positions) };

@@ -38,12 +38,12 @@ const headBytes = 512 * 1024;
 const maxLogBytes = 500 * 1024 * 1024;
 
 export function hasLoggedHistory(files: RunFiles): boolean {
-  return historyFromLog(files.beginning('jepsen.log', headBytes)) !== null;
+  return historyFromLog(files.head('jepsen.log', headBytes)) !== null;
 }
 
 /** Rebuilds a history from `jepsen.log`, even if the file was cut off in the middle of a UTF-8 character. */
 export function readLoggedHistory(files: RunFiles): HistoryText | null {
-  return historyFromLog(files.beginning('jepsen.log', maxLogBytes));
+  return historyFromLog(files.head('jepsen.log', maxLogBytes));
 }
 
 /** Converts a log to an EDN history with the same line numbers. Returns null if it has no start time or no events. */

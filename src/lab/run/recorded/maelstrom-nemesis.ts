@@ -10,7 +10,7 @@ import { byNumber } from './files.ts';
 
 export class NemesisReader {
   /** The most recently requested target, such as `majority`, for each fault type. */
-  readonly #asked = new Map<string, string>();
+  readonly #requested = new Map<string, string>();
   readonly #down = new Set<string>();
   readonly #paused = new Set<string>();
 
@@ -24,15 +24,15 @@ export class NemesisReader {
       process: 'nemesis',
       type: 'info',
     } as const;
-    const asked = textIn(value);
+    const requested = textIn(value);
     const grudge = grudgeIn(value);
     if (grudge !== null) {
-      const shape = this.#asked.get(f) || 'partition';
+      const shape = this.#requested.get(f) || 'partition';
       return [{ ...common, f: 'start-partition', value: { shape, grudge } }];
     }
-    if (asked === 'network-healed') return [{ ...common, f: 'stop-partition', value: null }];
+    if (requested === 'network-healed') return [{ ...common, f: 'stop-partition', value: null }];
     if (value?.kind !== 'map') {
-      this.#asked.set(f, asked ?? '');
+      this.#requested.set(f, requested ?? '');
       return [];
     }
     const nodes = value.entries.flatMap(([node]) => textIn(node) ?? []).sort(byNumber);
@@ -41,11 +41,11 @@ export class NemesisReader {
       case 'pause': {
         const hit = f === 'kill' ? this.#down : this.#paused;
         for (const node of nodes) hit.add(node);
-        const target = this.#asked.get(f) || 'some';
+        const target = this.#requested.get(f) || 'some';
         return [{ ...common, f, value: { target, nodes } }];
       }
       case 'start': {
-        const started = taken(this.#down, nodes);
+        const started = removeAll(this.#down, nodes);
         for (const node of started) this.#paused.delete(node);
         // Maelstrom records a start only after the nodes have answered `init`, so they count as restarted immediately.
         return [
@@ -56,7 +56,7 @@ export class NemesisReader {
         ];
       }
       case 'resume': {
-        const resumed = taken(this.#paused, nodes).filter((node) => !this.#down.has(node));
+        const resumed = removeAll(this.#paused, nodes).filter((node) => !this.#down.has(node));
         return [{ ...common, f, value: { nodes: resumed } }];
       }
       default:
@@ -66,7 +66,7 @@ export class NemesisReader {
 }
 
 /** Removes names from a set, and returns those that were in it. Jepsen starts and resumes even unaffected nodes. */
-function taken(set: Set<string>, names: readonly string[]): string[] {
+function removeAll(set: Set<string>, names: readonly string[]): string[] {
   return names.filter((name) => set.delete(name));
 }
 

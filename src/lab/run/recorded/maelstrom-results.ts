@@ -9,7 +9,7 @@ import type {
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { at, numberIn, textIn } from './edn-values.ts';
 import type { RunFiles } from './files.ts';
-import { RunFault } from './run-fault.ts';
+import { RunFileError } from './run-fault.ts';
 
 /** Reads a run's `results.edn`. Returns null if the file does not exist. */
 export function readResults(files: RunFiles): Edn | null {
@@ -18,11 +18,11 @@ export function readResults(files: RunFiles): Edn | null {
   const path = files.path('results.edn');
   try {
     const [form] = readEdn(text);
-    if (form?.kind !== 'map') throw new RunFault(`${path} is not a map`);
+    if (form?.kind !== 'map') throw new RunFileError(`${path} is not a map`);
     return form;
   } catch (error) {
     if (!(error instanceof EdnError)) throw error;
-    throw new RunFault(`${path}: line ${lineCounter(text)(error.at)}: ${error.message}`);
+    throw new RunFileError(`${path}: line ${lineCounter(text)(error.at)}: ${error.message}`);
   }
 }
 
@@ -41,35 +41,40 @@ function theirs(results: Edn | null): Verdict | null {
 }
 
 /** Combines Maelstrom's verdict with raftwright's. The worse of the two is reported. */
-export function opinionOf(
+export function combineVerdicts(
   results: Edn | null,
-  judgement: WorkloadResult | null,
+  checkResult: WorkloadResult | null,
   workload: WorkloadDefinition,
   files: RunFiles,
 ): Pick<RunRecord, 'verdict' | 'reasons' | 'warnings'> {
   const reasons: string[] = [];
   const warnings: string[] = [];
-  const ours = judgement?.verdict ?? 'unknown';
-  const ofHistory = theirs(results);
-  const ofRun = verdictIn(at(results ?? undefined, 'valid?'));
+  const ours = checkResult?.verdict ?? 'unknown';
+  const historyVerdict = theirs(results);
+  const runVerdict = verdictIn(at(results ?? undefined, 'valid?'));
   if (results === null) {
     const path = files.path('results.edn');
     reasons.push(
       `${path} is missing: the run was interrupted or crashed before Maelstrom reached a verdict.`,
     );
   }
-  if (judgement === null) {
+  if (checkResult === null) {
     reasons.push(`${files.path('history.edn')} is missing or empty: there is nothing to check.`);
   }
-  const isDecided = ours !== 'unknown' && ofHistory !== null && ofHistory !== 'unknown';
-  if (isDecided && ours !== ofHistory) {
+  const isDecided = ours !== 'unknown' && historyVerdict !== null && historyVerdict !== 'unknown';
+  if (isDecided && ours !== historyVerdict) {
     warnings.push(
-      differing(ofHistory, ours, workload, judgement?.linearizability?.strict === true),
+      mismatchWarning(
+        historyVerdict,
+        ours,
+        workload,
+        checkResult?.linearizability?.strict === true,
+      ),
     );
   }
   for (const name of invalidParts(results)) reasons.push(`Maelstrom: ${name} is not valid.`);
-  if (judgement !== null && ours !== 'valid') reasons.push(...judgement.reasons);
-  const all = [ours, ofHistory, ofRun];
+  if (checkResult !== null && ours !== 'valid') reasons.push(...checkResult.reasons);
+  const all = [ours, historyVerdict, runVerdict];
   const verdict = all.includes('invalid')
     ? 'invalid'
     : all.includes('unknown')
@@ -82,7 +87,7 @@ export function opinionOf(
   };
 }
 
-function differing(
+function mismatchWarning(
   theirs: 'valid' | 'invalid',
   ours: 'valid' | 'invalid',
   { validWord }: WorkloadDefinition,
@@ -126,15 +131,15 @@ export function messagesIn(results: Edn | null): RunRecord['statistics']['messag
 
 export function factsOf(
   results: Edn | null,
-  judgement: WorkloadResult | null,
+  checkResult: WorkloadResult | null,
 ): (readonly [name: string, value: string])[] {
   const form = results ?? undefined;
   const facts: [string, string][] = [];
-  const said = verdictIn(at(form, 'valid?'));
-  const ofHistory = verdictIn(at(form, 'workload', 'valid?'));
-  facts.push(['Maelstrom’s verdict', said === null ? 'none' : `${said}`]);
-  if (ofHistory !== null) facts.push(['Maelstrom’s verdict on the history', ofHistory]);
-  facts.push(['raftwright’s verdict on the history', judgement?.verdict ?? 'none']);
+  const runVerdict = verdictIn(at(form, 'valid?'));
+  const historyVerdict = verdictIn(at(form, 'workload', 'valid?'));
+  facts.push(['Maelstrom’s verdict', runVerdict === null ? 'none' : `${runVerdict}`]);
+  if (historyVerdict !== null) facts.push(['Maelstrom’s verdict on the history', historyVerdict]);
+  facts.push(['raftwright’s verdict on the history', checkResult?.verdict ?? 'none']);
   const fraction = numberIn(at(form, 'availability', 'ok-fraction'));
   if (fraction !== undefined) facts.push(['Maelstrom’s availability', `${fraction} ended ok`]);
   const ok = numberIn(at(form, 'stats', 'ok-count'));

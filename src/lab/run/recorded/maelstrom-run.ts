@@ -12,8 +12,8 @@ import type {
 import { plural } from '../../ground/counts.ts';
 import {
   availabilityBound,
-  type JudgedOperation,
-  judgeOperations,
+  type ClassifiedOperation,
+  classifyOperations,
 } from '../../ground/history/availability-bound.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
 import {
@@ -24,7 +24,7 @@ import {
 import { recordOfHistory } from '../../show/runs/history-record.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
-import { judgeRecorded } from '../bench/judge-run.ts';
+import { checkRecordedHistory } from '../bench/judge-run.ts';
 import { byNumber, type RunFiles } from './files.ts';
 import type { RecordedHistory } from './history-events.ts';
 import {
@@ -33,11 +33,11 @@ import {
   readLoggedHistory,
   rebuiltHistoryNote,
 } from './maelstrom-log.ts';
-import { factsOf, messagesIn, opinionOf, readResults } from './maelstrom-results.ts';
+import { combineVerdicts, factsOf, messagesIn, readResults } from './maelstrom-results.ts';
 import { loggedRoles } from './maelstrom-roles.ts';
 import { type MaelstromTest, readMaelstromTest } from './maelstrom-test.ts';
-import { RunFault } from './run-fault.ts';
-import { workloadIn } from './workload-in.ts';
+import { RunFileError } from './run-fault.ts';
+import { detectWorkload } from './workload-in.ts';
 
 export function isMaelstromRun(files: RunFiles): boolean {
   return ['history.edn', 'results.edn', 'jepsen.log'].some((name) => files.has(name));
@@ -56,23 +56,23 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
   const models = test.consistencyModels.filter((it) => workload.consistencyModels.includes(it));
   const { events, lines } = readHistory(history, workload);
   const nodes = test.nodes ?? nodesIn(files, events);
-  const judgement = judgeAgain(
+  const checkResult = recheck(
     workload,
     { events, lines },
     { ...test, nodes, models },
     history.path,
   );
-  const operations = judge(events, nodes, test, workload, models);
-  const judged = operations.filter((it): it is JudgedOperation => 'attainability' in it);
+  const operations = classify(events, nodes, test, workload, models);
+  const classified = operations.filter((it): it is ClassifiedOperation => 'attainability' in it);
   const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
   const statistics = computeStatistics(events, noMessages, workload.functions);
   const of = nodes.length === 0 ? '' : `: ${plural(nodes.length, 'node')}`;
-  const opinion = opinionOf(results, judgement, workload, files);
+  const outcome = combineVerdicts(results, checkResult, workload, files);
   const record = recordOfHistory({
-    ...opinion,
-    reasons: history.isRebuilt ? [...opinion.reasons, rebuiltHistoryNote] : opinion.reasons,
+    ...outcome,
+    reasons: history.isRebuilt ? [...outcome.reasons, rebuiltHistoryNote] : outcome.reasons,
     title: `${workload.name} under Maelstrom${of}`,
-    facts: [...test.facts, ...factsOf(results, judgement)],
+    facts: [...test.facts, ...factsOf(results, checkResult)],
     nodes,
     leastDurationMs: history.isPartial ? 0 : 1000 * (test.timeLimitSeconds ?? 0),
     events,
@@ -83,9 +83,9 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
       // Maelstrom does not say how long a node took to start.
       faults: { ...statistics.faults, restartMs: null },
     },
-    bound: judged.length > 0 ? availabilityBound(judged) : null,
-    checked: judgement?.linearizability ?? null,
-    figures: judgement?.figures ?? {},
+    bound: classified.length > 0 ? availabilityBound(classified) : null,
+    checked: checkResult?.linearizability ?? null,
+    figures: checkResult?.figures ?? {},
     validWord: workload.validWord ?? 'valid',
     answersAlone: workload.answersAlone?.(models) ?? false,
     trace: null,
@@ -96,7 +96,7 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
         : 'node-logs/ contains no role changes'
     }. The lanes show the injected faults.`,
     omitted: [
-      ...(judged.length > 0 || operations.length === 0
+      ...(classified.length > 0 || operations.length === 0
         ? []
         : [
             'The availability bound is unknown: jepsen.log does not record the latency and the nodes.',
@@ -125,17 +125,17 @@ function findHistory(files: RunFiles): HistoryFile {
     : { ...rebuilt, path: files.path('jepsen.log'), isRebuilt: true };
 }
 
-type Told = Pick<RecordedHistory, 'events' | 'lines'>;
+type ParsedHistory = Pick<RecordedHistory, 'events' | 'lines'>;
 
-function readHistory(history: HistoryFile, { name, functions }: WorkloadDefinition): Told {
+function readHistory(history: HistoryFile, { name, functions }: WorkloadDefinition): ParsedHistory {
   if (history.text.trim() === '') return { events: [], lines: [] };
-  return orSayWhere(history.path, name, () => parseHistoryText(history, functions));
+  return withPathInError(history.path, name, () => parseHistoryText(history, functions));
 }
 
 /** Checks the history with raftwright's checker. Returns null if it has no client operations. */
-function judgeAgain(
+function recheck(
   workload: WorkloadDefinition,
-  { events, lines }: Told,
+  { events, lines }: ParsedHistory,
   {
     nodes,
     concurrency,
@@ -155,15 +155,17 @@ function judgeAgain(
     strict: events.some(({ process, f }) => process === 'nemesis' && f === 'kill'),
     consistencyModels: models,
   };
-  return orSayWhere(path, workload.name, () => judgeRecorded(workload, events, context, lines));
+  return withPathInError(path, workload.name, () =>
+    checkRecordedHistory(workload, events, context, lines),
+  );
 }
 
-function orSayWhere<T>(path: string, workload: string, act: () => T): T {
+function withPathInError<T>(path: string, workload: string, act: () => T): T {
   try {
     return act();
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error;
-    throw new RunFault(`${path} is not a history of ${workload}: ${error.message}`);
+    throw new RunFileError(`${path} is not a history of ${workload}: ${error.message}`);
   }
 }
 
@@ -182,18 +184,18 @@ function nodesIn(files: RunFiles, events: readonly HistoryEvent[]): readonly str
   return [...names].sort(byNumber);
 }
 
-function judge(
+function classify(
   events: readonly HistoryEvent[],
   nodes: readonly string[],
   { latencyMs, concurrency }: MaelstromTest,
   { name, answersAlone }: WorkloadDefinition,
   models: readonly string[],
-): readonly (CompletedOperation | JudgedOperation)[] {
+): readonly (CompletedOperation | ClassifiedOperation)[] {
   const isBoundRoundRobin = concurrency !== null && concurrency % Math.max(1, nodes.length) === 0;
   if (nodes.length === 0 || latencyMs === null || !isBoundRoundRobin)
     return completedOperations(events);
   const timeoutMs = clientTimeoutMs(name, latencyMs);
-  return judgeOperations(events, {
+  return classifyOperations(events, {
     nodes,
     concurrency,
     clientTimeoutMs: timeoutMs,
@@ -209,5 +211,5 @@ function maelstromWorkload(
   history: string,
 ): WorkloadDefinition {
   const directory = basename(dirname(realpathSync(files.directory)));
-  return findWorkload(logged ?? '') ?? findWorkload(directory) ?? workloadIn(history);
+  return findWorkload(logged ?? '') ?? findWorkload(directory) ?? detectWorkload(history);
 }

@@ -24,7 +24,7 @@ const readBytes = 512 * 1024;
  * between Jepsen versions.
  */
 export function readMaelstromTest(files: RunFiles): MaelstromTest {
-  const log = files.beginning('jepsen.log', readBytes);
+  const log = files.head('jepsen.log', readBytes);
   const number = (pattern: RegExp): number | null => {
     const text = pattern.exec(log)?.[1];
     return text === undefined ? null : Number(text);

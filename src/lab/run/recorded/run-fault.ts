@@ -1,4 +1,4 @@
 /** Thrown when a run's directory or one of its files is missing or malformed. The message includes the path. */
-export class RunFault extends Error {
+export class RunFileError extends Error {
   override readonly name: string = 'RunFileError';
 }

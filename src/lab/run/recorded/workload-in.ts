@@ -20,11 +20,11 @@ const workloadOf: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Detects a history's workload, reading only as many events as necessary. Defaults to lin-kv. */
-export function workloadIn(history: string): WorkloadDefinition {
-  return findWorkload(nameIn(history)) ?? linKv;
+export function detectWorkload(history: string): WorkloadDefinition {
+  return findWorkload(detectName(history)) ?? linKv;
 }
 
-function nameIn(history: string): string {
+function detectName(history: string): string {
   const seen = new Set<string>();
   try {
     for (const { fields } of fieldsIn(history)) {
@@ -50,8 +50,8 @@ function nameIn(history: string): string {
 function transactionIn(value: Json): string | undefined {
   if (!Array.isArray(value)) return undefined;
   for (const step of value) {
-    const [said, , operand]: readonly (Json | undefined)[] = Array.isArray(step) ? step : [];
-    const verb = typeof said === 'string' ? said.replace(/^:/, '') : '';
+    const [rawVerb, , operand]: readonly (Json | undefined)[] = Array.isArray(step) ? step : [];
+    const verb = typeof rawVerb === 'string' ? rawVerb.replace(/^:/, '') : '';
     if (verb === 'append') return 'txn-list-append';
     if (verb === 'w' || verb === 'write') return 'txn-rw-register';
     if (verb === 'send' || verb === 'poll') return 'kafka';

@@ -98,7 +98,7 @@ async function wipeInitialMember(context: FaultContext, name: string): Promise<v
   if (members.wasRefused(name)) {
     // Rejoining works only if the other members have a quorum without this one.
     const health = context.pick([true, false]) ? context.othersThan(name).map(isHealthy) : [false];
-    await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.putBack());
+    await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.restoreOriginal());
   }
   await loss.end();
   noteEnd();

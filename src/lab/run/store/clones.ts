@@ -37,7 +37,7 @@ export async function runClone(
   { pause }: FaultTiming,
   order: WorstCaseRestart | null = null,
 ): Promise<void> {
-  const { members, expectedWrites: ledger } = context;
+  const { members, expectedWrites } = context;
   const { name, origin, path } = copy;
   const where = order === null ? 'beside it' : `in its place${order.text}`;
   const text = `a copy of ${name} from when it was ${origin} runs ${where}`;
@@ -45,7 +45,7 @@ export async function runClone(
   await order?.begin();
   const { label, endpoint } = await members.addClone(name, path);
   await pause();
-  if (await ledger.write(label, endpoint)) {
+  if (await expectedWrites.write(label, endpoint)) {
     context.fail(`a clone of ${name} has acknowledged a write`);
   }
   await members.kill(label);

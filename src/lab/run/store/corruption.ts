@@ -20,7 +20,7 @@ const pollIntervalMs = 250;
 
 export interface Corruption {
   readonly name: string;
-  readonly harm: CorruptionKind;
+  readonly corruptionKind: CorruptionKind;
   readonly isStopped: boolean;
   /** Chooses which of the member's files to corrupt. */
   readonly choose: (files: readonly string[]) => string | undefined;
@@ -32,13 +32,13 @@ export interface Corruption {
  */
 export async function corrupt(
   context: FaultContext,
-  favourite: () => Promise<string>,
+  preferredMember: () => Promise<string>,
   { isOver }: FaultTiming,
 ): Promise<void> {
   const { members, undecided } = context;
   const releaseLoss = await context.dataLossPermits.wait(isOver);
   if (releaseLoss === null) return;
-  const wanted = await favourite();
+  const wanted = await preferredMember();
   const possible = context.intact.filter((name) => !undecided.has(name));
   const name = possible.includes(wanted) ? wanted : context.pick(possible);
   context.membersWithoutData.add(name);
@@ -47,7 +47,7 @@ export async function corrupt(
   if (release !== null) {
     const corruption = {
       name,
-      harm: context.pick(corruptionKinds),
+      corruptionKind: context.pick(corruptionKinds),
       // Self-healing needs --rejoin. If the member is running without it, stop it, so that it restarts with the flag.
       isStopped: !members.mayHeal(name) || context.pick([true, false, false]),
       choose: (files: readonly string[]) => pickFile(files, context.random),
@@ -70,7 +70,7 @@ export async function corruptAndWait(
   onDamaged: () => void = () => {},
 ): Promise<void> {
   const { members, clock } = context;
-  const { name, harm, isStopped, choose } = corruption;
+  const { name, corruptionKind, isStopped, choose } = corruption;
   const directory = members.dataOf(name);
   // If the member has reached its self-healing limit, delete its quarantined files, as an operator is advised to.
   if (!(await new DamagedFiles(directory).mayHeal())) {
@@ -81,7 +81,7 @@ export async function corruptAndWait(
   // A member that has just started may have no file yet.
   const file = choose(filesIn(directory)) ?? 'lock';
   const endDamage = members.expectCorruption(name, file);
-  const corrupted = corruptFile(directory, file, harm, context.random);
+  const corrupted = corruptFile(directory, file, corruptionKind, context.random);
   if (isStopped) members.restart(name);
   onDamaged();
   if (corrupted === null) return endDamage();

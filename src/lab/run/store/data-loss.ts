@@ -56,7 +56,7 @@ export class DataLoss {
   }
 
   /** Restarts the member with its original directory. From now on, the cluster must accept it. */
-  async putBack(): Promise<void> {
+  async restoreOriginal(): Promise<void> {
     const { members } = this.#context;
     await members.kill(this.#name);
     rmSync(members.dataOf(this.#name), { recursive: true, force: true });
@@ -117,7 +117,7 @@ async function injectDataLoss(
   plan: Plan,
   { pause }: FaultTiming,
 ): Promise<void> {
-  const { members, expectedWrites: ledger } = context;
+  const { members, expectedWrites } = context;
   const { name, copy, isFirst, release } = plan;
   const remedy = context.undecided.has(name) ? 'putBack' : context.pick(remedies);
   if (remedy !== 'putBack') context.undecided.add(name);
@@ -133,13 +133,13 @@ async function injectDataLoss(
 
   if (!isFirst) release();
   await pause();
-  if (remedy !== 'rejoinAtOnce' && (await ledger.write(name))) {
+  if (remedy !== 'rejoinAtOnce' && (await expectedWrites.write(name))) {
     context.fail(`${name} has acknowledged a write on ${what}`);
   }
   order?.end();
   if (isFirst) release();
 
-  if (remedy === 'putBack') await context.withMember(name, () => loss.putBack());
+  if (remedy === 'putBack') await context.withMember(name, () => loss.restoreOriginal());
   if (remedy === 'rejoin') await context.withMember(name, () => loss.rejoin());
   await loss.end();
   if (remedy !== 'putBack') context.undecided.delete(name);

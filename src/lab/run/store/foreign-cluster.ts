@@ -10,7 +10,8 @@ import { sleep, until } from './sleep.ts';
 
 export class ForeignCluster {
   readonly #context: FaultContext;
-  #cluster: { readonly members: StoreMembers; readonly ledger: ExpectedWrites } | null = null;
+  #cluster: { readonly members: StoreMembers; readonly expectedWrites: ExpectedWrites } | null =
+    null;
 
   constructor(context: FaultContext) {
     this.#context = context;
@@ -20,14 +21,21 @@ export class ForeignCluster {
    * Starts the second cluster and writes a key to it. Without any data, its members would be indistinguishable from
    * those under test.
    */
-  async bootstrap(): Promise<{ readonly members: StoreMembers; readonly ledger: ExpectedWrites }> {
+  async bootstrap(): Promise<{
+    readonly members: StoreMembers;
+    readonly expectedWrites: ExpectedWrites;
+  }> {
     if (this.#cluster !== null) return this.#cluster;
     const context = this.#context;
     const members = await context.members.startSecondCluster();
-    const ledger = new ExpectedWrites(members, 'stranger');
-    this.#cluster = { members, ledger };
+    const expectedWrites = new ExpectedWrites(members, 'stranger');
+    this.#cluster = { members, expectedWrites };
     await context.untilHealthy(members.names, members);
-    await until(context.clock, () => ledger.write(context.pick(members.names)), context.isStopped);
+    await until(
+      context.clock,
+      () => expectedWrites.write(context.pick(members.names)),
+      context.isStopped,
+    );
     return this.#cluster;
   }
 
@@ -35,7 +43,7 @@ export class ForeignCluster {
   async crossConnect({ pause, isOver }: FaultTiming): Promise<void> {
     const context = this.#context;
     const { members: own } = context;
-    const { members, ledger } = await this.bootstrap();
+    const { members, expectedWrites } = await this.bootstrap();
     const dialable = own.names.filter((name) => !context.undecided.has(name));
     if (isOver() || dialable.length === 0) return;
     const [hidden, dialed] = [context.pick(own.names), context.pick(dialable)];
@@ -48,7 +56,7 @@ export class ForeignCluster {
     own.links.divert(hidden, members.links.portOf(hidden));
     members.links.divert(dialed, own.links.portOf(dialed));
     const time = { leftMs: 1, sleep: (ms: number) => sleep(context.clock, ms) };
-    const writing = ledger.run(time);
+    const writing = expectedWrites.run(time);
     await pause();
     own.links.divert(hidden, null);
     members.links.divert(dialed, null);
@@ -68,9 +76,9 @@ export class ForeignCluster {
   /** Checks the foreign cluster's data and ID. Call this after all faults have ended. */
   async check(): Promise<string[]> {
     if (this.#cluster === null) return [];
-    const { members, ledger } = this.#cluster;
-    const violations = [...(await ledger.check()), ...members.faults];
-    const shared = [...ledger.clusterIds.keys()].filter((id) =>
+    const { members, expectedWrites } = this.#cluster;
+    const violations = [...(await expectedWrites.check()), ...members.faults];
+    const shared = [...expectedWrites.clusterIds.keys()].filter((id) =>
       this.#context.expectedWrites.clusterIds.has(id),
     );
     return [

@@ -25,7 +25,7 @@ import { changeMember, isLeader } from './gateway.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
 import { type Compact, SmallDisks } from './small-disks.ts';
-import { thinLinks } from './thin-link.ts';
+import { throttleLinks } from './thin-link.ts';
 import type { TimeLimit } from './time-limit.ts';
 
 const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;
@@ -131,7 +131,7 @@ export class Nemesis {
         return span.pause();
       case 'thin': {
         const member = (await this.#perhapsLeader()) || this.#context.pick(this.#options.names);
-        return thinLinks(this.#context, member, span);
+        return throttleLinks(this.#context, member, span);
       }
       case 'corrupt':
         return corrupt(this.#context, () => this.#perhapsLeader(), span);

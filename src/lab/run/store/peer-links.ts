@@ -31,7 +31,7 @@ export class PeerLinks {
   readonly #diversions = new Map<string, number>();
   #grudge: Grudge = new Map();
   #slow: { readonly member: string; readonly ms: number } | null = null;
-  #thin: { readonly member: string; readonly bytesPerSecond: number } | null = null;
+  #bandwidthLimit: { readonly member: string; readonly bytesPerSecond: number } | null = null;
   /** The bandwidth of each direction between two members. */
   readonly #bandwidths = new Map<string, Bandwidth>();
 
@@ -72,13 +72,15 @@ export class PeerLinks {
   }
 
   /** Limits the bandwidth of all links to and from a member. Null removes the limit. */
-  thin(thin: { readonly member: string; readonly bytesPerSecond: number } | null): void {
-    this.#thin = thin;
+  throttle(throttle: { readonly member: string; readonly bytesPerSecond: number } | null): void {
+    this.#bandwidthLimit = throttle;
   }
 
   #bandwidth(from: string, to: string): Bandwidth {
     const limit = (): number | null =>
-      this.#thin?.member === from || this.#thin?.member === to ? this.#thin.bytesPerSecond : null;
+      this.#bandwidthLimit?.member === from || this.#bandwidthLimit?.member === to
+        ? this.#bandwidthLimit.bytesPerSecond
+        : null;
     const key = `${from} ${to}`;
     const bandwidth = this.#bandwidths.get(key) ?? new Bandwidth(this.#clock, limit);
     this.#bandwidths.set(key, bandwidth);

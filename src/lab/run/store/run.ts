@@ -190,10 +190,10 @@ class StoreTest {
    * @throws ClusterStartError when the store does not work without any fault
    */
   async #bootstrap(): Promise<boolean> {
-    const { unexpectedExit: oneHasEnded } = this.#members;
+    const { unexpectedExit } = this.#members;
     let isWanted = true;
     const written = this.#nemesis.bootstrap().then(() => (isWanted ? this.#untilWritten() : 0));
-    const begin = Promise.race([written, oneHasEnded]);
+    const begin = Promise.race([written, unexpectedExit]);
     const hasBegun = await resolvesInTime(this.#options.clock, begin, this.#isBroken);
     const { faults } = this.#members;
     if (hasBegun && faults.length === 0) return true;

@@ -27,7 +27,7 @@ const storedShare = 1 / 32;
 
 const keyCount = 8;
 
-export async function thinLinks(
+export async function throttleLinks(
   context: FaultContext,
   member: string,
   span: FaultTiming,
@@ -42,13 +42,13 @@ export async function thinLinks(
   const end = span.pause().then(() => {
     isOver = true;
   });
-  links.thin({ member, bytesPerSecond });
+  links.throttle({ member, bytesPerSecond });
   while (!isOver) {
     const bytes = nextInteger(context.random, 1, Math.min(maxBytes, 2 * load));
     void writeLarge(context, context.pick(channels), bytes);
     await Promise.race([end, sleep(context.clock, (1000 * bytes) / load)]);
   }
-  links.thin(null);
+  links.throttle(null);
   for (const channel of channels) channel.close();
   noteEnd();
 }

@@ -35,9 +35,9 @@ export class WorstCaseRestart {
 
   /** Writes a key while a minority is down, then stops all members that have the key and restarts the minority. */
   async begin(): Promise<void> {
-    const { members, expectedWrites: ledger } = this.#context;
+    const { members, expectedWrites } = this.#context;
     await Promise.all(this.#behind.map((other) => members.kill(other)));
-    for (let at = 0; at < maxWrites; at++) if (await ledger.write(this.#name)) break;
+    for (let at = 0; at < maxWrites; at++) if (await expectedWrites.write(this.#name)) break;
     await Promise.all([this.#name, ...this.#witnesses].map((other) => members.kill(other)));
     for (const other of this.#behind) members.restart(other);
   }

@@ -16,7 +16,7 @@ import {
   noNode,
   type Shape,
 } from './diagram/format.ts';
-import { type Interest, Keeper } from './diagram/keeper.ts';
+import { type Priority, RetentionBuffer } from './diagram/keeper.ts';
 import { NodeStates } from './diagram/nodes.ts';
 import { encodeOperations, type Operation, Operations } from './diagram/operations.ts';
 import { Values } from './diagram/values.ts';
@@ -46,22 +46,22 @@ export function diagramData(
   limits: DiagramLimits = diagramLimits,
 ): DiagramData {
   const builder = new DiagramBuilder(header, limits);
-  for (const event of events) builder.take(event);
+  for (const event of events) builder.add(event);
   return builder.finish();
 }
 
 class DiagramBuilder {
   readonly #header: TraceHeader;
   readonly #lanes = new Map<string, number>();
-  readonly #mostLanes: number;
+  readonly #laneLimit: number;
   /** The names of clients. An endpoint that is not a node counts as a client if it first appears as a sender. */
   readonly #clients = new Set<string>();
-  readonly #arrows: Keeper<Arrow>;
-  readonly #operationKeeper: Keeper<Operation>;
+  readonly #arrows: RetentionBuffer<Arrow>;
+  readonly #operationBuffer: RetentionBuffer<Operation>;
   readonly #network: NetworkArrows;
   /** Derives message arrows from the nodes' own traces. Set to null if the trace turns out to have network events. */
   #content: ContentArrows | null;
-  #contentArrows: Keeper<Arrow> | null;
+  #contentArrows: RetentionBuffer<Arrow> | null;
   readonly #nodes: NodeStates;
   readonly #operations: Operations;
   readonly #faults = new FaultSpans();
@@ -72,15 +72,15 @@ class DiagramBuilder {
   constructor(header: TraceHeader, limits: DiagramLimits) {
     this.#header = header;
     for (const name of header.nodes.slice(0, maxLanes)) this.#lanes.set(name, this.#lanes.size);
-    this.#mostLanes = this.#lanes.size + maxExtraLanes;
+    this.#laneLimit = this.#lanes.size + maxExtraLanes;
     const laneOf = (name: string): number | null => this.#laneOf(name);
-    this.#arrows = new Keeper(limits.messages);
-    this.#contentArrows = new Keeper(limits.messages);
-    this.#operationKeeper = new Keeper(limits.operations);
+    this.#arrows = new RetentionBuffer(limits.messages);
+    this.#contentArrows = new RetentionBuffer(limits.messages);
+    this.#operationBuffer = new RetentionBuffer(limits.operations);
     this.#network = new NetworkArrows(this.#arrows, laneOf);
     this.#content = new ContentArrows(this.#contentArrows, laneOf);
-    this.#nodes = new NodeStates(this.#mostLanes);
-    this.#operations = new Operations(this.#operationKeeper);
+    this.#nodes = new NodeStates(this.#laneLimit);
+    this.#operations = new Operations(this.#operationBuffer);
   }
 
   #laneOf(name: string): number | null {
@@ -88,14 +88,14 @@ class DiagramBuilder {
   }
 
   /** Classifies unknown endpoints: a sender is a client and gets no lane; a receiver is a service and gets one. */
-  #meet(from: string, to: string): void {
-    const isFull = this.#lanes.size >= this.#mostLanes;
+  #classifyEndpoints(from: string, to: string): void {
+    const isFull = this.#lanes.size >= this.#laneLimit;
     if (!this.#lanes.has(from)) this.#clients.add(from);
     if (this.#lanes.has(to) || this.#clients.has(to) || isFull) return;
     this.#lanes.set(to, this.#lanes.size);
   }
 
-  take(event: TraceEvent): void {
+  add(event: TraceEvent): void {
     const atUs = Math.max(-maxUs, Math.min(maxUs, Math.round(event.timeMs * 1000)));
     this.#startUs = Math.min(this.#startUs, atUs);
     this.#endUs = Math.max(this.#endUs, atUs);
@@ -103,7 +103,7 @@ class DiagramBuilder {
       case 'send':
         this.#content = null;
         this.#contentArrows = null;
-        this.#meet(event.from, event.to);
+        this.#classifyEndpoints(event.from, event.to);
         this.#network.send(atUs, event.id, event.from, event.to, event.body);
         return;
       case 'receive':
@@ -117,7 +117,7 @@ class DiagramBuilder {
         this.#operations.complete(atUs, event);
         return;
       case 'fault':
-        this.#takeFault(atUs, event);
+        this.#addFault(atUs, event);
         return;
       case 'broken':
         this.#mark(atUs, 2);
@@ -125,15 +125,15 @@ class DiagramBuilder {
           atUs,
           this.#laneOf(event.node ?? '') ?? noNode,
           'broken',
-          whatBroke(event),
+          describeViolation(event),
         );
         return;
       default:
-        this.#takeNode(atUs, this.#laneOf(event.node), event);
+        this.#addNodeEvent(atUs, this.#laneOf(event.node), event);
     }
   }
 
-  #takeFault(atUs: number, event: Extract<TraceEvent, { readonly kind: 'fault' }>): void {
+  #addFault(atUs: number, event: Extract<TraceEvent, { readonly kind: 'fault' }>): void {
     this.#mark(atUs, 1);
     this.#faults.note(atUs, event);
     // A killed process cannot trace its crash, and not every program traces its restart, so both are derived from the
@@ -142,12 +142,12 @@ class DiagramBuilder {
     for (const name of event.nodes) {
       const lane = this.#laneOf(name);
       if (lane === null) continue;
-      if (event.phase === 'end') this.#nodes.back(atUs, lane);
+      if (event.phase === 'end') this.#nodes.restarted(atUs, lane);
       else this.#nodes.down(atUs, lane, 'killed');
     }
   }
 
-  #takeNode(
+  #addNodeEvent(
     atUs: number,
     lane: number | null,
     event: Exclude<Extract<TraceEvent, { readonly node: string }>, { readonly kind: 'invoke' }>,
@@ -196,16 +196,16 @@ class DiagramBuilder {
     this.#content?.stopped(node);
   }
 
-  #mark(atUs: number, interest: Interest): void {
+  #mark(atUs: number, interest: Priority): void {
     this.#arrows.mark(atUs, interest);
     this.#contentArrows?.mark(atUs, interest);
-    this.#operationKeeper.mark(atUs, interest);
+    this.#operationBuffer.mark(atUs, interest);
   }
 
   finish(): DiagramData {
     const values = new Values();
     const arrows = (this.#contentArrows ?? this.#arrows).finish();
-    const operations = this.#operationKeeper.finish();
+    const operations = this.#operationBuffer.finish();
     const endUs = this.#endUs;
     const { about, source } = this.#header;
     const laneCount = this.#lanes.size;
@@ -244,7 +244,13 @@ class DiagramBuilder {
   }
 }
 
-function whatBroke({ rule, detail }: { readonly rule: string; readonly detail: string }): string {
+function describeViolation({
+  rule,
+  detail,
+}: {
+  readonly rule: string;
+  readonly detail: string;
+}): string {
   return detail === '' ? rule : `${rule}: ${detail}`;
 }
 

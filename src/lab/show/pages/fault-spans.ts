@@ -32,8 +32,8 @@ export class FaultSpans {
   #endFor(at: number, { fault, nodes }: FaultTraceEvent): void {
     for (const span of this.#open) {
       const { fault: kind, nodes: hit } = span.event;
-      const isOfAll = fault === 'partition' || nodes.length === 0 || hit.length === 0;
-      if (kind !== fault || !(isOfAll || hit.some((node) => nodes.includes(node)))) continue;
+      const affectsAll = fault === 'partition' || nodes.length === 0 || hit.length === 0;
+      if (kind !== fault || !(affectsAll || hit.some((node) => nodes.includes(node)))) continue;
       span.to = at;
       this.#open.delete(span);
     }

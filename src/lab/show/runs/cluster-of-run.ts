@@ -6,7 +6,7 @@ import {
   downsample,
 } from '../../../observe/pages/cluster/history.ts';
 import { withRelaying } from '../../../observe/pages/cluster/relaying.ts';
-import { situationsIn } from '../../ground/history/situations.ts';
+import { faultPeriodsIn } from '../../ground/history/situations.ts';
 import { withRecordedCuts } from './link-traffic.ts';
 import type { RunRecord } from './run-record.ts';
 
@@ -31,6 +31,6 @@ function withExactLinks(history: ClusterHistory, { events, nodes }: RunRecord): 
   if (events.every(({ process }) => process !== 'nemesis')) return history;
   return {
     ...history,
-    links: withRecordedCuts(history.nodes, history.links, situationsIn(events, nodes)),
+    links: withRecordedCuts(history.nodes, history.links, faultPeriodsIn(events, nodes)),
   };
 }

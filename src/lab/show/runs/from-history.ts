@@ -5,7 +5,11 @@ import { rolesOf } from '../../../observe/pages/cluster/observed.ts';
 import type { ConditionSpan, Fault, NodeLane } from '../../../observe/pages/timeline.ts';
 import { faultBands } from '../../ground/history/fault-bands.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
-import { type Condition, type Situation, situationsIn } from '../../ground/history/situations.ts';
+import {
+  type Condition,
+  type FaultPeriod,
+  faultPeriodsIn,
+} from '../../ground/history/situations.ts';
 import type { Grudge } from '../../ground/network/maelstrom-network.ts';
 import { isolatedBy } from '../../ground/network/reach.ts';
 
@@ -40,7 +44,7 @@ export function conditionsIn(
   nodes: readonly string[],
   durationMs: number,
 ): ReadonlyMap<string, readonly ConditionSpan[]> {
-  const situations = situationsIn(events, nodes);
+  const situations = faultPeriodsIn(events, nodes);
   const isolated: Isolated = new Map(
     [...new Set(situations.map(({ grudge }) => grudge))].map((grudge) => [
       grudge,
@@ -57,7 +61,7 @@ type Isolated = ReadonlyMap<Grudge, readonly string[]>;
 
 function conditionsOf(
   node: string,
-  situations: readonly Situation[],
+  situations: readonly FaultPeriod[],
   isolated: Isolated,
   nodes: readonly string[],
   durationMs: number,
@@ -67,7 +71,7 @@ function conditionsOf(
   const note = (
     condition: ConditionSpan['condition'],
     text: string | null,
-    at: Situation,
+    at: FaultPeriod,
   ): void => {
     const toMs = Math.min(durationMs, at.toMs);
     const before = open.get(condition);
@@ -86,12 +90,16 @@ function conditionsOf(
       note(kind, kind === condition ? words[kind] : null, at);
     }
     const isCutOff = isolated.get(at.grudge)?.includes(node) === true;
-    note('cut-off', isCutOff ? whomItHears(node, nodes, at) : null, at);
+    note('cut-off', isCutOff ? describeIsolation(node, nodes, at) : null, at);
   }
   return spans;
 }
 
-function whomItHears(node: string, nodes: readonly string[], { grudge }: Situation): string {
+function describeIsolation(
+  node: string,
+  nodes: readonly string[],
+  { grudge }: FaultPeriod,
+): string {
   const others = nodes.filter((other) => other !== node);
   const heard = others.filter((other) => !grudge.get(node)?.has(other));
   if (heard.length === others.length) return 'cut off: its messages do not reach a majority';

@@ -1,7 +1,7 @@
 /** Records which links between nodes delivered or lost messages over time. */
 
 import { carrying, cut, idle, type LinkStates } from '../../../observe/pages/cluster/links.ts';
-import type { Situation } from '../../ground/history/situations.ts';
+import type { FaultPeriod } from '../../ground/history/situations.ts';
 
 export class LinkTraffic {
   readonly #nodes: readonly string[];
@@ -47,7 +47,7 @@ export class LinkTraffic {
 export function withRecordedCuts(
   nodes: readonly string[],
   links: readonly LinkStates[],
-  situations: readonly Situation[],
+  situations: readonly FaultPeriod[],
 ): LinkStates[] {
   const times = [
     ...links.map(({ atMs }) => atMs),

@@ -7,7 +7,7 @@ import type { CheckResult } from '../../check/checker/index.ts';
 import type {
   AnswersAlone,
   AvailabilityBound,
-  JudgedOperation,
+  ClassifiedOperation,
 } from '../../ground/history/availability-bound.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
 import type { CompletedOperation, Statistics } from '../../ground/history/statistics.ts';
@@ -32,7 +32,7 @@ export interface RunRecord {
   /** The events of clients in order; events of the nemesis may be among them. */
   readonly events: readonly HistoryEvent[];
   /** All completed operations. Where known, each says whether the faults allowed the cluster to serve it. */
-  readonly operations: readonly (CompletedOperation & Partial<JudgedOperation>)[];
+  readonly operations: readonly (CompletedOperation & Partial<ClassifiedOperation>)[];
   /** The run's summary statistics. `messages` is null if messages were not counted. */
   readonly statistics: Omit<Statistics, 'messages'> & {
     readonly messages: {

@@ -8,7 +8,7 @@ import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
 import type { Sentence } from '../../../observe/pages/cluster/story.ts';
 import { sampleIntervalMs } from '../../../observe/samples/sample.ts';
 import type { FaultTraceEvent, TraceEvent } from '../../../observe/trace/format.ts';
-import type { Line } from '../../check/wire/journal.ts';
+import type { RecordedMessage } from '../../check/wire/journal.ts';
 import { WireMonitor } from '../../check/wire/wire-monitor.ts';
 import { inferenceNote, inferredStory, violationSentence } from './inferred-story.ts';
 import { LinkTraffic } from './link-traffic.ts';
@@ -36,7 +36,10 @@ export class TracedCluster {
   readonly #monitor: WireMonitor;
   readonly #traffic: LinkTraffic;
   /** Messages between nodes, by ID. */
-  readonly #inFlight = new Map<number, { from: string; to: string; line: Line | null }>();
+  readonly #inFlight = new Map<
+    number,
+    { from: string; to: string; line: RecordedMessage | null }
+  >();
   readonly #latencyChanges: Sentence[] = [];
   readonly #killed = new Set<string>();
   readonly #restarts: Sentence[] = [];

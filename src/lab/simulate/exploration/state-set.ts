@@ -26,7 +26,7 @@ export class StateSet {
     for (;;) {
       const known = this.#slots[slot] ?? -1;
       if (known < 0) break;
-      if (this.#isAt(known, row)) return false;
+      if (this.#matchesAt(known, row)) return false;
       slot = (slot + 1) & mask;
     }
     this.#slots[slot] = this.#size;
@@ -68,7 +68,7 @@ export class StateSet {
     this.#size++;
   }
 
-  #isAt(index: number, row: readonly number[]): boolean {
+  #matchesAt(index: number, row: readonly number[]): boolean {
     const start = this.#starts[index] ?? 0;
     const chunk = this.#chunkOf(start);
     const offset = start % chunkLength;

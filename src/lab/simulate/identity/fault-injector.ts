@@ -34,7 +34,7 @@ export type FaultKind = (typeof faultKinds)[number];
 interface Copy {
   readonly disk: SimulatedDisk;
   /** An upper bound on the last log position in this copy of the disk. */
-  readonly holdings: Position;
+  readonly maxPosition: Position;
   readonly generation: number;
 }
 
@@ -134,7 +134,7 @@ export class FaultInjector {
       const generation = generationOf(machine);
       this.#copies.set(machine, {
         disk: machine.copyDisk(),
-        holdings: localPosition(core),
+        maxPosition: localPosition(core),
         generation,
       });
     }
@@ -168,9 +168,9 @@ export class FaultInjector {
   #replaceDisk(machine: Machine, copy: Copy | null): void {
     if (!this.#isReckless && !this.#mayLoseData(machine, copy)) return;
     const isAdmitted = bindingOf(savedCluster(machine), machine.node)?.isAdmitted === true;
-    const isPutBack = isAdmitted && !machine.hasForgotten && this.#chance(0.3);
+    const restoresOriginal = isAdmitted && !machine.hasForgotten && this.#chance(0.3);
     const generation = generationOf(machine) + (isAdmitted ? 1 : 0);
-    const original = isPutBack ? machine.disk : null;
+    const original = restoresOriginal ? machine.disk : null;
     this.#stopForAWhile(machine);
     this.#world.log(
       `${machine.address} gets ${copy === null ? 'an empty disk' : 'its older copy'}`,
@@ -178,11 +178,11 @@ export class FaultInjector {
     this.#losses.set(machine, { original, generation });
     machine.disk = copy?.disk.copy() ?? machine.newDisk();
     machine.hasForgotten = true;
-    machine.mayRejoin = !isPutBack;
-    if (original !== null) this.#later(() => this.#putBack(machine, original));
+    machine.mayRejoin = !restoresOriginal;
+    if (original !== null) this.#later(() => this.#restoreOriginal(machine, original));
   }
 
-  #putBack(machine: Machine, original: SimulatedDisk): void {
+  #restoreOriginal(machine: Machine, original: SimulatedDisk): void {
     if (this.#losses.get(machine)?.original !== original) return;
     machine.stop();
     this.#world.log(`${machine.address} gets its own directory back`);
@@ -204,7 +204,8 @@ export class FaultInjector {
     const isOutdated = (record: ClusterRecord): boolean => {
       const { mark, generation } = bindingOf(record, machine.node) ?? {};
       return (
-        copy === null || (!!mark && generation === copy.generation && isBefore(copy.holdings, mark))
+        copy === null ||
+        (!!mark && generation === copy.generation && isBefore(copy.maxPosition, mark))
       );
     };
     const isSameCluster = records.every(({ id }) => id === records[0]?.id);
@@ -225,7 +226,7 @@ export class FaultInjector {
     if (!process?.replica || machine.hasForgotten || (isUnsafe && !this.#isReckless)) return;
     log(`${machine.address} detects corruption`);
     process.guard.noteFiles('a file is damaged', false);
-    process.guard.petition(async (approval) => {
+    process.guard.requestRepair(async (approval) => {
       const disk = machine.newDisk();
       await writeState(mountDisk(disk), {
         cluster: approval.cluster,
@@ -247,9 +248,9 @@ export class FaultInjector {
       const status = machine.process?.replica?.status();
       if (original !== null || !own?.isAdmitted || own.generation < generation || !status) continue;
       const { voters, outgoing } = status.committedMembership;
-      const isBack = voters.includes(asNodeId(machine.node)) && outgoing.length === 0;
-      if (!isBack || status.commitIndex <= own.since.index) continue;
-      if (machine.process?.guard.standing.kind !== 'admitted') continue;
+      const hasRejoined = voters.includes(asNodeId(machine.node)) && outgoing.length === 0;
+      if (!hasRejoined || status.commitIndex <= own.since.index) continue;
+      if (machine.process?.guard.admissionStatus.kind !== 'admitted') continue;
       this.#losses.delete(machine);
       machine.hasForgotten = false;
     }
@@ -283,8 +284,8 @@ export class FaultInjector {
   /** Redirects a member's address to the node with the same name in the other cluster, or vice versa. */
   #misroute(machine: Machine): void {
     const { hosts, log } = this.#world;
-    const namesake = this.#otherCluster.find(({ node }) => node === machine.node) as Machine;
-    const [from, to] = this.#chance(0.5) ? [machine, namesake] : [namesake, machine];
+    const foreignMachine = this.#otherCluster.find(({ node }) => node === machine.node) as Machine;
+    const [from, to] = this.#chance(0.5) ? [machine, foreignMachine] : [foreignMachine, machine];
     log(`${from.address} is redirected to ${to.address}`);
     hosts.redirect(from.address, to.address);
     this.#later(() => {

@@ -23,7 +23,7 @@ export interface ProcessOptions {
   readonly mayRejoin: boolean;
   /** Called before the state machine appends `write` to the `earlier` writes. */
   readonly onApply: (write: string, earlier: readonly string[]) => void;
-  readonly onStanding: (standing: Standing) => void;
+  readonly onAdmissionStatus: (admissionStatus: Standing) => void;
   readonly onHalted: (reason: string) => void;
 }
 
@@ -72,7 +72,7 @@ export class Process {
   checkFiles: () => Promise<void> = async () => {};
 
   constructor(options: ProcessOptions) {
-    const { node, first, random, mayRejoin, onStanding, onHalted } = options;
+    const { node, first, random, mayRejoin, onAdmissionStatus, onHalted } = options;
     const disk = mountDisk(options.disk);
     const createId = (): string => nextInteger(random, 0, 2 ** 31).toString(16);
     this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
@@ -84,7 +84,7 @@ export class Process {
       createId,
       isRestoreNew: false,
       rejoinsAs: mayRejoin ? 'voter' : null,
-      onChange: onStanding,
+      onChange: onAdmissionStatus,
       checkFiles: () => this.checkFiles(),
       onSaveFailed: (error) => onHalted(`${error?.message}`),
     });

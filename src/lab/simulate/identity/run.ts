@@ -74,9 +74,9 @@ class Run {
       snapshotEntries: this.#pick([10, 1000]),
       log: (line) => this.#log(line),
       onApply: (machine, write, earlier) => this.#checkPosition(machine, write, earlier),
-      onStanding: (machine, standing) => {
-        const reason = standing.kind === 'lost' ? `: ${standing.reason}` : '';
-        this.#log(`  ${machine.address} is ${standing.kind}${reason}`);
+      onAdmissionStatus: (machine, admissionStatus) => {
+        const reason = admissionStatus.kind === 'lost' ? `: ${admissionStatus.reason}` : '';
+        this.#log(`  ${machine.address} is ${admissionStatus.kind}${reason}`);
         const isIntact =
           !machine.hasForgotten && !this.#isReckless && machine.process?.guard.cluster;
         if (reason !== '' && isIntact)

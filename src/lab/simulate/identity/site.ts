@@ -16,7 +16,7 @@ export interface World {
   /** Adds a line to the trace of the run. */
   readonly log: (line: string) => void;
   readonly onApply: (machine: Machine, write: string, earlier: readonly string[]) => void;
-  readonly onStanding: (machine: Machine, standing: Standing) => void;
+  readonly onAdmissionStatus: (machine: Machine, admissionStatus: Standing) => void;
   readonly onHalted: (machine: Machine, reason: string) => void;
 }
 
@@ -69,7 +69,8 @@ export class Machine {
       mayRejoin,
       network: world.hosts.networkAt(address, addresses),
       onApply: (write, earlier) => this.process === process && world.onApply(this, write, earlier),
-      onStanding: (standing) => this.process === process && world.onStanding(this, standing),
+      onAdmissionStatus: (admissionStatus) =>
+        this.process === process && world.onAdmissionStatus(this, admissionStatus),
       onHalted: (reason) => this.process === process && world.onHalted(this, reason),
     });
     this.process = process;

@@ -41,7 +41,7 @@ export function effectiveCommands<Command>(
     const command = entry.command as SessionCommand<Command>;
     if (command.kind === 'openSession') {
       const { node } = command.owner;
-      sessions = withRoomFor(node, sessions, limits);
+      sessions = evictSessionsFor(node, sessions, limits);
       sessions.push({ id: ++opened, node, usedAt: index, floor: 1, results: [] });
       continue;
     }
@@ -61,7 +61,7 @@ export function effectiveCommands<Command>(
 }
 
 /** Evicts sessions so that `node` can open one: its own older sessions, or else the least recently used. */
-function withRoomFor(
+function evictSessionsFor(
   node: string,
   sessions: readonly NaiveSession[],
   { maxSessions }: SessionModelLimits,

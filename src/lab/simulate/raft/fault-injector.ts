@@ -83,20 +83,20 @@ export class FaultInjector<Command, B extends AnyBody> {
   startNode(node: SimulatedNode<Command, B>): void {
     const { random, faults, onFault } = this.#options;
     if (node.isUp) return;
-    if (this.#mayRot() && nextFraction(random) < faults.rot) {
+    if (this.#mayCorruptDisk() && nextFraction(random) < faults.rot) {
       onFault({ fault: 'rot', nodes: [node.name], text: '' });
-      node.rotDisk();
+      node.corruptDisk();
     }
     onFault({ fault: 'restart', nodes: [node.name], text: '' });
     node.start(1 + faults.clockSpread * (2 * nextFraction(random) - 1));
   }
 
   /** Whether a node's disk may be corrupted now. The cluster must be able to survive losing that node permanently. */
-  #mayRot(): boolean {
+  #mayCorruptDisk(): boolean {
     const { clock, faults, nodes } = this.#options;
     const isRestart = clock.now() > 0 && !this.#isOver;
     const isSafe = nodes.length >= 3 && faults.membershipEveryMs === 0;
-    return faults.rot > 0 && isRestart && isSafe && !nodes.some(({ isRotten }) => isRotten);
+    return faults.rot > 0 && isRestart && isSafe && !nodes.some(({ isCorrupted }) => isCorrupted);
   }
 
   /** Schedules the restart of a node that is down for any reason. */

@@ -31,8 +31,8 @@ export interface NodeLogStore<Command> extends Omit<LogStore<Command>, 'load'> {
    */
   load(mayAct: () => boolean): Promise<StoredState<Command>>;
   /** Corrupts the disk. */
-  rot(): void;
-  readonly isRotten: boolean;
+  corrupt(): void;
+  readonly isCorrupted: boolean;
   /** The node has detected that its disk is corrupted, and will not start again. */
   readonly isLost: boolean;
   /** Simulates a crash, which loses data that was not durable. */

@@ -11,18 +11,18 @@ export class BadChange extends Error {
 }
 
 interface Range {
-  readonly atLeast: number;
-  readonly atMost: number;
+  readonly min: number;
+  readonly max: number;
   readonly isWhole: boolean;
 }
 
-const whole = (atLeast: number, atMost: number = Number.MAX_SAFE_INTEGER): Range => ({
-  atLeast,
-  atMost,
+const whole = (min: number, max: number = Number.MAX_SAFE_INTEGER): Range => ({
+  min,
+  max,
   isWhole: true,
 });
 
-const fraction = (atLeast: number, atMost: number): Range => ({ atLeast, atMost, isWhole: false });
+const fraction = (min: number, max: number): Range => ({ min, max, isWhole: false });
 
 const time = fraction(0, 1e9);
 const chance = fraction(0, 1);
@@ -159,12 +159,12 @@ function unknown(group: string | undefined, name: string, known: readonly string
   );
 }
 
-function parseNumber(text: string, value: string, { atLeast, atMost, isWhole }: Range): number {
+function parseNumber(text: string, value: string, { min, max, isWhole }: Range): number {
   const number = Number(value);
-  const isIn = value.trim() !== '' && number >= atLeast && number <= atMost;
+  const isIn = value.trim() !== '' && number >= min && number <= max;
   if (isIn && (!isWhole || Number.isInteger(number))) return number;
   const what = isWhole ? 'a whole number' : 'a number';
-  throw new BadChange(`${text}: must be ${what} from ${atLeast} to ${atMost}`);
+  throw new BadChange(`${text}: must be ${what} from ${min} to ${max}`);
 }
 
 /**
@@ -177,9 +177,8 @@ export function checkNumbers(plan: Plan): void {
   const check = (prefix: string, values: object, ranges: { readonly [name: string]: Range }) => {
     for (const [name, value] of Object.entries(values)) {
       const range = ranges[name];
-      if (range === undefined || (value >= range.atLeast && (range !== chance || value <= 1)))
-        continue;
-      const limits = range === chance ? 'from 0 to 1' : `at least ${range.atLeast}`;
+      if (range === undefined || (value >= range.min && (range !== chance || value <= 1))) continue;
+      const limits = range === chance ? 'from 0 to 1' : `at least ${range.min}`;
       throw new TypeError(`${prefix}${name}=${value}: must be ${limits}`);
     }
   };

@@ -276,9 +276,9 @@ function drawSettings(random: Random, isCoarse: boolean): Settings {
 }
 
 /** @throws TypeError if a plan override has an unknown name or a value of the wrong type */
-function checkChanges(changes: PlanChanges, like: Plan): void {
+function checkChanges(changes: PlanChanges, template: Plan): void {
   const { settings, faults } = changes;
-  checkOptionalsOf<PlanChanges>('plan', changes, kindsLike(like));
+  checkOptionalsOf<PlanChanges>('plan', changes, kindsLike(template));
   if (settings) checkOptionalsOf('settings', settings, kindsLike(defaultSettings));
-  if (faults) checkOptionalsOf('faults', faults, kindsLike(like.faults));
+  if (faults) checkOptionalsOf('faults', faults, kindsLike(template.faults));
 }

@@ -44,7 +44,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   #faults: FileFaults;
   /** The store of the current incarnation. */
   #store: FileStore<Command> | null = null;
-  #isRotten = false;
+  #isCorrupted = false;
   #isLost = false;
 
   constructor(options: SimulatedFileStoreOptions<Command>) {
@@ -91,7 +91,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
       });
       return await new Promise(() => {});
     }
-    if (this.#isRotten) this.#isLost = true;
+    if (this.#isCorrupted) this.#isLost = true;
     else onBroken('a store opens after a crash', error.message);
     throw error;
   }
@@ -149,12 +149,12 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     this.#open().compact(index);
   }
 
-  rot(): void {
-    if (this.#disk.rot(() => true) !== null) this.#isRotten = true;
+  corrupt(): void {
+    if (this.#disk.rot(() => true) !== null) this.#isCorrupted = true;
   }
 
-  get isRotten(): boolean {
-    return this.#isRotten;
+  get isCorrupted(): boolean {
+    return this.#isCorrupted;
   }
 
   get isLost(): boolean {
@@ -187,7 +187,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
 
   /** Reports a violation unless an injected disk fault explains the error. */
   #explain(failure: Error): Error {
-    if (this.#disk.hasFailed || this.#isRotten) return new Error(writeFailure);
+    if (this.#disk.hasFailed || this.#isCorrupted) return new Error(writeFailure);
     this.#options.onBroken('a store fails only with its disk', failure.message);
     return failure;
   }

@@ -50,7 +50,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   readonly #pending: Pending<Command>[] = [];
   #isSyncing = false;
   #hasFailed = false;
-  #isRotten = false;
+  #isCorrupted = false;
   /** Incremented at each crash, so that operations of earlier incarnations are dropped. */
   #incarnation = 0;
 
@@ -67,7 +67,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   }
 
   async load(): Promise<StoredState<Command>> {
-    if (this.#isRotten) throw new Error('the simulated disk is corrupted');
+    if (this.#isCorrupted) throw new Error('the simulated disk is corrupted');
     this.#hasFailed = false;
     return await this.#medium.load();
   }
@@ -138,16 +138,16 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   }
 
   /** The next start of the node will find a corrupted disk. */
-  rot(): void {
-    this.#isRotten = true;
+  corrupt(): void {
+    this.#isCorrupted = true;
   }
 
-  get isRotten(): boolean {
-    return this.#isRotten;
+  get isCorrupted(): boolean {
+    return this.#isCorrupted;
   }
 
   get isLost(): boolean {
-    return this.#isRotten;
+    return this.#isCorrupted;
   }
 
   /** Simulates a power failure, in which a random prefix of the unsynced writes may survive. */

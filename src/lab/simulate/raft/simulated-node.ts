@@ -76,13 +76,13 @@ export class SimulatedNode<Command, B extends AnyBody> {
     this.#options.store.setFaults(faults);
   }
 
-  rotDisk(): void {
-    this.#options.store.rot();
+  corruptDisk(): void {
+    this.#options.store.corrupt();
   }
 
   /** Whether the node's disk has been corrupted, in which case the cluster cannot rely on this node. */
-  get isRotten(): boolean {
-    return this.#options.store.isRotten;
+  get isCorrupted(): boolean {
+    return this.#options.store.isCorrupted;
   }
 
   /** Whether the node has detected that its disk is corrupted, and will not start again. */

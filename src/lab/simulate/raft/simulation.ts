@@ -31,7 +31,7 @@ import type { Clients, System } from './system.ts';
 import { Timeliness } from './timeliness.ts';
 import { RunTrace } from './trace.ts';
 import { hashStep, TraceHash } from './trace-hash.ts';
-import { allNets, type Net, type Violation } from './violation.ts';
+import { allDetectors, type Net, type Violation } from './violation.ts';
 
 export type { SimulationCounts, SimulationOptions, SimulationResult };
 
@@ -68,7 +68,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   readonly #machines: MachineComparison;
   readonly #hash = new TraceHash();
   readonly #trace: RunTrace | null;
-  readonly #nets: readonly Net[];
+  readonly #detectors: readonly Net[];
   #violation: Violation | null = null;
   /** Whether promise callbacks may be pending. If so, they must run before the next simulated event. */
   #isTurnDue = true;
@@ -79,11 +79,11 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   constructor(
     plan: Plan,
     system: System<Command, Operation, Completion, B>,
-    { onEvent = null, hasSpecification = true, nets = allNets }: SimulationOptions = {},
+    { onEvent = null, hasSpecification = true, nets = allDetectors }: SimulationOptions = {},
   ) {
     this.#plan = plan;
     this.#system = system;
-    this.#nets = nets;
+    this.#detectors = nets;
     const names = nodesOf(plan);
     this.#trace = onEvent === null ? null : new RunTrace(onEvent, this.#clock, names);
     const broken =
@@ -315,7 +315,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   #observe(name: string, position: number): Observer {
     const invariants = this.#invariants;
     const trace = this.#trace;
-    const opinion = this.#specification;
+    const specification = this.#specification;
     let drainedMs = 0;
     let drains = 0;
     return {
@@ -323,7 +323,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         trace?.started(name, core, beginning);
         invariants.loaded(name, core);
         this.#timeliness.loaded(name, core);
-        opinion?.started(name, core);
+        specification?.started(name, core);
       },
       onStep: (input, core) => {
         this.#steps++;
@@ -331,7 +331,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         trace?.stepped(name, input, core);
         invariants.stepped(name, input, core);
         this.#timeliness.stepped(name, input, core);
-        opinion?.stepped(name, input, core);
+        specification?.stepped(name, input, core);
       },
       onDrain: (effects, core) => {
         const nowMs = this.#clock.now();
@@ -344,7 +344,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         }
         trace?.emit({ kind: 'drain', node: name, effects });
         invariants.drained(name, effects, core);
-        opinion?.drained(name, effects, core);
+        specification?.drained(name, effects, core);
       },
       ...(trace === null ? {} : { onIdle: () => trace.idle(name) }),
       onSent: (message) => invariants.sent(message),
@@ -369,7 +369,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   }
 
   #broken(net: Net, rule: string, node: string, detail: string): void {
-    if (!this.#nets.includes(net)) return;
+    if (!this.#detectors.includes(net)) return;
     if (this.#violation === null) this.#trace?.broken(rule, node, detail);
     this.#violation ??= {
       net,
@@ -382,11 +382,11 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
 
   #result(): SimulationResult {
     let verdict: SimulationResult['verdict'] = 'valid';
-    if (this.#violation === null && this.#nets.includes('linearizability')) {
-      const opinion = this.#clients.check(this.#invariants.committed);
-      verdict = opinion.verdict;
-      if (opinion.verdict === 'invalid') {
-        this.#broken('linearizability', opinion.rule, '', opinion.detail);
+    if (this.#violation === null && this.#detectors.includes('linearizability')) {
+      const specification = this.#clients.check(this.#invariants.committed);
+      verdict = specification.verdict;
+      if (specification.verdict === 'invalid') {
+        this.#broken('linearizability', specification.rule, '', specification.detail);
       }
     }
     if (this.#violation !== null) verdict = 'invalid';

@@ -15,7 +15,7 @@ export type Net =
   /** The cluster did not recover after the faults. */
   | 'liveness';
 
-export const allNets: readonly Net[] = [
+export const allDetectors: readonly Net[] = [
   'invariants',
   'specification',
   'linearizability',

@@ -18,7 +18,7 @@ export class MessagesInFlight {
   /** Messages that match these patterns stay in flight until they are released. */
   readonly #held: Pattern[] = [];
 
-  get flying(): readonly Message<Command>[] {
+  get inFlight(): readonly Message<Command>[] {
     return this.#inFlight;
   }
 
@@ -41,11 +41,11 @@ export class MessagesInFlight {
   findOrThrow(pattern: Pattern): Message<Command>[] {
     const found = this.find(pattern);
     if (found.length > 0) return found;
-    const flying = this.#inFlight
+    const inFlight = this.#inFlight
       .slice(0, shownMessages)
       .map((message) => `\n  ${message.from} → ${message.to} ${formatMessage(message)}`);
     throw new ScriptError(
-      `no ${formatPattern(pattern)} in flight; currently in flight:${flying.join('') || ' nothing'}`,
+      `no ${formatPattern(pattern)} in flight; currently in flight:${inFlight.join('') || ' nothing'}`,
     );
   }
 

@@ -35,7 +35,7 @@ export const maxLoopIterations = 10_000;
 export interface NodeEnvironment {
   readonly journal: Journal;
   readonly requests: Requests;
-  readonly judge: ScenarioChecker;
+  readonly checker: ScenarioChecker;
   readonly contents: SnapshotContents;
   /** The initial membership of the cluster. */
   readonly membership: Membership;
@@ -86,7 +86,7 @@ export class ScenarioNode {
       entries: [...entries],
     };
     const raft = Raft.create<Command>(beginning);
-    this.#world.judge.loaded(this.id, raft.view, beginning);
+    this.#world.checker.loaded(this.id, raft.view, beginning);
     return raft;
   }
 
@@ -95,18 +95,18 @@ export class ScenarioNode {
     entries: readonly Entry<Command>[],
     snapshot: StoredSnapshot | null = null,
   ): Disk {
-    const onDurable = (write: StoreWrite<Command>) => this.#world.judge.durable(this.id, write);
+    const onDurable = (write: StoreWrite<Command>) => this.#world.checker.durable(this.id, write);
     return new Disk(hardState, entries, snapshot, onDurable);
   }
 
   #createDriver(): Driver<Command> {
-    const { judge } = this.#world;
+    const { checker } = this.#world;
     return new Driver({
       disk: this.#disk,
       step: (input) => this.#take(input),
       drain: () => {
-        const effects = judge.watch(this.id, () => this.raft.drain());
-        judge.drained(this.id, effects, this.raft.view);
+        const effects = checker.watch(this.id, () => this.raft.drain());
+        checker.drained(this.id, effects, this.raft.view);
         return effects;
       },
       isInstant: (work) => this.#disk.isInstant(work),
@@ -182,7 +182,7 @@ export class ScenarioNode {
     const { hardState } = this.#disk;
     const vote = given.vote === undefined ? hardState.votedFor : given.vote;
     const { log } = given;
-    if (log !== undefined || given.term !== undefined) this.#world.judge.turnOff();
+    if (log !== undefined || given.term !== undefined) this.#world.checker.turnOff();
     const snapshot =
       log === undefined
         ? this.#disk.snapshot
@@ -205,9 +205,9 @@ export class ScenarioNode {
   }
 
   #take(input: Input<Command>): void {
-    const { judge } = this.#world;
-    judge.watch(this.id, () => this.raft.step(input));
-    judge.stepped(this.id, input, this.raft.view);
+    const { checker } = this.#world;
+    checker.watch(this.id, () => this.raft.step(input));
+    checker.stepped(this.id, input, this.raft.view);
   }
 
   batch(): void {
@@ -311,7 +311,7 @@ export class ScenarioNode {
 
   #send(message: Message<Command>): void {
     this.#world.journal.record({ kind: 'sent', message });
-    this.#world.judge.sent(message);
+    this.#world.checker.sent(message);
     this.#world.send(message);
   }
 
@@ -347,7 +347,7 @@ export class ScenarioNode {
     ensure(this.#raft !== null, `${this.id} is down already`);
     this.#disk.crash(keptParts);
     this.#raft = null;
-    this.#world.judge.crashed(this.id);
+    this.#world.checker.crashed(this.id);
     this.#hasRun = true;
     this.#isBatching = false;
   }
@@ -355,6 +355,6 @@ export class ScenarioNode {
   restart(): void {
     ensure(this.#raft === null, `${this.id} is running: crash it first`);
     this.#restarts++;
-    this.#raft = this.#world.judge.watch(this.id, () => this.#boot());
+    this.#raft = this.#world.checker.watch(this.id, () => this.#boot());
   }
 }

@@ -159,8 +159,8 @@ export function runScenario(scenario: Scenario): Outcome {
 
 export function formatBreach({ by, rule, node, detail }: ScenarioViolation): string {
   if (by === 'safety') return `UNSAFE: ${rule}`;
-  const who = node === '' ? '' : ` (${node}${by === 'core' ? ', internal assertion' : ''})`;
-  return `BROKEN: ${rule}${who}${detail === '' ? '' : `: ${detail}`}`;
+  const nodeSuffix = node === '' ? '' : ` (${node}${by === 'core' ? ', internal assertion' : ''})`;
+  return `BROKEN: ${rule}${nodeSuffix}${detail === '' ? '' : `: ${detail}`}`;
 }
 
 /**

@@ -67,7 +67,7 @@ export class World {
     const environment = {
       journal: this.journal,
       requests: this.requests,
-      judge: this.checker,
+      checker: this.checker,
       contents: new SnapshotContents(),
       membership: membershipOf(voters.map(asNodeId), learners.map(asNodeId)),
       settings,

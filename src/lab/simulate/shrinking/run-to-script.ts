@@ -346,18 +346,18 @@ function noteDone(undone: Set<string>, input: Input<unknown>): void {
 /** Returns the event indexes of the deliveries whose message arrives again later, because the network duplicated it. */
 function findDeliveredAgain(events: readonly TraceEvent[]): ReadonlySet<number> {
   const again = new Set<number>();
-  const flying = new Map<string, number>();
+  const inFlight = new Map<string, number>();
   const delivered = new Map<string, number>();
   for (const [at, event] of events.entries()) {
     for (const message of messagesSentBy(event)) {
       const key = messageKey(message);
-      flying.set(key, (flying.get(key) ?? 0) + 1);
+      inFlight.set(key, (inFlight.get(key) ?? 0) + 1);
     }
     if (event.kind === 'step' && event.input.kind === 'receive') {
       const key = messageKey(event.input.message);
-      const copies = flying.get(key) ?? 0;
+      const copies = inFlight.get(key) ?? 0;
       const earlier = delivered.get(key);
-      if (copies > 0) flying.set(key, copies - 1);
+      if (copies > 0) inFlight.set(key, copies - 1);
       else if (earlier !== undefined) again.add(earlier);
       delivered.set(key, at);
     }

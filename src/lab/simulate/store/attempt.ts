@@ -9,15 +9,11 @@ import { asRoot } from './workload.ts';
 export type Attempt = (root: Client) => Promise<boolean>;
 
 /** Connects to a member as root. Returns null if the member is not serving clients. */
-export function rootAt(
-  context: RunContext,
-  { process: life }: Machine,
-  what: string,
-): Client | null {
-  if (!life?.offer || !life.isReady) return null;
-  const connection = new Connection(life, life.offer, 1e9);
-  const caller = context.plan.hasUsers ? asRoot : null;
-  return connection.isOpen ? new Client(context, connection, caller, what) : null;
+export function rootAt(context: RunContext, { process }: Machine, what: string): Client | null {
+  if (!process?.frontend || !process.isReady) return null;
+  const connection = new Connection(process, process.frontend, 1e9);
+  const credentials = context.plan.hasUsers ? asRoot : null;
+  return connection.isOpen ? new Client(context, connection, credentials, what) : null;
 }
 
 /** Runs `attempt` once, on a new root connection to the member. Returns false if it fails or cannot connect. */

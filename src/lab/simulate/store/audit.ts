@@ -65,7 +65,7 @@ export class Audit {
   }
 
   async run(): Promise<void> {
-    const { world, modelHistory: ledger, plan, openCalls } = this.#context;
+    const { world, modelHistory, plan, openCalls } = this.#context;
     world.log('the faults end');
     world.endWorkload();
     this.#cluster.heal();
@@ -81,7 +81,7 @@ export class Audit {
     await this.#checkMembers();
     const isShort = (ttl: number): boolean => ttl < 60;
     await this.#waitFor(
-      () => ![...ledger.model.state.leases.values()].some(isShort),
+      () => ![...modelHistory.model.state.leases.values()].some(isShort),
       () => 'a lease does not expire',
     );
     await this.#checkWatches(this.#workload.streams);
@@ -99,8 +99,8 @@ export class Audit {
     // The clients that run during transient faults need free space for their puts.
     if (plan.capacities !== null) await this.#testTransientFaults();
     if (hasNetwork(plan)) await this.#testNetworkLiveness();
-    if (ledger.reportedCorrupt.size > 0)
-      world.fail('the hash check reports no intact member', `${[...ledger.reportedCorrupt]}`);
+    if (modelHistory.reportedCorrupt.size > 0)
+      world.fail('the hash check reports no intact member', `${[...modelHistory.reportedCorrupt]}`);
     if (plan.comparesHashes) await this.#testHashCheck();
   }
 
@@ -122,8 +122,8 @@ export class Audit {
   }
 
   async #checkSizeEstimates(machine: Machine): Promise<void> {
-    const { plan, modelHistory: ledger } = this.#context;
-    const requests = new Requests(this.#rng, plan, ledger.model);
+    const { plan, modelHistory } = this.#context;
+    const requests = new Requests(this.#rng, plan, modelHistory.model);
     const draws = [
       () => put(requests.put()),
       () => transaction(requests.fill()),
@@ -153,14 +153,16 @@ export class Audit {
   }
 
   async #waitFor(isOver: () => boolean, what: () => string): Promise<void> {
-    const { world, modelHistory: ledger, plan } = this.#context;
+    const { world, modelHistory, plan } = this.#context;
     // The timeout allows for sending the whole log to a member, and for many sequential RPCs.
     const timeoutMs =
-      40_000 + 4 * aftermathMs(plan.network) + 2 * transferMs(plan.network, ledger.loggedBytes);
+      40_000 +
+      4 * aftermathMs(plan.network) +
+      2 * transferMs(plan.network, modelHistory.loggedBytes);
     if (await world.until(isOver, timeoutMs)) return;
-    for (const { name, process: life } of this.#cluster.machines) {
+    for (const { name, process } of this.#cluster.machines) {
       const { role, leader, lastIndex, commitIndex, appliedIndex } =
-        life?.offer?.member.replica.status() ?? {};
+        process?.frontend?.member.replica.status() ?? {};
       world.log(`${name} is at ${show({ role, leader, lastIndex, commitIndex, appliedIndex })}`);
     }
     world.fail('the cluster recovers after the faults', what());
@@ -207,14 +209,14 @@ export class Audit {
   }
 
   async #testTransientFaults(): Promise<void> {
-    const { transientFaults: passingFaults, initialMembers: founders, seed } = this.#context.plan;
+    const { transientFaults, initialMembers, seed } = this.#context.plan;
     const { machines, spare } = this.#cluster;
-    if (passingFaults.length === 0) return;
-    const needsLearner = passingFaults.some((it) => 'target' in it && it.target === 'learner');
+    if (transientFaults.length === 0) return;
+    const needsLearner = transientFaults.some((it) => 'target' in it && it.target === 'learner');
     // Check the membership first: an earlier MemberAdd for the spare may have succeeded although its response was lost.
     await this.#retryAt(machines[0] as Machine, 'adding the spare member', async (root) => {
-      const { voters, learners } = root.connection.offer.member.replica.status().membership;
-      const isAdded = voters.length + learners.length > founders;
+      const { voters, learners } = root.connection.frontend.member.replica.status().membership;
+      const isAdded = voters.length + learners.length > initialMembers;
       if (isAdded && !machines.includes(spare)) this.#cluster.startSpare();
       if (isAdded || !needsLearner) return true;
       spare.isVoter = false;
@@ -222,7 +224,7 @@ export class Audit {
       return false;
     });
     const recovery = new Recovery(this.#context, this.#cluster, new Rng(seed + 4));
-    for (const fault of passingFaults) {
+    for (const fault of transientFaults) {
       await recovery.try(fault);
       for (const machine of machines) await this.#retryAt(machine, 'the alarm check', hasNoAlarm);
     }
@@ -248,11 +250,11 @@ export class Audit {
   }
 
   async #checkMembers(): Promise<void> {
-    const { world, modelHistory: ledger } = this.#context;
+    const { world, modelHistory } = this.#context;
     const hashes = new Map<number, number>();
     for (const machine of this.#cluster.machines) {
       await this.#retryAt(machine, 'the audit', async (root) => {
-        const { revision, compactRevision, leases } = ledger.model.state;
+        const { revision, compactRevision, leases } = modelHistory.model.state;
         const earlier = Math.max(1, compactRevision);
         for (const more of [{}, { countOnly: true }, { revision: earlier }]) {
           const { error } = await root.read(range(rangeRequest.create({ ...all, ...more })));
@@ -306,7 +308,7 @@ export class Audit {
    */
   async #corruptKeyCounts(): Promise<void> {
     const machine = this.#rng.pick(this.#cluster.machines);
-    const versions = machine.process?.offer?.machine.keyspace.versions;
+    const versions = machine.process?.frontend?.machine.keyspace.versions;
     if (!(versions instanceof EngineVersions) || this.#rng.chance(0.5)) return;
     this.#context.world.log(`the cached key counts of ${machine.name} are set to 0`);
     const { counts } = versions.live;
@@ -352,7 +354,7 @@ export class Audit {
 
   /** Follows etcd's procedure for clearing NOSPACE. Each member must then be empty, and accept a put. */
   async #clearNoSpace(): Promise<void> {
-    const { world, modelHistory: ledger, plan } = this.#context;
+    const { world, modelHistory, plan } = this.#context;
     const { machines } = this.#cluster;
     await this.#retryAt(this.#rng.pick(machines), 'freeing space', clearWithLeases);
     for (const machine of machines) {
@@ -368,7 +370,7 @@ export class Audit {
         if (!/space/.test(error?.message ?? '')) return error === undefined;
         if (plan.capacities === null) world.fail('an operator can clear NOSPACE', machine.name);
         // Compact again before retrying. Disk space is freed gradually, and tiny values need an additional compaction.
-        await root.write(compaction(ledger.model.state.revision, false));
+        await root.write(compaction(modelHistory.model.state.revision, false));
         return false;
       });
     }
@@ -376,16 +378,16 @@ export class Audit {
 
   /** Checks that compacting at the latest revision removes all obsolete entries from each member's storage engine. */
   async #checkNoGarbage(): Promise<void> {
-    const { world, modelHistory: ledger } = this.#context;
+    const { world, modelHistory } = this.#context;
     for (const machine of this.#cluster.machines) {
       await this.#retryAt(machine, 'the last compaction', async (root) => {
-        const { revision } = ledger.model.state;
+        const { revision } = modelHistory.model.state;
         await root.write(compaction(revision, false));
         const replies = [
           await root.read(range(rangeRequest.create(all))),
           await root.call(defragmentation),
         ];
-        const { keyspace } = root.connection.offer.machine;
+        const { keyspace } = root.connection.frontend.machine;
         if (replies.some(({ error }) => error) || keyspace.compactRevision < revision) return false;
         const versions = keyspace.versions as EngineVersions;
         const { old, changes, values, leased } = versions;
@@ -418,13 +420,13 @@ export class Audit {
    * majority.
    */
   async #testHashCheck(): Promise<void> {
-    const { world, modelHistory: ledger } = this.#context;
+    const { world, modelHistory } = this.#context;
     const { machines, spare } = this.#cluster;
     const machine =
       machines.includes(spare) && this.#rng.chance(0.7) ? spare : this.#rng.pick(machines);
-    const offer = machine.process?.offer;
-    if (!offer || world.violation !== null) return;
-    const { member } = offer;
+    const frontend = machine.process?.frontend;
+    if (!frontend || world.violation !== null) return;
+    const { member } = frontend;
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
     // A write that the member has acknowledged but not applied yet could overwrite the corrupted key.
@@ -443,16 +445,17 @@ export class Audit {
       version: 2,
       lease: 0n,
     };
-    offer.machine.keyspace.versions.live.set(pair.key, pair);
+    frontend.machine.keyspace.versions.live.set(pair.key, pair);
     await this.#waitFor(
-      () => ledger.reportedCorrupt.size > 0,
+      () => modelHistory.reportedCorrupt.size > 0,
       () => `the corruption of ${machine.name} is not detected`,
     );
-    if (`${[...ledger.reportedCorrupt]}` === member.node) world.reach('a damaged member is found');
+    if (`${[...modelHistory.reportedCorrupt]}` === member.node)
+      world.reach('a damaged member is found');
     else
       world.fail(
         'the hash check reports no intact member',
-        `${[...ledger.reportedCorrupt]}, for ${machine.name}`,
+        `${[...modelHistory.reportedCorrupt]}, for ${machine.name}`,
       );
     if (this.#context.plan.victims === 'none') return;
     // A member that was added but never started keeps the feature level too low for this repair.

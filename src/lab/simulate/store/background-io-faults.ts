@@ -15,7 +15,9 @@ export type BackgroundIoFault = 'a hung backup volume' | 'DNS timeouts';
 export const isBackgroundIoFault = (kind: string): boolean =>
   kind === 'a hung backup volume' || kind === 'DNS timeouts';
 
-const sideFiles = ['backup', 'draft', 'log', 'audit', 'certificate'].map((name) => `/side/${name}`);
+const auxiliaryFiles = ['backup', 'draft', 'log', 'audit', 'certificate'].map(
+  (name) => `/side/${name}`,
+);
 
 /** The host names of removed members, whose DNS lookups time out. */
 const unresolvableNames = ['gone1', 'gone2', 'gone3'];
@@ -81,7 +83,7 @@ export class Threads {
         expectInTime('a recovered volume', this.#write('/side/log'));
       hadFault = fault() !== null;
       if (!hadFault) return;
-      for (const path of sideFiles) void this.#write(path);
+      for (const path of auxiliaryFiles) void this.#write(path);
       for (const name of unresolvableNames) void this.#find(name);
       expectInTime('another volume', this.#write('/sound/log'));
       expectInTime('the DNS lookup of another name', this.#find('near'));
@@ -115,7 +117,7 @@ export class Threads {
   }
 
   #write(path: string): Promise<void> {
-    const [clock, isSide] = [this.#clock, sideFiles.includes(path)];
+    const [clock, isSide] = [this.#clock, auxiliaryFiles.includes(path)];
     const volume = new AuxiliaryVolume(path, {
       clock,
       budget: this.budget,

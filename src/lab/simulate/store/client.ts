@@ -69,25 +69,25 @@ export const isNoSpace = ({ message }: CallError): boolean =>
 export class Client {
   readonly context: RunContext;
   readonly connection: Connection;
-  readonly caller: Credentials | null;
+  readonly credentials: Credentials | null;
   /** The client's name in the trace of a run. */
   readonly name: string;
 
   constructor(
     context: RunContext,
     connection: Connection,
-    caller: Credentials | null,
+    credentials: Credentials | null,
     step: string,
   ) {
     this.context = context;
     this.connection = connection;
-    this.caller = caller;
-    this.name = `${step} at ${connection.process.name}${caller ? ` as ${caller.user}` : ''}`;
+    this.credentials = credentials;
+    this.name = `${step} at ${connection.process.name}${credentials ? ` as ${credentials.user}` : ''}`;
   }
 
   /** The index of the earliest history entry that matches the member's current state. */
   get localMoment(): number {
-    const { revision, compactRevision } = this.connection.offer.machine.keyspace;
+    const { revision, compactRevision } = this.connection.frontend.machine.keyspace;
     return this.context.modelHistory.entries.findIndex(
       ({ state }) => state.revision >= revision && state.compactRevision >= compactRevision,
     );
@@ -106,8 +106,8 @@ export class Client {
     check: (ended: CompletedCall<Response>) => void = () => {},
     request: Uint8Array = operation.request,
   ): Promise<Reply<Response>> {
-    const { world, modelHistory: ledger, openCalls } = this.context;
-    const [first, firstLocal, startMs] = [ledger.now, this.localMoment, world.clock.now()];
+    const { world, modelHistory, openCalls } = this.context;
+    const [first, firstLocal, startMs] = [modelHistory.now, this.localMoment, world.clock.now()];
     const open = { text: `${this.name}: ${operation.text}` };
     const messages: Buffer[] = [];
     world.log(open.text);
@@ -132,16 +132,16 @@ export class Client {
         const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
         try {
           if (reply.answer) this.checkHeader(operation, reply.answer, local);
-          check({ reply, since, local, logged: ledger.entries.slice(first + 1), hasWaited });
+          check({ reply, since, local, logged: modelHistory.entries.slice(first + 1), hasWaited });
         } catch (thrown) {
           world.noteThrown(thrown);
         }
       };
-      const { caller } = this;
+      const { credentials } = this;
       const { method, timeoutMs = timeoutOf(this.context.plan) } = operation;
       const onMessage = (message: Buffer): void => void messages.push(message);
       const path = method.includes('.') ? `/${method}` : `/etcdserverpb.${method}`;
-      this.connection.call(path, { caller, timeoutMs, onMessage, onEnd }).send(request, true);
+      this.connection.call(path, { credentials, timeoutMs, onMessage, onEnd }).send(request, true);
     });
   }
 
@@ -191,30 +191,30 @@ export class Client {
   }
 
   write<Response extends Answer>(write: Write<Response>): Promise<Reply<Response>> {
-    const { world, modelHistory: ledger, plan } = this.context;
-    const { process: life, offer } = this.connection;
-    const tag = ledger.expect(write, this.caller?.user ?? null);
+    const { world, modelHistory, plan } = this.context;
+    const { process, frontend } = this.connection;
+    const tag = modelHistory.expect(write, this.credentials?.user ?? null);
     // A member does not enforce the quota while it is still measuring its database size.
-    const { measurements } = life.counts;
-    const wasMeasured = offer.machine.keyspace.sizes.isMeasured;
+    const { measurements } = process.counts;
+    const wasMeasured = frontend.machine.keyspace.sizes.isMeasured;
     const isExcused = (): boolean =>
-      (!wasMeasured || life.counts.measurements > measurements) && world.excuse('unmeasured');
+      (!wasMeasured || process.counts.measurements > measurements) && world.excuse('unmeasured');
     const check = (ended: CompletedCall<Response>): void => {
       const { reply, local } = ended;
       const name = write.name ?? `write ${tag}`;
       const logged = ended.logged.filter((moment) => moment.name === name);
-      const isRight = ({ state, outcome }: HistoryEntry): boolean =>
+      const isCorrect = ({ state, outcome }: HistoryEntry): boolean =>
         outcome !== undefined &&
         agrees(write, reply, outcome) &&
         (reply.error !== undefined || reply.answer.header?.revision === state.revision);
-      if (logged.some(isRight)) {
-        const hadRoom = local.some((state) => sizeOf(state) <= plan.quotaBytes);
-        if (write.takesSpace && reply.answer && !hadRoom && !isExcused())
+      if (logged.some(isCorrect)) {
+        const wasWithinQuota = local.some((state) => sizeOf(state) <= plan.quotaBytes);
+        if (write.takesSpace && reply.answer && !wasWithinQuota && !isExcused())
           this.#reportMismatch(write, reply, 'the quota was used up');
         if (reply.answer && write.faults?.length)
           this.#reportMismatch(write, reply, `it should fail with ${write.faults}`);
       } else if ((logged.length === 0 || write.name) && this.isRefusedEarly(write, ended)) {
-        ledger.noteRefused(tag);
+        modelHistory.noteRefused(tag);
       } else if (logged[0]?.outcome === undefined)
         this.#reportMismatch(write, reply, 'it is not in the log');
       else {
@@ -258,13 +258,17 @@ export class Client {
   }
 
   #isRefusedForSpace(write: Refusable, states: readonly State[], hasWaited: boolean): boolean {
-    const { world, plan, space, modelHistory: ledger } = this.context;
+    const { world, plan, space, modelHistory } = this.context;
     const isOverQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
     if (write.takesSpace && states.some(isOverQuota)) {
       world.reach('a write is refused for the quota');
       return true;
     }
-    if (write.takesSpace && hasWaited && ledger.entries.some(({ state }) => isOverQuota(state)))
+    if (
+      write.takesSpace &&
+      hasWaited &&
+      modelHistory.entries.some(({ state }) => isOverQuota(state))
+    )
       return world.excuse('unmeasured');
     if (!needsSpace(write)) return false;
     world.reach('a write is refused for a disk');
@@ -277,20 +281,21 @@ export class Client {
     error: CallError,
     states: readonly State[],
   ): boolean {
-    const { caller } = this;
+    const { credentials } = this;
     const checked = states.filter(({ users }) => users.isEnabled);
     if (checked.length === 0) return false;
-    if (caller === null) return isError(error, 'userEmpty');
+    if (credentials === null) return isError(error, 'userEmpty');
     // Any auth token may be rejected as invalid, because a member loses its tokens when it restarts.
-    if (isError(error, 'invalidToken')) return caller.token !== undefined;
+    if (isError(error, 'invalidToken')) return credentials.token !== undefined;
     const { model } = this.context.modelHistory;
-    const isDenied = (state: State): boolean => !operation.isPermitted(model, state, caller.user);
+    const isDenied = (state: State): boolean =>
+      !operation.isPermitted(model, state, credentials.user);
     return isError(error, 'permissionDenied') && checked.some(isDenied);
   }
 
   mayBePermitted(operation: Pick<Operation, 'isPermitted'>, states: readonly State[]): boolean {
     const { model } = this.context.modelHistory;
-    const user = this.caller?.user;
+    const user = this.credentials?.user;
     return states.some(
       (state) =>
         !state.users.isEnabled || (user !== undefined && operation.isPermitted(model, state, user)),

@@ -97,12 +97,12 @@ export class Cluster {
 
   /** Whether a majority would stay intact if this member lost its data. Always true in runs without corruption. */
   mayLose(machine: Machine): boolean {
-    const { victims, initialMembers: founders } = this.#plan;
+    const { victims, initialMembers } = this.#plan;
     const others = [...new Set([...this.machines, this.spare])].filter(
       (other) => other !== machine,
     );
     const lacking = others.filter(({ isVoter, health }) => isVoter && !health.isHealthy);
-    return victims === 'none' || 2 * (lacking.length + 1) < founders;
+    return victims === 'none' || 2 * (lacking.length + 1) < initialMembers;
   }
 
   /** Whether the cluster would still have a quorum of running voters without the members in `some`. */
@@ -154,12 +154,12 @@ export class Cluster {
   }
 
   pause(rng: Rng): void {
-    const { name, process: life } = rng.pick(this.machines);
+    const { name, process } = rng.pick(this.machines);
     this.#world.log(`${name} pauses`);
-    life?.clock.pause();
+    process?.clock.pause();
     const endFault = this.activeFaults.begin(name);
     this.#afterAWhile(rng, () => {
-      life?.clock.resume();
+      process?.clock.resume();
       endFault();
     });
   }
@@ -219,12 +219,12 @@ export class Cluster {
    * Deletes a random initial member's data directory. Happens at most once per run, and needs three initial members.
    */
   wipe(rng: Rng): void {
-    const founders = this.machines.filter((machine) => machine !== this.spare);
+    const initialMembers = this.machines.filter((machine) => machine !== this.spare);
     const isHealthy = this.machines.every(
-      ({ process: life }) => life?.isReady && life.offer?.member.takesPart,
+      ({ process }) => process?.isReady && process.frontend?.member.isParticipating,
     );
-    const machine = rng.pick(founders);
-    if (this.#hasWiped || founders.length < 3 || !isHealthy || !this.mayLose(machine)) return;
+    const machine = rng.pick(initialMembers);
+    if (this.#hasWiped || initialMembers.length < 3 || !isHealthy || !this.mayLose(machine)) return;
     this.#hasWiped = true;
     machine.loseDirectory();
     this.#afterAWhile(rng, () => machine.start());
@@ -237,12 +237,12 @@ export class Cluster {
 
   /** Makes a member measure its database size again, as it must after loading a snapshot from an older release. */
   forgetSize(rng: Rng): void {
-    const { name, process: life } = rng.pick(this.machines);
-    const machine = life?.offer?.machine;
-    if (!life || !machine?.keyspace.sizes.isMeasured) return;
+    const { name, process } = rng.pick(this.machines);
+    const machine = process?.frontend?.machine;
+    if (!process || !machine?.keyspace.sizes.isMeasured) return;
     this.#world.log(`${name} forgets its size`);
     machine.keyspace.sizes.restore(machine.keyspace.bytes, undefined);
-    life.offer?.services.garbage.start();
+    process.frontend?.services.garbage.start();
   }
 
   /** Ends all faults. */

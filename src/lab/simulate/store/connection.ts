@@ -23,7 +23,7 @@ export interface Credentials {
 }
 
 export interface CallOptions {
-  readonly caller: Credentials | null;
+  readonly credentials: Credentials | null;
   readonly timeoutMs: number;
   /** Called as soon as the member sends a message. */
   readonly onMessage: (message: Buffer) => void;
@@ -46,7 +46,7 @@ export class Connection implements ClientSocket {
   readonly bytesRead = 0;
   bytesWritten = 0;
   readonly process: MemberProcess;
-  readonly offer: FrontendContext;
+  readonly frontend: FrontendContext;
   readonly #account: Account | null;
   readonly #calls = new Set<Call>();
   readonly #bytesPerMs: number;
@@ -57,12 +57,12 @@ export class Connection implements ClientSocket {
   isOpen = true;
 
   /** @param bytesPerMs how fast the client reads */
-  constructor(process: MemberProcess, offer: FrontendContext, bytesPerMs: number) {
+  constructor(process: MemberProcess, frontend: FrontendContext, bytesPerMs: number) {
     this.process = process;
-    this.offer = offer;
+    this.frontend = frontend;
     this.#bytesPerMs = bytesPerMs;
     process.closers.add(this.destroy);
-    this.#account = offer.clients.admit(this);
+    this.#account = frontend.clients.admit(this);
     if (this.#account === null) this.destroy();
   }
 
@@ -97,7 +97,7 @@ export class Connection implements ClientSocket {
   };
 
   call(path: string, options: CallOptions): Sender {
-    const method = this.offer.services.methods.get(path);
+    const method = this.frontend.services.methods.get(path);
     if (method === undefined) throw new Error(`unknown method ${path}`);
     const call: Call = new Call(this, this.#account ?? unlimited, options, () =>
       this.#calls.delete(call),
@@ -138,13 +138,13 @@ class Call implements StreamCall {
   onCancel: (() => void) | null = null;
 
   constructor(connection: Connection, account: Account, options: CallOptions, forget: () => void) {
-    const { caller, timeoutMs } = options;
+    const { credentials, timeoutMs } = options;
     this.#connection = connection;
     this.#options = options;
     this.#forget = forget;
     this.account = account;
     this.timeoutMs = timeoutMs;
-    this.certificateName = caller?.token === undefined ? caller?.user : undefined;
+    this.certificateName = credentials?.token === undefined ? credentials?.user : undefined;
   }
 
   get waitingBytes(): number {
@@ -152,7 +152,7 @@ class Call implements StreamCall {
   }
 
   metadata(name: string): string | undefined {
-    return name === 'token' ? this.#options.caller?.token : undefined;
+    return name === 'token' ? this.#options.credentials?.token : undefined;
   }
 
   accept(): void {}

@@ -25,12 +25,18 @@ const kindOf = (path: string): string => basename(path).replace(/^\d+/, '');
 /**
  * Corrupts a random file. The choice is by kind of file, regardless of size. Returns null if there are no files.
  *
- * @param sparesJson whether to skip the JSON files, which prove the member's cluster identity
+ * @param skipsJsonFiles whether to skip the JSON files, which prove the member's cluster identity
  */
-export function corruptFile(volume: Volume, rng: Rng, sparesJson: boolean): FileCorruption | null {
+export function corruptFile(
+  volume: Volume,
+  rng: Rng,
+  skipsJsonFiles: boolean,
+): FileCorruption | null {
   const paths = [volume.dataDir, join(volume.dataDir, stateDirectory)]
     .flatMap((folder) => volume.namesIn(folder).map((name) => join(folder, name)))
-    .filter((path) => volume.file(path)?.durableLength && !(sparesJson && path.includes('.json')));
+    .filter(
+      (path) => volume.file(path)?.durableLength && !(skipsJsonFiles && path.includes('.json')),
+    );
   const kinds = new Set(paths.map(kindOf));
   // Choose data files twice as often, because they need a full repair, whereas small files are rewritten from memory.
   const kind = rng.pick([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);

@@ -49,15 +49,15 @@ export class Corruption {
     const { world, plan } = this.#context;
     const isMajority = plan.victims === 'majority';
     for (const machine of isMajority ? this.#majority(rng) : this.#victim(rng)) {
-      const { health, process: life, volume } = machine;
-      const isStopped = life === null || rng.chance(0.3);
+      const { health, process, volume } = machine;
+      const isStopped = process === null || rng.chance(0.3);
       if (isStopped) this.#cluster.interrupt(machine, rng);
       // Skip the JSON identity files where automatic repair is impossible. A member needs an operator if it loses
       // several of them, or any before it has joined. A single-member cluster without cluster.json is mistaken for a
       // directory of release 0.2.0, and gets a new identity.
-      const sparesJson = !health.isHealthy || this.#cluster.machines.length === 1;
-      if (sparesJson) world.excuse('sparedJson');
-      const done = corruptFile(volume, rng, sparesJson);
+      const skipsJsonFiles = !health.isHealthy || this.#cluster.machines.length === 1;
+      if (skipsJsonFiles) world.excuse('sparedJson');
+      const done = corruptFile(volume, rng, skipsJsonFiles);
       if (done === null) continue;
       if (machine === this.#cluster.leader && !isStopped) world.reach('a leader is damaged');
       if (!health.isHealthy && !health.isCorrupted)
@@ -95,7 +95,8 @@ export class Corruption {
   #poll(): void {
     for (const machine of this.#cluster.machines) {
       const { name, health } = machine;
-      if (!health.isHealthy && machine.isInItsRole && !health.isCorrupted) health.noteHealthy();
+      if (!health.isHealthy && machine.isFullyOperational && !health.isCorrupted)
+        health.noteHealthy();
       if (health.isHealthy) {
         this.#endings.get(machine)?.();
         this.#endings.delete(machine);

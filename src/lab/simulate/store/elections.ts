@@ -44,7 +44,7 @@ export class Elections {
 
   #check(leader: Machine, first: Machine, term: number, machines: readonly Machine[]): void {
     const { voters = [], outgoing = [] } =
-      leader.process?.offer?.member.replica.status().membership ?? {};
+      leader.process?.frontend?.member.replica.status().membership ?? {};
     const fewestVoters = Math.min(voters.length, outgoing.length || voters.length);
     const faulty = machines.filter(({ name, isVoter }) => isVoter && this.#activeFaults.has(name));
     if (this.#activeFaults.has(leader.name) || 2 * faulty.length >= fewestVoters) return;

@@ -38,14 +38,14 @@ export class FailoverClient {
 
   /** Resolves to true when the watch has reached the current revision, and to false when it has ended. */
   async #watch(next: Machine): Promise<boolean> {
-    const { world, modelHistory: ledger } = this.#context;
+    const { world, modelHistory } = this.#context;
     if (!this.#stream?.isOpen) {
       this.#stream?.client.connection.destroy();
       const root = rootAt(this.#context, next, name);
       if (root === null) return false;
       this.#stream = new WatchStream(root, [watchCreateRequest.create({ key })]);
     }
-    const { revision } = ledger.model.state;
+    const { revision } = modelHistory.model.state;
     while (!this.#stream.hasAllUntil(revision)) {
       this.#stream.askProgress();
       await world.sleep(pauseMs);

@@ -72,14 +72,17 @@ export function simulatedHost({
       nextTurn: (action) => void clock.after(turnMs(), action),
       afterRequests: (action) => void clock.after(0, action),
     },
-    sideWork: threads.budget,
+    backgroundIo: threads.budget,
     randomBytes: (length) => rng.bytes(length),
     hashPassword: (password) => later(`plain:${password}`),
     isPassword: (password, hash) => later(hash === `plain:${password}`),
     files: textFiles(volume),
     damagedFiles: (flags) => {
       const files = damagedFilesOf(flags, folders);
-      return { ...files, setAside: (...parts) => followHealing(() => files.setAside(...parts)) };
+      return {
+        ...files,
+        quarantine: (...parts) => followHealing(() => files.quarantine(...parts)),
+      };
     },
     disk: (path, observer) =>
       dirname(path) === volume.dataDir
@@ -96,12 +99,12 @@ export function simulatedHost({
       ),
       renewTls() {},
     }),
-    ask: (question) =>
+    ask: (request) =>
       hosts.ask(
         address,
-        dialAddressOf(`http://${addressText(question.address)}`),
+        dialAddressOf(`http://${addressText(request.address)}`),
         clock,
-        question.timeoutMs,
+        request.timeoutMs,
       ),
   };
 }

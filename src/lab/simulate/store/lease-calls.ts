@@ -21,12 +21,12 @@ export class LeaseCalls {
     [];
 
   constructor(context: RunContext) {
-    const { world, modelHistory: ledger } = context;
+    const { world, modelHistory } = context;
     this.#context = context;
-    ledger.onExpired = (id) => {
+    modelHistory.onExpired = (id) => {
       world.log(`  lease ${id} expires`);
       world.reach('a lease expires');
-      this.#expiries.push({ id, moment: ledger.now, atMs: world.clock.now() });
+      this.#expiries.push({ id, moment: modelHistory.now, atMs: world.clock.now() });
       this.#checkExpiries();
     };
   }
@@ -52,8 +52,8 @@ export class LeaseCalls {
   }
 
   renew(client: Client, id: bigint): Promise<Reply<api.LeaseKeepAliveResponse>> {
-    const { world, modelHistory: ledger } = this.#context;
-    const [moment, startMs] = [ledger.now, world.clock.now()];
+    const { world, modelHistory } = this.#context;
+    const [moment, startMs] = [modelHistory.now, world.clock.now()];
     const operation: Operation<api.LeaseKeepAliveResponse> = {
       method: 'Lease/LeaseKeepAlive',
       request: api.leaseRequest.encode({ ID: id }),
@@ -67,10 +67,10 @@ export class LeaseCalls {
       const ttl = reply.answer?.TTL;
       const wasGone = since.some(({ leases }) => !leases.has(id));
       // A renewal may fail for an existing lease that is about to expire, but not while an earlier TTL still covers it.
-      const isAssured = this.#guarantees.some(
+      const isGuaranteed = this.#guarantees.some(
         (each) =>
           each.id === id &&
-          this.#lasts(id, each.moment, ledger.now) &&
+          this.#lasts(id, each.moment, modelHistory.now) &&
           each.untilMs > world.clock.now(),
       );
       // A long lease may be renewed with a reduced TTL, if the renewal is not yet committed to the log.
@@ -78,9 +78,11 @@ export class LeaseCalls {
       const isGranted = ({ leases }: State): boolean =>
         ttl === minLongTtl ? (leases.get(id) ?? 0) >= ttl : leases.get(id) === ttl;
       const read = statesRead(ended);
-      const isRight =
-        ttl === 0 ? read.some(({ leases }) => !leases.has(id) || !isAssured) : read.some(isGranted);
-      if (!isRight) this.#reportMismatch(client, operation, reply);
+      const isCorrect =
+        ttl === 0
+          ? read.some(({ leases }) => !leases.has(id) || !isGuaranteed)
+          : read.some(isGranted);
+      if (!isCorrect) this.#reportMismatch(client, operation, reply);
       else if (ttl && !wasGone) this.#addGuarantee({ id, moment, untilMs: startMs + 1000 * ttl });
       else if (ttl) this.#checkLateRenewal(id, moment, startMs + 1000 * ttl, since);
     });
@@ -108,12 +110,12 @@ export class LeaseCalls {
       const { reply } = ended;
       if (client.isRefusedEarly(operation, ended)) return;
       const { TTL, grantedTTL, keys = [] } = reply.answer ?? {};
-      const isRight = (state: State): boolean =>
+      const isCorrect = (state: State): boolean =>
         TTL === -1
           ? !state.leases.has(id)
           : state.leases.get(id) === grantedTTL &&
             `${keys.toSorted()}` === `${hasKeys ? model.keysOf(id, state) : []}`;
-      if (!statesRead(ended).some(isRight)) this.#reportMismatch(client, operation, reply);
+      if (!statesRead(ended).some(isCorrect)) this.#reportMismatch(client, operation, reply);
     });
   }
 
@@ -129,8 +131,8 @@ export class LeaseCalls {
     return client.call(operation, (ended) => {
       if (client.isRefusedEarly(operation, ended)) return;
       const ids = ended.reply.answer?.leases.map(({ ID }) => ID).sort();
-      const isRight = ({ leases }: State): boolean => `${[...leases.keys()].sort()}` === `${ids}`;
-      if (!statesRead(ended).some(isRight)) this.#reportMismatch(client, operation, ended.reply);
+      const isCorrect = ({ leases }: State): boolean => `${[...leases.keys()].sort()}` === `${ids}`;
+      if (!statesRead(ended).some(isCorrect)) this.#reportMismatch(client, operation, ended.reply);
     });
   }
 

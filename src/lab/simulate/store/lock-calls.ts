@@ -213,20 +213,20 @@ export class LockCalls {
 
   /** Observes an election until the connection ends. */
   observe(client: Client, name: string): void {
-    const { world, modelHistory: ledger } = this.#context;
+    const { world, modelHistory } = this.#context;
     const text = `${client.name}: Observe ${name}`;
-    let earliest = ledger.model.state.revision;
+    let earliest = modelHistory.model.state.revision;
     const onMessage = (message: Buffer): void => {
       const answer = api.leaderResponse.decode(message);
       const revision = answer.header?.revision ?? 0;
-      const isInOrder = revision >= earliest && revision <= ledger.model.state.revision;
+      const isInOrder = revision >= earliest && revision <= modelHistory.model.state.revision;
       earliest = revision + 1;
       if (isInOrder && isSamePair(answer.kv, this.#ownerOf(name, { revision })))
         world.reach('a leader is observed');
       else world.fail(rule, `${text} received ${show(answer)}`);
     };
     const options = {
-      caller: client.caller,
+      credentials: client.credentials,
       timeoutMs: Number.POSITIVE_INFINITY,
       onMessage,
       onEnd() {},
@@ -249,7 +249,7 @@ export class LockCalls {
     call: Pick<Call<Response>, 'method' | 'request' | 'response'>,
     wonKey: (answer: Response, ended: CompletedCall<Response>) => string | null,
   ): Promise<Response | undefined> {
-    const { world, modelHistory: ledger, plan } = this.#context;
+    const { world, modelHistory, plan } = this.#context;
     const { name, lease } = lockRequest;
     const own = keyOf(lockRequest);
     // Always set a deadline in runs that corrupt a majority, because the lock might never be released.
@@ -257,7 +257,7 @@ export class LockCalls {
     if (hasNoDeadline) this.#waiting.add(lockRequest);
     const timeoutMs = hasNoDeadline ? Number.POSITIVE_INFINITY : rng.between(1, 3000);
     const needs = [reading(name), writing(own, lease)];
-    const isTaken = this.#ownerOf(name, ledger.model.state) !== undefined;
+    const isTaken = this.#ownerOf(name, modelHistory.model.state) !== undefined;
     const answer = await this.#call(
       client,
       { ...call, fields: lockRequest, needs, timeoutMs },
@@ -292,25 +292,25 @@ export class LockCalls {
     rng: Rng,
     next: () => Client | null,
     call: Call<Answer>,
-    isRight: (ended: CompletedCall<Answer>) => boolean,
+    isCorrect: (ended: CompletedCall<Answer>) => boolean,
   ): Promise<void> {
     const { world } = this.#context;
     await world.sleep(rng.between(0, 500));
     const client = world.isWorkloadOver ? null : next();
-    if (client) await this.#call(client, call, isRight);
+    if (client) await this.#call(client, call, isCorrect);
   }
 
   async #call<Response extends Answer>(
     client: Client,
     { fields, needs, ...call }: Call<Response>,
-    isRight: (ended: CompletedCall<Response>) => boolean,
+    isCorrect: (ended: CompletedCall<Response>) => boolean,
   ): Promise<Response | undefined> {
     const success = needs.map((need) => kv.requestOp.create(need));
     const { isPermitted } = transaction(kv.txnRequest.create({ success }));
     const text = `${call.method} ${show(fields)}`;
     const operation = { ...call, text, isPermitted, takesSpace: true };
     const { answer } = await client.call(operation, (ended) => {
-      if (client.isRefusedEarly(operation, ended) || isRight(ended)) return;
+      if (client.isRefusedEarly(operation, ended) || isCorrect(ended)) return;
       if (isOvertaken(ended)) return void this.#context.world.excuse('overtaken');
       this.#context.world.fail(
         rule,

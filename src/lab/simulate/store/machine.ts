@@ -51,7 +51,7 @@ export interface MemberProcess {
   /** The running member, or null until its components have started. */
   member: FrontendContext['member'] | null;
   /** The services that the member offers to clients, or null while it does not accept RPCs. */
-  offer: FrontendContext | null;
+  frontend: FrontendContext | null;
   /** Whether the member has joined its cluster. */
   isReady: boolean;
   isStopping: boolean;
@@ -86,7 +86,7 @@ export class Machine {
   onQuarantine: () => void = () => {};
   /** Called while the member cannot write for lack of space. */
   onNoSpace: () => void = () => {};
-  sideFault: BackgroundIoFault | null = null;
+  backgroundIoFault: BackgroundIoFault | null = null;
   isBusy = true;
   /** While true, `start` does nothing, so the member stays down. */
   isHeld = false;
@@ -122,9 +122,9 @@ export class Machine {
   }
 
   /** Whether the member serves clients, has its intended role in the membership, and knows of no corruption. */
-  get isInItsRole(): boolean {
-    const member = this.process?.offer?.member;
-    if (!this.process?.isReady || !member?.takesPart || member.isCorrupt()) return false;
+  get isFullyOperational(): boolean {
+    const member = this.process?.frontend?.member;
+    if (!this.process?.isReady || !member?.isParticipating || member.isCorrupt()) return false;
     const { voters, outgoing, learners } = member.replica.status().membership;
     const peers: readonly string[] = this.isVoter ? voters : learners;
     return outgoing.length === 0 && peers.includes(member.node);
@@ -164,7 +164,7 @@ export class Machine {
       },
       running: null,
       member: null,
-      offer: null,
+      frontend: null,
       isReady: false,
       isStopping: false,
       awaitsSpace: false,
@@ -196,7 +196,7 @@ export class Machine {
       rng,
       threads: new Threads(
         process.clock,
-        () => this.sideFault,
+        () => this.backgroundIoFault,
         (what) =>
           world.fail(
             'hung background I/O does not delay unrelated I/O',
@@ -228,7 +228,7 @@ export class Machine {
       flags,
       host,
       log,
-      start: (callers) => this.#incarnate(process, { flags, host, log }, callers),
+      start: (callers) => this.#runIncarnation(process, { flags, host, log }, callers),
       readPeerTls: async () => null,
       discard: () => {
         for (const file of storeFilesAmong(volume.namesIn(volume.dataDir)))
@@ -238,7 +238,7 @@ export class Machine {
     return await process.running.ended;
   }
 
-  async #incarnate(
+  async #runIncarnation(
     process: MemberProcess,
     { flags, host, log }: Pick<Setup, 'flags' | 'host' | 'log'>,
     callers: readonly string[],
@@ -267,18 +267,19 @@ export class Machine {
           world.reach('a member installs a snapshot');
         },
       },
-      front: {
-        open: async (offer) => {
-          process.member = offer.member;
+      frontend: {
+        open: async (frontend) => {
+          process.member = frontend.member;
           process.awaitsSpace = false;
-          void offer.ready.then(() => {
-            if (this.process === process && isOpen && !process.isStopping) process.offer = offer;
+          void frontend.ready.then(() => {
+            if (this.process === process && isOpen && !process.isStopping)
+              process.frontend = frontend;
           });
           return [`http://${name}:2379`];
         },
         close: async () => {
           isOpen = false;
-          closeFront(process);
+          closeFrontend(process);
         },
       },
     });
@@ -308,7 +309,7 @@ export class Machine {
       this.health.noteReport(`${message}: ${fields?.['cause']}`);
     if (/damaged.*written again/.test(message)) world.reach('a member writes a damaged file again');
     if (/do not prove that it belongs/.test(`${fields?.['cause']}`) && !this.health.hasJoined)
-      world.clock.defer(() => this.#startAfresh(process));
+      world.clock.defer(() => this.#restartEmpty(process));
     if (level !== 'info' || /elected|the keys/.test(message))
       world.log(
         `  ${name} logs: ${message} ${level === 'info' ? show(fields ?? {}) : (fields?.['cause'] ?? fields?.['reason'] ?? '')}`,
@@ -316,7 +317,7 @@ export class Machine {
   }
 
   /** Wipes and restarts a member, as an operator must if it is corrupted before it has first joined the cluster. */
-  #startAfresh(process: MemberProcess): void {
+  #restartEmpty(process: MemberProcess): void {
     if (this.process !== process) return;
     this.#options.world.log(`an operator moves the directory of ${this.name} away`);
     this.#options.world.excuse('unknownDirectory');
@@ -358,13 +359,13 @@ export class Machine {
   kill(isPowerCut: boolean): void {
     const { process } = this;
     if (process === null) return;
-    const { name, world, hosts, activeFaults: troubles } = this.#options;
+    const { name, world, hosts, activeFaults } = this.#options;
     world.log(`${name} ${isPowerCut ? 'loses power' : 'exits'}`);
     this.process = null;
     this.#endFault();
-    this.#endFault = troubles.begin(name);
+    this.#endFault = activeFaults.begin(name);
     process.clock.end();
-    process.offer = null;
+    process.frontend = null;
     for (const close of process.closers) close();
     hosts.leave(this.address, isPowerCut);
     this.volume.kill(isPowerCut);
@@ -384,9 +385,9 @@ export class Machine {
   }
 }
 
-function closeFront(life: MemberProcess): void {
-  life.member = null;
-  life.offer = null;
-  life.isReady = false;
-  for (const close of life.closers) close();
+function closeFrontend(process: MemberProcess): void {
+  process.member = null;
+  process.frontend = null;
+  process.isReady = false;
+  for (const close of process.closers) close();
 }

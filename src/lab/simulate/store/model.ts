@@ -148,8 +148,8 @@ export function faultsOf(request: TxnRequest): ApiErrorName[] {
     if (put?.ignoreValue && put.value !== '') return ['valueProvided'];
     return put?.ignoreLease && put.lease !== 0n ? ['leaseProvided'] : [];
   });
-  const isTwice = writesTwice(request.success) || writesTwice(request.failure);
-  return isTwice ? [...faults, 'duplicateKey'] : faults;
+  const hasDuplicateWrite = writesTwice(request.success) || writesTwice(request.failure);
+  return hasDuplicateWrite ? [...faults, 'duplicateKey'] : faults;
 }
 
 /**

@@ -31,7 +31,7 @@ const missedValues = 3;
  */
 const allowanceBytes = (ms: number): number => 20_000 + 2 * ms;
 
-const isServing = ({ process: life }: Machine): boolean => Boolean(life?.isReady && life.offer);
+const isServing = ({ process }: Machine): boolean => Boolean(process?.isReady && process.frontend);
 
 export class NetworkLivenessTest {
   readonly #context: RunContext;
@@ -99,11 +99,11 @@ export class NetworkLivenessTest {
 
   /** Stops a follower, writes large values, and checks that the follower catches up after its restart. */
   async #missValues(): Promise<void> {
-    const { world, modelHistory: ledger, plan } = this.#context;
+    const { world, modelHistory, plan } = this.#context;
     const { machines, leader } = this.#cluster;
     const follower = this.#rng.pick(machines.filter((machine) => machine !== leader));
     const others = machines.filter((machine) => machine !== follower);
-    const hadBytes = ledger.loggedBytes;
+    const hadBytes = modelHistory.loggedBytes;
     follower.kill(false);
     // Allow for two transfers of each value: one to the leader, and one from the leader to the followers.
     const links = others.map(({ name }) => linkName(name, leader?.name ?? name));
@@ -123,14 +123,14 @@ export class NetworkLivenessTest {
 
   /** Starts a member that has `hadBytes` of the log, and checks the time and traffic that it needs to catch up. */
   async #catchUp(machine: Machine, hadBytes: number): Promise<void> {
-    const { world, modelHistory: ledger } = this.#context;
+    const { world, modelHistory } = this.#context;
     const [startMs, bytesBefore] = [world.clock.now(), this.#cluster.bytesTo(machine)];
     machine.start();
     const started = world.when(() => isServing(machine));
-    const limitMs = this.#catchUpMs(ledger.loggedBytes - hadBytes);
+    const limitMs = this.#catchUpMs(modelHistory.loggedBytes - hadBytes);
     await world.within(`the catch-up of ${machine.name}`, limitMs, started);
     const sentBytes = this.#cluster.bytesTo(machine) - bytesBefore;
-    const missingBytes = ledger.loggedBytes - hadBytes;
+    const missingBytes = modelHistory.loggedBytes - hadBytes;
     const detail = `${machine.name} was missing ${missingBytes} bytes, and was sent ${sentBytes}`;
     world.log(detail);
     if (sentBytes > 1.2 * missingBytes + allowanceBytes(world.clock.now() - startMs))
@@ -168,7 +168,9 @@ export class NetworkLivenessTest {
       await this.#catchUp(spare, 0);
       // Wait until all members have connected to the learner, because a member rejects the promotion until then.
       await this.#context.world.sleep(responseLimitMs(this.#network));
-      const request = api.memberUpdateRequest.encode({ ID: spare.process?.offer?.member.id ?? 0n });
+      const request = api.memberUpdateRequest.encode({
+        ID: spare.process?.frontend?.member.id ?? 0n,
+      });
       await change('MemberPromote', request);
       spare.kill(false);
       await change('MemberRemove', request);

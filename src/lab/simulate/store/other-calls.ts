@@ -17,7 +17,7 @@ export const plainCall = <Response extends Answer>(
 /** Requests the member's status, and checks its database size against the model. */
 export async function askStatus(client: Client): Promise<api.StatusResponse | undefined> {
   const operation = plainCall('Maintenance/Status', new Uint8Array(0), api.statusResponse);
-  const { machine } = client.connection.offer;
+  const { machine } = client.connection.frontend;
   const { answer } = await client.call(operation, ({ reply: { answer }, local, hasWaited }) => {
     if (answer === undefined) return;
     const states = local.filter(({ revision }) => revision === answer.header?.revision);
@@ -72,7 +72,7 @@ export function addMember(
 
 /** Disarms the NOSPACE alarm, if it is active. */
 export function disarm(client: Client): Promise<Reply<unknown>> {
-  const memberID = client.connection.offer.member.id;
+  const memberID = client.connection.frontend.member.id;
   const request = api.alarmRequest.encode({ action: 2, alarm: 1, memberID });
   const operation = plainCall('Maintenance/Alarm', request, api.alarmResponse);
   return client.call(operation, ({ reply: { answer }, since }) => {

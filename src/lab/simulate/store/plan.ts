@@ -52,10 +52,10 @@ export type StepKind =
   | 'corrupt'
   | 'flood'
   | 'overload'
-  | SideKind;
+  | ExtraStepKind;
 
 /** Steps for locks, elections and maintenance RPCs, which half of all runs add to their regular steps. */
-export const sideKinds = [
+export const extraStepKinds = [
   'lock',
   'lock',
   'lead',
@@ -65,7 +65,7 @@ export const sideKinds = [
   'inspect',
 ] as const;
 
-type SideKind = (typeof sideKinds)[number];
+type ExtraStepKind = (typeof extraStepKinds)[number];
 
 /** Which members the `corrupt` steps target. Except with `majority`, only a minority is corrupted at a time. */
 export type Victims = 'none' | 'any' | 'inTurn' | 'same' | 'majority';
@@ -304,7 +304,7 @@ function drawSteps(
   });
   const extraSteps = rng.some(rng.pick([0, 0, length / 10, length / 2]), () => ({
     atMs: rng.pick(steps).atMs,
-    kind: rng.pick(sideKinds),
+    kind: rng.pick(extraStepKinds),
     seed: rng.seed(),
   }));
   return [...steps, ...extraSteps]

@@ -55,7 +55,7 @@ export class Recovery {
 
   async #injectFault({ kind, target, restarts }: Fault): Promise<void> {
     const { world, plan } = this.#context;
-    const { machines, activeFaults: troubles, elections } = this.#cluster;
+    const { machines, activeFaults, elections } = this.#cluster;
     const [victims, seed] = [this.#victims(target), this.#rng.seed()];
     const { term, won } = elections;
     for (const machine of machines) machine.haltsAsLeader = 0;
@@ -67,7 +67,7 @@ export class Recovery {
         kind === 'a partition'
           ? this.#cluster.cutOff(machine)
           : faults[kind](machine, new Rng(seed));
-      return excused.includes(machine) ? [troubles.begin(machine.name), end] : end;
+      return excused.includes(machine) ? [activeFaults.begin(machine.name), end] : end;
     });
     if (restarts) for (const machine of victims) this.#cluster.interrupt(machine, this.#rng);
     const failoverMs = target === 'leader' ? this.#aftermathMs + plan.network.electionMs : 0;
@@ -99,7 +99,7 @@ export class Recovery {
     const survivors = this.#survivors(victims);
     if (survivors.length === 0) {
       return world.clock.every(250, () => {
-        if (this.#cluster.machines.every(({ process: life }) => life?.member?.outage))
+        if (this.#cluster.machines.every(({ process }) => process?.member?.outage))
           world.fail(rules.service, 'all members are out of service');
       });
     }
@@ -204,8 +204,8 @@ export class Recovery {
     return this.#waitFor(rules.recovery, () => {
       if (this.#cluster.leader === null) return 'no leader is elected';
       const late = this.#cluster.machines.find(
-        ({ isInItsRole, process: life }) =>
-          !isInItsRole || life?.offer?.services.health.obstacles.length !== 0,
+        ({ isFullyOperational, process }) =>
+          !isFullyOperational || process?.frontend?.services.health.obstacles.length !== 0,
       );
       return late !== undefined && `${late.name} is not ready`;
     });
@@ -226,8 +226,8 @@ export class Recovery {
 
   /** Waits until `problem` returns false, or fails the run. The timeout lets a member rejoin and receive all data. */
   async #waitFor(rule: string, problem: () => string | false): Promise<void> {
-    const { world, plan, modelHistory: ledger } = this.#context;
-    const limitMs = 6 * this.#aftermathMs + 2 * transferMs(plan.network, ledger.loggedBytes);
+    const { world, plan, modelHistory } = this.#context;
+    const limitMs = 6 * this.#aftermathMs + 2 * transferMs(plan.network, modelHistory.loggedBytes);
     if (await world.until(() => problem() === false, limitMs)) return;
     world.fail(rule, `${problem()} within ${Math.round(limitMs)} ms`);
   }

@@ -3,7 +3,7 @@
 import type { Fields } from '../../../raft/parsing/fields.ts';
 import { largeMessageBytes } from '../../../replica/relaying/failure-detector.ts';
 import { decodePacket } from '../../../transport/packets.ts';
-import type { Sent } from '../../ground/network/hosts.ts';
+import type { SentMessage } from '../../ground/network/hosts.ts';
 import type { World } from './world.ts';
 
 /** Smaller payloads are ignored, because resending one takes less than 0.1 s on the slowest link. */
@@ -26,7 +26,7 @@ export class RetransmissionCheck {
   /**
    * Checks a sent message for repeated payloads. `ignoredMs` is when its receiver last dropped one for lack of space.
    */
-  follow({ connection, from, to, message }: Sent, ignoredMs: number): void {
+  follow({ connection, from, to, message }: SentMessage, ignoredMs: number): void {
     const packet = decodePacket(message);
     // Skip link probes, and relayed messages before their last hop, which may be lost on a later hop and be resent.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;

@@ -77,7 +77,7 @@ async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promis
   const context: RunContext = { world, modelHistory, plan, space, openCalls: new Set() };
   const corruption = new Corruption(context, cluster);
   const workload = new Workload(context, cluster);
-  const serves = (): boolean => cluster.machines.some(({ process: life }) => life?.isReady);
+  const serves = (): boolean => cluster.machines.some(({ process }) => process?.isReady);
   await world.until(serves, 10_000 + aftermathMs(plan.network));
   if (plan.firstLevel > 0 && plan.firstLevel < ownLevel) raiseLevel(cluster, plan.firstLevel);
   await takeSteps(context, workload, corruption);
@@ -87,9 +87,9 @@ async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promis
 /** Raises the cluster's feature level to an intermediate value, as if the absent member ran an older release. */
 function raiseLevel({ leader }: Cluster, level: number): void {
   const member = leader?.process?.member;
-  const rise = JSON.stringify({ level, members: member?.replica.status().membership.voters });
+  const upgrade = JSON.stringify({ level, members: member?.replica.status().membership.voters });
   const call = { timeoutMs: Number.POSITIVE_INFINITY, fail() {} };
-  member?.command(commandKinds.level, Buffer.from(rise), call, () => {});
+  member?.command(commandKinds.level, Buffer.from(upgrade), call, () => {});
 }
 
 /**

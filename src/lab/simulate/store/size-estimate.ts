@@ -17,15 +17,17 @@ import { authStatus, type Write } from './operations.ts';
 const pauseMs = 100;
 
 export async function checkSizeEstimate(root: Client, write: Write): Promise<void> {
-  const { world, modelHistory: ledger } = root.context;
-  const { machine } = root.connection.offer;
-  const { space } = root.connection.offer.services;
-  const before = ledger.now;
+  const { world, modelHistory } = root.context;
+  const { machine } = root.connection.frontend;
+  const { space } = root.connection.frontend.services;
+  const before = modelHistory.now;
   // After a linearizable read, the member has applied all earlier writes.
   if ((await root.read(authStatus)).error) return;
   const { keyspace } = machine;
   const { holdCollector } = space;
-  const revokedKeys = write.revokes ? ledger.model.keysOf(write.revokes, ledger.model.state) : [];
+  const revokedKeys = write.revokes
+    ? modelHistory.model.keysOf(write.revokes, modelHistory.model.state)
+    : [];
   const estimatedWrite = { hasPut: true, operation: { requestTxn: write.changes }, revokedKeys };
   const estimate = await releasing(keyspace.view(), (view) =>
     stepByStep(
@@ -40,7 +42,7 @@ export async function checkSizeEstimate(root: Client, write: Write): Promise<voi
   const { keysBytes } = keyspace.leases;
   const { counts } = root.connection.process;
   const { hastyCopies } = counts;
-  const { isLowOnSpace: isTight } = keyspace.deferred;
+  const { isLowOnSpace } = keyspace.deferred;
   const versions = keyspace.versions as EngineVersions;
   const { write: store } = versions;
   let usedBytes = write.request.length;
@@ -53,11 +55,11 @@ export async function checkSizeEstimate(root: Client, write: Write): Promise<voi
   versions.write = store;
   space.holdCollector = holdCollector;
   // Skip the check if another write, such as a lease expiry, was applied meanwhile: its bytes were counted too.
-  if (ledger.now === before + 1) {
+  if (modelHistory.now === before + 1) {
     world.reach('a write is weighed');
     // The space for deleting a leased key was already reserved when the key was put.
     const reservedBytes = estimatedBytes + Math.max(0, keysBytes - keyspace.leases.keysBytes);
-    const hitDeferralLimit = !isTight && counts.hastyCopies > hastyCopies;
+    const hitDeferralLimit = !isLowOnSpace && counts.hastyCopies > hastyCopies;
     const detail = `${root.name} reserves ${reservedBytes} bytes, but uses ${usedBytes} for ${write.text}`;
     if (usedBytes > reservedBytes && hitDeferralLimit) world.excuse('hastyCopies');
     else if (usedBytes > reservedBytes)

@@ -7,7 +7,7 @@ import type { Cluster } from './cluster.ts';
 import type { Exemption } from './exemptions.ts';
 import type { Machine } from './machine.ts';
 import { compaction, deletion, put, revocation } from './operations.ts';
-import { spareBytes } from './space-rules.ts';
+import { availableBytes } from './space-rules.ts';
 import { allKeys } from './workload.ts';
 
 /** How long a member reports a lack of space before the operator acts, in milliseconds. */
@@ -35,7 +35,7 @@ export function startSpaceOperator(context: RunContext, cluster: Cluster): void 
     if (!cluster.isMinority(left)) return;
     const tableBytes = cluster.leader?.volume.tables.usedBytes ?? 0;
     for (const machine of left)
-      if (spareBytes(machine) < tableBytes) enlarge(machine, 'staysBehind');
+      if (availableBytes(machine) < tableBytes) enlarge(machine, 'staysBehind');
   };
   let asking: readonly Machine[] = [];
   let freeing: Promise<null> | null = null;
@@ -60,9 +60,9 @@ async function compact(root: Client): Promise<boolean> {
 
 /** Deletes all keys, and compacts after each batch. Halves the batch after NOSPACE. Resolves to true on success. */
 export async function clear(root: Client): Promise<boolean> {
-  const { world, modelHistory: ledger } = root.context;
+  const { world, modelHistory } = root.context;
   for (let count = Number.POSITIVE_INFINITY; count >= 1; ) {
-    const pairs = ledger.model.timeline.stateAt(ledger.model.state.revision);
+    const pairs = modelHistory.model.timeline.stateAt(modelHistory.model.state.revision);
     const rangeEnd = pairs[count]?.key ?? allKeys.rangeEnd;
     const { error } = await root.write(deletion({ ...allKeys, rangeEnd, prevKv: false }));
     if (!(await compact(root)) || (error && !isNoSpace(error))) return false;

@@ -35,9 +35,9 @@ function neededBytes(write: Refusable, { timeline }: Model, { revision }: State)
 }
 
 /** The free space of a disk, minus all margins that its member may reserve. */
-export function spareBytes({ volume, process: life, thresholds }: Machine): number {
+export function availableBytes({ volume, process, thresholds }: Machine): number {
   const marginBytes = Math.min(thresholds.reserveBytes, volume.capacityBytes / 8);
-  const unappliedBytes = life?.member?.replica.unappliedBytes ?? 0;
+  const unappliedBytes = process?.member?.replica.unappliedBytes ?? 0;
   const debtBytes =
     2 * thresholds.memtableBytes +
     4 * unappliedBytes +
@@ -66,7 +66,7 @@ export class SpaceRules {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #model: Model;
-  /** Recent samples of each member's available disk space (`spareBytes`). */
+  /** Recent samples of each member's available disk space (`availableBytes`). */
   readonly #samples = new Map<Machine, number[]>();
   /** When each member last dropped messages while the leader's SSTables did not fit on its disk. */
   readonly #behindMs = new Map<Machine, number>();
@@ -87,28 +87,29 @@ export class SpaceRules {
     for (const machine of this.#cluster.machines) {
       const samples = this.#samples.get(machine) ?? [];
       this.#samples.set(machine, samples);
-      samples.push(machine.volume.isLimited ? spareBytes(machine) : Number.POSITIVE_INFINITY);
+      samples.push(machine.volume.isLimited ? availableBytes(machine) : Number.POSITIVE_INFINITY);
       if (samples.length > maxReportAgeMs / pollIntervalMs) samples.shift();
       if (machine.keepsGarbage && !machine.volume.isTiny && longBoundsBytes(machine) > 0)
         machine.volume.isTiny = this.#world.excuse('longKeys');
       if (this.#world.clock.now() - machine.ignoredMs > maxReportAgeMs) continue;
-      if (spareBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
+      if (availableBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
         this.#behindMs.set(machine, this.#world.clock.now());
     }
   }
 
   /** Whether a member has recently had fewer than `bytes` available. */
   #lacks(machine: Machine, bytes: number): boolean {
-    const minBytes = Math.min(spareBytes(machine), ...(this.#samples.get(machine) ?? []));
+    const minBytes = Math.min(availableBytes(machine), ...(this.#samples.get(machine) ?? []));
     if (minBytes < bytes) return true;
     const sinceMs = this.#world.clock.now() - maxReportAgeMs;
-    const { filledUntilMs: takenMs, unexpectedEnospcMs: surprisedMs } = machine.volume;
-    if (takenMs > sinceMs) return true;
+    const { filledUntilMs, unexpectedEnospcMs } = machine.volume;
+    if (filledUntilMs > sinceMs) return true;
     if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
       return this.#world.excuse('lacksTables');
     if (minBytes - 32 * longBoundsBytes(machine) < bytes) return this.#world.excuse('longKeys');
     return (
-      surprisedMs > sinceMs - machine.thresholds.hiddenLimitMs && this.#world.excuse('hiddenLimit')
+      unexpectedEnospcMs > sinceMs - machine.thresholds.hiddenLimitMs &&
+      this.#world.excuse('hiddenLimit')
     );
   }
 
@@ -117,25 +118,30 @@ export class SpaceRules {
    * @param states the states that the member may have had
    */
   checkRejection(name: string, write: Refusable, states: readonly State[]): void {
-    const { machines, activeFaults: troubles } = this.#cluster;
+    const { machines, activeFaults } = this.#cluster;
     const bytes = Math.max(...states.map((state) => neededBytes(write, this.#model, state)));
     const short = machines.filter((machine) => this.#lacks(machine, bytes));
-    const away = machines.filter((machine) => troubles.has(machine.name) || troubles.has(name));
-    if (short.some(({ isVoter }) => isVoter) && !this.#cluster.isMinority([...short, ...away]))
+    const unreachable = machines.filter(
+      (machine) => activeFaults.has(machine.name) || activeFaults.has(name),
+    );
+    if (
+      short.some(({ isVoter }) => isVoter) &&
+      !this.#cluster.isMinority([...short, ...unreachable])
+    )
       return;
-    const spare = machines.map((each) => `${each.name} ${Math.round(spareBytes(each))}`);
+    const available = machines.map((each) => `${each.name} ${Math.round(availableBytes(each))}`);
     this.#world.fail(
       short.length > 0
         ? 'a faulty minority never blocks the majority'
         : 'NOSPACE is returned only when space is short',
-      `${name} refuses a write that needs at most ${bytes} bytes. Available: ${spare.join(', ')}`,
+      `${name} refuses a write that needs at most ${bytes} bytes. Available: ${available.join(', ')}`,
     );
   }
 
   /** Checks that a write timed out waiting for disk space only if space was really short, or a fault was active. */
   checkLongWait(name: string, write: Refusable, states: readonly State[]): void {
-    const { machines, activeFaults: troubles } = this.#cluster;
-    if (!machines.some((it) => troubles.has(it.name))) this.checkRejection(name, write, states);
+    const { machines, activeFaults } = this.#cluster;
+    if (!machines.some((it) => activeFaults.has(it.name))) this.checkRejection(name, write, states);
   }
 
   /**

@@ -25,9 +25,9 @@ export class SteadyClients {
   #isOver = false;
 
   /** @throws Error if the member is not serving clients */
-  constructor(context: RunContext, { name, process: life }: Machine) {
-    if (!life?.offer) throw new Error(`${name} is not serving clients`);
-    const connection = new Connection(life, life.offer, 1e9);
+  constructor(context: RunContext, { name, process }: Machine) {
+    if (!process?.frontend) throw new Error(`${name} is not serving clients`);
+    const connection = new Connection(process, process.frontend, 1e9);
     this.root = new Client(
       context,
       connection,

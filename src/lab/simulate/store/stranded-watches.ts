@@ -24,11 +24,11 @@ export async function strandWatches(
   [stalled, reader, writer]: readonly [Client, Client, Client],
   cutOff: () => () => void,
 ): Promise<void> {
-  const { world, modelHistory: ledger } = writer.context;
+  const { world, modelHistory } = writer.context;
   const writeAndCompact = async (client: Client): Promise<void> => {
     const write = put(putRequest.create({ key, value: ''.padEnd(2000, key) }));
     for (let left = 40; left > 0; left--) if ((await client.write(write)).error) break;
-    await client.write(compaction(ledger.model.state.revision, false));
+    await client.write(compaction(modelHistory.model.state.revision, false));
     await client.write(write);
   };
   const watch = watchCreateRequest.create({ key });

@@ -16,10 +16,10 @@ export type FaultKind =
   | 'a full disk'
   | BackgroundIoFault;
 
-function beginSideFault(machine: Machine, fault: BackgroundIoFault): () => void {
-  machine.sideFault = fault;
+function beginBackgroundIoFault(machine: Machine, fault: BackgroundIoFault): () => void {
+  machine.backgroundIoFault = fault;
   return () => {
-    machine.sideFault = null;
+    machine.backgroundIoFault = null;
   };
 }
 
@@ -31,8 +31,8 @@ export const faults: { readonly [kind in FaultKind]: Begin } = {
     volume.fill(rng.chance(0.5));
     return () => volume.release();
   },
-  'a hung backup volume': (machine) => beginSideFault(machine, 'a hung backup volume'),
-  'DNS timeouts': (machine) => beginSideFault(machine, 'DNS timeouts'),
+  'a hung backup volume': (machine) => beginBackgroundIoFault(machine, 'a hung backup volume'),
+  'DNS timeouts': (machine) => beginBackgroundIoFault(machine, 'DNS timeouts'),
 };
 
 export interface Fault {

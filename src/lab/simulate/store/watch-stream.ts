@@ -55,7 +55,7 @@ export class WatchStream {
     this.#firstMoment = client.localMoment;
     client.context.world.log(`${client.name}: Watch ${show(requests)}`);
     this.#call = client.connection.call('/etcdserverpb.Watch/Watch', {
-      caller: client.caller,
+      credentials: client.credentials,
       timeoutMs: Number.POSITIVE_INFINITY,
       onMessage: (message) => this.#receive(watchResponse.decode(message)),
       onEnd: (error) => this.#end(error),
@@ -73,16 +73,19 @@ export class WatchStream {
 
   /** Whether every watch on this stream has received an event at or after the given revision. */
   hasSeen(revision: number): boolean {
-    const isThere = ({ seen }: Watch): boolean => (seen.at(-1)?.revision ?? 0) >= revision;
-    return this.#pendingRequests.length === 0 && [...this.#watches.values()].every(isThere);
+    const hasReachedRevision = ({ seen }: Watch): boolean =>
+      (seen.at(-1)?.revision ?? 0) >= revision;
+    return (
+      this.#pendingRequests.length === 0 && [...this.#watches.values()].every(hasReachedRevision)
+    );
   }
 
   /** Resolves to true when the stream has all events, or has ended. */
   async catchUp(): Promise<true> {
-    const { world, modelHistory: ledger } = this.client.context;
+    const { world, modelHistory } = this.client.context;
     for (;;) {
       this.askProgress();
-      if (this.hasAllUntil(ledger.model.state.revision)) return true;
+      if (this.hasAllUntil(modelHistory.model.state.revision)) return true;
       await world.sleep(20);
     }
   }
@@ -133,11 +136,11 @@ export class WatchStream {
     const name = `${id} of ${client.name}`;
     if (!client.mayBePermitted({ isPermitted }, states))
       this.#fail(`the watch ${name} lacks permission for its keys`);
-    const { process: life, offer } = client.connection;
-    const { compactRevision, sizes } = offer.machine.keyspace;
+    const { process, frontend } = client.connection;
+    const { compactRevision, sizes } = frontend.machine.keyspace;
     const atFirst = {
-      ...life.counts,
-      ms: life.clock.now(),
+      ...process.counts,
+      ms: process.clock.now(),
       compactRevision,
       writtenBytes: sizes.writtenBytes,
     };
@@ -187,21 +190,21 @@ export class WatchStream {
 
   /** A member may cancel a watch as compacted only if the next events are no longer available, or too large. */
   #checkCancellation({ name, request, from, atFirst }: Watch, compactRevision: number): void {
-    const { world, modelHistory: ledger } = this.client.context;
-    const { process: life, offer } = this.client.connection;
-    const { keptHistoryMs, revisionBytes } = life.thresholds;
+    const { world, modelHistory } = this.client.context;
+    const { process, frontend } = this.client.connection;
+    const { keptHistoryMs, revisionBytes } = process.thresholds;
     world.reach('a watch ends as compacted');
     world.log(`  the watch ${name} ends as compacted at ${compactRevision}`);
-    const last = ledger.model.timeline.revisions.get(compactRevision - 1) ?? [];
-    if (life.counts.largeRevisions > atFirst.largeRevisions && within(last, request).length > 0)
+    const last = modelHistory.model.timeline.revisions.get(compactRevision - 1) ?? [];
+    if (process.counts.largeRevisions > atFirst.largeRevisions && within(last, request).length > 0)
       return void world.excuse('largeRevision');
     const isCompacted =
-      from < compactRevision && compactRevision <= ledger.model.state.compactRevision;
+      from < compactRevision && compactRevision <= modelHistory.model.state.compactRevision;
     if (isCompacted && from < atFirst.compactRevision) return;
     const isLost =
-      life.counts.snapshots > 0 ||
-      life.clock.now() - atFirst.ms >= keptHistoryMs ||
-      offer.machine.keyspace.sizes.writtenBytes - atFirst.writtenBytes > revisionBytes;
+      process.counts.snapshots > 0 ||
+      process.clock.now() - atFirst.ms >= keptHistoryMs ||
+      frontend.machine.keyspace.sizes.writtenBytes - atFirst.writtenBytes > revisionBytes;
     if (isCompacted && isLost) return void world.excuse('lostHistory');
     const detail = `the watch ${name} from revision ${from} ends as compacted at ${compactRevision}`;
     world.fail('a watch that keeps up is not cancelled', detail);

@@ -65,7 +65,7 @@ export class Workload {
   /** The open client connections to each member process. The first connection of each reads slowly. */
   readonly #connections = new WeakMap<MemberProcess, Connection[]>();
   readonly #tokens = new Map<string, string>();
-  #isSpareAsked = false;
+  #isSpareRequested = false;
 
   constructor(context: RunContext, cluster: Cluster) {
     this.#context = context;
@@ -92,14 +92,14 @@ export class Workload {
     const connection = this.#connect(rng);
     if (connection === null) return;
     const [context, step] = [this.#context, `step ${number}`];
-    const caller = this.#caller(rng);
+    const credentials = this.#drawCredentials(rng);
     const stepContext: StepContext = {
       rng,
       requests: new Requests(rng, this.#context.plan, context.modelHistory.model),
-      client: new Client(context, connection, caller, step),
+      client: new Client(context, connection, credentials, step),
       elsewhere: () => {
         const other = this.#connect(rng);
-        return other && new Client(context, other, caller, step);
+        return other && new Client(context, other, credentials, step);
       },
       root: new Client(context, connection, this.#context.plan.hasUsers ? asRoot : null, step),
     };
@@ -125,19 +125,19 @@ export class Workload {
 
   /** Returns a connection to a random member, or null if no member is serving. */
   #connect(rng: Rng): Connection | null {
-    const serving = this.#cluster.machines.flatMap(({ process: life }) =>
-      life?.offer ? [life] : [],
+    const serving = this.#cluster.machines.flatMap(({ process }) =>
+      process?.frontend ? [process] : [],
     );
-    const [life, at] = [rng.pick(serving), rng.below(4)];
-    if (!life?.offer) return null;
-    const connections = this.#connections.get(life) ?? [];
-    this.#connections.set(life, connections);
+    const [process, at] = [rng.pick(serving), rng.below(4)];
+    if (!process?.frontend) return null;
+    const connections = this.#connections.get(process) ?? [];
+    this.#connections.set(process, connections);
     if (!connections[at]?.isOpen)
-      connections[at] = new Connection(life, life.offer, at === 0 ? 200 : 1e6);
+      connections[at] = new Connection(process, process.frontend, at === 0 ? 200 : 1e6);
     return connections[at]?.isOpen ? connections[at] : null;
   }
 
-  #caller(rng: Rng): Credentials | null {
+  #drawCredentials(rng: Rng): Credentials | null {
     if (!this.#context.plan.hasUsers || rng.chance(0.05)) return null;
     const user = rng.pick(['root', 'root', ...userNames]);
     return { user, token: rng.chance(0.5) ? this.#tokens.get(user) : undefined };
@@ -278,15 +278,15 @@ export class Workload {
   }
 
   #moveLeader({ rng, root }: StepContext): Promise<unknown> {
-    const targetID = rng.pick(this.#cluster.machines).process?.offer?.member.id ?? 0n;
+    const targetID = rng.pick(this.#cluster.machines).process?.frontend?.member.id ?? 0n;
     const request = api.moveLeaderRequest.encode({ targetID });
     const call = root.call(plainCall('Maintenance/MoveLeader', request, headerResponse));
     return call.finally(this.#cluster.activeFaults.begin(root.connection.process.name));
   }
 
   async #addMember({ rng, root }: StepContext): Promise<void> {
-    if (this.#isSpareAsked) return;
-    this.#isSpareAsked = true;
+    if (this.#isSpareRequested) return;
+    this.#isSpareRequested = true;
     const { spare } = this.#cluster;
     const isLearner = rng.chance(0.5) || !this.#cluster.mayLose(spare);
     spare.isVoter = !isLearner;
@@ -319,11 +319,11 @@ async function overload({ rng, requests, root }: StepContext): Promise<void> {
 /** Puts values until a disk is full. Then it often deletes keys and compacts. */
 async function flood(stepContext: StepContext, capacityBytes: number): Promise<void> {
   const { rng, requests, root } = stepContext;
-  const { world, plan, modelHistory: ledger } = root.context;
+  const { world, plan, modelHistory } = root.context;
   const maxBytes = Math.floor(Math.min(0.8 * plan.maxRequestBytes, capacityBytes / 30));
   const [drawnBytes, prefix] = [rng.between(30, maxBytes), `c/flood${rng.below(3)}/`];
   const padding = rng.bytes(rng.chance(0.3) ? drawnBytes : 0).toString('latin1');
-  const lease = ledger.model.state.leases.size > 0 && rng.chance(0.2) ? requests.lease() : 0n;
+  const lease = modelHistory.model.state.leases.size > 0 && rng.chance(0.2) ? requests.lease() : 0n;
   const overwrites = rng.chance(0.3);
   let count = 0;
   const write = async (): Promise<void> => {

@@ -5,9 +5,9 @@ import { isWindows } from '../../../common/is-windows.ts';
 import { type Line, LineReader } from '../../../maelstrom/lines.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Message } from '../../check/wire/mistake.ts';
-import { Mistake } from '../../check/wire/mistake.ts';
-import { WireCheck } from '../../check/wire/wire.ts';
-import { excerpt, mistakeIn } from '../../check/wire/wire-line.ts';
+import { RuleViolation } from '../../check/wire/mistake.ts';
+import { WireValidator } from '../../check/wire/wire.ts';
+import { excerpt, violationInLine } from '../../check/wire/wire-line.ts';
 import * as rules from '../../check/wire/wire-rules.ts';
 import type { NodeProcess } from './program.ts';
 
@@ -57,14 +57,14 @@ interface Delivery {
   /** The output for each message that the node has finished handling. */
   readonly outputs: Message[][];
   readonly resolve: (outputs: Message[][]) => void;
-  readonly reject: (mistake: Mistake) => void;
+  readonly reject: (mistake: RuleViolation) => void;
 }
 
 export class ChildProcess implements NodeProcess {
   readonly #options: ProcessOptions;
   readonly #child: ChildProcessWithoutNullStreams;
-  readonly #wire = new WireCheck();
-  readonly #lines = new LineReader(maxLineBytes, (line) => this.#takeLine(line));
+  readonly #wire = new WireValidator();
+  readonly #lines = new LineReader(maxLineBytes, (line) => this.#onLine(line));
   readonly #stopClock: Cancel;
   /** Resolves when the process has exited. */
   readonly #exited: Promise<void>;
@@ -86,7 +86,7 @@ export class ChildProcess implements NodeProcess {
   /** Set when the node times out. `unfinished` is its incomplete output line. */
   #hang: { readonly unfinished: string; isFlushed: boolean } | null = null;
   #exit: string | null = null;
-  #mistake: Mistake | null = null;
+  #violation: RuleViolation | null = null;
   #isStopped = false;
 
   constructor(options: ProcessOptions) {
@@ -96,8 +96,8 @@ export class ChildProcess implements NodeProcess {
     this.#child = spawn(file, args, { stdio: 'pipe', detached: !isWindows(), shell, env });
     const { stdin, stdout, stderr } = this.#child;
     stdin.on('error', () => {}); // the exit handler reports the failure
-    stdout.on('data', (chunk: Buffer) => this.#takeStdout(chunk));
-    stderr.on('data', (chunk: Buffer) => this.#takeStderr(chunk));
+    stdout.on('data', (chunk: Buffer) => this.#onStdout(chunk));
+    stderr.on('data', (chunk: Buffer) => this.#onStderr(chunk));
     const { onStderr } = options;
     if (onStderr !== null) {
       const lines = new LineReader(keptStderrBytes, ({ text }) => onStderr(this.#name, text));
@@ -120,12 +120,12 @@ export class ChildProcess implements NodeProcess {
   }
 
   deliver(messages: readonly Message[]): Promise<Message[][]> {
-    if (this.#mistake !== null) return Promise.reject(this.#mistake);
+    if (this.#violation !== null) return Promise.reject(this.#violation);
     if (this.#delivery !== null || this.#isStopped) throw new Error('the node is busy or stopped');
     if (messages.length === 0) return Promise.resolve([]);
     let text = '';
     for (const [at, message] of messages.entries()) {
-      this.#wire.told(message);
+      this.#wire.recordInput(message);
       if (message.body.type === 'init') this.#name = message.dest;
       const body = { type: 'sync', msg_id: this.#synced + at + 1 };
       const sync = { src: 'grader', dest: message.dest, body };
@@ -171,9 +171,9 @@ export class ChildProcess implements NodeProcess {
     this.#child.kill('SIGKILL');
   }
 
-  #fail(mistake: Mistake): void {
+  #fail(mistake: RuleViolation): void {
     if (this.#isStopped) return;
-    this.#mistake = mistake;
+    this.#violation = mistake;
     this.#delivery?.reject(mistake);
     void this.stop();
   }
@@ -190,7 +190,7 @@ export class ChildProcess implements NodeProcess {
     return `\nThe end of its stderr:\n${lines.map((line) => `  ${excerpt(line)}`).join('\n')}`;
   }
 
-  #takeStdout(chunk: Buffer): void {
+  #onStdout(chunk: Buffer): void {
     const end = chunk.lastIndexOf('\n');
     this.#lineBytes = end < 0 ? this.#lineBytes + chunk.length : chunk.length - end;
     this.#stdoutBytes += chunk.length;
@@ -201,7 +201,7 @@ export class ChildProcess implements NodeProcess {
     }
   }
 
-  #takeStderr(chunk: Buffer): void {
+  #onStderr(chunk: Buffer): void {
     const text = chunk.subarray(-keptStderrBytes).toString();
     this.#lastStderr = (this.#lastStderr + text).slice(-keptStderrBytes);
     this.#stderrBytes += chunk.length;
@@ -209,34 +209,39 @@ export class ChildProcess implements NodeProcess {
     this.#failFlood(`${maxStderrBytes / megabyte} MB on stderr`, this.#stderr);
   }
 
-  #takeLine(line: Line): void {
+  #onLine(line: Line): void {
     if (this.#isStopped) return;
     if (this.#hang !== null) {
       this.#hang.isFlushed ||= line.text.includes('sync_ok');
     } else if (line.kind === 'text') {
       try {
-        this.#takeMessage(this.#wire.read(line.text), line.text);
+        this.#onMessage(this.#wire.read(line.text), line.text);
       } catch (error) {
-        if (!(error instanceof Mistake)) throw error;
+        if (!(error instanceof RuleViolation)) throw error;
         this.#fail(error);
       }
     } else if (line.fault === 'not UTF-8') {
       this.#fail(
-        mistakeIn(line.text, rules.jsonLines, 'JSON in UTF-8', 'bytes that are not UTF-8'),
+        violationInLine(line.text, rules.jsonLines, 'JSON in UTF-8', 'bytes that are not UTF-8'),
       );
     } else this.#failLongLine(line.text);
   }
 
-  #takeMessage(message: Message, line: string): void {
+  #onMessage(message: Message, line: string): void {
     const delivery = this.#delivery;
     const isSync = message.body.type === 'sync_ok';
     if (isSync && (delivery === null || message.body['in_reply_to'] !== this.#synced + 1)) {
       const expected = `one sync_ok for each sync, in order; the next has "in_reply_to": ${this.#synced + 1}`;
-      throw mistakeIn(line, rules.answerSync, expected, 'an unexpected sync_ok');
+      throw violationInLine(line, rules.answerSync, expected, 'an unexpected sync_ok');
     }
     if (delivery === null) {
-      const came = 'a message after sync_ok, probably from a timer or another thread';
-      throw mistakeIn(line, rules.ticksOnly, 'sync_ok is the last line until the next input', came);
+      const actual = 'a message after sync_ok, probably from a timer or another thread';
+      throw violationInLine(
+        line,
+        rules.ticksOnly,
+        'sync_ok is the last line until the next input',
+        actual,
+      );
     }
     if (!isSync) {
       if (this.#output.push(message) <= maxLines) return;
@@ -253,12 +258,12 @@ export class ChildProcess implements NodeProcess {
 
   #failLongLine(text: string): void {
     const expected = `a newline after at most ${maxLineBytes / megabyte} MB`;
-    this.#fail(mistakeIn(text, rules.noFlood, expected, 'a longer line'));
+    this.#fail(violationInLine(text, rules.noFlood, expected, 'a longer line'));
   }
 
   #failFlood(amount: string, sample = ''): void {
-    const came = `${this.#name} wrote more than ${amount}.${this.#handling}${sample}`;
-    this.#fail(new Mistake(rules.noFlood, 'a few lines, and then sync_ok', came));
+    const actual = `${this.#name} wrote more than ${amount}.${this.#handling}${sample}`;
+    this.#fail(new RuleViolation(rules.noFlood, 'a few lines, and then sync_ok', actual));
   }
 
   #onSecond(): void {
@@ -277,27 +282,27 @@ export class ChildProcess implements NodeProcess {
   #failEnded(): void {
     if (this.#isStopped) return;
     if (this.#hang !== null) return this.#fail(this.#explain(this.#hang));
-    const came = `${this.#name} ${this.#exit}.${this.#handling}${this.#stderr}`;
-    this.#fail(new Mistake(rules.keepRunning, 'the node keeps reading its input', came));
+    const actual = `${this.#name} ${this.#exit}.${this.#handling}${this.#stderr}`;
+    this.#fail(new RuleViolation(rules.keepRunning, 'the node keeps reading its input', actual));
   }
 
-  #explain(hang: { readonly unfinished: string; readonly isFlushed: boolean }): Mistake {
+  #explain(hang: { readonly unfinished: string; readonly isFlushed: boolean }): RuleViolation {
     const silence = `no sync_ok from ${this.#name} for ${this.#options.hangSeconds} s`;
     const expected = 'sync_ok as soon as the node has handled a message';
     if (hang.isFlushed) {
-      const came = `${silence}. It arrived only after stdin was closed. So stdout is not flushed, or the program waits for more input than one line.`;
-      return new Mistake(rules.flushOutput, expected, came);
+      const actual = `${silence}. It arrived only after stdin was closed. So stdout is not flushed, or the program waits for more input than one line.`;
+      return new RuleViolation(rules.flushOutput, expected, actual);
     }
     const unfinished = hang.unfinished || this.#lines.unfinished;
     if (unfinished !== '') {
-      const came = 'text without a newline after it';
-      return mistakeIn(unfinished, rules.flushOutput, 'a newline after each message', came);
+      const actual = 'text without a newline after it';
+      return violationInLine(unfinished, rules.flushOutput, 'a newline after each message', actual);
     }
     const cause =
       this.#exit === null
         ? 'It did not exit when stdin was closed: it is in an endless loop, or blocked.'
         : 'It exited when stdin was closed, so it was waiting for input: it does not answer sync, does not flush stdout, or waits for an answer inside a handler.';
-    const came = `${silence}. ${cause}${this.#handling}${this.#stderr}`;
-    return new Mistake(rules.answerSync, expected, came);
+    const actual = `${silence}. ${cause}${this.#handling}${this.#stderr}`;
+    return new RuleViolation(rules.answerSync, expected, actual);
   }
 }

@@ -9,7 +9,7 @@ import { escapeHtml } from '../../../observe/pages/html.ts';
 import { renderPage } from '../../../observe/pages/page.ts';
 import { timelineStyle } from '../../../observe/pages/plot-style.ts';
 import type { ReplayData } from '../../show/pages/replay.ts';
-import { type Arrow, lanesOf, type Row, rowsOf, type Standing } from './failure-rows.ts';
+import { type Arrow, lanesOf, type NodeState, type Row, rowsOf } from './failure-rows.ts';
 import { failureStyle } from './failure-style.ts';
 import type { Failure, Stage } from './stage.ts';
 
@@ -19,7 +19,7 @@ A dashed arrow is a message in flight: it arrives in a later row, or not before 
 
 /** Renders a failed stage as a complete HTML page. */
 export function failureDiagram(stage: Stage, failure: Failure): string {
-  const { rule, expected, came } = failure.mistake;
+  const { rule, expected, actual } = failure.mistake;
   const title = `Stage ${stage.number}: ${stage.title}`;
   const { replay } = failure;
   const lanes = lanesOf(failure);
@@ -29,7 +29,7 @@ export function failureDiagram(stage: Stage, failure: Failure): string {
     fact('Rule', rule.text),
     fact('Situation', failure.situation),
     fact('Expected', expected),
-    fact('Actual', came),
+    fact('Actual', actual),
     fact('Impact', rule.harm),
     replay === undefined
       ? ''
@@ -62,11 +62,11 @@ function part(classes: string, lane: number, html = ''): string {
 }
 
 function drawRow({ step, words, arrow, label, bars }: Row, lanes: readonly string[]): string {
-  const place = ({ lane }: Standing): number => lanes.indexOf(lane);
+  const place = ({ lane }: NodeState): number => lanes.indexOf(lane);
   const picture = [
     ...lanes.map((_, at) => part('line', at)),
     ...bars.map((bar) => part(`bar ${bar.role ?? ''}`, place(bar))),
-    label === null ? '' : part(`label ${label.role ?? ''}`, place(label), sayStanding(label)),
+    label === null ? '' : part(`label ${label.role ?? ''}`, place(label), formatNodeState(label)),
     arrow === null ? '' : drawArrow(arrow, lanes),
   ];
   const cells = [`${step ?? ''}`, ...words].map((text) => `<span>${escapeHtml(text)}</span>`);
@@ -74,7 +74,7 @@ function drawRow({ step, words, arrow, label, bars }: Row, lanes: readonly strin
   return `<div class="${classes}"><div class="lanes">${picture.join('')}</div>${cells.join('')}</div>`;
 }
 
-function sayStanding({ role, term }: Standing): string {
+function formatNodeState({ role, term }: NodeState): string {
   const ofTerm = term === null ? [] : [`${role === 'pre-candidate' ? 'for ' : ''}term ${term}`];
   return [...(role === null ? [] : [role]), ...ofTerm].join('<br>');
 }

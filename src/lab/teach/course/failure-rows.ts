@@ -4,10 +4,10 @@
  */
 
 import { describe } from '../../check/wire/event-text.ts';
-import type { Happening, Message } from '../../check/wire/mistake.ts';
+import type { Message, TraceEvent } from '../../check/wire/mistake.ts';
 import type { Failure } from './stage.ts';
 
-export interface Standing {
+export interface NodeState {
   readonly lane: string;
   /** The node's role, or null if the event reveals only its term. */
   readonly role: 'leader' | 'candidate' | 'pre-candidate' | 'follower' | 'down' | 'starts' | null;
@@ -32,19 +32,19 @@ export interface Row {
   readonly words: ReturnType<typeof describe>;
   readonly arrow: Arrow | null;
   /** The role and term that a node enters in this row. */
-  label: Standing | null;
+  label: NodeState | null;
   /** The nodes' known roles and terms at this row, which are drawn as vertical bars on their lanes. */
-  readonly bars: Standing[];
+  readonly bars: NodeState[];
 }
 
-type Sending = Extract<Happening, { readonly kind: 'message' }>;
+type SendEvent = Extract<TraceEvent, { readonly kind: 'message' }>;
 
 /** Returns the diagram lane for a node or client. All clients share one lane. */
 const laneOf = (name: string): string => (/^c\d+$/.test(name) ? 'clients' : name);
 
 /** Returns the lane names: the clients, each node that the failure mentions, and the disk. */
 export function lanesOf({ story, situation, mistake }: Failure): string[] {
-  const texts = [situation, mistake.expected, mistake.came];
+  const texts = [situation, mistake.expected, mistake.actual];
   const nodesIn = (text: string): string[] => text.match(/\bn\d+\b/g) ?? [];
   const names = story.flatMap((it) => {
     if (it.kind === 'remark') return nodesIn(it.text);
@@ -58,7 +58,7 @@ export function lanesOf({ story, situation, mistake }: Failure): string[] {
 export function rowsOf({ story, mistake }: Failure): Row[] {
   const late = lateArrivals(story);
   const rows: Row[] = [];
-  const proofs: Proof[] = [];
+  const observations: Observation[] = [];
   const addArrivals = (untilMs: number, steps: number): void => {
     for (const sending of [...late]) {
       const step = story.indexOf(sending) + 1;
@@ -69,30 +69,30 @@ export function rowsOf({ story, mistake }: Failure): Row[] {
       rows.push({ step: null, words, arrow: arrowOf(sending, 'arrives'), label: null, bars: [] });
     }
   };
-  for (const [at, happening] of story.entries()) {
-    addArrivals(happening.atMs, at);
-    const standing = standingIn(happening);
-    if (standing !== null) proofs.push({ standing, row: rows.length });
-    const arrow = happening.kind === 'message' ? arrowOf(happening, fateOf(happening, late)) : null;
-    rows.push({ step: at + 1, words: describe(happening, mistake), arrow, label: null, bars: [] });
+  for (const [at, event] of story.entries()) {
+    addArrivals(event.atMs, at);
+    const state = nodeStateIn(event);
+    if (state !== null) observations.push({ state, row: rows.length });
+    const arrow = event.kind === 'message' ? arrowOf(event, fateOf(event, late)) : null;
+    rows.push({ step: at + 1, words: describe(event, mistake), arrow, label: null, bars: [] });
   }
   addArrivals(Number.MAX_VALUE, story.length);
-  drawStandings(rows, proofs);
+  drawNodeStates(rows, observations);
   return rows;
 }
 
-const arrivalOf = ({ arrivesMs }: Sending): number => arrivesMs ?? Number.POSITIVE_INFINITY;
+const arrivalOf = ({ arrivesMs }: SendEvent): number => arrivesMs ?? Number.POSITIVE_INFINITY;
 
 /**
  * Returns the delayed messages whose arrival needs a separate diagram row, sorted by arrival time. Drawing their send
  * and arrival in one row would show events in the wrong order.
  */
-function lateArrivals(story: readonly Happening[]): Set<Sending> {
-  const late: Sending[] = [];
+function lateArrivals(story: readonly TraceEvent[]): Set<SendEvent> {
+  const late: SendEvent[] = [];
   for (const [at, sending] of story.entries()) {
     if (sending.kind !== 'message' || !Number.isFinite(arrivalOf(sending))) continue;
     const { dest } = sending.message;
-    const arrivesFirst = (other: Sending): boolean =>
+    const arrivesFirst = (other: SendEvent): boolean =>
       other.message.dest === dest && arrivalOf(other) < arrivalOf(sending);
     const isOvertaken = story.slice(at + 1).some((it) => {
       if (it.atMs >= arrivalOf(sending)) return false;
@@ -104,28 +104,27 @@ function lateArrivals(story: readonly Happening[]): Set<Sending> {
   return new Set(late.sort((a, b) => arrivalOf(a) - arrivalOf(b)));
 }
 
-function fateOf(sending: Sending, late: ReadonlySet<Sending>): Arrow['fate'] {
+function fateOf(sending: SendEvent, late: ReadonlySet<SendEvent>): Arrow['fate'] {
   if (sending.arrivesMs === null) return 'lost';
   return late.has(sending) || !Number.isFinite(sending.arrivesMs) ? 'sent' : 'delivered';
 }
 
-function arrowOf({ message: { src, dest, body } }: Sending, fate: Arrow['fate']): Arrow {
+function arrowOf({ message: { src, dest, body } }: SendEvent, fate: Arrow['fate']): Arrow {
   return { from: laneOf(src), to: laneOf(dest), body, fate };
 }
 
-function standingIn(happening: Happening): Standing | null {
-  switch (happening.kind) {
+function nodeStateIn(event: TraceEvent): NodeState | null {
+  switch (event.kind) {
     case 'crash':
-      return { lane: happening.node, role: 'down', term: null };
+      return { lane: event.node, role: 'down', term: null };
     case 'restart':
-      return { lane: happening.node, role: 'starts', term: null };
+      return { lane: event.node, role: 'starts', term: null };
     case 'remark': {
-      const [, lane, term] =
-        /\b(n\d+)(?: now|, which)? leads term (\d+)/.exec(happening.text) ?? [];
+      const [, lane, term] = /\b(n\d+)(?: now|, which)? leads term (\d+)/.exec(event.text) ?? [];
       return lane === undefined ? null : { lane, role: 'leader', term: Number(term) };
     }
     case 'message': {
-      const { src, body } = happening.message;
+      const { src, body } = event.message;
       // A granted pre-vote echoes the proposed term, so it does not reveal the sender's own term.
       const isGrant = body.type === 'PreVoteResult' && body['voteGranted'] === true;
       if (isGrant || !/^(RequestVote|PreVote|AppendEntries|InstallSnapshot)/.test(body.type))
@@ -135,7 +134,7 @@ function standingIn(happening: Happening): Standing | null {
   }
 }
 
-function roleOf(body: Message['body']): Standing['role'] {
+function roleOf(body: Message['body']): NodeState['role'] {
   if (body.type === 'PreVote') return 'pre-candidate';
   if (body.type === 'RequestVote') return 'candidate';
   if (body.type === 'AppendEntries' || body.type === 'InstallSnapshot') return 'leader';
@@ -144,29 +143,29 @@ function roleOf(body: Message['body']): Standing['role'] {
 }
 
 /** A row that reveals a node's role or term. */
-interface Proof {
-  readonly standing: Standing;
+interface Observation {
+  readonly state: NodeState;
   readonly row: number;
 }
 
-function drawStandings(rows: readonly Row[], proofs: readonly Proof[]): void {
-  const latest = new Map<string, Proof>();
-  const extend = ({ standing, row }: Proof, end: number): void => {
-    for (const { bars } of rows.slice(row + 1, end)) bars.push(standing);
+function drawNodeStates(rows: readonly Row[], observations: readonly Observation[]): void {
+  const latest = new Map<string, Observation>();
+  const extend = ({ state, row }: Observation, end: number): void => {
+    for (const { bars } of rows.slice(row + 1, end)) bars.push(state);
   };
-  for (const proof of proofs) {
-    const { lane, role, term } = proof.standing;
+  for (const observation of observations) {
+    const { lane, role, term } = observation.state;
     const before = latest.get(lane);
     // Never extend a pre-candidate's role to a later row: it can revert to follower without changing its term.
-    const isSameTerm = before?.standing.term === term && before.standing.role !== 'pre-candidate';
+    const isSameTerm = before?.state.term === term && before.state.role !== 'pre-candidate';
     if (isSameTerm && role === null) continue;
-    const goesOn = isSameTerm && before.standing.role === role;
-    if (goesOn || before?.standing.role === 'down') extend(before, proof.row);
-    const row = rows[proof.row];
-    row?.bars.push(proof.standing);
-    if (row !== undefined && !goesOn) row.label = proof.standing;
-    latest.set(lane, proof);
+    const isUnchanged = isSameTerm && before.state.role === role;
+    if (isUnchanged || before?.state.role === 'down') extend(before, observation.row);
+    const row = rows[observation.row];
+    row?.bars.push(observation.state);
+    if (row !== undefined && !isUnchanged) row.label = observation.state;
+    latest.set(lane, observation);
   }
-  for (const proof of latest.values())
-    if (proof.standing.role === 'down') extend(proof, rows.length);
+  for (const observation of latest.values())
+    if (observation.state.role === 'down') extend(observation, rows.length);
 }

@@ -5,10 +5,10 @@ import { pagePath } from './files.ts';
 import type { Failure, Stage } from './stage.ts';
 
 /** The terminal shows only this many of the last events. The diagram shows all of them. */
-const maxHappenings = 40;
+const maxEvents = 40;
 const labelWidth = 10;
 
-export interface Showing {
+export interface DisplayOptions {
   readonly columns: number;
   /** The number of hints to show. */
   readonly hints: number;
@@ -20,24 +20,24 @@ export interface Showing {
   readonly cluster?: string;
 }
 
-export function failureText(stage: Stage, failure: Failure, showing: Showing): string {
-  const { rule, expected, came } = failure.mistake;
-  const { columns, again, diagram, cluster } = showing;
+export function failureText(stage: Stage, failure: Failure, options: DisplayOptions): string {
+  const { rule, expected, actual } = failure.mistake;
+  const { columns, again, diagram, cluster } = options;
   const row = (label: string, text: string): string =>
     wrap(text, columns, label.padEnd(labelWidth));
   // Do not wrap paths and commands, so that users can copy them.
   const line = (label: string, text: string): string => label.padEnd(labelWidth) + text;
-  const hints = rule.hints.slice(0, showing.hints);
+  const hints = rule.hints.slice(0, options.hints);
   const source = rule.paper === null ? rule.name : `${rule.name}; paper: ${rule.paper}`;
-  const isOfWire = rule.guide.startsWith('course/');
+  const isWireRule = rule.guide.startsWith('course/');
   const paragraphs = [
     [row('Rule', `${rule.text} (${source})`)],
     [row('Situation', failure.situation)],
-    storyLines(failure, columns),
-    [row('Expected', expected), row('Actual', came), row('Impact', rule.harm)],
+    traceLines(failure, columns),
+    [row('Expected', expected), row('Actual', actual), row('Impact', rule.harm)],
     [
       line('Task', pagePath(`course/${stage.page}`)),
-      line(isOfWire ? 'See' : 'Guide', pagePath(rule.guide)),
+      line(isWireRule ? 'See' : 'Guide', pagePath(rule.guide)),
       ...(diagram === null ? [] : [line('Diagram', diagram)]),
       ...(cluster === undefined ? [] : [line('Cluster', cluster)]),
     ],
@@ -71,10 +71,10 @@ export function wrap(text: string, columns: number, head = ''): string {
   return head + lines.join(`\n${' '.repeat(head.length)}`);
 }
 
-function storyLines({ story, mistake }: Failure, columns: number): string[] {
-  const shown = story.slice(-maxHappenings);
-  const lines = shown.map((happening) => {
-    const [time, route, what] = describe(happening, mistake);
+function traceLines({ story, mistake }: Failure, columns: number): string[] {
+  const shown = story.slice(-maxEvents);
+  const lines = shown.map((event) => {
+    const [time, route, what] = describe(event, mistake);
     const who = route === '' ? '' : `${route} `.padEnd(10);
     return wrap(what, columns, `${time.padStart(labelWidth - 2)}  ${who}`);
   });

@@ -1,7 +1,7 @@
 /** Stage 0: the program reads and writes messages. Every skeleton passes it. */
 
 import type { Message } from '../../check/wire/mistake.ts';
-import { type Happening, Mistake, type Rule } from '../../check/wire/mistake.ts';
+import { type Rule, RuleViolation, type TraceEvent } from '../../check/wire/mistake.ts';
 import type { Program } from './program.ts';
 import type { Failure, Stage } from './stage.ts';
 
@@ -17,7 +17,7 @@ const answerInit: Rule = {
   ],
 };
 
-async function greet(program: Program, id: string, msgId: number): Promise<Failure | null> {
+async function checkInit(program: Program, id: string, msgId: number): Promise<Failure | null> {
   const body = {
     type: 'init',
     msg_id: msgId,
@@ -33,20 +33,24 @@ async function greet(program: Program, id: string, msgId: number): Promise<Failu
     dest: id,
     body: { type: 'tick', now },
   }));
-  const story: Happening[] = [{ kind: 'message', atMs: 0, arrivesMs: 1, message: init }];
+  const story: TraceEvent[] = [{ kind: 'message', atMs: 0, arrivesMs: 1, message: init }];
   const node = program.start();
   try {
     const output = (await node.deliver([init])).flat();
     for (const message of output) story.push({ kind: 'message', atMs: 1, arrivesMs: 2, message });
     const answers = output.filter((message) => message.body.type === 'init_ok').length;
     if (answers !== 1) {
-      const came = answers === 0 ? 'sync_ok, and no init_ok before it' : `${answers} of them`;
-      throw new Mistake(answerInit, `one init_ok to c0, with "in_reply_to": ${msgId}`, came);
+      const actual = answers === 0 ? 'sync_ok, and no init_ok before it' : `${answers} of them`;
+      throw new RuleViolation(
+        answerInit,
+        `one init_ok to c0, with "in_reply_to": ${msgId}`,
+        actual,
+      );
     }
     await node.deliver(ticks);
     return null;
   } catch (mistake) {
-    if (!(mistake instanceof Mistake)) throw mistake;
+    if (!(mistake instanceof RuleViolation)) throw mistake;
     const situation = `Your program starts as ${id} in a cluster of three. It gets init, and then a few ticks.`;
     return { situation, mistake, story };
   } finally {
@@ -59,5 +63,5 @@ export const inputAndOutput: Stage = {
   title: 'Input and output',
   page: '00-input-and-output.md',
   isExtra: false,
-  check: async (program) => (await greet(program, 'n1', 1)) ?? greet(program, 'n3', 7),
+  check: async (program) => (await checkInit(program, 'n1', 1)) ?? checkInit(program, 'n3', 7),
 };

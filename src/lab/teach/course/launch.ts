@@ -11,11 +11,11 @@ import { packageFile, pagePath } from './files.ts';
 import {
   commandOf,
   executableAt,
-  executableEndings,
+  executableExtensions,
   findInPath,
   isBatchFile,
   isFile,
-  LaunchFault,
+  LaunchError,
   pythonFor,
   runTool,
   toolFor,
@@ -34,9 +34,18 @@ export interface Launch extends Command {
  */
 const mainFiles = (): string[] =>
   ['node', 'main', 'raft'].flatMap((name) =>
-    ['.py', '.ts', '.mts', '.mjs', '.js', '.cjs', '.go', '.jar', '.sh', ...executableEndings()].map(
-      (end) => name + end,
-    ),
+    [
+      '.py',
+      '.ts',
+      '.mts',
+      '.mjs',
+      '.js',
+      '.cjs',
+      '.go',
+      '.jar',
+      '.sh',
+      ...executableExtensions(),
+    ].map((end) => name + end),
   );
 
 /** Matches the file extensions of languages that the student must compile before grading. */
@@ -74,7 +83,7 @@ export function launchOf(words: readonly string[], scratch: string): Launch {
     basename(first) === first
       ? 'was not found in the current directory or in PATH'
       : 'does not exist';
-  throw new LaunchFault(`${shellWord(first)} ${what}`);
+  throw new LaunchError(`${shellWord(first)} ${what}`);
 }
 
 function mainFileOf(directory: string): string {
@@ -82,7 +91,7 @@ function mainFileOf(directory: string): string {
     .map((name) => join(directory, name))
     .find(isFile);
   if (main !== undefined) return main;
-  throw new LaunchFault(
+  throw new LaunchError(
     `${resolve(directory)} has no node.py, node.mjs, node.ts or node.go. Specify your program's file or command, or begin with "raftwright course start". ${seeOtherLanguages()}`,
   );
 }
@@ -103,8 +112,8 @@ function launchFile(path: string, scratch: string): Launch {
     return { file: pythonFor(path), args: [file], ...own };
   }
   if (fault === null || isBatchFile(path)) return { file, args: [], ...own };
-  if (!otherSources.test(extension)) throw new LaunchFault(fault);
-  throw new LaunchFault(
+  if (!otherSources.test(extension)) throw new LaunchError(fault);
+  throw new LaunchError(
     `${path} is not executable. Compile it, and specify the executable or the command that runs it. ${seeOtherLanguages()}`,
   );
 }
@@ -136,7 +145,7 @@ function compileTypeScript(path: string, scratch: string): Launch {
   const esbuild = esbuildFor(path);
   if (esbuild === null) {
     if (runsTypeScript()) return { file: process.execPath, args: [resolve(path)], ...own };
-    throw new LaunchFault(compilerAdvice(path));
+    throw new LaunchError(compilerAdvice(path));
   }
   const output = join(scratch, 'node.mjs');
   const flags = ['--bundle', '--platform=node', '--format=esm', '--sourcemap', '--log-level=error'];

@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Message } from '../../check/wire/mistake.ts';
-import { Mistake } from '../../check/wire/mistake.ts';
+import { RuleViolation } from '../../check/wire/mistake.ts';
 import { ticksOnly } from '../../check/wire/wire-rules.ts';
 import type { Program } from './program.ts';
 
@@ -19,11 +19,11 @@ const pauseMs = 2000;
  *
  * @returns null if the pause makes no difference
  */
-export async function realTimeMistake(
+export async function detectWallClockUse(
   program: Program,
   input: readonly Message[],
   clock: Clock,
-): Promise<Mistake | null> {
+): Promise<RuleViolation | null> {
   const last = input.at(-1);
   if (last?.body.type !== 'tick') return null;
   const tick = { ...last, body: { type: 'tick', now: Number(last.body['now']) + 10 } };
@@ -34,7 +34,7 @@ export async function realTimeMistake(
       await new Promise<void>((resolve) => clock.after(ms, resolve));
       return (await node.deliver([tick])).flat().some(({ dest }) => dest !== 'disk');
     } catch (error) {
-      if (!(error instanceof Mistake)) throw error;
+      if (!(error instanceof RuleViolation)) throw error;
       return error.rule === ticksOnly;
     } finally {
       await node.stop();
@@ -42,7 +42,7 @@ export async function realTimeMistake(
   };
   const [atOnce, ...later] = await Promise.all([0, pauseMs, pauseMs].map(actsAfter));
   if (atOnce === true || later.includes(false)) return null;
-  return new Mistake(
+  return new RuleViolation(
     ticksOnly,
     'the node acts when the `now` of a tick has reached its deadline',
     'it acts when real time has passed: it uses a timer, a thread or the system clock',

@@ -1,18 +1,18 @@
 /** The types of a course stage and its failure report. */
 
-import type { Happening, Mistake } from '../../check/wire/mistake.ts';
+import type { RuleViolation, TraceEvent } from '../../check/wire/mistake.ts';
 import type { Replay } from '../../show/pages/replay.ts';
 import type { Program } from './program.ts';
 
 export interface Failure {
   /** A short description of the test scenario in which the program failed. */
   readonly situation: string;
-  readonly mistake: Mistake;
+  readonly mistake: RuleViolation;
   /**
    * The few events that led to the violation. The arrival time is null for a lost message, and Infinity for one in
    * flight.
    */
-  readonly story: readonly Happening[];
+  readonly story: readonly TraceEvent[];
   /** A recording of the whole run. Present only for cluster tests, in which every node runs the student's program. */
   readonly replay?: Replay;
 }

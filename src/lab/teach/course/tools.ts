@@ -8,19 +8,19 @@ import { shellWord } from '../../../common/shell-word.ts';
 import type { Command } from './child-process.ts';
 
 /** The program cannot be started. The message says why, and what to do. */
-export class LaunchFault extends Error {
+export class LaunchError extends Error {
   override readonly name: string = 'LaunchFault';
 }
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
 
 /** The file extensions of executables. A command may omit them. */
-export const executableEndings = (): readonly string[] =>
+export const executableExtensions = (): readonly string[] =>
   isWindows() ? ['.exe', '.cmd', '.bat'] : [''];
 
 /** Resolves a path to an executable file, trying the platform's file extensions. */
 export function executableAt(path: string): string | null {
-  const endings = executableEndings();
+  const endings = executableExtensions();
   const hasEnding = endings.some((ending) => path.toLowerCase().endsWith(ending));
   return (hasEnding ? [path] : endings.map((ending) => path + ending)).find(isFile) ?? null;
 }
@@ -45,7 +45,7 @@ export function commandOf(file: string, args: readonly string[]): Command {
 export function toolFor(path: string, name: string): string {
   const tool = findInPath(name);
   if (tool !== null) return tool;
-  throw new LaunchFault(`${path} needs ${name}, which is not in PATH. Install it`);
+  throw new LaunchError(`${path} needs ${name}, which is not in PATH. Install it`);
 }
 
 /** Finds the real Python executable, bypassing any version manager's shim, which would slow down every spawn. */
@@ -62,7 +62,7 @@ export function pythonFor(path: string): string {
     const { status, stdout } = spawnSync(line, { shell: true, encoding: 'utf8' });
     if (status === 0) return stdout.trim();
   }
-  throw new LaunchFault(`${path} needs Python 3, but neither python nor py runs it. Install it`);
+  throw new LaunchError(`${path} needs Python 3, but neither python nor py runs it. Install it`);
 }
 
 /** Runs a tool, and returns its stdout. */
@@ -71,5 +71,5 @@ export function runTool(tool: Command, cwd: string, failure: string): string {
   const { status, stdout, stderr, error } = spawnSync(file, args, { cwd, shell, encoding: 'utf8' });
   if (status === 0) return stdout.trim();
   const lines = (error?.message ?? stderr).trimEnd().split('\n');
-  throw new LaunchFault(`${failure}:\n${lines.slice(0, 40).join('\n')}`);
+  throw new LaunchError(`${failure}:\n${lines.slice(0, 40).join('\n')}`);
 }

@@ -23,7 +23,7 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 .side { min-width: 0; display: flex; flex-direction: column; flex: 1 1 12rem; min-height: 10rem; }
 #card h2 { margin: 0 0 .4rem; font-size: 1.3rem; line-height: 1.3; } #card h2.sentence { font-size: 1.05rem; } #card h3 { margin: .8rem 0 .2rem; font-size: .95rem; }
 #card p { margin: .35rem 0; } #card .kicker { color: var(--soft); font-size: .8rem; margin: 0; }
-/* The way on is seen even where the card has to be scrolled. */
+/* Keeps the navigation buttons visible while the card scrolls. */
 .ending .buttons { position: sticky; bottom: -.9rem; background: var(--panel); padding: .4rem 0 .9rem; margin-bottom: -.9rem; }
 .story p { font-size: 1.03rem; } .upcoming { margin-top: .7rem; overflow-wrap: anywhere; }
 .upcoming .big { display: block; margin-bottom: .7rem; }

@@ -1,7 +1,7 @@
 /** Renders the narration panel, which describes the current scenario, the last step and the next step. */
 
 import { button, type Child, html, replace } from './dom.ts';
-import type { Guide, Playbill } from './programme.ts';
+import type { Guide, ScenarioInfo } from './programme.ts';
 import type { Session } from './session.ts';
 import { epilogueOf } from './steps.ts';
 import { explainCommand } from './wording.ts';
@@ -17,9 +17,9 @@ export interface CardActions {
 
 export interface CardState {
   /** The current scenario, or null if the user is playing without one. */
-  readonly playbill: Playbill | null;
+  readonly scenario: ScenarioInfo | null;
   /** Whether the reader has deviated from the script. */
-  readonly isOwn: boolean;
+  readonly hasDeviated: boolean;
   readonly following: Guide | null;
 }
 
@@ -29,45 +29,45 @@ export function renderCard(
   state: CardState,
   actions: CardActions,
 ): void {
-  const { playbill, isOwn } = state;
+  const { scenario, hasDeviated } = state;
   replace(
     root,
     html('p', { class: 'kicker' }, kickerOf(session, state)),
-    html('h2', { class: playbill?.topic ? 'sentence' : null }, playbill?.title ?? 'Free play'),
+    html('h2', { class: scenario?.topic ? 'sentence' : null }, scenario?.title ?? 'Free play'),
     html(
       'div',
       { class: 'story', 'aria-live': 'polite' },
-      faultOf(session),
+      errorOf(session),
       storyNow(session, state).map((text) => html('p', {}, text)),
       findings(session),
-      breachOf(session),
+      violationOf(session),
     ),
-    isOwn && playbill !== null
+    hasDeviated && scenario !== null
       ? button('Back to the scenario', actions.goBack, { 'data-key': 'back' })
       : null,
-    session.isAtEnd && !isOwn ? ending(state, actions) : upcoming(session, actions),
+    session.isAtEnd && !hasDeviated ? ending(state, actions) : upcoming(session, actions),
   );
 }
 
-function kickerOf({ cursor, steps }: Session, { playbill, isOwn }: CardState): string {
-  if (playbill === null) return 'Everything you do is a line of a script';
-  if (isOwn) return 'You have taken over from here';
-  const { topic } = playbill;
+function kickerOf({ cursor, steps }: Session, { scenario, hasDeviated }: CardState): string {
+  if (scenario === null) return 'Everything you do is a line of a script';
+  if (hasDeviated) return 'You have taken over from here';
+  const { topic } = scenario;
   if (topic === null && cursor <= 1) return 'Guided scenario';
   const step = `Step ${cursor} of ${steps.length}`;
   return topic === null ? step : `${topic} · ${step}`;
 }
 
 /** Returns the narration for the current step: the most recent comment in the script, or else default instructions. */
-function storyNow(session: Session, { playbill, isOwn }: CardState): readonly string[] {
+function storyNow(session: Session, { scenario, hasDeviated }: CardState): readonly string[] {
   const { steps, cursor, lines } = session;
-  if (session.isAtEnd && !isOwn) {
+  if (session.isAtEnd && !hasDeviated) {
     const epilogue = epilogueOf(lines);
     if (epilogue.length > 0) return epilogue;
   }
   const told = steps.slice(0, cursor).findLast(({ story }) => story.length > 0);
   if (told !== undefined) return told.story;
-  if (playbill !== null) return [];
+  if (scenario !== null) return [];
   return [
     'Let time pass until a node starts an election, deliver messages one by one or all at once, ' +
       'and choose a node to crash it or to send it a request.',
@@ -89,7 +89,7 @@ function findings({ lines, frame }: Session): Child {
 }
 
 /** Renders the invariant violation at the current step, if there is one. */
-function breachOf({ frame }: Session): Child {
+function violationOf({ frame }: Session): Child {
   const { breach } = frame;
   if (breach === null) return null;
   const who = breach.node === '' ? '' : ` (${breach.node})`;
@@ -98,7 +98,7 @@ function breachOf({ frame }: Session): Child {
 }
 
 /** Renders the error of the last script command, if it failed. */
-function faultOf({ fault }: Session): Child {
+function errorOf({ fault }: Session): Child {
   if (fault === null) return null;
   const where = fault.text === '' ? '' : `Line ${fault.line}, "${fault.text}": `;
   return html('p', { class: 'problem', role: 'alert' }, `${where}${fault.reason}`);
@@ -125,25 +125,25 @@ function upcoming(session: Session, actions: CardActions): Child {
   );
 }
 
-function ending({ playbill, following }: CardState, actions: CardActions): Child {
-  if (playbill === null) return null;
+function ending({ scenario, following }: CardState, actions: CardActions): Child {
+  if (scenario === null) return null;
   return html(
     'div',
     { class: 'ending' },
     html('h3', {}, 'What this has shown'),
-    playbill.title === playbill.rule ? null : html('p', {}, playbill.rule),
+    scenario.title === scenario.rule ? null : html('p', {}, scenario.rule),
     html(
       'p',
       { class: 'soft' },
-      ...playbill.sources.flatMap((source, at) => [at > 0 ? '; ' : '', sourceLink(source)]),
+      ...scenario.sources.flatMap((source, at) => [at > 0 ? '; ' : '', sourceLink(source)]),
     ),
     html(
       'p',
       { class: 'soft' },
       'Scenario: ',
-      html('a', { href: `../../../test/scenarios/${playbill.path}` }, playbill.path),
+      html('a', { href: `../../../test/scenarios/${scenario.path}` }, scenario.path),
       '. Code: ',
-      ...playbill.code.flatMap(({ file, name }, at) => [
+      ...scenario.code.flatMap(({ file, name }, at) => [
         at > 0 ? ', ' : '',
         html('a', { href: `../../../${file}`, title: file }, name),
       ]),

@@ -9,16 +9,16 @@ import { describe, shortName } from './wording.ts';
 
 export class ClusterView {
   readonly svg: SVGSVGElement;
-  readonly #cast: SVGGElement = svg('g');
+  readonly #staticLayer: SVGGElement = svg('g');
   /** The layer for moving messages, above all others. */
-  readonly sky: SVGGElement = svg('g', { class: 'sky', 'aria-hidden': 'true' });
+  readonly animationLayer: SVGGElement = svg('g', { class: 'sky', 'aria-hidden': 'true' });
   #picture: Picture = emptyPicture;
   #selected: string | null = null;
   geometry: Geometry = arrange([], 640, 400);
 
   constructor(root: SVGSVGElement) {
     this.svg = root;
-    root.append(patterns(), this.#cast, this.sky);
+    root.append(patterns(), this.#staticLayer, this.animationLayer);
     new ResizeObserver(() => this.#draw()).observe(root.parentElement ?? root);
   }
 
@@ -32,7 +32,7 @@ export class ClusterView {
 
   /** Hides the static icons of these messages, which are about to be replaced by animated ones. */
   hideMessages(numbers: ReadonlySet<number>): void {
-    for (const envelope of this.#cast.querySelectorAll<SVGElement>('[data-message]')) {
+    for (const envelope of this.#staticLayer.querySelectorAll<SVGElement>('[data-message]')) {
       const isGone = numbers.has(Number(envelope.getAttribute('data-message')));
       if (isGone) envelope.style.visibility = 'hidden';
     }
@@ -67,7 +67,7 @@ export class ClusterView {
     this.svg.setAttribute('width', String(width));
     this.svg.setAttribute('height', String(height));
     replace(
-      this.#cast,
+      this.#staticLayer,
       drawLinks(geometry, cuts),
       nodes.map((node) => drawNode(node, geometry, node.id === this.#selected)),
       drawMessages(geometry, messages),
@@ -75,7 +75,7 @@ export class ClusterView {
   }
 
   #rings(): ReadonlyMap<string, number> {
-    const rings = this.#cast.querySelectorAll('[data-ring]');
+    const rings = this.#staticLayer.querySelectorAll('[data-ring]');
     return new Map(
       [...rings].map((ring) => [
         ring.getAttribute('data-ring') ?? '',
@@ -87,7 +87,7 @@ export class ClusterView {
   /** Animates each node's timer ring from its previous value to its current value. */
   #turnRings(before: ReadonlyMap<string, number>): void {
     if (matchMedia('(prefers-reduced-motion: reduce)').matches) return;
-    for (const ring of this.#cast.querySelectorAll('[data-ring]')) {
+    for (const ring of this.#staticLayer.querySelectorAll('[data-ring]')) {
       const was = before.get(ring.getAttribute('data-ring') ?? '');
       const is = Number(ring.getAttribute('data-left'));
       if (was === undefined || was === is) continue;

@@ -115,10 +115,10 @@ export class Controls {
     element('#do-scissors').setAttribute('aria-pressed', String(isCutting));
     element('#notice').textContent = notice;
     element('#tab-messages').textContent = `In flight (${picture.messages.length})`;
-    this.#renderJudge();
+    this.#renderInvariantStatus();
   }
 
-  #renderJudge(): void {
+  #renderInvariantStatus(): void {
     const { session, picture } = this.#theatre;
     const { breach } = session.frame;
     const judge = element('#judge');

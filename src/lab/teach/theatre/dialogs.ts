@@ -6,7 +6,7 @@
 import { partition } from './commands.ts';
 import { button, html, replace } from './dom.ts';
 import type { Picture } from './picture.ts';
-import { guides, type Programme } from './programme.ts';
+import { type Catalog, guides } from './programme.ts';
 
 /** Opens a dialog that closes by its button, by Escape, and by a click outside. */
 function openDialog(dialog: HTMLDialogElement): void {
@@ -25,9 +25,9 @@ function head(dialog: HTMLDialogElement, title: string): HTMLElement {
   );
 }
 
-export function showProgramme(
+export function showCatalog(
   dialog: HTMLDialogElement,
-  programme: Programme,
+  catalog: Catalog,
   current: string | null,
   open: (path: string) => void,
 ): void {
@@ -41,7 +41,7 @@ export function showProgramme(
     'aria-label': 'Find a rule',
   });
   const found = html('div', { class: 'collection' });
-  const topics = [...programme.topics].filter(([topic]) => topic !== 'guided');
+  const topics = [...catalog.topics].filter(([topic]) => topic !== 'guided');
   const list = () => {
     const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
     const sections = topics.flatMap(([topic, scenarios]) => {
@@ -73,13 +73,13 @@ export function showProgramme(
       'div',
       { class: 'guides' },
       guides
-        .filter(({ path }) => programme.has(path))
+        .filter(({ path }) => catalog.has(path))
         .map(({ path, title }) => {
           const card = button(title, () => choose(path), {
             class: 'guide',
             'aria-current': path === current ? 'true' : null,
           });
-          card.append(html('small', {}, programme.playbill(path)?.rule ?? ''));
+          card.append(html('small', {}, catalog.info(path)?.rule ?? ''));
           return card;
         }),
     ),

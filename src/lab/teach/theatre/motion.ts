@@ -16,7 +16,7 @@ const wavesMax = 14;
 export class Motion {
   readonly #view: ClusterView;
   #animations: readonly Animation[] = [];
-  #turn = 0;
+  #generation = 0;
 
   constructor(view: ClusterView) {
     this.#view = view;
@@ -28,16 +28,16 @@ export class Motion {
   }
 
   stop(): void {
-    this.#turn++;
+    this.#generation++;
     for (const animation of this.#animations) animation.cancel();
     this.#animations = [];
-    this.#view.sky.replaceChildren();
+    this.#view.animationLayer.replaceChildren();
   }
 
   /** Animates a step's messages. Resolves to true when the animation ends, or to false if it is interrupted. */
   async play(before: Picture, frame: Frame, fullWaveMs: number): Promise<boolean> {
     this.stop();
-    const turn = this.#turn;
+    const generation = this.#generation;
     const flights = flightsOf(frame).filter(({ message: { from, to } }) => this.#isHere(from, to));
     const waves = Math.max(0, ...flights.map(({ wave }) => wave + 1));
     const isStill = matchMedia('(prefers-reduced-motion: reduce)').matches || document.hidden;
@@ -46,7 +46,7 @@ export class Motion {
     this.#view.hideMessages(new Set(flights.map(({ number }) => number)));
     this.#animations = flights.map((flight) => this.#fly(flight, before, frame.picture, waveMs));
     await Promise.allSettled(this.#animations.map(({ finished }) => finished));
-    if (turn !== this.#turn) return false;
+    if (generation !== this.#generation) return false;
     this.stop();
     return true;
   }
@@ -56,7 +56,7 @@ export class Motion {
   }
 
   #fly(flight: Flight, before: Picture, after: Picture, waveMs: number): Animation {
-    const { geometry, sky } = this.#view;
+    const { geometry, animationLayer } = this.#view;
     const { message, number, fields, fate, wave } = flight;
     const { kind, from, to, term } = message;
     const along = (share: number) => onLane(geometry, from, to, share);
@@ -72,7 +72,7 @@ export class Motion {
     envelope.removeAttribute('transform');
     if (fate === 'lost')
       envelope.append(svg('path', { class: 'loss', d: 'M-9,-9 l18,18 m0,-18 l-18,18' }));
-    sky.append(envelope);
+    animationLayer.append(envelope);
     const move = ({ x, y }: Point) => `translate(${x}px, ${y}px)`;
     // Messages that were already in flight stay visible until they move.
     const isSeen = waiting === undefined ? 0 : 1;

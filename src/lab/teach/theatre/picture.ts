@@ -134,7 +134,7 @@ export function pictureOf(world: World, numberOf: (message: object) => number): 
   const free = new Set(world.network.findFree());
   return {
     nodes: nodes.map(nodePicture),
-    messages: world.network.flying.map((message) => ({
+    messages: world.network.inFlight.map((message) => ({
       number: numberOf(message),
       kind: message.kind,
       from: message.from,

@@ -7,18 +7,18 @@ import type { Session } from './session.ts';
 import { describe } from './wording.ts';
 
 /** The part of the theatre that click handlers use. */
-export interface Pointed {
+export interface ClickContext {
   readonly session: Session;
   readonly picture: Picture;
   act(...lines: readonly string[]): void;
   select(id: string): void;
 }
 
-export class Pointing {
-  readonly #theatre: Pointed;
+export class ClickHandler {
+  readonly #theatre: ClickContext;
   readonly #menu = new Menu();
 
-  constructor(theatre: Pointed, view: SVGSVGElement, logs: HTMLElement) {
+  constructor(theatre: ClickContext, view: SVGSVGElement, logs: HTMLElement) {
     this.#theatre = theatre;
     this.#listenTo(view);
     logs.addEventListener('click', ({ target, clientX, clientY }) => {
@@ -71,9 +71,9 @@ export class Pointing {
   #openCell(cell: Element, x: number, y: number): void {
     const id = cell.closest('[data-log]')?.getAttribute('data-log') ?? '';
     const account = this.#theatre.session.explain(id, Number(cell.getAttribute('data-index')));
-    const said = cell.getAttribute('data-tip') ?? '';
+    const tooltip = cell.getAttribute('data-tip') ?? '';
     const key = cell.getAttribute('data-key');
-    this.#menu.open([`${id}, ${said}`, '', ...account].join('\n'), [], x, y, key);
+    this.#menu.open([`${id}, ${tooltip}`, '', ...account].join('\n'), [], x, y, key);
   }
 
   #openLink(link: string, x: number, y: number): void {

@@ -32,7 +32,7 @@ export const guides: readonly Guide[] = [
 ];
 
 /** A scenario's script, together with the metadata from its header comment. */
-export interface Playbill {
+export interface ScenarioInfo {
   readonly path: string;
   /** The display title. Only guided scenarios have their own; the others use the Raft rule that they test. */
   readonly title: string;
@@ -44,7 +44,7 @@ export interface Playbill {
   readonly text: string;
 }
 
-export class Programme {
+export class Catalog {
   readonly #files: ReadonlyMap<string, ScenarioFile>;
 
   constructor(files: readonly ScenarioFile[]) {
@@ -55,7 +55,7 @@ export class Programme {
     return this.#files.has(path);
   }
 
-  playbill(path: string): Playbill | null {
+  info(path: string): ScenarioInfo | null {
     const file = this.#files.get(path);
     if (file === undefined) return null;
     const { text } = file;

@@ -21,10 +21,10 @@ const charactersMax = 100_000;
 const stepsMax = 2000;
 
 /** The tick limit of the "Until something happens" button. */
-const patienceTicks = 500;
+const maxWaitTicks = 500;
 
 /** The time limit for one `moveTo` call, so that a slow script cannot freeze the page indefinitely. */
-const patienceMs = 8000;
+const moveTimeoutMs = 8000;
 
 export interface Finding {
   readonly subject: string;
@@ -51,7 +51,7 @@ export interface Frame {
 }
 
 /** A command that failed. */
-export interface Fault {
+export interface CommandFailure {
   /** The 1-based line number of the failed command in the script. */
   readonly line: number;
   readonly text: string;
@@ -74,8 +74,8 @@ export class Session {
   #cursor = 0;
   /** The simulation at the last cached frame, or null if it must be rebuilt by replaying the script. */
   #run: ScenarioRun | null = new ScenarioRun();
-  #numbers = new Numbers();
-  #fault: Fault | null = null;
+  #numbers = new MessageNumbers();
+  #fault: CommandFailure | null = null;
 
   /** @throws ScriptError when the script is too long. */
   constructor(text: string) {
@@ -85,7 +85,7 @@ export class Session {
     );
     this.#lines = parseScript('script', text).lines;
     this.#steps = stepsOf(this.#lines);
-    this.#demandRoom();
+    this.#checkStepLimit();
   }
 
   get lines(): readonly ScriptLine[] {
@@ -115,7 +115,7 @@ export class Session {
   }
 
   /** The error from the last `moveTo` or `act` call, or null if it succeeded. */
-  get fault(): Fault | null {
+  get fault(): CommandFailure | null {
     return this.#fault;
   }
 
@@ -147,7 +147,7 @@ export class Session {
     const goal = Math.max(0, Math.min(cursor, this.#steps.length));
     const start = performance.now();
     while (this.#frames.length <= goal && this.#playNext()) {
-      if (performance.now() - start > patienceMs) break;
+      if (performance.now() - start > moveTimeoutMs) break;
     }
     this.#cursor = Math.min(goal, this.#frames.length - 1);
   }
@@ -182,7 +182,7 @@ export class Session {
     const run = this.#runAfter(this.#cursor);
     this.#run = null;
     const tick = parseLine('tick', 1).step;
-    for (let count = 1; tick !== null && count <= patienceTicks; count++) {
+    for (let count = 1; tick !== null && count <= maxWaitTicks; count++) {
       const { events, breach } = run.play(tick);
       if (events.length === 0 && breach === null) continue;
       this.act(count === 1 ? 'tick' : `tick ${count}`);
@@ -209,9 +209,9 @@ export class Session {
     return parseLine(text, this.#lines.length + at + 1);
   }
 
-  #playAdded(): Fault | null {
+  #playAdded(): CommandFailure | null {
     try {
-      this.#demandRoom();
+      this.#checkStepLimit();
     } catch (error) {
       return { line: this.#lines.length, text: '', reason: reasonOf(error) };
     }
@@ -268,7 +268,7 @@ export class Session {
   #runAfter(played: number): ScenarioRun {
     if (this.#run !== null && played === this.#frames.length - 1) return this.#run;
     this.#run = new ScenarioRun();
-    this.#numbers = new Numbers();
+    this.#numbers = new MessageNumbers();
     for (const step of this.#steps.slice(0, played)) {
       for (const at of step.lines) {
         const command = this.#lines[at]?.step;
@@ -279,7 +279,7 @@ export class Session {
     return this.#run;
   }
 
-  #demandRoom(): void {
+  #checkStepLimit(): void {
     const count = this.#steps.length;
     ensure(count <= stepsMax, `the script has ${count} steps, but the limit is ${stepsMax}`);
   }
@@ -291,7 +291,7 @@ function reasonOf(error: unknown): string {
 }
 
 /** Numbers messages in the order of sending. */
-class Numbers {
+class MessageNumbers {
   readonly #numbers = new WeakMap<object, number>();
   #count = 0;
   #seen: readonly object[] = [];

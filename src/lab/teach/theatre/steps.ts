@@ -16,9 +16,9 @@ export interface PlayStep {
   readonly lines: readonly number[];
 }
 
-const settingUp: readonly string[] = ['cluster', 'setting', 'log', 'term', 'disk', 'elect'];
+const setupCommands: readonly string[] = ['cluster', 'setting', 'log', 'term', 'disk', 'elect'];
 
-const looking: readonly string[] = [
+const inspectionCommands: readonly string[] = [
   'expect',
   'explain',
   'hide',
@@ -42,13 +42,13 @@ export function stepsOf(lines: readonly ScriptLine[]): readonly PlayStep[] {
     }
     const { command, isQuiet } = step;
     const story = storyOf(comments);
-    const isSetUp = isSettingUp && command !== 'cluster' && settingUp.includes(command);
-    const isAside = isQuiet || looking.includes(command);
-    const goesOn = story.length === 0 && (isSetUp || isAside);
+    const isSetUp = isSettingUp && command !== 'cluster' && setupCommands.includes(command);
+    const isAside = isQuiet || inspectionCommands.includes(command);
+    const joinsPreviousStep = story.length === 0 && (isSetUp || isAside);
     const last = steps.at(-1);
-    if (goesOn && last !== undefined) last.lines.push(at);
+    if (joinsPreviousStep && last !== undefined) last.lines.push(at);
     else steps.push({ story, lines: [at] });
-    isSettingUp = settingUp.includes(command) || (isSettingUp && isAside);
+    isSettingUp = setupCommands.includes(command) || (isSettingUp && isAside);
     comments = [];
   }
   return steps;

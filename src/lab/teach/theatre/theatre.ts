@@ -7,41 +7,41 @@ import { type CardState, renderCard } from './card.ts';
 import { ClusterView } from './cluster-view.ts';
 import { cutLinks, nextMove } from './commands.ts';
 import { type Controlled, Controls } from './controls.ts';
-import { showNewCluster, showProgramme, showScript, showSplit } from './dialogs.ts';
+import { showCatalog, showNewCluster, showScript, showSplit } from './dialogs.ts';
 import { renderLogs } from './logs.ts';
 import { renderMessageList } from './message-list.ts';
 import { Motion } from './motion.ts';
 import { renderNodePanel } from './node-panel.ts';
 import { emptyPicture, type Picture } from './picture.ts';
 import { type Pace, Player } from './player.ts';
-import { type Pointed, Pointing } from './pointing.ts';
-import { guides, type Playbill, Programme, type ScenarioFile } from './programme.ts';
+import { type ClickContext, ClickHandler } from './pointing.ts';
+import { Catalog, guides, type ScenarioFile, type ScenarioInfo } from './programme.ts';
 import { Scissors } from './scissors.ts';
 import { renderScript } from './script-view.ts';
 import { Session } from './session.ts';
 
 const ownCluster = 'cluster n1 n2 n3 n4 n5';
 
-export class Theatre implements Controlled, Pointed {
-  readonly #programme: Programme;
+export class Theatre implements Controlled, ClickContext {
+  readonly #catalog: Catalog;
   readonly #view = new ClusterView(element<SVGSVGElement>('#cluster-view'));
   readonly #motion = new Motion(this.#view);
-  readonly #pointing: Pointing;
+  readonly #pointing: ClickHandler;
   readonly #dialog = element<HTMLDialogElement>('#dialog');
   readonly #scissors: Scissors;
   readonly #player: Player;
   readonly #controls: Controls;
   #session = new Session(ownCluster);
-  #playbill: Playbill | null = null;
+  #scenario: ScenarioInfo | null = null;
   /** The step at which the reader deviated from the scenario. */
-  #leftAt: number | null = null;
+  #deviatedAt: number | null = null;
   #selected: string | null = null;
   /** The cluster state that is currently rendered. It lags behind the session during an animation. */
   #shown: Picture = emptyPicture;
   #notice = '';
 
   constructor(files: readonly ScenarioFile[]) {
-    this.#programme = new Programme(files);
+    this.#catalog = new Catalog(files);
     this.#player = new Player(
       () => this.#playOn(),
       () => this.#renderControls(),
@@ -52,7 +52,7 @@ export class Theatre implements Controlled, Pointed {
       this.act(...cutLinks(links, isSplit, ids));
     });
     this.#controls = new Controls(this);
-    this.#pointing = new Pointing(this, this.#view.svg, element('#logs'));
+    this.#pointing = new ClickHandler(this, this.#view.svg, element('#logs'));
   }
 
   /** Whether a pop-up menu is open, in which case tooltips are suppressed. */
@@ -76,13 +76,13 @@ export class Theatre implements Controlled, Pointed {
   }
 
   open(path: string, step: number | null = null): void {
-    const playbill = this.#programme.playbill(path);
-    if (playbill === null) {
+    const scenario = this.#catalog.info(path);
+    if (scenario === null) {
       this.openScript(ownCluster, null);
-      this.#say(`there is no scenario ${path}`);
+      this.#showNotice(`there is no scenario ${path}`);
       return;
     }
-    this.#begin(new Session(playbill.text), playbill, step ?? 1);
+    this.#begin(new Session(scenario.text), scenario, step ?? 1);
     const isFirst = path === guides[0]?.path && step === null;
     this.#setAddress(isFirst ? null : { kind: 'scenario', path, step });
   }
@@ -94,7 +94,7 @@ export class Theatre implements Controlled, Pointed {
       session = new Session(text);
     } catch (error) {
       if (this.#session.cursor === 0) this.#begin(this.#session, null, 1);
-      this.#say(error instanceof Error ? error.message : String(error));
+      this.#showNotice(error instanceof Error ? error.message : String(error));
       return this.#notice;
     }
     this.#begin(session, null, step ?? session.steps.length);
@@ -102,14 +102,14 @@ export class Theatre implements Controlled, Pointed {
     return fault === null ? null : `Line ${fault.line}, "${fault.text}": ${fault.reason}`;
   }
 
-  #begin(session: Session, playbill: Playbill | null, step: number): void {
+  #begin(session: Session, scenario: ScenarioInfo | null, step: number): void {
     this.#player.stop();
     this.#motion.stop();
     this.#pointing.close();
     this.#session = session;
-    this.#playbill = playbill;
-    document.title = `${playbill?.title ?? 'Free play'} – Raft theatre`;
-    this.#leftAt = null;
+    this.#scenario = scenario;
+    document.title = `${scenario?.title ?? 'Free play'} – Raft theatre`;
+    this.#deviatedAt = null;
     this.#notice = '';
     session.moveTo(step);
     this.#selected = null;
@@ -175,15 +175,15 @@ export class Theatre implements Controlled, Pointed {
   }
 
   choose(): void {
-    const current = this.#playbill?.path ?? null;
-    showProgramme(this.#dialog, this.#programme, current, (path) => this.open(path));
+    const current = this.#scenario?.path ?? null;
+    showCatalog(this.#dialog, this.#catalog, current, (path) => this.open(path));
   }
 
   showScript(): void {
     const { cursor, text } = this.#session;
-    const isWhole = this.#playbill !== null && this.#leftAt === null;
+    const isWhole = this.#scenario !== null && this.#deviatedAt === null;
     const place: Place = isWhole
-      ? { kind: 'scenario', path: this.#playbill?.path ?? '', step: cursor }
+      ? { kind: 'scenario', path: this.#scenario?.path ?? '', step: cursor }
       : { kind: 'script', text, step: cursor };
     const link = `${location.href.replace(/#.*$/, '')}${formatFragment(place)}`;
     showScript(this.#dialog, text, link, (script) => {
@@ -215,7 +215,7 @@ export class Theatre implements Controlled, Pointed {
     }
   }
 
-  #say(notice: string): void {
+  #showNotice(notice: string): void {
     this.#notice = notice;
     this.#renderControls();
   }
@@ -229,7 +229,7 @@ export class Theatre implements Controlled, Pointed {
       await this.#move(this.#session.cursor + 1);
       return this.#session.fault === null ? (this.#session.step?.story.join(' ') ?? '') : null;
     }
-    if (this.#playbill !== null && this.#leftAt === null) return null;
+    if (this.#scenario !== null && this.#deviatedAt === null) return null;
     const move = nextMove(this.picture);
     if (move === null) return (await this.#wait()) ? '' : null;
     await this.#act(() => this.#session.act(move));
@@ -241,7 +241,7 @@ export class Theatre implements Controlled, Pointed {
     await this.#act(() => {
       isSomething = this.#session.waitForSomething();
     });
-    if (!isSomething) this.#say('The cluster is idle: no node acts when time passes.');
+    if (!isSomething) this.#showNotice('The cluster is idle: no node acts when time passes.');
     return isSomething;
   }
 
@@ -257,7 +257,7 @@ export class Theatre implements Controlled, Pointed {
     this.#notice = '';
     does();
     if (this.#session.fault !== null) return this.#render();
-    if (this.#playbill !== null) this.#leftAt ??= cursor;
+    if (this.#scenario !== null) this.#deviatedAt ??= cursor;
     await this.#show();
   }
 
@@ -273,8 +273,8 @@ export class Theatre implements Controlled, Pointed {
   }
 
   goBack(): void {
-    const { path } = this.#playbill ?? {};
-    if (path !== undefined) this.open(path, this.#leftAt);
+    const { path } = this.#scenario ?? {};
+    if (path !== undefined) this.open(path, this.#deviatedAt);
   }
 
   #render(): void {
@@ -297,9 +297,9 @@ export class Theatre implements Controlled, Pointed {
 
   #renderWords(): void {
     const state: CardState = {
-      playbill: this.#playbill,
-      isOwn: this.#leftAt !== null,
-      following: this.#playbill === null ? null : this.#programme.next(this.#playbill.path),
+      scenario: this.#scenario,
+      hasDeviated: this.#deviatedAt !== null,
+      following: this.#scenario === null ? null : this.#catalog.next(this.#scenario.path),
     };
     renderCard(element('#card'), this.#session, state, {
       next: () => this.next(),
@@ -315,7 +315,7 @@ export class Theatre implements Controlled, Pointed {
     this.#controls.render({
       notice: this.#notice,
       isCutting: this.#scissors.isReady,
-      isScripted: this.#playbill !== null && this.#leftAt === null,
+      isScripted: this.#scenario !== null && this.#deviatedAt === null,
     });
   }
 }

@@ -65,7 +65,7 @@ export function shortName({ kind, fields }: Pick<MessagePicture, 'kind' | 'field
     case 'voteResponse':
       return `${short} ${words.includes('granted') ? '✓' : '✗'}`;
     case 'appendRequest':
-      return cargoOf(fieldOf('entries'));
+      return appendLabel(fieldOf('entries'));
     case 'appendResponse':
       return words.includes('accepted') ? `ok ${fieldOf('match')}` : 'no ✗';
     case 'commitHint':
@@ -80,7 +80,7 @@ export function shortName({ kind, fields }: Pick<MessagePicture, 'kind' | 'field
 /**
  * Returns the label of an AppendEntries message: its only entry, its entry count, or "probe" if it has no entries.
  */
-function cargoOf(entries: string | undefined): string {
+function appendLabel(entries: string | undefined): string {
   if (entries === undefined) return 'probe';
   // Split on commas, except those inside the braces of a membership entry.
   const words = entries.split(/,(?![^{]*\})/);

@@ -8,7 +8,7 @@ import { clusterAt, headline } from '../cluster/moment.ts';
 import { type Observed, observe } from '../cluster/observed.ts';
 import { withRelaying } from '../cluster/relaying.ts';
 import { withFaults } from '../cluster/story.ts';
-import { outcomeLooks } from '../outcomes.ts';
+import { outcomeStyles } from '../outcomes.ts';
 import type { Span } from '../timeline.ts';
 import { clock, count } from '../words.ts';
 import { Feed, keptMs } from './cluster/feed.ts';
@@ -42,7 +42,7 @@ let heldMs: number | null = null;
 let guideUrl = 'guide.html';
 
 /** Caches the Raft guide in the browser, so that links to the guide still work after the node has exited. */
-async function keepGuide(): Promise<void> {
+async function cacheGuide(): Promise<void> {
   const response = await fetch(guideUrl);
   if (response.ok) guideUrl = guideUrlOf(await response.text());
 }
@@ -129,7 +129,7 @@ function showAnswers(): void {
   const lastOfProcesses = [...feed.samples.values()].flatMap((own) =>
     own.filter(({ startedMs }, position) => startedMs !== own[position + 1]?.startedMs),
   );
-  const tiles = Object.entries(outcomeLooks).map(([outcome, { name }]) => {
+  const tiles = Object.entries(outcomeStyles).map(([outcome, { name }]) => {
     const total = lastOfProcesses.reduce((sum, sample) => sum + answersOf(sample, outcome), 0);
     return shape('div', {}, [shape('strong', {}, count(total)), shape('span', {}, name)]);
   });
@@ -164,5 +164,5 @@ addEventListener('resize', show);
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', show);
 showTips(tip, plotsBox);
 
-keepGuide().catch(() => {}); // if caching fails, links load the guide from the node
+cacheGuide().catch(() => {}); // if caching fails, links load the guide from the node
 void watch();

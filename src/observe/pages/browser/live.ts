@@ -4,8 +4,8 @@ import type { LiveMember, LiveStatus, PastScrape } from '../live-status.ts';
 import { clock, duration, reasonWords, roleWords } from '../words.ts';
 import { clusterHeight, clusterShapes, roleColour } from './live/cluster.ts';
 import { keptMax } from './live/figures.ts';
-import { figuresShapes, kindsLegend, marksHeight, marksShapes } from './live/marks.ts';
-import { Memory } from './live/memory.ts';
+import { indexTableShapes, kindsLegend, marksHeight, marksShapes } from './live/marks.ts';
+import { StatusHistory } from './live/memory.ts';
 import { nodePlots } from './live/node-plots.ts';
 import { Plots } from './live/plots.ts';
 import { parseMetrics } from './live/prometheus-text.ts';
@@ -18,7 +18,7 @@ const everyMs = 1000;
 /** A page in a hidden tab polls less often. */
 const everyMsHidden = 5000;
 /** The timeout of a request. A paused node accepts the connection, but does not answer. */
-const patienceMs = 2500;
+const timeoutMs = 2500;
 
 const ranges = [
   { minutes: 1, says: '1 min' },
@@ -27,12 +27,12 @@ const ranges = [
   { minutes: null, says: 'all' },
 ] as const;
 
-const memory = new Memory();
+const memory = new StatusHistory();
 const plots = new Plots(nodePlots);
 let range: number | null = 5;
-let life = 0;
+let lastStartedMs = 0;
 
-async function ask(path: string, waitMs = patienceMs): Promise<Response> {
+async function fetchPath(path: string, waitMs = timeoutMs): Promise<Response> {
   const signal = AbortSignal.timeout(waitMs);
   const headers = { Accept: path === 'metrics' ? 'text/plain;version=0.0.4' : 'application/json' };
   const response = await fetch(path, { signal, headers, cache: 'no-store' });
@@ -40,19 +40,19 @@ async function ask(path: string, waitMs = patienceMs): Promise<Response> {
   return response;
 }
 
-async function askStatus(): Promise<LiveStatus> {
-  const status = (await (await ask('status')).json()) as Partial<LiveStatus>;
+async function fetchStatus(): Promise<LiveStatus> {
+  const status = (await (await fetchPath('status')).json()) as Partial<LiveStatus>;
   const { node, marks, members, peers, roleChanges, explanation, checks } = status;
   const lists = [members, peers, roleChanges, explanation, checks];
-  const isOne = typeof node === 'string' && marks !== undefined && lists.every(Array.isArray);
-  if (!isOne) throw new Error('the answer is not from a node of raftwright');
+  const isValid = typeof node === 'string' && marks !== undefined && lists.every(Array.isArray);
+  if (!isValid) throw new Error('the answer is not from a node of raftwright');
   return status as LiveStatus;
 }
 
-async function look(): Promise<void> {
+async function poll(): Promise<void> {
   const [status, metrics] = await Promise.allSettled([
-    askStatus(),
-    ask('metrics').then((response) => response.text()),
+    fetchStatus(),
+    fetchPath('metrics').then((response) => response.text()),
   ]);
   if (status.status === 'rejected') {
     memory.noteSilence();
@@ -61,17 +61,17 @@ async function look(): Promise<void> {
   } else {
     const { startedMs, nowMs } = status.value;
     memory.noteAnswer(status.value, performance.now());
-    if (life !== 0 && startedMs !== life) plots.add(new Map(), nowMs - 1); // a restart resets the counters
-    life = startedMs;
+    if (lastStartedMs !== 0 && startedMs !== lastStartedMs) plots.add(new Map(), nowMs - 1); // a restart resets the counters
+    lastStartedMs = startedMs;
     plots.add(metrics.status === 'fulfilled' ? parseMetrics(metrics.value) : new Map(), nowMs);
   }
   show();
 }
 
 /** Backfills the plots with the metrics that the node recorded before the page was opened. */
-async function recall(): Promise<void> {
+async function loadRecent(): Promise<void> {
   // Use a longer timeout, because the `/recent` response is large and the request is not retried.
-  const response = await ask('recent', 10 * patienceMs);
+  const response = await fetchPath('recent', 10 * timeoutMs);
   const lines = (await response.text()).split('\n').slice(0, -1);
   for (const line of lines.slice(-keptMax)) {
     const { atMs, metrics } = JSON.parse(line) as PastScrape;
@@ -80,10 +80,10 @@ async function recall(): Promise<void> {
 }
 
 async function watch(): Promise<never> {
-  await recall().catch(() => {}); // `poll` reports a node that does not answer
+  await loadRecent().catch(() => {}); // `poll` reports a node that does not answer
   for (;;) {
     const startMs = performance.now();
-    await look();
+    await poll();
     const leftMs = (document.hidden ? everyMsHidden : everyMs) - (performance.now() - startMs);
     await new Promise((resolve) => setTimeout(resolve, Math.max(100, leftMs)));
   }
@@ -157,7 +157,7 @@ function pageAt(port: number): string {
 
 function showCluster(status: LiveStatus): void {
   drawSvg(element('#cluster'), clusterHeight, (width) => clusterShapes(status, width));
-  draw(element('#sight'), sightShapes(status));
+  draw(element('#sight'), progressNoteShapes(status));
   draw(
     element('#explanation'),
     status.explanation.map((line) =>
@@ -173,7 +173,7 @@ function showCluster(status: LiveStatus): void {
 }
 
 /** A note that only the leader tracks replication progress, with a link to the leader. */
-function sightShapes({ node, leader, members }: LiveStatus): Shape[] {
+function progressNoteShapes({ node, leader, members }: LiveStatus): Shape[] {
   if (members.length === 1 || leader === node) return [];
   if (leader === null) return [shape('span', {}, 'Only a leader tracks replication progress.')];
   return [
@@ -220,7 +220,7 @@ function showTimeline(nowMs: number): void {
 
 function showLogs(status: LiveStatus): void {
   drawSvg(element('#marks'), marksHeight(status), (width) => marksShapes(status, width));
-  draw(element('#figures'), figuresShapes(status));
+  draw(element('#figures'), indexTableShapes(status));
 }
 
 const roleLegend = ['leader', 'follower', 'pre-candidate', 'candidate'].map((role) =>

@@ -31,12 +31,12 @@ async function repeat(pauseMs: number, action: () => Promise<void>): Promise<nev
   for (;;) {
     await action().catch(reportError);
     await new Promise<void>((resolve) => {
-      const goOn = (): void => {
-        document.removeEventListener('visibilitychange', goOn);
+      const wake = (): void => {
+        document.removeEventListener('visibilitychange', wake);
         resolve();
       };
-      document.addEventListener('visibilitychange', goOn);
-      setTimeout(goOn, document.hidden ? pausesMs.hidden : pauseMs);
+      document.addEventListener('visibilitychange', wake);
+      setTimeout(wake, document.hidden ? pausesMs.hidden : pauseMs);
     });
   }
 }

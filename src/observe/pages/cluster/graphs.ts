@@ -7,7 +7,7 @@ import {
   type SamplesByNode,
   sampleIntervalMs,
 } from '../../samples/sample.ts';
-import { outcomeLooks, outcomeOfAnswer } from '../outcomes.ts';
+import { outcomeOfAnswer, outcomeStyles } from '../outcomes.ts';
 import { quantileOf } from '../quantile.ts';
 import { type Curve, type Span, seriesColour } from '../timeline.ts';
 import type { Unit } from '../words.ts';
@@ -76,7 +76,7 @@ export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): G
     ofAll('elections started', 'candidate', changes('preVoteWon')),
     ofAll('elections won', 'leader', changes('electionWon')),
   ];
-  const answers = Object.entries(outcomeLooks).map(([outcome, { name, colour }]) => {
+  const answers = Object.entries(outcomeStyles).map(([outcome, { name, colour }]) => {
     const measure = rate((sample) => answersOf(sample, outcome));
     return ofAll(name, colour, (_, stretch) => sumOf(byNode, (own) => measure(own[stretch] ?? [])));
   });

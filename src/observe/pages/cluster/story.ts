@@ -45,15 +45,15 @@ function* storyOfNode(samples: readonly NodeSample[]): Generator<Sentence> {
   let leaderlessSinceMs: number | null = null;
   for (const sample of samples) {
     const { atMs, reason, leader, silentMs = 0 } = sample;
-    const told = tell(sample, before, leaderlessSinceMs);
-    if (told !== null) yield { atMs, ...told };
+    const described = describeSample(sample, before, leaderlessSinceMs);
+    if (described !== null) yield { atMs, ...described };
     if (leader !== null) leaderlessSinceMs = null;
     else if (reason === 'started' || before?.leader) leaderlessSinceMs = atMs - silentMs;
     before = sample;
   }
 }
 
-function tell(
+function describeSample(
   sample: NodeSample,
   before: NodeSample | null,
   leaderlessSinceMs: number | null,
@@ -113,7 +113,7 @@ export function withFaults(
   endMs: number,
 ): Sentence[] {
   const partitions = faults.filter((it) => it.kind === 'partition' && it.fromMs < it.toMs);
-  const told = faults.flatMap(({ kind, fromMs, toMs, text }): Sentence[] => {
+  const described = faults.flatMap(({ kind, fromMs, toMs, text }): Sentence[] => {
     if (kind === 'kill')
       return [{ atMs: fromMs, text: `Went down: ${text}.`, lesson: 'durability' }];
     if (kind === 'pause') {
@@ -130,5 +130,7 @@ export function withFaults(
     if (partitions.some((it) => it.fromMs === toMs)) return [start];
     return [start, { atMs: toMs, text: 'The partition ended.', lesson: 'partitions' }];
   });
-  return [...told.filter(({ atMs }) => atMs < endMs), ...story].sort((a, b) => a.atMs - b.atMs);
+  return [...described.filter(({ atMs }) => atMs < endMs), ...story].sort(
+    (a, b) => a.atMs - b.atMs,
+  );
 }

@@ -21,7 +21,7 @@ const withoutUser: ReadonlySet<string> = new Set([
 ]);
 
 /** The methods that only root may call. Other users are rejected before their request is even validated. */
-const onlyRoot: ReadonlySet<string> = new Set([
+const rootOnlyMethods: ReadonlySet<string> = new Set([
   drainMethod,
   ...['Defragment', 'Hash', 'HashKV', 'Snapshot', 'MoveLeader', 'Downgrade'].map(
     (name) => `/etcdserverpb.Maintenance/${name}`,
@@ -31,7 +31,7 @@ const onlyRoot: ReadonlySet<string> = new Set([
 ]);
 
 /** The methods that a member still serves when its keys are corrupt. */
-const forOperators: ReadonlySet<string> = new Set([
+const operatorMethods: ReadonlySet<string> = new Set([
   doctorMethod,
   ...['Maintenance/Status', 'Maintenance/Alarm', 'Cluster/MemberList'].map(
     (name) => `/etcdserverpb.${name}`,
@@ -64,22 +64,22 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
   const { machine } = member;
   /** Rejects the call if this member has a CORRUPT alarm. */
   const checkKeys = (): void => {
-    if (!forOperators.has(path) && machine.roster.corrupt.has(member.node))
+    if (!operatorMethods.has(path) && machine.roster.corrupt.has(member.node))
       throw apiError('corrupt');
   };
   /** Diagnostic calls and backups must also work without a leader. */
-  const isOperatorCall = forOperators.has(path) || path === snapshotMethod;
+  const isOperatorCall = operatorMethods.has(path) || path === snapshotMethod;
   /** Whether log entries that are still to be applied after a restart might enable authentication. */
   const mayEnableAuth = (): boolean =>
-    !member.hasCaughtUp && !machine.access.isEnabled && !forOperators.has(path);
+    !member.hasCaughtUp && !machine.access.isEnabled && !operatorMethods.has(path);
   const mustWait = (): boolean =>
-    (machine.isRestorePending || !member.takesPart || mayEnableAuth()) &&
+    (machine.isRestorePending || !member.isParticipating || mayEnableAuth()) &&
     !(isOperatorCall && member.replica.leader === null);
   const check = (call: UnaryCall): void => {
     if (method.kind === 'stream') checkLocalToken(call);
     if (path === watchPath) return;
     const rights = member.rightsOf(call);
-    if (onlyRoot.has(path)) rights?.requireRoot();
+    if (rootOnlyMethods.has(path)) rights?.requireRoot();
   };
   /**
    * Whether authentication is disabled. Records the user in a client certificate even then, because authentication may
@@ -95,7 +95,7 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
    */
   const isKnown = (call: UnaryCall): boolean =>
     identify(call, options) &&
-    (!onlyRoot.has(path) || !call.identity || machine.access.isRoot(call.identity.user));
+    (!rootOnlyMethods.has(path) || !call.identity || machine.access.isRoot(call.identity.user));
   if (method.kind === 'stream') {
     const begin = (call: StreamCall): MessageReceiver => {
       try {

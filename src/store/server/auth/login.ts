@@ -53,10 +53,10 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
     logInLocally(options, login, call).then(rejectInOutage, onError);
   };
   const redirect = (): void => call.fail(retriedByGo);
-  const isOut = options.member.outage !== null;
-  const isAlone = isOut || options.isolation.isIsolated;
+  const isInOutage = options.member.outage !== null;
+  const isAlone = isInOutage || options.isolation.isIsolated;
   if (isAlone && shouldRedirect(call)) return redirect();
-  if (isOut) return withoutMajority();
+  if (isInOutage) return withoutMajority();
   // Try a normal login through the quorum. If the member is isolated, also try a local login. The first response wins.
   const withMajority = (): void => void logInWithMajority(options, login, call).catch(fail);
   queryAfterRestore(options.member, withMajority, call);

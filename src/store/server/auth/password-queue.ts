@@ -105,7 +105,7 @@ export class PasswordQueue {
     try {
       return (await result) as Result;
     } finally {
-      account.requests.giveBack(bytes);
+      account.requests.release(bytes);
     }
   }
 

@@ -22,12 +22,12 @@ interface Method {
   /** The required key type or, for ECDSA, the curve name, as Node.js reports it. */
   readonly key: string;
   /** The minimum size that RFC 7518 requires for HMAC secrets and RSA keys. */
-  readonly leastBits?: number;
+  readonly minBits?: number;
   readonly options?: { readonly padding: number; readonly saltLength?: number };
 }
 
 const secret = { key: 'secret' };
-const rsa = { key: 'rsa', leastBits: 2048, options: { padding: constants.RSA_PKCS1_PADDING } };
+const rsa = { key: 'rsa', minBits: 2048, options: { padding: constants.RSA_PKCS1_PADDING } };
 const pss = {
   ...rsa,
   options: {
@@ -38,9 +38,9 @@ const pss = {
 
 const methods: ReadonlyMap<string, Method> = new Map(
   Object.entries({
-    HS256: { hash: 'sha256', leastBits: 256, ...secret },
-    HS384: { hash: 'sha384', leastBits: 384, ...secret },
-    HS512: { hash: 'sha512', leastBits: 512, ...secret },
+    HS256: { hash: 'sha256', minBits: 256, ...secret },
+    HS384: { hash: 'sha384', minBits: 384, ...secret },
+    HS512: { hash: 'sha512', minBits: 512, ...secret },
     RS256: { hash: 'sha256', ...rsa },
     RS384: { hash: 'sha384', ...rsa },
     RS512: { hash: 'sha512', ...rsa },
@@ -103,12 +103,12 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
 }
 
 /** @throws Error when the key is not right for the method */
-function check(name: string, { key: needed, leastBits = 0 }: Method, key: KeyObject): void {
+function check(name: string, { key: needed, minBits = 0 }: Method, key: KeyObject): void {
   const { namedCurve, modulusLength } = key.asymmetricKeyDetails ?? {};
   const found = namedCurve ?? key.asymmetricKeyType ?? 'secret';
   if (found !== needed) throw new Error(`${name} needs a key of the type ${needed}, not ${found}`);
   const bits = modulusLength ?? 8 * (key.symmetricKeySize ?? 0);
-  if (bits < leastBits) throw new Error(`${name} needs ${leastBits} bits, and it has ${bits}`);
+  if (bits < minBits) throw new Error(`${name} needs ${minBits} bits, and it has ${bits}`);
 }
 
 function withSecret({ hash }: Method, secret: KeyObject): Signer {

@@ -19,9 +19,9 @@ interface Entry extends NamedBackup {
   readonly takenMs: number;
   /**
    * The result of this member's last checksum verification, or null if there was none. An unverified backup is assumed
-   * to be valid, because the member that wrote it has verified it. `isGood` is null after an I/O error.
+   * to be valid, because the member that wrote it has verified it. `isValid` is null after an I/O error.
    */
-  check: { readonly stamp: string; readonly atMs: number; readonly isGood: boolean | null } | null;
+  check: { readonly stamp: string; readonly atMs: number; readonly isValid: boolean | null } | null;
 }
 
 export interface CatalogOptions {
@@ -34,7 +34,7 @@ export interface CatalogOptions {
   readonly pause: () => Promise<void> | null;
 }
 
-const isDamaged = ({ check }: Entry): boolean => check?.isGood === false;
+const isDamaged = ({ check }: Entry): boolean => check?.isValid === false;
 
 export class Catalog {
   readonly #options: CatalogOptions;
@@ -57,7 +57,7 @@ export class Catalog {
 
   /** The age of the newest good backup, in milliseconds. Infinite if there is none, or its age is unknown. */
   get ageMs(): number {
-    const takenMs = this.#entries.find(({ check }) => check === null || check.isGood)?.takenMs;
+    const takenMs = this.#entries.find(({ check }) => check === null || check.isValid)?.takenMs;
     return this.#options.clock.now() - (takenMs ?? Number.NEGATIVE_INFINITY);
   }
 
@@ -101,13 +101,13 @@ export class Catalog {
     this.#entries.unshift({
       ...backup,
       takenMs,
-      check: { stamp, atMs: clock.now(), isGood: true },
+      check: { stamp, atMs: clock.now(), isValid: true },
     });
   }
 
   /** Verifies backups from newest to oldest, stopping at the first good one. */
   async checkNewest(): Promise<void> {
-    for (const entry of this.#entries) if (await this.#isGood(entry)) return;
+    for (const entry of this.#entries) if (await this.#isValid(entry)) return;
   }
 
   /** Deletes the backups older than the newest `keep` good ones. Resolves to the deleted names. */
@@ -121,7 +121,7 @@ export class Catalog {
       // directory was rolled back, and the older backup may be the only copy of the lost writes.
       if (entry.revision > (kept[0] ?? entry).revision) continue;
       if (kept.length === keep) old.push(entry);
-      else if (await this.#isGood(entry)) kept.push(entry);
+      else if (await this.#isValid(entry)) kept.push(entry);
     }
     // Make the newer backups durable before deleting old ones: another member may not have fsynced its rename yet.
     if (old.length > 0) await directory.syncDirectory();
@@ -130,21 +130,21 @@ export class Catalog {
     return old.map(({ name }) => name);
   }
 
-  async #isGood(entry: Entry): Promise<boolean> {
+  async #isValid(entry: Entry): Promise<boolean> {
     const { directory, clock, pause } = this.#options;
     const { name, check } = entry;
     const stamp = await directory.stamp(name);
     if (stamp === null) return false;
     if (
       check?.stamp === stamp &&
-      check.isGood !== null &&
+      check.isValid !== null &&
       clock.now() - check.atMs < reverifyAfterMs
     )
-      return check.isGood;
-    const isGood = await directory
+      return check.isValid;
+    const isValid = await directory
       .isIntact(name, pause)
       .catch((error) => (systemCodeOf(error) === 'EIO' ? null : nullIfGone(error)));
-    entry.check = { stamp, atMs: clock.now(), isGood };
-    return isGood === true;
+    entry.check = { stamp, atMs: clock.now(), isValid };
+    return isValid === true;
   }
 }

@@ -27,7 +27,7 @@ export interface DraftsOptions {
   readonly directory: BackupDirectory;
   readonly source: Pick<Source, 'author' | 'isConnectedTo'>;
   readonly clock: Clock;
-  readonly spare: AvailableSpace;
+  readonly availableSpace: AvailableSpace;
 }
 
 export class Drafts {
@@ -93,14 +93,14 @@ export class Drafts {
 
   /** Returns a function that appends backup chunks to `file`, and fsyncs the file after the last chunk. */
   #writerOf(file: FileHandle): SendBlob {
-    const { directory, spare } = this.#options;
+    const { directory, availableSpace } = this.#options;
     let [writtenBytes, checkedUntil] = [0, 0];
     return async (blob, remainingBytes) => {
       if (writtenBytes >= checkedUntil) {
         // Sync periodically: one large fsync at the end would delay the fsyncs of a WAL on the same disk.
         await directory.call(() => file.datasync());
-        const spareBytes = await directory.call(() => spare(directory.path));
-        checkFits(directory.path, blob.length + remainingBytes, spareBytes);
+        const availableBytes = await directory.call(() => availableSpace(directory.path));
+        checkFits(directory.path, blob.length + remainingBytes, availableBytes);
         checkedUntil = writtenBytes + spaceCheckIntervalBytes;
       }
       await directory.call(() => file.writeFile(blob));

@@ -34,7 +34,7 @@ import type { Source } from './source.ts';
 export interface ScheduleOptions {
   readonly flags: BackupFlags;
   readonly source: Source;
-  readonly spare: AvailableSpace;
+  readonly availableSpace: AvailableSpace;
   readonly clock: Clock;
   readonly loop: EventLoop;
   readonly timeOfDayMs: () => number;

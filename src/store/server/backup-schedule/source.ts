@@ -39,7 +39,7 @@ export function sourceOf(options: SourceOptions): Source {
       nodesOf(member).some((it) => authorTag(it) === author && guard.connectedMs(it) !== null),
     obstacle() {
       if (member.isCorrupt()) return 'this member is damaged';
-      if (!member.takesPart) return 'the cluster has not admitted this member';
+      if (!member.isParticipating) return 'the cluster has not admitted this member';
       if (!member.hasCaughtUp || machine.isRestorePending)
         return 'this member has not caught up with a majority';
       return null;

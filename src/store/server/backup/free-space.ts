@@ -34,10 +34,10 @@ export const availableOnDisk: AvailableSpace = async (directory) =>
   availableBytesOf(directory, await statfs(directory));
 
 /** @throws InsufficientSpace if `bytes` exceeds the available space, `spareBytes` */
-export function checkFits(directory: string, bytes: number, spareBytes: number): void {
-  if (bytes <= spareBytes) return;
+export function checkFits(directory: string, bytes: number, availableBytes: number): void {
+  if (bytes <= availableBytes) return;
   throw new InsufficientSpace(
-    `the disk of ${directory} is too full: it needs at least ${sizeText(bytes - spareBytes)} more, because a reserve must stay free`,
+    `the disk of ${directory} is too full: it needs at least ${sizeText(bytes - availableBytes)} more, because a reserve must stay free`,
   );
 }
 

@@ -247,7 +247,9 @@ export class Backup {
    * been fully iterated.
    */
   get accessIfUnused(): AccessState {
-    return this.#users.isAsBackedUp(this.#lastChange) ? this.#users.inStore : this.#users.inEtcd;
+    return this.#users.isUnchangedSinceBackup(this.#lastChange)
+      ? this.#users.inStore
+      : this.#users.inEtcd;
   }
 
   /** The puts and deletions, in the order in which they happened. */

@@ -64,13 +64,13 @@ export class ScratchFault extends Error {
  * Creates a temporary file with asynchronous I/O, for use in a running member. Writes throw `ScratchFault` if they
  * fail, or would fill up the disk.
  */
-export function memberScratch(directory: string, spare: AvailableSpace): Scratch {
+export function memberScratch(directory: string, availableSpace: AvailableSpace): Scratch {
   let file: FileHandle | null = null;
   let checkedUntil = 0;
   const write = async (bytes: Buffer, offset: number): Promise<void> => {
     if (offset + bytes.length > checkedUntil) {
       const stepBytes = Math.max(spaceCheckIntervalBytes, bytes.length);
-      checkFits(directory, stepBytes, await spare(directory));
+      checkFits(directory, stepBytes, await availableSpace(directory));
       checkedUntil = offset + stepBytes;
     }
     if (file === null) {

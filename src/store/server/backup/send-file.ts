@@ -31,7 +31,7 @@ export function* sendFile(contents: BackupContents, send: SendBlob): Steps<void>
   }
   const writer = new BoltWriter(planner.finish());
   const blobs = new Blobs(writer.bytes, send);
-  yield* blobs.add(writer.beginning());
+  yield* blobs.add(writer.headerPages());
   for (const bucket of bucketNames) {
     yield* blobs.add(writer.bucket(bucket));
     yield* contents.visit(bucket, function* (key, value) {

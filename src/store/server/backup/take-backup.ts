@@ -16,7 +16,7 @@ export interface TakeBackupOptions {
   readonly dataDir: string;
   /** The memory that the member may use. */
   readonly budgetBytes: number;
-  readonly spare: AvailableSpace;
+  readonly availableSpace: AvailableSpace;
 }
 
 /** The point in time that a backup captures. */
@@ -33,7 +33,7 @@ export interface BackupPosition {
  */
 export async function takeBackup(
   member: Member,
-  { dataDir, budgetBytes, spare }: TakeBackupOptions,
+  { dataDir, budgetBytes, availableSpace }: TakeBackupOptions,
   send: SendBlob,
   pause: () => Promise<void> | null,
 ): Promise<BackupPosition> {
@@ -48,12 +48,13 @@ export async function takeBackup(
     members: membersOf(member),
     appliedIndex,
     term,
-    createSort: () => new ExternalSort(memberScratch(directory, spare), sortBytesOf(budgetBytes)),
+    createSort: () =>
+      new ExternalSort(memberScratch(directory, availableSpace), sortBytesOf(budgetBytes)),
   });
   try {
     // Copying small values into the sort's temporary file is only an optimization. Skip it when disk space is low,
     // because the backup itself may be written to the same disk.
-    const hasSpace = (await spare(directory).catch(() => 0)) > 4 * size.bytes;
+    const hasSpace = (await availableSpace(directory).catch(() => 0)) > 4 * size.bytes;
     await stepByStep(contents.sort(hasSpace ? copiedBytes : 0), pause);
     await stepByStep(sendFile(contents, send), pause);
     return { revision, appliedIndex };

@@ -93,7 +93,7 @@ export interface StoredUsers {
    * Whether etcd seems to have changed nothing since the store wrote the backup.
    * @param keysRevision the revision of the last change to a key
    */
-  isAsBackedUp(keysRevision: number): boolean;
+  isUnchangedSinceBackup(keysRevision: number): boolean;
 }
 
 /**
@@ -110,18 +110,18 @@ export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
   };
   const isOn = (key: string): boolean => auth.get(key)?.[0] === 1;
   const revision = numberAt(keys.revision, 0) ?? 1;
-  const accessOf = (isOfEtcd: boolean): AccessState => ({
-    isEnabled: isOn(keys.isEnabled) || (!isOfEtcd && isOn(keys.isEnabledHere)),
+  const accessOf = (isEtcdView: boolean): AccessState => ({
+    isEnabled: isOn(keys.isEnabled) || (!isEtcdView && isOn(keys.isEnabledHere)),
     revision,
     users: users.map(({ name, password, roles: granted, options }) => {
       // In etcd, a user whose password is merely empty can be given a new one. Substitute a hash that matches nothing,
       // because here an empty hash means that the user can never have a password.
-      const isEmptied = isOfEtcd && password === '' && !options?.noPassword;
+      const isEmptied = isEtcdView && password === '' && !options?.noPassword;
       return { name, password: isEmptied ? unknownPassword : password, since: 1, roles: granted };
     }),
     roles: roles.map(({ name, keyPermission }) => {
       // Drop etcd permissions with an empty start key: they grant nothing in etcd, but would grant a range here.
-      const granted = keyPermission.filter(({ key }) => key !== '' || !isOfEtcd);
+      const granted = keyPermission.filter(({ key }) => key !== '' || !isEtcdView);
       return { name, permissions: granted.map(toPermission) };
     }),
   });
@@ -129,7 +129,7 @@ export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
   return {
     inEtcd: accessOf(true),
     inStore: accessOf(!auth.has(keys.isEnabledHere)),
-    isAsBackedUp: (keysRevision) =>
+    isUnchangedSinceBackup: (keysRevision) =>
       (hasRoot || !isOn(keys.isEnabledHere)) &&
       keysRevision <= (numberAt(keys.isEnabledHere, 1) ?? keysRevision) &&
       revision === (numberAt(keys.isEnabledHere, 9) ?? revision),

@@ -90,7 +90,7 @@ export class AddressBook {
   #hasLeft = false;
   #isSaved = true;
   /** The last log index when this member first saw itself outside Raft's membership; null while it is inside. */
-  #outAt: number | null = null;
+  #removalSeenAtIndex: number | null = null;
   /**
    * Maps each removed member to the last log index at the time when it was first seen outside the Raft configuration.
    */
@@ -263,7 +263,7 @@ export class AddressBook {
     log('warn', 'this member is removed from the cluster');
     const cancel = clock.every(pollMs, () => {
       // The member may still be starting.
-      if (status() === null || (!this.#isOut() && !this.#isRefused)) return;
+      if (status() === null || (!this.#isOutsideMembership() && !this.#isRefused)) return;
       cancel();
       this.#hasLeft = true;
       this.#save();
@@ -272,15 +272,15 @@ export class AddressBook {
     });
   }
 
-  #isOut(): boolean {
+  #isOutsideMembership(): boolean {
     const { status, bootstrap } = this.#options;
     const now = status();
     if (now === null || now.leader === bootstrap.node || isIn(now, bootstrap.node)) {
-      this.#outAt = null;
+      this.#removalSeenAtIndex = null;
       return false;
     }
-    this.#outAt ??= now.lastIndex;
-    return now.commitIndex >= this.#outAt;
+    this.#removalSeenAtIndex ??= now.lastIndex;
+    return now.commitIndex >= this.#removalSeenAtIndex;
   }
 
   /** Disconnects removed members that are no longer needed, and saves any pending changes. */

@@ -120,7 +120,7 @@ async function searchCluster(
   callers: readonly string[],
   search: Search,
 ): Promise<Bootstrap> {
-  const { founder: name, dataDir, initialCluster, isJoining } = flags;
+  const { bootstrapName: name, dataDir, initialCluster, isJoining } = flags;
   const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
   for (let asked = 1; ; asked++) {
     const answers = await ask([...others, ...callers], flags, tls, host, search.noteAsked);
@@ -128,20 +128,20 @@ async function searchCluster(
     checkLevel(found?.level ?? 0);
     const self = found === null ? undefined : findSelf(found, flags);
     // Only a joining member needs a response that a quorum has confirmed.
-    const isSure = found?.isNewest === true || !isJoining;
-    if (isSure && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
+    const isAuthoritative = found?.isNewest === true || !isJoining;
+    if (isAuthoritative && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
       const cause = `${flags.name} has been a member of this cluster, and its data directory is empty`;
       throw lostData(cause, flags);
     }
     // Either no member knows the cluster yet, or the cluster is still bootstrapping.
     const isBootstrapping =
       found === null || (self?.node === name && !found.identity && !isJoining);
-    if (isSure && isBootstrapping) return bootstrapFromFlags(flags);
+    if (isAuthoritative && isBootstrapping) return bootstrapFromFlags(flags);
     // Only a quorum-confirmed response can establish whether this member was added.
     if (
       found !== null &&
       self !== undefined &&
-      (found.isNewest || (isSure && self.node === name))
+      (found.isNewest || (isAuthoritative && self.node === name))
     ) {
       const bootstrap = bootstrapOf(found, self, flags);
       // Save members.json before the log store is created, because the log store is tied to this node ID, which may
@@ -182,7 +182,7 @@ async function storedBootstrap(
     // The flags can replace a lost members.json only if they list every member. Otherwise this member could wrongly act
     // as the whole cluster.
     const areFlagsEnough =
-      identity.node === flags.founder &&
+      identity.node === flags.bootstrapName &&
       record?.bindings.every(({ node }) => initialCluster.has(node));
     const isHarmless = stored === null ? areFlagsEnough : damage.where.endsWith(stateFile);
     if (!isHarmless) throw damagedFile(damage.where, damage.what);
@@ -214,7 +214,7 @@ export function damageAmong(
 
 function bootstrapFromFlags({
   clusterToken: cluster,
-  founder: node,
+  bootstrapName: node,
   initialCluster,
 }: MemberFlags): Bootstrap {
   return {

@@ -11,7 +11,7 @@ const mark = ' restored as ';
  * The name prefix of a cluster migrated from etcd. Such a name matches every `--initial-cluster-token`, because etcd
  * does not store the token and its members may have different tokens.
  */
-const continued = 'etcd continued as ';
+const continuedPrefix = 'etcd continued as ';
 
 /**
  * Derives the name of a restored or migrated cluster.
@@ -21,7 +21,7 @@ const continued = 'etcd continued as ';
  */
 export function restoredCluster(token: string | null, origin: readonly unknown[]): string {
   const id = createHash('sha256').update(JSON.stringify(origin)).digest('hex').slice(0, 12);
-  return (token === null ? continued : token + mark) + id;
+  return (token === null ? continuedPrefix : token + mark) + id;
 }
 
 /** Whether the cluster was created by a restore or by `--force-new-cluster`. */
@@ -29,4 +29,4 @@ export const isRestored = (cluster: string): boolean => cluster.includes(mark);
 
 /** Whether a cluster name matches this `--initial-cluster-token`, ignoring the suffix that a restore adds. */
 export const hasToken = (cluster: string, token: string): boolean =>
-  cluster === token || cluster.startsWith(token + mark) || cluster.startsWith(continued);
+  cluster === token || cluster.startsWith(token + mark) || cluster.startsWith(continuedPrefix);

@@ -78,7 +78,7 @@ const isIn = (group: readonly string[], node: string): boolean => group.includes
 export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
   readonly clock: Clock;
   readonly guard: Pick<Guard, 'connectedMs'>;
-  readonly levels: Pick<Levels, 'toldBy'>;
+  readonly levels: Pick<Levels, 'detailsOf'>;
   /** Whether to refuse changes that would leave no working majority. */
   readonly isChecked: boolean;
   /** The maximum number of unpromoted learners that clients may add. */
@@ -111,7 +111,7 @@ export function clusterService(
     if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
     // Versions before 0.5.0 fail at every start if any member's address has an IPv6 zone ID.
     const isEarlier = (node: string): boolean =>
-      /^0\.[0-4]\./.test(levels.toldBy(node)?.version ?? '');
+      /^0\.[0-4]\./.test(levels.detailsOf(node)?.version ?? '');
     const hasZone = urls.some((url) => /^https?:.*%/.test(url));
     if (hasZone && nodesOf(member).some(isEarlier)) throw apiError('notCapable');
     return urls;
@@ -159,11 +159,11 @@ export function clusterService(
   const replyWhen = (call: UnaryCall, isWanted: (membership: Membership) => boolean): void => {
     const afterMs = (ms: number): number => clock.now() + Math.min(call.timeoutMs, ms);
     const times = { deadlineMs: afterMs(member.timeoutMs), latestMs: afterMs(slowRequestMs) };
-    const isThere = (membership: Membership): boolean =>
+    const isPresent = (membership: Membership): boolean =>
       membership.outgoing.length === 0 && isWanted(membership);
     const poll = (): void => {
       const { membership, committedMembership } = replica.status();
-      if (isThere(membership) && isThere(committedMembership)) replyList(call);
+      if (isPresent(membership) && isPresent(committedMembership)) replyList(call);
       else if (clock.now() > effectiveDeadline(times, replica.slowUntilMs))
         call.fail(apiError('timedOut'));
       else clock.after(pollMs, poll);
@@ -228,8 +228,8 @@ export function clusterService(
         if (isIn(replica.status().membership.voters, node)) throw apiError('notLearner');
         // A member publishes its client URLs when it starts. Raft delays the promotion until it has the data.
         const { clientURLs = [] } = member.machine.roster.get(node) ?? {};
-        const isThere = node === member.node || guard.connectedMs(node) !== null;
-        if (clientURLs.length === 0 || !isThere) throw apiError('learnerNotReady');
+        const isPresent = node === member.node || guard.connectedMs(node) !== null;
+        if (clientURLs.length === 0 || !isPresent) throw apiError('learnerNotReady');
         change(call, { kind: 'promote', node }, () =>
           replyWhen(call, (membership) => isIn(membership.voters, node)),
         );

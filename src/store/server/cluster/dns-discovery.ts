@@ -36,7 +36,7 @@ export async function membersInDns(
   { domain, suffix }: DnsDiscovery,
   advertised: readonly string[],
   resolver: Resolver = systemResolver,
-): Promise<Pick<AddressFlags, 'initialCluster' | 'founder'>> {
+): Promise<Pick<AddressFlags, 'initialCluster' | 'bootstrapName'>> {
   const settings = await resolver.settings();
   const members = new Map<string, string>();
   const faults: unknown[] = [];
@@ -59,9 +59,9 @@ export async function membersInDns(
       { cause: faults[0] },
     );
   }
-  const founder = await findOwnNode([...members.values()], advertised, resolver);
+  const bootstrapName = await findOwnNode([...members.values()], advertised, resolver);
   const nodes = [...members].sort(([a], [b]) => (a < b ? -1 : 1));
-  return { founder, initialCluster: new Map(nodes.map(([node, url]) => [node, [url]])) };
+  return { bootstrapName, initialCluster: new Map(nodes.map(([node, url]) => [node, [url]])) };
 }
 
 /** Finds this member's record: the one that equals an advertised address or, failing that, resolves to one. */

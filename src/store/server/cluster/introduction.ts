@@ -80,9 +80,10 @@ export async function ask(
  * it into another cluster with the same member names.
  */
 export function findSelf(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
-  const own = [...(flags.initialCluster.get(flags.founder) ?? []), ...flags.advertisePeerUrls].map(
-    hostOf,
-  );
+  const own = [
+    ...(flags.initialCluster.get(flags.bootstrapName) ?? []),
+    ...flags.advertisePeerUrls,
+  ].map(hostOf);
   const { clusterToken } = flags;
   const isForeign =
     clusterToken !== defaults['initial-cluster-token'] && !hasToken(found.cluster, clusterToken);

@@ -16,7 +16,7 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import { isPeerUrl } from '../config/urls.ts';
 import { firstVersionWith, ownLevel, trueVersion } from '../config/version.ts';
 import { commandKinds } from '../machine/commands.ts';
-import type { LevelRise } from '../machine/roster.ts';
+import type { LevelUpgrade } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
 
 /** The details that members exchange when they connect. */
@@ -87,7 +87,7 @@ export class Levels {
   }
 
   /** A peer's handshake details; undefined if it has not connected. */
-  toldBy(node: string): PeerDetails | undefined {
+  detailsOf(node: string): PeerDetails | undefined {
     return this.#peerDetails.get(node);
   }
 
@@ -113,9 +113,9 @@ export class Levels {
       const level = Math.min(...members.map(levelOf));
       if (level <= roster.level) return;
       isBusy = true;
-      const rise: LevelRise = { level, members };
+      const upgrade: LevelUpgrade = { level, members };
       const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: done };
-      member.command(commandKinds.level, Buffer.from(JSON.stringify(rise)), call, done);
+      member.command(commandKinds.level, Buffer.from(JSON.stringify(upgrade)), call, done);
     });
     return cancel;
   }

@@ -16,7 +16,7 @@ import {
   type Fault,
   type FaultCode,
   isCertificateFault,
-  withCaller,
+  withPeerName,
 } from '../net/fault-codes.ts';
 
 export interface Failure extends Fault {
@@ -156,10 +156,10 @@ function inEtcdOf(failure: Failure): string | null {
 
 /** @param hasTls whether this member has a peer certificate */
 export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolean): Problem {
-  const { name, url, id = null, advertisedUrl: toldUrl = null } = other;
+  const { name, url, id = null, advertisedUrl = null } = other;
   const { kind, reason } = failure;
   const [holder, checker] = kind === 'refused' ? ['this member', name] : [name, 'this member'];
-  const cause = `${url}: ${withCaller(reason, holder)}`;
+  const cause = `${url}: ${withPeerName(reason, holder)}`;
   const inEtcd = inEtcdOf(failure);
   const problem = { ...headlines[kind], peer: name, cause, ...(inEtcd && { inEtcd }) };
   const update = (to: string): Text =>
@@ -175,11 +175,11 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
       remedy: phrase`start this member with ${peerTls}`,
     };
   }
-  if (toldUrl !== null && dialAddressOf(toldUrl) !== dialAddressOf(url)) {
+  if (advertisedUrl !== null && dialAddressOf(advertisedUrl) !== dialAddressOf(url)) {
     return {
       ...problem,
-      cause: `${problem.cause}. It connects to this member, and advertises ${toldUrl}`,
-      remedy: phrase`if it has moved, ${update(toldUrl)}. If that is a copy, stop it`,
+      cause: `${problem.cause}. It connects to this member, and advertises ${advertisedUrl}`,
+      remedy: phrase`if it has moved, ${update(advertisedUrl)}. If that is a copy, stop it`,
     };
   }
   const readdress = phrase`correct ${setting('initial-cluster')}${id === null ? '' : phrase`, or ${update('URL')}`}`;

@@ -120,11 +120,11 @@ export class LinkWatch {
    * member is not connected.
    */
   noteInboundRejected(
-    caller: { readonly host: string; readonly name: string | null },
+    remote: { readonly host: string; readonly name: string | null },
     fault: Fault,
   ): void {
     const { clock, problems, peers, nameOf } = this.#options;
-    const { host, name } = caller;
+    const { host, name } = remote;
     const atMs = clock.now();
     const node = [...peers().keys()].find((peer) => peer === name || nameOf(peer) === name);
     const link = node === undefined ? null : this.#linkOf(node);

@@ -24,9 +24,9 @@ export interface PeerDiscoveryOptions {
   readonly ask: (urls: readonly string[]) => Promise<readonly Answer[]>;
   readonly hasLeader: () => boolean;
   /** Whether this member's directory can be deleted without a loss of data. */
-  readonly isDispensable: () => boolean;
+  readonly canDiscardData: () => boolean;
   /** Called when this member has bootstrapped into the wrong cluster. The member at `url` knows the right cluster. */
-  readonly startOver: (url: string | null, next?: Bootstrap) => void;
+  readonly rebootstrap: (url: string | null, next?: Bootstrap) => void;
 }
 
 /** The minimum time between two rounds of queries, in milliseconds. */
@@ -82,7 +82,7 @@ export class PeerDiscovery {
     }
     if (this.#isAsking || clock.now() < this.#nextRoundMs) return;
     const configured = [...flags.initialCluster].flatMap(([name, urls]) =>
-      name === flags.founder ? [] : urls,
+      name === flags.bootstrapName ? [] : urls,
     );
     const isMissing = connected.length < addressBook.peers.size;
     const urls = new Set([
@@ -138,17 +138,17 @@ export class PeerDiscovery {
    * responds.
    */
   #checkBootstrap(answers: readonly Answer[]): void {
-    const { bootstrap, flags, guard, addressBook, isDispensable, startOver } = this.#options;
+    const { bootstrap, flags, guard, addressBook, canDiscardData, rebootstrap } = this.#options;
     const isOwn = ({ cluster, members }: Answer): boolean =>
       cluster === bootstrap.cluster && members.some(({ node }) => node === bootstrap.node);
     const known = guard.cluster === null ? answers.find(isOwn) : undefined;
     if (known !== undefined) return addressBook.learn(known);
     const next = guard.cluster === null ? bootstrapIfOutvoted(bootstrap, answers) : null;
-    if (next !== null) return startOver(null, next);
+    if (next !== null) return rebootstrap(null, next);
     const found = findOwnCluster(answers, flags);
     const self = found && findSelf(found, flags);
-    if (!found?.identity || !self || !isDispensable()) return;
+    if (!found?.identity || !self || !canDiscardData()) return;
     // If this member already has a cluster, it bootstrapped a single-member one before its peers reached it.
-    if (guard.cluster === null ? found.isNewest : self.hasStarted) startOver(found.url);
+    if (guard.cluster === null ? found.isNewest : self.hasStarted) rebootstrap(found.url);
   }
 }

@@ -51,7 +51,7 @@ export interface PeersOptions {
   /** Stops this member because it must not participate in the cluster. */
   readonly fail: (error: Error) => void;
   /** Stops this member, deletes its data and bootstraps again: from `next` if given, otherwise also querying `url`. */
-  readonly startOver: (url: string | null, next?: Bootstrap) => void;
+  readonly rebootstrap: (url: string | null, next?: Bootstrap) => void;
 }
 
 /** How often to look for members that are missing or not needed any more, in milliseconds. */
@@ -72,7 +72,7 @@ export class Peers {
   readonly #discovery: PeerDiscovery;
   readonly #links: LinkWatch;
   #tls: Certificates | null;
-  #standing: Standing['kind'] | null = null;
+  #admissionStatus: Standing['kind'] | null = null;
   #timers: Cancel[] = [];
   #isStopped = false;
   /**
@@ -92,7 +92,7 @@ export class Peers {
       hasTls: peerTls !== null,
       peers: () => this.#addressBook.peers,
       nameOf: (node) => this.nameOf(node),
-      idOf: (node) => (this.#member?.takesPart ? this.#member.idOfMember(node) : null),
+      idOf: (node) => (this.#member?.isParticipating ? this.#member.idOfMember(node) : null),
     });
     this.levels = new Levels(version, () => this.#addressBook.level, url);
     this.guard = new Guard({
@@ -106,7 +106,7 @@ export class Peers {
       // A member rejoins as a learner, and membership-sync.ts later promotes it to voter.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
       checkFiles: options.checkFiles,
-      onChange: (standing) => this.#noteStanding(standing),
+      onChange: (admissionStatus) => this.#noteAdmissionStatus(admissionStatus),
       onSaveFailed: (error) => problems.set('cluster-file', error && unsaved(error)),
     });
     const urls = peerUrlsOf(bootstrap, flags);
@@ -143,7 +143,7 @@ export class Peers {
         return this.#isStopped ? [] : answers;
       },
       hasLeader: () => (this.#status?.leader ?? null) !== null,
-      isDispensable: () => this.#isDispensable(),
+      canDiscardData: () => this.#canDiscardData(),
     });
   }
 
@@ -190,7 +190,7 @@ export class Peers {
   /** Starts the periodic peer tasks. Call it once the member is running and its data directory exists. */
   begin(member: Member): void {
     const { flags, peerTls, clock, problems } = this.#options;
-    member.identify(this.guard.cluster, this.guard.standing);
+    member.identify(this.guard.cluster, this.guard.admissionStatus);
     this.#addressBook.begin();
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
     if (peerTls?.cert !== undefined && plain.length > 0) {
@@ -273,9 +273,9 @@ export class Peers {
         this.#links.noteInbound(peer, url);
         if (url !== null) this.#discovery.noteAdvertisedUrl(peer, url);
       },
-      onTurnedAway: (peer, reason, about, caller) => {
-        if (caller !== undefined)
-          this.#links.noteInboundRejected(caller, { reason, cause: caller.cause });
+      onTurnedAway: (peer, reason, about, remote) => {
+        if (remote !== undefined)
+          this.#links.noteInboundRejected(remote, { reason, cause: remote.cause });
         else if (peer !== null)
           this.#links.noteOutboundRejected(peer, { kind: 'turnedAway', reason });
         this.#discovery.noteInboundRejected(urlIn(about));
@@ -285,7 +285,7 @@ export class Peers {
         if (!this.#addressBook.isRemoval(reason)) return;
         // A member that started with an empty directory only guessed its node ID, so the removal may refer to a
         // predecessor.
-        if (this.#isDispensable()) this.#options.startOver(null);
+        if (this.#canDiscardData()) this.#options.rebootstrap(null);
         else if (this.#member !== null) this.#addressBook.noteRemoval();
       },
     };
@@ -298,14 +298,14 @@ export class Peers {
         resolve(JSON.stringify(this.#addressBook.introduction(isNewest)));
       const member = this.#member;
       // A member without a cluster has no quorum to ask.
-      if (member === null || this.#standing === 'founding') return answer(false);
+      if (member === null || this.#admissionStatus === 'founding') return answer(false);
       const timeoutMs = member.replica.leader === null ? introductionMs : quorumWaitMs(member);
       member.query(() => answer(true), { timeoutMs, fail: () => answer(false) });
     });
   }
 
   /** Whether this member has never participated in Raft, or has always been alone and holds no client data. */
-  #isDispensable(): boolean {
+  #canDiscardData(): boolean {
     const { bootstrap, machine } = this.#options;
     const { keys, leases, access, roster } = machine;
     const status = this.#status;
@@ -317,23 +317,23 @@ export class Peers {
     return isAlone && !hasOthers && isEmpty && status.appliedIndex === status.lastIndex;
   }
 
-  #noteStanding(standing: Standing): void {
+  #noteAdmissionStatus(admissionStatus: Standing): void {
     const { flags, log, fail } = this.#options;
     const { cluster } = this.guard;
-    this.#member?.identify(cluster, standing);
-    if (standing.kind === this.#standing || this.#isStopped) return;
-    this.#standing = standing.kind;
-    switch (standing.kind) {
+    this.#member?.identify(cluster, admissionStatus);
+    if (admissionStatus.kind === this.#admissionStatus || this.#isStopped) return;
+    this.#admissionStatus = admissionStatus.kind;
+    switch (admissionStatus.kind) {
       case 'admitted':
         return log('info', 'this member is admitted to its cluster', { identity: cluster?.id });
       case 'unidentified':
         return log('info', 'the cluster gets an identity when all members run 0.3.0 or newer');
       case 'lost':
         if (!flags.isRejoining || this.guard.leadsAlone) {
-          return fail(lostData(standing.reason, flags));
+          return fail(lostData(admissionStatus.reason, flags));
         }
         return log('info', 'this member asks the others to replace its previous incarnation', {
-          reason: standing.reason,
+          reason: admissionStatus.reason,
         });
     }
   }

@@ -27,7 +27,8 @@ export function publish(options: PublishOptions): void {
   const { member, flags, clock, log, hasEnded, whenReady, onReady } = options;
   const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
   const { node } = member;
-  const peerURLs = member.firstPeerURLs.get(flags.founder) ?? initialCluster.get(flags.founder);
+  const peerURLs =
+    member.firstPeerURLs.get(flags.bootstrapName) ?? initialCluster.get(flags.bootstrapName);
   const publication = { node, name, clientURLs, peerURLs };
   const request = Buffer.from(JSON.stringify(publication));
   const attempt = (): void => {

@@ -35,25 +35,30 @@ export async function createRepairRequester(
   urls: Map<string, string>,
 ): Promise<RepairRequester> {
   const { flags, host } = options;
-  const remains = await readSurvivingIdentity(diskOf(options));
+  const survivingIdentity = await readSurvivingIdentity(diskOf(options));
   const bootstrap = intactBootstrap(flags, host);
-  const { node = flags.founder, cluster: name = '' } = remains.identity ?? bootstrap ?? {};
+  const { node = flags.bootstrapName, cluster: name = '' } =
+    survivingIdentity.identity ?? bootstrap ?? {};
   const configured = [...flags.initialCluster].map(
     ([member, [url = '']]) => [member, url] as const,
   );
   for (const [member, url] of bootstrap ? peerUrlsOf(bootstrap, flags) : configured)
     urls.set(member, url);
-  const holders = remains.cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));
+  const holders = survivingIdentity.cluster?.bindings.flatMap((it) =>
+    it.directory === null ? [] : it.node,
+  );
   const isForced =
     flags.forcesNewCluster && host.files.read(join(flags.dataDir, forcedMark)) === null;
   return {
     node,
     name,
-    remains,
+    survivingIdentity,
     run: host.randomBytes(16).toString('hex'),
     voters: isForced ? [node] : [...new Set([node, ...urls.keys(), ...(holders ?? [])])],
     isSupported: true,
-    isIdentified: remains.identity !== null || (bootstrap !== null && remains.cluster !== null),
+    isIdentified:
+      survivingIdentity.identity !== null ||
+      (bootstrap !== null && survivingIdentity.cluster !== null),
     mayRejoin: flags.isRejoining,
     mayHeal: await host.damagedFiles(flags).mayHeal(),
     network: () => networkOf(options, node, urls),

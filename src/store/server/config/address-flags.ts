@@ -26,7 +26,7 @@ export interface AddressFlags {
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   /** This member's key in `initialCluster`: its name, unless DNS has named the members. */
-  readonly founder: string;
+  readonly bootstrapName: string;
   /** If set, `initialCluster` has only this member until the others are discovered. */
   readonly discovery: Discovery | null;
   /** Whether this member joins an existing cluster. */
@@ -73,7 +73,7 @@ export function addressesOf(given: RawFlags, dataDir: string): AddressFlags {
     isPeerUrlGuessed: peers.length === 0 && !stated.has(name) && listenPeerUrls.some(isWildcard),
     initialCluster:
       isStated && stated.has(name) ? stated : clusterOfOne({ name, advertisePeerUrls }),
-    founder: name,
+    bootstrapName: name,
     discovery,
     isJoining,
   };

@@ -29,7 +29,7 @@ export const suggestFlag = (name: string): string | null =>
 export class FlagReader {
   readonly settings: Settings = new Map();
   readonly remarks: StartupNotice[] = [];
-  readonly #misspellings: { readonly source: string; readonly meant: string }[] = [];
+  readonly #misspellings: { readonly source: string; readonly suggestion: string }[] = [];
 
   /**
    * Records a setting, replacing any earlier value.
@@ -57,16 +57,17 @@ export class FlagReader {
    * @param critical matches the flags for which a misspelling is an error
    */
   noteUnknown(name: string, source: string, remark: StartupNotice, critical: RegExp): void {
-    const meant = suggestFlag(name);
-    if (meant === null) return void this.remarks.push(remark);
-    if (critical.test(meant)) this.#misspellings.push({ source, meant });
-    this.remarks.push({ ...remark, fields: { ...remark.fields, 'did-you-mean': meant } });
+    const suggestion = suggestFlag(name);
+    if (suggestion === null) return void this.remarks.push(remark);
+    if (critical.test(suggestion)) this.#misspellings.push({ source, suggestion });
+    this.remarks.push({ ...remark, fields: { ...remark.fields, 'did-you-mean': suggestion } });
   }
 
   /** Refuses an unknown name that looks like a critical flag, unless that flag is set too. */
   checkSpelling(): void {
-    const wrong = this.#misspellings.find(({ meant }) => !this.settings.has(meant));
-    if (wrong) throw new FlagFault(`${wrong.source} is unknown: did you mean --${wrong.meant}?`);
+    const wrong = this.#misspellings.find(({ suggestion }) => !this.settings.has(suggestion));
+    if (wrong)
+      throw new FlagFault(`${wrong.source} is unknown: did you mean --${wrong.suggestion}?`);
   }
 
   /**

@@ -104,7 +104,7 @@ function peerTlsOf(
     trustsSystem: ca === null,
     requiresClientCert: ca !== null || given.isOn('peer-client-cert-auth'),
     // Check the host name when public CAs are trusted: anyone can get their certificates, but only for their own host.
-    rules: { ...rules, checksCalledHost: isStrict || ca === null, checksCallerAddress: isStrict },
+    rules: { ...rules, checksServerHost: isStrict || ca === null, checksClientAddress: isStrict },
   };
 }
 
@@ -145,7 +145,7 @@ function filesOf(
     protocol,
     ca: given.text(names.ca) || null,
     crl: given.text(names.crl) || null,
-    rules: { commonNames, hosts, checksCalledHost: false, checksCallerAddress: false },
+    rules: { commonNames, hosts, checksServerHost: false, checksClientAddress: false },
     own: isSelfSigned
       ? {
           hosts: hostsOf([...listenUrls, ...advertisedUrls]),

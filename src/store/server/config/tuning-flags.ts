@@ -30,7 +30,7 @@ export interface TuningFlags {
   /** The interval between corruption checks, in which members compare their keys; 0 for never. */
   readonly corruptCheckMs: number;
   /** Whether to run a corruption check at startup. */
-  readonly isComparedFirst: boolean;
+  readonly hasInitialCorruptCheck: boolean;
   /** A request that takes longer is logged. In milliseconds. */
   readonly slowMs: number;
   readonly thresholds: Thresholds;
@@ -71,7 +71,7 @@ export function tuningOf(given: RawFlags): TuningFlags {
     compactsForSpace: given.text('auto-compaction-mode') === 'space',
     progressIntervalMs: Math.max(minIntervalMs, time('watch-progress-notify-interval')),
     corruptCheckMs: checksMs.length === 0 ? 0 : Math.max(minIntervalMs, Math.min(...checksMs)),
-    isComparedFirst: given.isOn('initial-corrupt-check'),
+    hasInitialCorruptCheck: given.isOn('initial-corrupt-check'),
     // A request's duration includes its apply time, so use the lower of etcd's two slow-request thresholds.
     slowMs: Math.min(
       time('warning-unary-request-duration'),

@@ -21,7 +21,7 @@ export interface MemberDamagedFiles extends Pick<DamagedFiles, 'mayHeal' | 'dele
    *
    * @param kept small files of the data directory that are intact, and that the next incarnation needs
    */
-  setAside(consent: RepairApproval, kept: readonly (typeof membersFile)[]): Promise<string>;
+  quarantine(approval: RepairApproval, kept: readonly (typeof membersFile)[]): Promise<string>;
 }
 
 export function damagedFilesOf(
@@ -32,17 +32,17 @@ export function damagedFilesOf(
   const walDir =
     flags.walDir === null || isSameDirectory(flags.walDir, dataDir) ? null : flags.walDir;
   const files = new DamagedFiles(dataDir, walDir === null ? [] : [walDir], folders);
-  const setAside: MemberDamagedFiles['setAside'] = async (consent, kept) => {
+  const quarantine: MemberDamagedFiles['quarantine'] = async (approval, kept) => {
     const others: readonly string[] = [identityFile, stateFile, ...kept];
     const found = storeFilesAmong(await folders.namesIn(dataDir));
     // Move the segments last. After a crash, they may be the only files that still name the node.
     const names = [identityFile, ...found.filter((name) => !others.includes(name)).reverse()];
     const paths = names.map((name) => join(dataDir, name));
     if (walDir === null)
-      return await files.setAside([...paths, join(dataDir, logPointer)], consent);
+      return await files.quarantine([...paths, join(dataDir, logPointer)], approval);
     const segments = segmentsIn(walDir).map((name) => join(walDir, name));
     const pointers = [join(walDir, dataPointer), join(dataDir, logPointer)];
-    const folder = await files.setAside([...paths, ...segments, ...pointers], consent);
+    const folder = await files.quarantine([...paths, ...segments, ...pointers], approval);
     // Link the two quarantine folders with pointer files, so that `wal verify` and `restore` find the quarantined log.
     const logFolder = join(walDir, damagedFolder, basename(folder));
     if (segments.length > 0) writePointers(folder, logFolder);
@@ -51,6 +51,7 @@ export function damagedFilesOf(
   return {
     mayHeal: () => files.mayHeal(),
     deleteAllExcept: (kept) => files.deleteAllExcept(kept),
-    setAside: (...parts) => whileLocked(dataDir, () => setAside(...parts), folders.disk(dataDir)),
+    quarantine: (...parts) =>
+      whileLocked(dataDir, () => quarantine(...parts), folders.disk(dataDir)),
   };
 }

@@ -178,9 +178,9 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
   const [from, to] = [pointerIn(dataDir, logPointer) ?? dataDir, walDir ?? dataDir];
   const isDataDirectory = (path: string): boolean =>
     resolve(path) === resolve(dataDir) || isSameDirectory(path, dataDir);
-  const stays = resolve(from) === resolve(to) || isSameDirectory(from, to);
+  const isSameLocation = resolve(from) === resolve(to) || isSameDirectory(from, to);
   // If the data directory was moved or copied, the WAL directory's pointer is stale and must be checked.
-  if (stays && (isDataDirectory(to) || isDataDirectory(dataDirectoryOf(to) ?? to))) return;
+  if (isSameLocation && (isDataDirectory(to) || isDataDirectory(dataDirectoryOf(to) ?? to))) return;
   await whileLocked(dataDir, async () => {
     const owner = otherOwner(dataDir, to);
     if (owner !== null) {
@@ -193,7 +193,7 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
       );
     }
     const isLogAtTarget = await hasLogOf(dataDir, to);
-    const isLeft = !stays && !isDataDirectory(from) && otherOwner(dataDir, from) === null;
+    const isLeft = !isSameLocation && !isDataDirectory(from) && otherOwner(dataDir, from) === null;
     if (isLeft && (await hasLogOf(dataDir, from))) {
       throw new PhrasedError(
         joined([

@@ -55,17 +55,20 @@ export function clusterViewOf(reports: readonly Report[]): ClusterView {
   const leader = members.find(({ known }) => known.node === leaderNode);
   const voters = members.filter(({ known }) => known.isVoter);
   const outgoing = members.filter(({ known }) => known.isOutgoing);
-  const spare = Math.min(spareOf(voters), ...(outgoing.length > 0 ? [spareOf(outgoing)] : []));
+  const tolerance = Math.min(
+    faultToleranceOf(voters),
+    ...(outgoing.length > 0 ? [faultToleranceOf(outgoing)] : []),
+  );
   // A leader without a quorum steps down, so assume a quorum if there is a leader whose report is missing. That leader
   // may reach members that the others cannot.
   const isTrusted = leader !== undefined && leading === undefined;
-  return { members, main, leader, voters, spareVoters: Math.max(spare, isTrusted ? 0 : -1) };
+  return { members, main, leader, voters, spareVoters: Math.max(tolerance, isTrusted ? 0 : -1) };
 }
 
 /** The size of a majority. */
 export const quorumOf = (voters: readonly MemberView[]): number => majority(voters.length);
 
-const spareOf = (voters: readonly MemberView[]): number =>
+const faultToleranceOf = (voters: readonly MemberView[]): number =>
   voters.filter(({ works }) => works).length - quorumOf(voters);
 
 /** The reported leader of the highest term, unless that node's own report contradicts it. */

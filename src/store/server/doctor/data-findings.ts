@@ -120,7 +120,7 @@ export function corruptionFindings({ members }: ClusterView, take: TakeProblems)
         },
       ];
     }
-    if (state !== 'up') take((complaint) => isAbout(one, complaint));
+    if (state !== 'up') take((problem) => isAbout(one, problem));
     const what =
       own?.what.replace('this member', name) ??
       `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'does not participate'}`;

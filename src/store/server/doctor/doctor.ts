@@ -28,9 +28,9 @@ const reportMessage: MessageType<ReportMessage> = new MessageType({
 
 export interface DoctorOptions {
   readonly member: Pick<Member, 'header' | 'machine'>;
-  readonly reporter: Pick<Reporter, 'report' | 'patienceMs'>;
+  readonly reporter: Pick<Reporter, 'report' | 'responseTimeoutMs'>;
   readonly clock: Clock;
-  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly sendToPeer: (member: string, bytes: Uint8Array) => void;
 }
 
 /**
@@ -68,10 +68,10 @@ export class Doctor {
 
   /** Handles a report request or response from another member. */
   receive(from: string, bytes: Uint8Array): void {
-    const { reporter, tell } = this.#options;
+    const { reporter, sendToPeer } = this.#options;
     const { round, report } = reportMessage.decode(bytes);
     if (report === undefined)
-      return tell(from, reportMessage.encode({ round, report: reporter.report() }));
+      return sendToPeer(from, reportMessage.encode({ round, report: reporter.report() }));
     if (this.#round?.number === round && report.node === from) this.#add(this.#round, report);
   }
 
@@ -80,14 +80,14 @@ export class Doctor {
       if (this.#round.calls.length >= maxCalls) throw apiError('tooManyRequests');
       return void this.#round.calls.push(call);
     }
-    const { reporter, clock, tell } = this.#options;
-    const totalMs = Math.min(Math.max(waitMs.least, 2 * reporter.patienceMs), waitMs.most);
+    const { reporter, clock, sendToPeer } = this.#options;
+    const totalMs = Math.min(Math.max(waitMs.least, 2 * reporter.responseTimeoutMs), waitMs.most);
     let attempts = 0;
     const askAll = (): void => {
       if (attempts++ === maxAttempts) return this.#end(round);
       const own = reporter.report();
       const request = reportMessage.encode({ round: round.number });
-      for (const { node } of own.members) if (node !== own.node) tell(node, request);
+      for (const { node } of own.members) if (node !== own.node) sendToPeer(node, request);
       this.#add(round, own);
     };
     const round: Round = {

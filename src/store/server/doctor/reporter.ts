@@ -34,7 +34,7 @@ export interface ReporterOptions {
   readonly problems: Pick<Problems, 'open' | 'set'>;
   /** The package version. */
   readonly version: string;
-  readonly levels: Pick<Levels, 'toldBy'>;
+  readonly levels: Pick<Levels, 'detailsOf'>;
   readonly syncs: Pick<LogDisk, 'summary'>;
   readonly health: Pick<Health, 'examine'>;
   readonly isDrained: () => boolean;
@@ -76,7 +76,7 @@ export class Reporter {
   }
 
   /** The response timeout for the slowest peer, in milliseconds. */
-  get patienceMs(): number {
+  get responseTimeoutMs(): number {
     const { member } = this.#options;
     return Math.max(0, ...nodesOf(member).map((node) => member.replica.patienceMs(asNodeId(node))));
   }
@@ -88,13 +88,13 @@ export class Reporter {
     const status = member.replica.status();
     const { currentTerm: term, commitIndex, appliedIndex } = status;
     const { least, most } = sampleAgeSeconds;
-    const seconds = Math.min(Math.max(least, Math.ceil(this.patienceMs / 1000) + 1), most);
+    const seconds = Math.min(Math.max(least, Math.ceil(this.responseTimeoutMs / 1000) + 1), most);
     const earlier = this.#samples.at(-seconds - 1);
     return {
       node: member.node,
       cluster: guard.cluster?.id ?? '',
       isBrief: false,
-      takesPart: member.takesPart,
+      takesPart: member.isParticipating,
       isDrained: isDrained(),
       hasUsers: access.isEnabled,
       term,
@@ -182,7 +182,7 @@ export class Reporter {
       clientURLs: flags.advertiseClientUrls,
     };
     return [...new Set([...nodesOf(member), member.node])].map((node, at) => {
-      const about = node === member.node ? { version, level: ownLevel } : levels.toldBy(node);
+      const about = node === member.node ? { version, level: ownLevel } : levels.detailsOf(node);
       const { matchIndex = 0 } = peers.find((it) => it.peer === node) ?? {};
       return {
         node,

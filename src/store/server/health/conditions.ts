@@ -107,7 +107,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
   /** The voters that still have their data are not a quorum, so they cannot let the others rejoin. */
   majority({ member, status, peers }) {
     // A member without data knows only the initial voters, so it cannot judge the quorum.
-    if (status.leader !== null || !member.takesPart) return null;
+    if (status.leader !== null || !member.isParticipating) return null;
     if (hasQuorum(status.membership, (node) => !peers.guard.hasLostData(node))) return null;
     return { ...lostMajority(status, peers), quietMs: 2 * quorumWaitMs(member) };
   },
@@ -171,12 +171,13 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
   unreadable: ({ files, peers }) =>
     files.unreadable && {
       ...unreadable(files.unreadable),
-      fails: !peers.guard.isTroubleShared && 'serializable_read',
+      fails: !peers.guard.isDamageWidespread && 'serializable_read',
     },
 
   damage({ member, flags, files, peers }) {
     if (files.damaged === null) return null;
-    const serves = peers.guard.isTroubleShared && !member.machine.roster.corrupt.has(member.node);
+    const serves =
+      peers.guard.isDamageWidespread && !member.machine.roster.corrupt.has(member.node);
     return {
       ...damaged(files.damaged, flags),
       ...(serves && { what: 'this member is damaged, and serves because no voter is intact' }),
@@ -257,11 +258,11 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
   },
 
   space({ space: { volumes, intake, isFreeing } }, isOpen) {
-    const { lack } = intake;
+    const { shortfall } = intake;
     const full = volumes.find(({ isStalled }) => isStalled);
     if (full !== undefined) return { ...stalled(full), fails: 'linearizable_read' };
-    if (lack === null || (isFreeing && !isOpen)) return null;
-    return { ...cannotCatchUp(fullestOf(volumes), lack), fails: 'linearizable_read' };
+    if (shortfall === null || (isFreeing && !isOpen)) return null;
+    return { ...cannotCatchUp(fullestOf(volumes), shortfall), fails: 'linearizable_read' };
   },
 
   'space:garbage'({ space: { volumes, holdsCollector, isFreeing } }, isOpen) {
@@ -289,7 +290,8 @@ const stallCauses = {
 
 function outageOf({ status, space }: HealthInputs): keyof typeof stallCauses {
   if (status.leader === null) return 'partitioned';
-  const isFull = space.intake.lack !== null || space.volumes.some(({ isStalled }) => isStalled);
+  const isFull =
+    space.intake.shortfall !== null || space.volumes.some(({ isStalled }) => isStalled);
   return isFull ? 'diskFull' : 'stalled';
 }
 

@@ -17,10 +17,10 @@ import type { Problem } from '../log/problems.ts';
 /** A repair request that is not approved within this time is reported as a problem, in milliseconds. */
 const approvalTimeoutMs = 10_000;
 
-export function remedyOf(prospect: Repairability, flags: MemberFlags): Text {
+export function remedyOf(repairability: Repairability, flags: MemberFlags): Text {
   const { dataDir } = flags;
   const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" says what can be read`;
-  switch (prospect) {
+  switch (repairability) {
     case 'heals':
       return 'check its disk ("dmesg"). It heals itself as soon as an intact majority approves';
     case 'noOption':
@@ -42,18 +42,22 @@ export function remedyOf(prospect: Repairability, flags: MemberFlags): Text {
   }
 }
 
-export const damaged = ({ damage, prospect }: DamageStatus, flags: MemberFlags): Problem => ({
+export const damaged = ({ damage, repairability }: DamageStatus, flags: MemberFlags): Problem => ({
   what: 'this member is damaged, and is not ready',
   cause: damageText(damage),
-  remedy: remedyOf(prospect, flags),
+  remedy: remedyOf(repairability, flags),
 });
 
-export function awaitingApproval({ prospect, petition }: DamageStatus): Problem | null {
-  if (prospect !== 'heals' || petition === null || petition.waitedMs < approvalTimeoutMs)
+export function awaitingApproval({ repairability, repairRequest }: DamageStatus): Problem | null {
+  if (
+    repairability !== 'heals' ||
+    repairRequest === null ||
+    repairRequest.waitedMs < approvalTimeoutMs
+  )
     return null;
   return {
     what: 'this member is waiting for an intact majority to approve its repair',
-    cause: petition.obstacle,
+    cause: repairRequest.obstacle,
     remedy:
       'start the members that do not answer. If no majority is intact, keep all files, and see docs/store/damage.md#when-no-majority-is-intact',
   };

@@ -17,9 +17,9 @@ export function leaderless({ id, membership }: RaftStatus, peers: Others): Probl
   const needed = majority(voters.length);
   const reached = `this member reaches ${voters.length - missing.length} of ${voters.length} voters, and ${needed} are needed`;
   const count = missing.length === 0 ? reached : `${reached}. Missing: ${names}`;
-  const { standing } = peers.guard;
+  const { admissionStatus } = peers.guard;
   const outside = { what: 'this member is not admitted to a cluster yet' };
-  switch (standing.kind) {
+  switch (admissionStatus.kind) {
     case 'founding':
       return {
         ...outside,
@@ -35,7 +35,7 @@ export function leaderless({ id, membership }: RaftStatus, peers: Others): Probl
     case 'lost':
       return {
         ...outside,
-        cause: standing.reason,
+        cause: admissionStatus.reason,
         remedy: `to rejoin, a majority of the members must run without this one, and its previous incarnation must be stopped. Run the doctor against a member that has its data. ${lastResort}`,
       };
   }

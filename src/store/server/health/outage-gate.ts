@@ -29,13 +29,13 @@ export class OutageGate {
 
   constructor(member: Pick<Member, 'outage'>, clock: Pick<Clock, 'every'>) {
     this.#member = member;
-    let wasOut = false;
+    let wasInOutage = false;
     clock.every(pollMs, () => {
-      const isOut = member.outage !== null;
+      const isInOutage = member.outage !== null;
       // Interrupt open calls one poll after the outage begins, because the leader may still respond to forwarded
       // writes.
-      if (isOut && wasOut) this.#interrupt();
-      wasOut = isOut;
+      if (isInOutage && wasInOutage) this.#interrupt();
+      wasInOutage = isInOutage;
       this.#prune();
     });
   }

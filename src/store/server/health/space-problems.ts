@@ -20,10 +20,10 @@ const moreSpaceFor = ({ path, hasHiddenLimit }: Volume): string =>
 
 /** Says how much more free space would end the shortage. */
 const needOf = (volume: Volume, bytes = 0): string =>
-  `needs at least ${sizeText(bytes + Math.max(volume.decision.marginBytes, -volume.roomFor('merges')))} more in ${volume.path}`;
+  `needs at least ${sizeText(bytes + Math.max(volume.decision.marginBytes, -volume.availableBytesFor('merges')))} more in ${volume.path}`;
 
 export const fullestOf = (volumes: readonly Volume[]): Volume =>
-  volumes.reduce((a, b) => (b.roomFor('puts') < a.roomFor('puts') ? b : a));
+  volumes.reduce((a, b) => (b.availableBytesFor('puts') < a.availableBytesFor('puts') ? b : a));
 
 export const nearlyFull = (volume: Volume): Problem => ({
   what: 'the file system is nearly full',
@@ -35,7 +35,7 @@ export const nearlyFull = (volume: Volume): Problem => ({
 export function refusedPuts(volume: Volume, peer: string): Problem {
   const what = 'alarm NOSPACE: a disk is full, and puts are refused';
   const others = phrase`or ${shrinkState}. The alarm then ends by itself`;
-  if (volume.roomFor('puts') <= 0) {
+  if (volume.availableBytesFor('puts') <= 0) {
     const cause = `the member ${needOf(volume)}. It keeps the rest for deletions and compactions`;
     return { what, cause, remedy: phrase`${moreSpaceFor(volume)}, ${others}` };
   }

@@ -35,7 +35,7 @@ const probe = { kind: 'query', query(): void {} } as const;
 export interface StallDetectorOptions {
   readonly member: Member;
   readonly peers: Pick<Peers, 'guard' | 'isStopped'>;
-  readonly intake: Pick<Intake, 'lack' | 'snapshotIndex'>;
+  readonly intake: Pick<Intake, 'shortfall' | 'snapshotIndex'>;
   readonly logDisk: Pick<LogDisk, 'wasRecentlyBehind' | 'isStallShared'>;
   readonly clock: Clock;
   /** Notifies another member that this member's probe read is late. The message may be lost. */
@@ -146,7 +146,7 @@ export class StallDetector {
   /** Whether the member only waits for large entries on a slow link. */
   #isReceiving({ leader, appliedIndex, commitIndex }: RaftStatus): boolean {
     const { member, intake, clock } = this.#options;
-    if (leader === null || intake.lack !== null) return false;
+    if (leader === null || intake.shortfall !== null) return false;
     if (appliedIndex < Math.max(commitIndex, intake.snapshotIndex)) return false;
     return clock.now() < member.replica.slowUntilMs;
   }

@@ -151,7 +151,7 @@ async function readRequests(
         if (account.answers.isOverdrawn) throw account.refuse();
         values.push(part);
         const more = values.keptBytes - chargedBytes;
-        if (more > 0 && !account.arriving.hasRoom(more)) throw account.refuse();
+        if (more > 0 && !account.arriving.hasCapacity(more)) throw account.refuse();
       });
       if (call.isOver) values.stop();
       charge(values.keptBytes);

@@ -96,7 +96,7 @@ export class MessageWriter {
       kept = [];
       let bytes = 0;
       for (const piece of text()) {
-        if (kept !== null && this.#account.answers.hasRoom(piece.length)) {
+        if (kept !== null && this.#account.answers.hasCapacity(piece.length)) {
           this.#hold(piece.length);
           kept.push(piece);
         } else {

@@ -49,7 +49,7 @@ export class Admission {
   /** Calls `next` once there is space for the write, or fails the call. */
   admit(request: Buffer, call: UnaryCall, write: Write, next: (request: Buffer) => void): void {
     const { quota, reports } = this.#options;
-    if (reports.hasPlenty && !(write.hasPut && quota.isExceeded)) {
+    if (reports.hasAmpleSpace && !(write.hasPut && quota.isExceeded)) {
       if (write.hasPut) quota.alarm = null;
       return next(request);
     }
@@ -104,7 +104,7 @@ export class Admission {
   async #estimateSize(call: UnaryCall, write: Write, requestBytes: number): Promise<SizeEstimate> {
     const { member, reports } = this.#options;
     let estimate = { bytes: requestBytes, rangeBytes: 0 };
-    if (reports.hasPlenty) return estimate;
+    if (reports.hasAmpleSpace) return estimate;
     const operations = operationsIn(write.operation);
     // Catch up first, because the local state may not have all keys of the range yet.
     if (operations.some(({ requestDeleteRange }) => requestDeleteRange?.rangeEnd))
@@ -148,7 +148,7 @@ function hold(call: UnaryCall, bytes: number, wait: () => Promise<void>, next: (
   const { account } = call;
   if (!account.requests.take(callBytes + bytes)) throw account.refuse();
   wait()
-    .finally(() => account.requests.giveBack(callBytes + bytes))
+    .finally(() => account.requests.release(callBytes + bytes))
     .then(() => call.isOver || next())
     .catch((error: unknown) => call.fail(grpcErrorOf(error)));
 }

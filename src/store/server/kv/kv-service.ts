@@ -70,7 +70,7 @@ export function kvService(
     if (!account.requests.take(request.length)) throw account.refuse();
     const kept = Buffer.from(request);
     tryRanges(ranges, member, reads, call)
-      .finally(() => account.requests.giveBack(kept.length))
+      .finally(() => account.requests.release(kept.length))
       .then(() => call.isOver || member.answer(kind, kept, call))
       .catch((error: unknown) => call.fail(grpcErrorOf(error)));
   };

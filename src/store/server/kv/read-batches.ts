@@ -54,7 +54,7 @@ export class ReadBatches {
     for (const [timeoutMs, reads] of batches) {
       const end = (each: (read: Read) => void): void => {
         for (const read of reads.splice(0)) {
-          read.call.account?.requests.giveBack(read.bytes);
+          read.call.account?.requests.release(read.bytes);
           each(read);
         }
       };

@@ -40,7 +40,7 @@ export class ReadSlots {
     this.#waiting = new DeadlineQueue({
       clock,
       onDrop({ call, resolve, reject }) {
-        call.account.requests.giveBack(callBytes);
+        call.account.requests.release(callBytes);
         if (call.isOver) resolve(() => {});
         else reject(call.account.refuse());
       },
@@ -108,7 +108,7 @@ export class ReadSlots {
     while (this.isWaitedFor && this.#running < this.#maxSlots) {
       const next = this.#waiting.take(1, ({ call }) => this.#hasSlotFor(call));
       if (next === null) return;
-      next.call.account.requests.giveBack(callBytes);
+      next.call.account.requests.release(callBytes);
       next.resolve(this.#occupy(next.call));
     }
   }

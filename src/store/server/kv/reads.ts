@@ -217,7 +217,9 @@ export function mayHold(
   { freeReadBytes, smallAnswerBytes }: Thresholds,
 ): boolean {
   if (wholeBytes <= freeReadBytes) return true;
-  return wholeBytes <= smallAnswerBytes ? answers.hasRoomForSmall(bytes) : answers.hasRoom(bytes);
+  return wholeBytes <= smallAnswerBytes
+    ? answers.hasCapacityForSmall(bytes)
+    : answers.hasCapacity(bytes);
 }
 
 const disconnectedError = (): GrpcError =>

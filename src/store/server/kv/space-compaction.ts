@@ -65,12 +65,12 @@ export class SpaceCompaction {
     const { member, quotaBytes, disks } = this.#options;
     const { databaseBytes } = member.machine.size;
     if (databaseBytes > compactedShare * quotaBytes) return true;
-    const spareBytes = disks.ofQuorum(({ putBytes, reserveBytes, isFreeing }) => {
+    const availableBytes = disks.ofQuorum(({ putBytes, reserveBytes, isFreeing }) => {
       // The space that the last compaction has freed takes a while to show on the disk.
       const isLastStepEnough = isFreeing && databaseBytes < this.#steppedAtBytes;
       return isLastStepEnough ? 0 : putBytes - reserveBytes / 2;
     });
-    return spareBytes < 0;
+    return availableBytes < 0;
   }
 
   #begin(share: number): Promise<void> | null {

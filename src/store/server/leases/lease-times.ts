@@ -9,7 +9,7 @@ import { LeaseResponder, type LeaseResponderOptions } from './lease-responder.ts
 
 export interface LeaseTimesOptions extends LeaseResponderOptions {
   /** Sends bytes to another member. They may be lost. */
-  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly sendToPeer: (member: string, bytes: Uint8Array) => void;
   /** The first request number. It is random, so that a response from before a restart matches no new request. */
   readonly firstNumber: number;
 }
@@ -141,8 +141,8 @@ export class LeaseTimes {
         for (const { fail } of requests) fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
       } else if (leader !== null && (term !== last.term || nowMs >= last.againMs)) {
         // Allow for the leader's own quorum round trip, but resend a lost request well before its deadline.
-        const patienceMs = member.replica.measures(leader)?.patienceMs ?? 0;
-        const waitMs = Math.min(2 * patienceMs, member.timeoutMs / 3);
+        const responseTimeoutMs = member.replica.measures(leader)?.patienceMs ?? 0;
+        const waitMs = Math.min(2 * responseTimeoutMs, member.timeoutMs / 3);
         last = { term, againMs: nowMs + Math.max(repeatMs, waitMs) };
         this.#send(leader, leaseMessage.create({ number, isRenewal, ids, term }));
       }
@@ -164,9 +164,9 @@ export class LeaseTimes {
   }
 
   #send(to: string, message: LeaseMessage): void {
-    const { member, tell } = this.#options;
+    const { member, sendToPeer } = this.#options;
     if (to === member.node) this.#handle(to, message);
-    else tell(to, leaseMessage.encode(message));
+    else sendToPeer(to, leaseMessage.encode(message));
   }
 
   /** Handles a lease request or response from another member. */

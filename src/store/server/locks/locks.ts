@@ -268,9 +268,9 @@ export class Locks {
     request: Partial<RangeRequest>,
   ): Promise<{ readonly kvs: readonly KeyValue[]; readonly revision: number }> {
     const { member, identity } = this.#options;
-    const isOne = request.rangeEnd === '';
-    const prefix = isOne ? name : `${name}/`;
-    const keys = { key: prefix, rangeEnd: isOne ? '' : (afterPrefix(prefix) ?? '\0') };
+    const isSingleKey = request.rangeEnd === '';
+    const prefix = isSingleKey ? name : `${name}/`;
+    const keys = { key: prefix, rangeEnd: isSingleKey ? '' : (afterPrefix(prefix) ?? '\0') };
     return new Promise((resolve, reject) => {
       const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: reject };
       const read = (): void => {

@@ -7,7 +7,7 @@ import { commandsIn } from './batch.ts';
 import { clientKinds, commandKinds } from './commands.ts';
 import { leaseExpiry } from './lease-expiry.ts';
 import { restoreEnd } from './restored-revision.ts';
-import { parseLevelRise, parseMemberChange, parsePublication, parseRenewal } from './roster.ts';
+import { parseLevelUpgrade, parseMemberChange, parsePublication, parseRenewal } from './roster.ts';
 import { tokenNote } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
 import { receivedPut, receivedTxn } from './writes.ts';
@@ -29,7 +29,7 @@ const checks: ReadonlyMap<number | undefined, Check> = new Map<number, Check>([
   [commandKinds.member, parsePublication],
   [commandKinds.memberChange, parseMemberChange],
   [commandKinds.renewal, parseRenewal],
-  [commandKinds.level, parseLevelRise],
+  [commandKinds.level, parseLevelUpgrade],
   [commandKinds.corrupt, () => {}],
   [commandKinds.asUser, checkUserCommand],
 ]);

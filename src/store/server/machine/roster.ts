@@ -46,7 +46,7 @@ export interface Renewal {
 }
 
 /** Raises the feature level, stating that all listed members support it: see cluster/levels.ts. */
-export interface LevelRise {
+export interface LevelUpgrade {
   readonly level: number;
   readonly members: readonly string[];
 }
@@ -115,7 +115,7 @@ export class Roster {
   }
 
   /** @throws Error when this version is too old */
-  raise({ level, members }: LevelRise): void {
+  raise({ level, members }: LevelUpgrade): void {
     // Ignore the command if a member was added after it was proposed, because that member may run an older version.
     if ([...this.#members.keys()].some((node) => !members.includes(node))) return;
     checkLevel(level);
@@ -216,10 +216,11 @@ export function parseRenewal(bytes: Uint8Array): Renewal {
   throw new Error('malformed member renewal command');
 }
 
-/** @throws Error when the bytes are not a valid `LevelRise` */
-export function parseLevelRise(bytes: Uint8Array): LevelRise {
-  const value: Partial<LevelRise> = JSON.parse(Buffer.from(bytes).toString());
-  if (Number.isSafeInteger(value.level) && Array.isArray(value.members)) return value as LevelRise;
+/** @throws Error when the bytes are not a valid `LevelUpgrade` */
+export function parseLevelUpgrade(bytes: Uint8Array): LevelUpgrade {
+  const value: Partial<LevelUpgrade> = JSON.parse(Buffer.from(bytes).toString());
+  if (Number.isSafeInteger(value.level) && Array.isArray(value.members))
+    return value as LevelUpgrade;
   throw new Error('malformed feature level command');
 }
 

@@ -25,7 +25,7 @@ import { encodeDeletion, encodeTxn } from './responses.ts';
 import { finishRestore, type PendingRestore, restoreEnd } from './restored-revision.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
 import {
-  parseLevelRise,
+  parseLevelUpgrade,
   parseMemberChange,
   parsePublication,
   parseRenewal,
@@ -256,7 +256,7 @@ export class StoreMachine
         this.#roster.noteCorrupt(Buffer.from(request).toString());
         return this.#announce({ kind: 'members' });
       case commandKinds.level:
-        this.#roster.raise(parseLevelRise(request));
+        this.#roster.raise(parseLevelUpgrade(request));
         keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
         return this.#announce({ kind: 'members' });
       case commandKinds.access:

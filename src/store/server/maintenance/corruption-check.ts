@@ -35,7 +35,7 @@ export interface CorruptionCheckOptions {
   readonly intervalMs: number;
   /** Whether to run a corruption check when this member starts. */
   readonly isFirst: boolean;
-  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly sendToPeer: (member: string, bytes: Uint8Array) => void;
   readonly log: Log;
 }
 
@@ -90,15 +90,15 @@ export class CorruptionCheck {
    * 0.
    */
   async #askLeader(): Promise<void> {
-    const { member, clock, tell } = this.#options;
+    const { member, clock, sendToPeer } = this.#options;
     do await wait(clock, pollMs);
     while (member.replica.leader === null);
     if (member.replica.leader === member.node) this.compare();
-    else tell(member.replica.leader, hashMessage.encode({ revision: 0 }));
+    else sendToPeer(member.replica.leader, hashMessage.encode({ revision: 0 }));
   }
 
   compare(): void {
-    const { member, clock, tell } = this.#options;
+    const { member, clock, sendToPeer } = this.#options;
     if (member.replica.leader !== member.node) return;
     const { voters, learners } = member.replica.status().membership;
     if (voters.length + learners.length === 1) return;
@@ -107,7 +107,7 @@ export class CorruptionCheck {
     const request = hashMessage.encode({ revision: this.#revision });
     const others = [...voters, ...learners].filter((node) => node !== member.node);
     this.#awaited = { nodes: new Set(others), untilMs: clock.now() + quorumWaitMs(member) };
-    for (const node of others) tell(node, request);
+    for (const node of others) sendToPeer(node, request);
     this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
   }
 
@@ -117,7 +117,7 @@ export class CorruptionCheck {
     if (isAnswer) return this.#add(from, revision, hash);
     if (revision === 0) return this.compare();
     this.#answer(revision, (own) =>
-      this.#options.tell(from, hashMessage.encode({ revision, isAnswer: true, hash: own })),
+      this.#options.sendToPeer(from, hashMessage.encode({ revision, isAnswer: true, hash: own })),
     );
   }
 

@@ -383,7 +383,7 @@ function registerSpace(registry: Registry, { volumes }: MeasuredServices['space'
     'raftwright_disk_spare_bytes',
     'Disk space available for puts, if the file system reports it.',
     () => {
-      const bytes = Math.min(...volumes.map((volume) => volume.roomFor('puts')));
+      const bytes = Math.min(...volumes.map((volume) => volume.availableBytesFor('puts')));
       return Number.isFinite(bytes) ? Math.floor(bytes) : undefined;
     },
   );

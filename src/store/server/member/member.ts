@@ -118,7 +118,7 @@ export class Member {
    * Whether this member participates in its cluster. False before it has joined and after it has lost data, when its
    * local state is not valid.
    */
-  takesPart = true;
+  isParticipating = true;
   /** Why this member is out of service, or null. Set from the conditions in health/conditions.ts. */
   outage: Outage | null = null;
   /** Returns the corruption that a member has reported, or null. */
@@ -187,9 +187,9 @@ export class Member {
   /** Records the identity of the cluster and its members. Must be called at each change. */
   identify(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
-    this.takesPart = kind === 'admitted' || kind === 'unidentified';
+    this.isParticipating = kind === 'admitted' || kind === 'unidentified';
     // Clients treat a different cluster ID as a different store, so a member without a cluster sends none.
-    const clusterId = cluster === null && !this.takesPart ? 0n : idOf(this.#origin);
+    const clusterId = cluster === null && !this.isParticipating ? 0n : idOf(this.#origin);
     this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
   }
 
@@ -262,7 +262,7 @@ export class Member {
         : sent;
     const onEnd = this.#onCommand?.(kind, command.subarray(command.length - request.length), call);
     this.#writes.add(command, this.#waitOf(call), call, (outcome) => {
-      account.requests.giveBack(bytes);
+      account.requests.release(bytes);
       if (outcome.kind === 'done')
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);
       // Client sessions keep a result, even in snapshots, until the next command acknowledges it. Propose an empty

@@ -71,9 +71,9 @@ class RequestShare extends Share {
     return true;
   }
 
-  override giveBack(bytes: number): void {
+  override release(bytes: number): void {
     this.#count--;
-    super.giveBack(bytes);
+    super.release(bytes);
   }
 }
 
@@ -105,7 +105,7 @@ export class Client implements Account {
   http2: Connection | null = null;
   /** The pool of reserved health check connections that this connection uses, or null for a regular connection. */
   reserve: ListenerKind | null = null;
-  hasCalled = false;
+  hasSentRequest = false;
   /** Whether to close the connection gracefully, so that the client or its load balancer picks another member. */
   mustReconnect = false;
   /** When the connection was last seen in use. */

@@ -33,8 +33,8 @@ const silentMs = 1000;
 const unusedMs = 3000;
 const idleMs = 30_000;
 
-function idleTimeoutMsFor({ hasCalled, socket }: Client): number {
-  if (hasCalled) return idleMs;
+function idleTimeoutMsFor({ hasSentRequest, socket }: Client): number {
+  if (hasSentRequest) return idleMs;
   return socket.bytesRead === 0 ? silentMs : unusedMs;
 }
 
@@ -80,7 +80,7 @@ export class Clients {
 
   /** Admits a connection. Returns null if the limit is reached and no connection can be evicted. */
   admit(socket: ClientSocket): Client | null {
-    return this.#makeRoom(socket) ? this.#add(socket) : null;
+    return this.#freeConnectionSlot(socket) ? this.#add(socket) : null;
   }
 
   /** Accepts a connection beyond the limit, for health checks only. */
@@ -107,7 +107,7 @@ export class Clients {
     if (client.reserve === null) return true;
     const reserve = this.#reserves[client.reserve];
     if (isProbe) reserve.serve(client);
-    else if (this.#makeRoom(client.socket)) this.#leaveReserve(client);
+    else if (this.#freeConnectionSlot(client.socket)) this.#leaveReserve(client);
     else {
       reserve.startThrottling();
       return false;
@@ -120,7 +120,7 @@ export class Clients {
     client.reserve = null;
   }
 
-  #makeRoom(socket: ClientSocket): boolean {
+  #freeConnectionSlot(socket: ClientSocket): boolean {
     return this.#excess < 0 || this.#closeIdle(socket);
   }
 

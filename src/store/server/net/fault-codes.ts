@@ -89,5 +89,5 @@ export const isCertificateFault = (code: FaultCode | null): boolean =>
   certificateCodes.some((known) => known === code);
 
 /** Replaces "the caller" at the start of a rejection message with the peer's name. */
-export const withCaller = (reason: string, name: string): string =>
+export const withPeerName = (reason: string, name: string): string =>
   reason.replace(/(?<=^|^the certificate of )the caller/, () => name);

@@ -76,7 +76,7 @@ export class Http1Server {
     const bytes = bytesOf(request);
     client.calls.add(bytes);
     response.on('close', () => {
-      client.calls.giveBack(bytes);
+      client.calls.release(bytes);
       if (--connection.openRequests === 0 && !socket.destroyed) this.#events.onIdle(socket);
     });
     this.#events.onRequest(http1Exchange(request, response), client);
@@ -103,11 +103,11 @@ export class Http1Server {
     socket.unshift(rest);
     let bytes = bytesOf(request);
     client.calls.add(bytes);
-    const giveBack = (): void => {
-      client.calls.giveBack(bytes);
+    const release = (): void => {
+      client.calls.release(bytes);
       bytes = 0;
     };
-    socket.once('finish', giveBack).once('close', giveBack);
+    socket.once('finish', release).once('close', release);
     this.#events.onRequest(new WebSocketExchange(request, socket), client);
   }
 }

@@ -191,9 +191,9 @@ function certificateNameOf(socket: Socket): string | undefined {
 type ServeOptions = ListenerOptions & { readonly openStreams: OpenStreams };
 
 function serveHttp(exchange: HttpExchange, options: ServeOptions, client: Client): void {
-  client.hasCalled = true;
+  client.hasSentRequest = true;
   client.countUnread();
-  if (client.calls.hasRoom(0) && !client.answers.isOverdrawn) {
+  if (client.calls.hasCapacity(0) && !client.answers.isOverdrawn) {
     return options.onRequest(exchange, options.openStreams, client);
   }
   refuse(exchange, 429, client.refuse());
@@ -228,7 +228,7 @@ function serveHttp2(
     address: addressOf(socket),
   };
   const serve = (stream: Stream, headers: Headers): StreamReceiver => {
-    client.hasCalled = true;
+    client.hasSentRequest = true;
     if (isGrpc(headers)) return serveCall(stream, headers, callOptions);
     const isEncrypted = socket instanceof TLSSocket;
     const { exchange, receiver } = http2Exchange(stream, headers, callOptions.address, isEncrypted);

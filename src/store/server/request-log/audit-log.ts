@@ -209,11 +209,11 @@ export class AuditLog {
   /** Audits changes of the NOSPACE alarm. They are not in the Raft log, because each member checks its own quota. */
   #checkSpace(): void {
     const { member, flags } = this.#options;
-    const had = this.#hasSpace;
+    const hadSpace = this.#hasSpace;
     const has = member.machine.size.databaseBytes <= flags.quotaBytes;
-    if (has === had || !member.hasCaughtUp) return;
+    if (has === hadSpace || !member.hasCaughtUp) return;
     this.#hasSpace = has;
-    if (had === null) return;
+    if (hadSpace === null) return;
     const ending = { outcome: 'done', revision: member.machine.keys.revision } as const;
     const subject = { alarm: 'NOSPACE', targetMember: hexOf(member.id) };
     this.#write(ownOrigin(has ? 'AlarmClear' : 'AlarmRaise'), ending, subject);

@@ -166,12 +166,13 @@ function* memberFindings(plan: Plan, etcd: EtcdFacts | undefined): Iterable<Find
  * compression.
  */
 async function spaceFinding(dataDir: string, bytes: number): Promise<Finding> {
-  const spareBytes = Math.max(0, await availableOnDisk(nearestExisting(dataDir)));
-  if (spareBytes > 3 * bytes) return finding('directory', 'ok', `${dataDir} has enough free space`);
+  const availableBytes = Math.max(0, await availableOnDisk(nearestExisting(dataDir)));
+  if (availableBytes > 3 * bytes)
+    return finding('directory', 'ok', `${dataDir} has enough free space`);
   const text =
-    `the disk of ${dataDir} has ${sizeText(spareBytes)} to spare, and the restore needs up to ` +
+    `the disk of ${dataDir} has ${sizeText(availableBytes)} to spare, and the restore needs up to ` +
     `${sizeText(3 * bytes)}: free up space, or compact etcd's history`;
-  return finding('directory', spareBytes <= bytes / 10 ? 'failure' : 'warning', text);
+  return finding('directory', availableBytes <= bytes / 10 ? 'failure' : 'warning', text);
 }
 
 function certificateFindings(

@@ -19,11 +19,11 @@ export interface DiskSpaceOptions extends IntakeOptions {
   /** The size of the last snapshot, without its tables. */
   readonly snapshotBytes: () => number;
   /** Deletes the files quarantined by an earlier repair, if the member no longer needs them. */
-  readonly deleteSetAside: () => Promise<void>;
+  readonly deleteQuarantined: () => Promise<void>;
   readonly garbage: Pick<GarbageCollection, 'collect' | 'isRunning'>;
   readonly reports: SpaceReports;
   readonly onReport: () => void;
-  readonly tell: (member: string, bytes: Uint8Array) => void;
+  readonly sendToPeer: (member: string, bytes: Uint8Array) => void;
   readonly clock: Clock;
 }
 
@@ -39,7 +39,7 @@ export class DiskSpace implements Owner {
   /** The index of the snapshot to replace, and the times of the first and last request for a new snapshot. */
   #snapshotRequest = { index: -1, firstMs: 0, lastMs: 0 };
   /** The revision of the last compaction whose garbage was removed from the tables. */
-  #thinnedRevision = -1;
+  #reclaimedRevision = -1;
   /** The size of the files that the next flush and the next snapshot write again. */
   #renewedBytes = 0;
   #releaseCollector: (() => void) | null = null;
@@ -80,7 +80,7 @@ export class DiskSpace implements Owner {
   /** Whether garbage collection is blocked, because there is no disk space for its tombstones. */
   get holdsCollector(): boolean {
     const { garbage, volumes } = this.#options;
-    return garbage.isRunning && volumes.data.roomFor('thinning') < 0;
+    return garbage.isRunning && volumes.data.availableBytesFor('thinning') < 0;
   }
 
   /** Resolves when the garbage of the last compaction is collected, and no more space will become free. */
@@ -88,7 +88,7 @@ export class DiskSpace implements Owner {
     const { machine, thresholds } = this.#options.member;
     if (!machine.size.isSizeExact) await this.#options.garbage.collect();
     this.#step();
-    while (this.isFreeing && this.volumes.some((volume) => volume.roomFor('merges') < 0))
+    while (this.isFreeing && this.volumes.some((volume) => volume.availableBytesFor('merges') < 0))
       await wait(this.#options.clock, thresholds.spaceLookMs);
   }
 
@@ -140,7 +140,7 @@ export class DiskSpace implements Owner {
   }
 
   #step(): void {
-    const { member, state, garbage, clock, snapshotBytes, deleteSetAside, onReport } =
+    const { member, state, garbage, clock, snapshotBytes, deleteQuarantined, onReport } =
       this.#options;
     const { tables } = state;
     this.#renewedBytes = snapshotBytes() + manifestCopies * (tables?.manifestBytes ?? 0);
@@ -148,19 +148,19 @@ export class DiskSpace implements Owner {
       volume.decision = decide(this.#measure(volume), member.thresholds);
     const isDue = (action: Action): boolean =>
       this.volumes.some(({ decision }) => decision.actions[action]);
-    if (isDue('deleteSetAside')) this.#run('deleteSetAside', deleteSetAside);
+    if (isDue('deleteQuarantined')) this.#run('deleteQuarantined', deleteQuarantined);
     if (isDue('snapshot')) this.#askForSnapshot();
-    if (isDue('thin')) this.#run('thin', () => this.#thin());
+    if (isDue('reclaimSpace')) this.#run('reclaimSpace', () => this.#reclaimSpace());
     if (tables?.waitsForSpace) this.#run('merge', () => tables.compacted());
     const isHeld = this.#options.volumes.data.decision.actions.holdCollector;
     if (!isHeld) this.#releaseCollector?.();
-    if (this.#isThinning || (garbage.isRunning && !isHeld)) this.#workedMs = clock.now();
+    if (this.#isReclaiming || (garbage.isRunning && !isHeld)) this.#workedMs = clock.now();
     this.#report();
     onReport();
   }
 
-  get #isThinning(): boolean {
-    return this.#running.has('thin') || this.#options.state.tables?.isThinning === true;
+  get #isReclaiming(): boolean {
+    return this.#running.has('reclaimSpace') || this.#options.state.tables?.isThinning === true;
   }
 
   get #unwrittenBytes(): number {
@@ -179,7 +179,7 @@ export class DiskSpace implements Owner {
       wasShort: volume.decision.pressure === 'short' && this.#options.reports.isShort,
     };
     if (volume !== volumes.data) return logMeasurements;
-    const isThinned = member.machine.keys.compactRevision === this.#thinnedRevision;
+    const isReclaimed = member.machine.keys.compactRevision === this.#reclaimedRevision;
     return {
       ...logMeasurements,
       dataBytes: state.diskBytes + snapshotBytes(),
@@ -191,15 +191,15 @@ export class DiskSpace implements Owner {
       unwrittenBytes: this.#unwrittenBytes,
       dirtyBytes: state.dirtyBytes,
       hasReplacedTables: state.replacedBytes > 0,
-      isThinning: this.#isThinning,
-      garbage: garbage.isRunning ? 'collecting' : isThinned ? 'thinned' : 'collected',
+      isReclaiming: this.#isReclaiming,
+      garbage: garbage.isRunning ? 'collecting' : isReclaimed ? 'thinned' : 'collected',
       behind: this.#behind,
     };
   }
 
   get #behind(): Measurements['behind'] {
     const { member, reports } = this.#options;
-    if (member.replica.leader !== member.node) return this.intake.lack && 'self';
+    if (member.replica.leader !== member.node) return this.intake.shortfall && 'self';
     const available = Array.from(reports.known.values(), ({ tableBytes = 0 }) => tableBytes);
     return Math.max(...available) > member.databaseBytes ? 'follower' : null;
   }
@@ -230,17 +230,17 @@ export class DiskSpace implements Owner {
     onMode?.('little space causes a snapshot');
     // A snapshot needs a new log entry. Add one only if there is none, because writing it could trigger yet another
     // snapshot.
-    if (lastIndex === index && this.intake.lack === null) member.renewSnapshot(true);
+    if (lastIndex === index && this.intake.shortfall === null) member.renewSnapshot(true);
     else member.replica.snapshotSoon(true);
   }
 
-  async #thin(): Promise<void> {
+  async #reclaimSpace(): Promise<void> {
     const { member, state, garbage, clock } = this.#options;
     const { machine, thresholds } = member;
     const compactRevision = garbage.isRunning ? -1 : machine.keys.compactRevision;
     const waitForPoll = (): Promise<void> => wait(clock, thresholds.spaceLookMs);
     thresholds.onMode?.('tables are thinned');
-    await state.thin();
+    await state.reclaimSpace();
     // Retry after a snapshot has released the replaced SSTables, because there may then be space to rewrite larger
     // ones.
     let beforeBytes = Number.POSITIVE_INFINITY;
@@ -252,7 +252,7 @@ export class DiskSpace implements Owner {
       await waitForPoll();
       await state.tables.compacted();
     }
-    this.#thinnedRevision = compactRevision;
+    this.#reclaimedRevision = compactRevision;
   }
 
   /**
@@ -261,7 +261,7 @@ export class DiskSpace implements Owner {
    */
   holdCollector(): Promise<void> | null {
     const { member, volumes, clock } = this.#options;
-    if (volumes.data.roomFor('merges') >= 0) return null;
+    if (volumes.data.availableBytesFor('merges') >= 0) return null;
     // Report at once that space is being freed, so that puts after a compaction wait instead of failing.
     if (!this.isFreeing) clock.after(0, () => this.#step());
     if (!decide(this.#measure(volumes.data), member.thresholds).actions.holdCollector) return null;
@@ -272,7 +272,7 @@ export class DiskSpace implements Owner {
   }
 
   #report(): void {
-    const { member, reports, tell, clock } = this.#options;
+    const { member, reports, sendToPeer, clock } = this.#options;
     const report = this.#ownReport();
     const text = JSON.stringify(report);
     reports.note(member.node, report);
@@ -280,7 +280,7 @@ export class DiskSpace implements Owner {
     if (text === this.#lastSent.text && !isRepeated) return;
     this.#lastSent = { text, atMs: clock.now() };
     for (const node of member.machine.roster.nodesWith(member.replica.status().membership))
-      if (node !== member.node) tell(node, Buffer.from(text));
+      if (node !== member.node) sendToPeer(node, Buffer.from(text));
   }
 
   /** The free space report that this member sends to its peers. Null if it has plenty of space. */
@@ -289,9 +289,9 @@ export class DiskSpace implements Owner {
     const { bytes, databaseBytes, copyBytes, isDeletionPostponed } = member.machine.size;
     const { revision, compactRevision } = member.machine.keys;
     const { isFreeing, intake } = this;
-    const isBehind = intake.lack !== null;
+    const isBehind = intake.shortfall !== null;
     const minAvailable = (work: 'puts' | 'deletions'): number => {
-      const available = this.volumes.map((volume) => volume.roomFor(work));
+      const available = this.volumes.map((volume) => volume.availableBytesFor(work));
       return Math.floor(Math.min(isBehind ? -1 : Number.MAX_SAFE_INTEGER, ...available));
     };
     // Omit the report only if even the worst range deletion fits: it may copy the whole state, with each key several
@@ -300,7 +300,7 @@ export class DiskSpace implements Owner {
     // Tombstones at the compacted revision can only be dropped by compacting a later revision, so allow a put to create
     // one.
     const needsPut = (isDeletionPostponed || databaseBytes === 0) && revision === compactRevision;
-    const allowsOnePut = needsPut && !isBehind && intake.roomFor('entries') > 0;
+    const allowsOnePut = needsPut && !isBehind && intake.availableBytesFor('entries') > 0;
     return {
       putBytes: allowsOnePut ? Math.max(1, minAvailable('puts')) : minAvailable('puts'),
       deletionBytes: minAvailable('deletions'),
@@ -308,7 +308,7 @@ export class DiskSpace implements Owner {
       reserveBytes: Math.floor(volumes.data.decision.marginBytes),
       databaseBytes,
       isFreeing,
-      tableBytes: isBehind ? Math.floor(intake.roomFor('tables')) : undefined,
+      tableBytes: isBehind ? Math.floor(intake.availableBytesFor('tables')) : undefined,
     };
   }
 }

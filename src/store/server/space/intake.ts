@@ -48,11 +48,11 @@ export class Intake {
     this.#options = options;
   }
 
-  get lack(): Shortfall | null {
+  get shortfall(): Shortfall | null {
     const ignored = this.#ignored;
     if (ignored === null) return null;
     if (ignored.lastIndex !== this.#options.member.replica.status().lastIndex) return null;
-    const bytes = ignored.bytes - this.roomFor(ignored.kind);
+    const bytes = ignored.bytes - this.availableBytesFor(ignored.kind);
     return bytes > 0 ? { kind: ignored.kind, bytes } : null;
   }
 
@@ -61,14 +61,14 @@ export class Intake {
     return this.#snapshot.index;
   }
 
-  roomFor(kind: Shortfall['kind']): number {
+  availableBytesFor(kind: Shortfall['kind']): number {
     const { data, log } = this.#options.volumes;
-    if (kind === 'tables') return data.roomFor('tables');
-    return Math.min(data.roomFor('entries'), log.roomFor('entries'));
+    if (kind === 'tables') return data.availableBytesFor('tables');
+    return Math.min(data.availableBytesFor('entries'), log.availableBytesFor('entries'));
   }
 
   /** Whether there is enough disk space to accept this Raft message: see `ReplicaOptions`. */
-  hasRoomFor(message: ReplicaMessage<Uint8Array, Uint8Array>): boolean {
+  hasSpaceFor(message: ReplicaMessage<Uint8Array, Uint8Array>): boolean {
     // Members running 0.3.0 or older forward commands without checking for space first.
     if (message.kind === 'forwardRequest') return this.#fits('entries', costOf(message.command));
     if (message.kind === 'snapshotRequest')
@@ -93,7 +93,7 @@ export class Intake {
 
   #fits(kind: Shortfall['kind'], bytes: number): boolean {
     const { data, log } = this.#options.volumes;
-    return bytes === 0 ? !data.isStalled && !log.isStalled : bytes <= this.roomFor(kind);
+    return bytes === 0 ? !data.isStalled && !log.isStalled : bytes <= this.availableBytesFor(kind);
   }
 
   #admit(kind: Shortfall['kind'], bytes: number): boolean {

@@ -30,7 +30,7 @@ export interface Measurements {
   /** The bytes written since the last space-reclaiming compaction. */
   readonly dirtyBytes: number;
   readonly hasReplacedTables: boolean;
-  readonly isThinning: boolean;
+  readonly isReclaiming: boolean;
   /**
    * How far the last compaction's garbage has been removed. `thinned` means that the SSTables were rewritten without
    * it.
@@ -58,7 +58,7 @@ export interface Measurements {
  */
 export type Pressure = 'none' | 'limited' | 'tight' | 'short';
 
-export type Action = 'deleteSetAside' | 'snapshot' | 'thin' | 'holdCollector';
+export type Action = 'deleteQuarantined' | 'snapshot' | 'reclaimSpace' | 'holdCollector';
 
 /** For each kind of work, the space that must remain available after it. */
 export type Floors = Readonly<
@@ -93,7 +93,7 @@ export const nothingMeasured: Measurements = {
   unwrittenBytes: 0,
   dirtyBytes: 0,
   hasReplacedTables: false,
-  isThinning: false,
+  isReclaiming: false,
   garbage: 'thinned',
   behind: null,
   wasShort: false,
@@ -128,7 +128,7 @@ const marginCap = {
 const rewriteShareDivisor = 3;
 
 /** Very long keys inflate every copy of the manifest, so puts leave space for this many more manifest lines. */
-const spareManifestLines = 32;
+const extraManifestLines = 32;
 
 /**
  * Each kind of work stops at a free space threshold (its floor), which includes the safety margin divided by one of
@@ -187,7 +187,7 @@ export function decide(measured: Measurements, thresholds: Thresholds): Decision
   // Space-reclaiming compaction writes the new table before it deletes the old one.
   const rewriteBytes = Math.min(measured.largestTableBytes, shareBytes / rewriteShareDivisor);
   const deletions = rewriteBytes + marginBytes / floorMarginDivisor.deletions;
-  const keptBytes = measured.leasedBytes + spareManifestLines * measured.boundsBytes;
+  const keptBytes = measured.leasedBytes + extraManifestLines * measured.boundsBytes;
   const putFraction = measured.wasShort ? putMarginFraction.resume : putMarginFraction.stop;
   const puts = deletions + keptBytes + marginBytes * putFraction;
   const floors = {
@@ -211,7 +211,7 @@ export function decide(measured: Measurements, thresholds: Thresholds): Decision
   const isTurnOver =
     measured.dirtyBytes >
     Math.max(leastFileBytes, (availableBytes - rewriteBytes) / collectorTurnDivisor);
-  const isThinningDue = isTurnOver && (isUrgent || garbage === 'collecting');
+  const isReclaimDue = isTurnOver && (isUrgent || garbage === 'collecting');
   const cushionBytes = cushion.files * leastFileBytes + marginBytes / cushion.marginDivisor;
   const sizes = { marginBytes, floors, fileBytes: Math.floor(fileBytes), cushionBytes };
   const wantedBytes = rewriteBytes + marginBytes + Math.min(measured.debtBytes, reserveBytes);
@@ -220,15 +220,15 @@ export function decide(measured: Measurements, thresholds: Thresholds): Decision
     pressure,
     reserve: nextReserveStep(measured, wantedBytes, sizes, thresholds),
     actions: {
-      deleteSetAside: isLacking,
+      deleteQuarantined: isLacking,
       snapshot:
-        isUrgent || measured.isThinning
+        isUrgent || measured.isReclaiming
           ? releasableBytes > 0 || reclaimableBytes >= fileBytes / snapshotTrigger.urgentFileDivisor
           : reclaimableBytes >=
             (isTight ? fileBytes : shareBytes / snapshotTrigger.relaxedShareDivisor),
-      thin: isTight && (isThinningDue || garbage === 'collected'),
+      reclaimSpace: isTight && (isReclaimDue || garbage === 'collected'),
       holdCollector:
-        isTight && (isTurnOver || measured.isThinning || availableBytes < floors.thinning),
+        isTight && (isTurnOver || measured.isReclaiming || availableBytes < floors.thinning),
     },
   };
 }

@@ -53,7 +53,7 @@ export interface ReportsOptions {
 
 export class SpaceReports {
   /** Whether the leader and a quorum are free of disk pressure. */
-  hasPlenty = false;
+  hasAmpleSpace = false;
   /** Whether no quorum has space for puts, even after attempts to free some. */
   isShort = false;
   readonly known: Map<string, ReceivedReport> = new Map();
@@ -78,7 +78,7 @@ export class SpaceReports {
     if (report === null) this.known.delete(node);
     else this.known.set(node, { ...report, countedBytes, atMs });
     for (const [other, it] of this.known) if (atMs - it.atMs > validMs) this.known.delete(other);
-    this.hasPlenty = this.ofQuorum(() => 0) > 0 && this.#leader === undefined;
+    this.hasAmpleSpace = this.ofQuorum(() => 0) > 0 && this.#leader === undefined;
     const hasSpace = (it: ReceivedReport): boolean =>
       it.putBytes > 0 || (it.isFreeing && !this.isShort);
     this.isShort = this.ofQuorum((it) => Number(hasSpace(it))) === 0;

@@ -105,7 +105,7 @@ export class Volume implements StateSpace {
   }
 
   /** The space available for a kind of work. Negative if there is too little. */
-  roomFor(work: keyof Floors): number {
+  availableBytesFor(work: keyof Floors): number {
     const bytes = this.availableBytes - this.decision.floors[work];
     return this.isStalled || this.#owner === null ? Math.min(bytes, -1) : bytes;
   }
@@ -174,7 +174,7 @@ export class Volume implements StateSpace {
   }
 
   claim(bytes: number, work: keyof Floors = 'merges'): SpaceClaim | null {
-    if (bytes > this.roomFor(work)) return null;
+    if (bytes > this.availableBytesFor(work)) return null;
     let leftBytes = bytes;
     this.#claimedBytes += bytes;
     const release = (released: number): void => {

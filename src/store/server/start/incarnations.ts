@@ -74,7 +74,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     return started;
   };
 
-  const incarnate = async (onStarted: () => void): Promise<Step> => {
+  const runIncarnation = async (onStarted: () => void): Promise<Step> => {
     const learnedUrls = [...urls.values()].filter((url) => !flags.advertisePeerUrls.includes(url));
     running = await start([...callers, ...learnedUrls]);
     urls.clear();
@@ -95,9 +95,9 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
   const cycle = new LifeCycle({
     clock: host.clock,
     diskOf: (folder) => host.disk(folder, undefined, true),
-    incarnate,
+    runIncarnation,
     repairRequester: () => createRepairRequester(options, urls),
-    setAside: (consent) => setAside(options, consent),
+    quarantine: (approval) => quarantine(options, approval),
     onDamaged(state) {
       // `onRepairRequest` ends the embedding program's wait for the start.
       isAwaited = false;
@@ -112,9 +112,9 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
       problems.set('no-space', withoutSpace(error, options));
       return 'wait';
     },
-    refusal: (damage, prospect) =>
+    refusal: (damage, repairability) =>
       new DataFault(
-        phrase`${damageText(damage)}. Nothing was changed. To recover, ${remedyOf(prospect, flags)}`,
+        phrase`${damageText(damage)}. Nothing was changed. To recover, ${remedyOf(repairability, flags)}`,
         { code: 'DIRECTORY_DAMAGED' },
       ),
   });
@@ -148,13 +148,13 @@ function withoutSpace(error: unknown, { flags }: IncarnationsOptions): Problem {
   };
 }
 
-async function setAside(
+async function quarantine(
   { flags, host, log }: IncarnationsOptions,
-  consent: RepairApproval,
+  approval: RepairApproval,
 ): Promise<void> {
   const kept = intactBootstrap(flags, host) === null ? [] : ([membersFile] as const);
-  const folder = await host.damagedFiles(flags).setAside(consent, kept);
+  const folder = await host.damagedFiles(flags).quarantine(approval, kept);
   const what =
     'this member quarantined its damaged files, and is fetching a new copy from the others';
-  log('warn', what, { cause: consent.damage, folder });
+  log('warn', what, { cause: approval.damage, folder });
 }

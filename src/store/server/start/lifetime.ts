@@ -25,7 +25,7 @@ const resources = [
   'logStore',
 ] as const;
 
-type Part = (typeof workers)[number] | 'replica' | 'front' | (typeof resources)[number];
+type Part = (typeof workers)[number] | 'replica' | 'frontend' | (typeof resources)[number];
 
 export class Lifetime {
   /** The clock for background tasks. It catches their errors, and logs them as warnings. */
@@ -96,7 +96,7 @@ export class Lifetime {
   /** Stops all background work, and closes the frontend. It may be called more than once. */
   async endServing(): Promise<void> {
     for (const part of workers) void this.#close(part);
-    await this.#close('front');
+    await this.#close('frontend');
   }
 
   /** Closes all open components. Repeated calls wait for the same shutdown. */

@@ -36,7 +36,7 @@ import { openVolumes, type Volumes } from '../space/volume.ts';
 import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
-import { createFileWatch } from './scrubbing.ts';
+import { createFileMonitor } from './scrubbing.ts';
 import type { LateBoundServices, Serving, Setup } from './setup.ts';
 import { stopGracefully, transferLeadership } from './stopping.ts';
 
@@ -62,7 +62,7 @@ interface Parts {
   readonly raft: {
     readonly replica: Member['replica'];
     /** Sends bytes to the services of another member. They may be lost. */
-    readonly tell: (member: string, bytes: Uint8Array) => void;
+    readonly sendToPeer: (member: string, bytes: Uint8Array) => void;
     readonly snapshotBytes: () => number;
   };
   readonly serving: Serving;
@@ -85,7 +85,7 @@ export async function createStorage(
 ): Promise<Parts['storage']> {
   const { flags, host, bootstrap } = setup;
   const { dataDir, thresholds } = flags;
-  const files = createFileWatch(setup, lifetime, lateBound);
+  const files = createFileMonitor(setup, lifetime, lateBound);
   const onDamage = (damage: FileDamage): void => files.noteDamage(damage);
   const volumes = await openVolumes(flags, host, () => lateBound()?.services.space);
   const tablesDir = join(dataDir, stateDirectory);
@@ -152,7 +152,7 @@ export function createNetwork(
       lifetime.noteFailure(messageOf(error), error);
       lifetime.stopReplica();
     },
-    startOver: (url, next) => {
+    rebootstrap: (url, next) => {
       if (next === undefined) {
         log('warn', 'this member resets its unused data directory to join the existing cluster', {
           url,
@@ -204,7 +204,7 @@ export async function startRaft(
       return isLarge;
     },
     maxUnappliedBytes: 2 * thresholds.logBytes,
-    hasRoomFor: (message) => lateBound()?.services.space.intake.hasRoomFor(message) ?? true,
+    hasRoomFor: (message) => lateBound()?.services.space.intake.hasSpaceFor(message) ?? true,
     links: {
       cluster: bootstrap.cluster,
       isDurable: true,
@@ -212,7 +212,7 @@ export async function startRaft(
       relaying: true,
       format: storedFormat,
       checkCommand: (command) => command.kind === 'command' && checkCommand(command.command),
-      onTold: (from, bytes) => lateBound()?.services.receive(from, bytes),
+      onOutOfBand: (from, bytes) => lateBound()?.services.receive(from, bytes),
       onMalformed: (from, fault) => peers.noteMalformed(from, fault),
     },
     observer: joinObservers(metrics.observer, observer, {
@@ -237,7 +237,7 @@ export async function startRaft(
   return {
     replica,
     snapshotBytes: () => snapshotBytes,
-    tell: (to, bytes) => links?.tell(to, bytes),
+    sendToPeer: (to, bytes) => links?.sendOutOfBand(to, bytes),
   };
 }
 
@@ -257,7 +257,7 @@ export function buildServices(
   lateBound: LateBoundServices,
   { monitors, storage, network, raft }: Omit<Parts, 'serving'>,
 ): Parts['serving'] {
-  const { flags, log, bootstrap, host, front, auditFile } = setup;
+  const { flags, log, bootstrap, host, frontend, auditFile } = setup;
   const { state, logStore, volumes, files } = storage;
   const { peers } = network;
   const member = new Member({
@@ -284,26 +284,26 @@ export function buildServices(
       volumes,
       logStore,
       snapshotBytes: raft.snapshotBytes,
-      deleteSetAside: async () => {
-        const isAdmitted = peers.guard.standing.kind === 'admitted';
-        const wereAny = isAdmitted && (await host.damagedFiles(flags).deleteAllExcept(0));
-        if (wereAny) log('warn', 'deleted the quarantined files to free disk space');
+      deleteQuarantined: async () => {
+        const isAdmitted = peers.guard.admissionStatus.kind === 'admitted';
+        const hasDeleted = isAdmitted && (await host.damagedFiles(flags).deleteAllExcept(0));
+        if (hasDeleted) log('warn', 'deleted the quarantined files to free disk space');
       },
     },
     problems: lifetime.problems,
-    vitals: { version, levels: peers.levels, isDrained: () => isDrained },
+    doctorInputs: { version, levels: peers.levels, isDrained: () => isDrained },
     evidence: { peers, leadership: network.leadership, files, logDisk: monitors.logDisk },
     guard: peers.guard,
     onMembers: () => peers.followRoster(),
     clusterName: bootstrap.cluster,
-    tell: raft.tell,
+    sendToPeer: raft.sendToPeer,
     // Draining disconnects clients, but the member keeps voting and replicating.
     drain: async () => {
       log('info', 'this member is drained: it transfers leadership, and disconnects its clients');
       isDrained = true;
       await transferLeadership(member, services);
       // Do not await: the frontend waits for its open calls, which include the drain request itself.
-      void front.close();
+      void frontend.close();
     },
   });
   const { auditLog, backups, space } = services;
@@ -311,7 +311,7 @@ export function buildServices(
   lifetime.atEnd('services', services.stop);
   if (backups !== null) lifetime.atEnd('backups', () => backups.stop());
   if (auditLog !== null) lifetime.atEnd('auditLog', () => auditLog.close());
-  const parts = { member, services, front, lifetime };
+  const parts = { member, services, frontend, lifetime };
   return { member, services, maxMessageBytes, stop: (waitMs) => stopGracefully(parts, waitMs) };
 }
 
@@ -349,14 +349,14 @@ export function watchFiles(
 
 /** Phase 6: accepts clients, and publishes the member's addresses to the cluster. */
 export async function openFrontend(
-  { flags, log, host, front, onReady }: Setup,
+  { flags, log, host, frontend, onReady }: Setup,
   lifetime: Lifetime,
   { monitors, storage, network, serving }: Omit<Parts, 'raft'>,
 ): Promise<void> {
   const { member } = serving;
   const hasEnded = (): boolean => lifetime.isEnding;
-  lifetime.atEnd('front', () => front.close());
-  const advertiseClientUrls = await front.open({
+  lifetime.atEnd('frontend', () => frontend.close());
+  const advertiseClientUrls = await frontend.open({
     ...serving,
     machine: storage.state.machine,
     clients: network.clients,

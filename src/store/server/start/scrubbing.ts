@@ -17,7 +17,7 @@ export function smallFilesOf({ flags: { dataDir, walDir }, host }: Setup): Small
   ]);
 }
 
-export function createFileWatch(
+export function createFileMonitor(
   { flags, host, log, registry }: Setup,
   lifetime: Lifetime,
   lateBound: LateBoundServices,
@@ -26,14 +26,14 @@ export function createFileWatch(
   let repairs = 0;
   const watch = new FileMonitor({
     clock,
-    budget: host.sideWork,
+    budget: host.backgroundIo,
     pace: flags.thresholds,
     diskOf: (folder) => host.disk(folder, undefined, true),
     files: host.damagedFiles(flags),
     isSupported: true,
     mayRejoin: flags.isRejoining,
-    onApproval(consent) {
-      lifetime.next = { kind: 'setAside', consent };
+    onApproval(approval) {
+      lifetime.next = { kind: 'setAside', approval };
       void lateBound()?.stop();
     },
     onCleanedUp: () => log('info', 'deleted the quarantined files of earlier repairs'),

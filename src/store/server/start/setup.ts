@@ -60,7 +60,7 @@ export interface Setup extends Pick<KeyMaterial, 'peerTls' | 'signedTokens'> {
   readonly flags: MemberFlags;
   readonly bootstrap: Bootstrap;
   readonly host: Host;
-  readonly front: Frontend;
+  readonly frontend: Frontend;
   readonly log: Log;
   readonly registry: Registry;
   /** How many files this process may open. */

@@ -7,7 +7,7 @@ import type { Services } from '../services.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { Setup } from './setup.ts';
 
-interface Parts extends Pick<Setup, 'front'> {
+interface Parts extends Pick<Setup, 'frontend'> {
   readonly member: Member;
   readonly services: Services;
   readonly lifetime: Lifetime;
@@ -18,18 +18,18 @@ const pollMs = 5;
 
 /** Transfers leadership, finishes open calls, takes a snapshot, and stops. `waitMs` caps the wait for each step. */
 export async function stopGracefully(
-  { member, services, front, lifetime: life }: Parts,
+  { member, services, frontend, lifetime }: Parts,
   waitMs?: number,
 ): Promise<void> {
   const transferred = transferLeadership(member, services);
   await (waitMs === undefined
     ? transferred
-    : Promise.race([transferred, wait(life.timers, waitMs)]));
-  await front.close(waitMs);
+    : Promise.race([transferred, wait(lifetime.timers, waitMs)]));
+  await frontend.close(waitMs);
   const timeoutMs = Math.min(member.thresholds.lastSnapshotMs, waitMs ?? Number.POSITIVE_INFINITY);
-  await Promise.race([takeSnapshot(member, life.timers, timeoutMs), life.ended]);
+  await Promise.race([takeSnapshot(member, lifetime.timers, timeoutMs), lifetime.ended]);
   member.replica.stop();
-  await life.ended;
+  await lifetime.ended;
 }
 
 /** Transfers leadership to another voter, if this member leads. */

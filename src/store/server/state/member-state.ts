@@ -48,7 +48,7 @@ const throttledPurgeMs = 5000;
 const restoreGraceMs = 500;
 
 /** The pace when writes wait for the background work, or soon will. */
-const whileOthersWait: Pace = { workMs: 4, restMs: 0 };
+const urgentPace: Pace = { workMs: 4, restMs: 0 };
 
 /** Thresholds that are left out have their defaults. */
 export interface StateOptions extends Partial<Thresholds> {
@@ -117,7 +117,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   get #pace(): Pace {
-    if (this.#areCommandsWaiting || this.#engine?.isLagging) return whileOthersWait;
+    if (this.#areCommandsWaiting || this.#engine?.isLagging) return urgentPace;
     const nowMs = this.#loop.now();
     const isQuiet = nowMs - this.#lastCommandMs >= quietMs;
     const isDue = this.#engine?.hasBacklog || nowMs - this.#purgingSinceMs > throttledPurgeMs;
@@ -211,8 +211,8 @@ export class MemberState implements KeyStorage, MachineFiles {
   /** Backpressure: makes commands wait until the engine can accept more writes. See `Engine.room`. */
   #awaitCapacity(): Promise<void> | null {
     const { engine } = this.#files;
-    const room = engine.room();
-    if (room === null) return null;
+    const writeStall = engine.room();
+    if (writeStall === null) return null;
     this.#thresholds.onMode?.('commands wait for the engine');
     this.#areCommandsWaiting = true;
     // Retry a failed flush once. It failed earlier in the background, and the disk may have recovered since.
@@ -221,7 +221,7 @@ export class MemberState implements KeyStorage, MachineFiles {
       await engine.flush();
       await engine.room();
     };
-    return room.catch(retry).finally(() => {
+    return writeStall.catch(retry).finally(() => {
       this.#areCommandsWaiting = false;
     });
   }
@@ -252,7 +252,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     const { keyspace } = this.machine;
     const { collectedBytes, bytes } = keyspace;
     const { memtableBytes, plentyBytes } = this.#thresholds;
-    const dueBytes = this.#space.roomFor('merges') < plentyBytes ? bytes / 4 : bytes;
+    const dueBytes = this.#space.availableBytesFor('merges') < plentyBytes ? bytes / 4 : bytes;
     if (collectedBytes < Math.max(memtableBytes, dueBytes)) return false;
     if (!this.#isCurrent(keyspace)) return false;
     keyspace.collectedBytes = 0;
@@ -270,7 +270,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /** Frees disk space by rewriting SSTables one at a time without their garbage: see `Engine.thin`. */
-  async thin(): Promise<void> {
+  async reclaimSpace(): Promise<void> {
     this.machine.keyspace.collectedBytes = 0;
     if (!this.#isOpening) await this.#files.engine.thin();
     this.#versions.dirtyBytes = 0;

@@ -81,10 +81,10 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
 export const valueFormat: RecordFormat<Bytes> = {
   encode(value) {
     const block = value.length <= maxInputBytes ? compress(value) : null;
-    const isWorthIt = block !== null && 8 * block.length <= 7 * value.length;
-    const bytes = memory.take(1 + (isWorthIt ? block : value).length);
-    bytes[0] = isWorthIt ? isCompressed : 0;
-    if (isWorthIt) bytes.set(block, 1);
+    const isWorthwhile = block !== null && 8 * block.length <= 7 * value.length;
+    const bytes = memory.take(1 + (isWorthwhile ? block : value).length);
+    bytes[0] = isWorthwhile ? isCompressed : 0;
+    if (isWorthwhile) bytes.set(block, 1);
     else writeLatin1(bytes, 1, value);
     return bytes;
   },

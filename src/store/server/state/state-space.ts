@@ -8,7 +8,7 @@ export interface StateSpace extends EngineSpace, DiskState {}
 
 export const unlimitedStateSpace: StateSpace = {
   ...unlimitedSpace,
-  roomFor: () => Number.POSITIVE_INFINITY,
+  availableBytesFor: () => Number.POSITIVE_INFINITY,
 };
 
 export type StateTables = Pick<

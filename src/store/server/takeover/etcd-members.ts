@@ -96,9 +96,9 @@ function withSnapshot(list: MemberList, snapshot: EtcdSnapshot): MemberList {
 }
 
 function roleIn({ voters, learners }: Configuration, id: string): 'voter' | 'learner' | 'none' {
-  const isIt = (other: bigint): boolean => other.toString(16) === id;
-  if (voters.some(isIt)) return 'voter';
-  return learners.some(isIt) ? 'learner' : 'none';
+  const matchesId = (other: bigint): boolean => other.toString(16) === id;
+  if (voters.some(matchesId)) return 'voter';
+  return learners.some(matchesId) ? 'learner' : 'none';
 }
 
 /** Reads the Raft configuration from etcd's database (empty for 3.4). Avoids `JSON.parse`, which rounds 64-bit IDs. */

@@ -190,7 +190,7 @@ export class EtcdRequests {
         const whole = txnRequest.decode(request);
         const txn = this.#minorVersion < 7 ? withoutReads(whole) : whole;
         if (reasonOf(txn) === null) return commandOf(commandKinds.txn, txnRequest.encode(txn));
-        const reason = reasonOf(asEarlierChecked(txn));
+        const reason = reasonOf(partCheckedByAllReleases(txn));
         if (reason !== null) return reason;
         throw new UncertainEntry(index, 'a transaction that only some releases of etcd refuse');
       }
@@ -316,7 +316,7 @@ const hasPut = ({ success, failure }: TxnRequest): boolean =>
   );
 
 /** Reduces a transaction to what every etcd release checks: no nested transactions, and only the key of each put. */
-function asEarlierChecked(txn: TxnRequest): TxnRequest {
+function partCheckedByAllReleases(txn: TxnRequest): TxnRequest {
   const success = [...txn.success, ...txn.failure].map(({ requestPut, ...operation }) => ({
     ...operation,
     requestPut: requestPut && { ...requestPut, prevKv: false, lease: 0n },

@@ -16,7 +16,7 @@ export interface LockedFiles {
    * The temporary files that etcd preallocates for its next WAL segment. One is in use; another may be left from a
    * crash.
    */
-  readonly spares: readonly FileId[];
+  readonly preallocated: readonly FileId[];
 }
 
 const statOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false });
@@ -27,8 +27,10 @@ export function watchEtcd(database: string, segment: string): () => boolean {
   const times = (): string => [database, segment].map((path) => statOf(path)?.mtimeNs).join();
   const before = times();
   return () => {
-    const spares = ['0.tmp', '1.tmp'].flatMap((name) => statOf(join(dirname(segment), name)) ?? []);
-    const files = { database: statOf(database), segment: statOf(segment), spares };
+    const preallocated = ['0.tmp', '1.tmp'].flatMap(
+      (name) => statOf(join(dirname(segment), name)) ?? [],
+    );
+    const files = { database: statOf(database), segment: statOf(segment), preallocated };
     const [locks, mounts] = [textOf('/proc/locks'), textOf('/proc/self/mountinfo')];
     return times() !== before || isLocked(files, locks, mounts);
   };
@@ -50,7 +52,7 @@ export function isLocked(files: LockedFiles, locks: string, mounts: string): boo
   }));
   const has = (file: FileId | undefined, dev = file?.dev): boolean =>
     held.some((lock) => lock.ino === file?.ino && lock.dev === dev);
-  const { database, segment, spares } = files;
+  const { database, segment, preallocated } = files;
   if (has(database) || has(segment)) return true;
   const plain = [...mounts.matchAll(/^\d+ \d+ 0:(\d+) .* - (?!overlay |btrfs )/gm)].map(
     ([, minor = '']) => deviceOf(0n, BigInt(minor)),
@@ -60,7 +62,7 @@ export function isLocked(files: LockedFiles, locks: string, mounts: string): boo
       ino === segment?.ino &&
       isVirtual &&
       !plain.includes(dev) &&
-      (spares.length === 0 || spares.some((spare) => has(spare, dev))),
+      (preallocated.length === 0 || preallocated.some((file) => has(file, dev))),
   );
 }
 

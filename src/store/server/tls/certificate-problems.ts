@@ -62,15 +62,15 @@ export function allProblems(uses: readonly CertificateUse[], nowMs: number): Ran
 }
 
 function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
-  const { side, files, chain, authorities, needed } = use;
+  const { side, files, chain, caCertificates, needed } = use;
   // Members do not check self-signed peer certificates.
   if (side === 'peer' && files.own !== null) return [];
-  const verdicts = needed.map((purpose) => verify(chain, { authorities, purpose, nowMs }));
+  const verdicts = needed.map((purpose) => verify(chain, { caCertificates, purpose, nowMs }));
   const inUse = new Set(verdicts.flatMap(({ path }) => path));
   // If no trusted CA is in this member's own chain, also check the dates of the CA that expires last, which signs for
   // clients.
-  const [latest] = authorities;
-  if (files.ca && latest && !authorities.some((it) => inUse.has(it) || isSame(it, chain[0]))) {
+  const [latest] = caCertificates;
+  if (files.ca && latest && !caCertificates.some((it) => inUse.has(it) || isSame(it, chain[0]))) {
     inUse.add(latest);
   }
   return [
@@ -212,7 +212,7 @@ function hostProblems(use: CertificateUse): Finding[] {
   const lacking = [...new Set(hosts)].filter((host) => !matchesHost(own.names, host)).join(', ');
   if (lacking === '') return [];
   const flag = setting(side === 'peer' ? 'initial-advertise-peer-urls' : 'advertise-client-urls');
-  const members = files.rules.checksCalledHost ? 'Members refuse it' : 'Members accept it anyway';
+  const members = files.rules.checksServerHost ? 'Members refuse it' : 'Members accept it anyway';
   const effect = side === 'peer' ? members : 'Clients that check it refuse it';
   const problem = {
     what: 'a certificate does not match the advertised host',

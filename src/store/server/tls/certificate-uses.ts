@@ -4,7 +4,7 @@ import type { Certificate, Chain, Purpose } from '../../x509/index.ts';
 import type { CertificateFiles, Certificates } from './certificates.ts';
 
 /** One certificate of a member, and what it is used for. */
-export interface CertificateUse extends Pick<Certificates, 'authorities' | 'revocations'> {
+export interface CertificateUse extends Pick<Certificates, 'caCertificates' | 'revocations'> {
   readonly side: 'peer' | 'client';
   readonly files: CertificateFiles;
   /** The file of this certificate. */
@@ -25,20 +25,24 @@ const latestFirst = (certificates: readonly Certificate[]): Certificate[] =>
 /** Lists the certificates that the peer or the client port uses. */
 export function usesOf(
   config: Pick<CertificateUse, 'side' | 'files' | 'urls' | 'isRenewed'>,
-  { chain, asCaller, authorities, revocations }: Certificates,
+  { chain, asCaller, caCertificates, revocations }: Certificates,
 ): CertificateUse[] {
   const { side, files } = config;
   const { pair, clientPair } = files;
-  const trust = { authorities: latestFirst(authorities), ...(revocations && { revocations }) };
+  const trust = {
+    caCertificates: latestFirst(caCertificates),
+    ...(revocations && { revocations }),
+  };
   const use = (file: string, [own, ...rest]: Chain, needed: Purpose[]): CertificateUse => {
     const urls = needed.includes('serverAuth') ? config.urls : [];
     return { ...config, ...trust, cert: file, chain: [own, ...latestFirst(rest)], needed, urls };
   };
-  const calling: Purpose[] = side === 'peer' && files.requiresClientCert ? ['clientAuth'] : [];
+  const clientPurposes: Purpose[] =
+    side === 'peer' && files.requiresClientCert ? ['clientAuth'] : [];
   return [
     ...(pair && chain
-      ? [use(pair.cert, chain, ['serverAuth', ...(clientPair ? [] : calling)])]
+      ? [use(pair.cert, chain, ['serverAuth', ...(clientPair ? [] : clientPurposes)])]
       : []),
-    ...(clientPair && asCaller ? [use(clientPair.cert, asCaller.chain, calling)] : []),
+    ...(clientPair && asCaller ? [use(clientPair.cert, asCaller.chain, clientPurposes)] : []),
   ];
 }

@@ -76,7 +76,7 @@ export interface Certificates extends Partial<Identity>, Protocol {
   /** False for self-signed certificates, which peers cannot verify. */
   readonly rejectUnauthorized: boolean;
   readonly verifier: Verifier;
-  readonly authorities: readonly Certificate[];
+  readonly caCertificates: readonly Certificate[];
   readonly revocations?: RevocationList;
   readonly secureOptions: number;
 }
@@ -101,7 +101,7 @@ export function earliestExpiry(files: readonly string[]): number {
 export function readCertificates(files: CertificateFiles, renewal?: Renewal): Certificates {
   const { pair, clientPair, requiresClientCert, ca, crl, own } = files;
   const read = readerOf(renewal);
-  const authorities =
+  const caCertificates =
     ca !== null ? read(ca, certificatesIn) : files.trustsSystem ? systemCas() : [];
   const revocations = crl === null ? null : (renewal?.revocations ?? new RevocationList(crl));
   const ciphers = withSecurityLevel(files.protocol.ciphers ?? DEFAULT_CIPHERS);
@@ -112,13 +112,13 @@ export function readCertificates(files: CertificateFiles, renewal?: Renewal): Ce
     ciphers,
     ...asServer,
     ...(asCaller && {
-      asCaller: { ...asCaller, cert: exactCertOption(asCaller.chain, authorities) },
+      asCaller: { ...asCaller, cert: exactCertOption(asCaller.chain, caCertificates) },
     }),
-    ca: caOption(authorities),
+    ca: caOption(caCertificates),
     requestCert: requiresClientCert,
     rejectUnauthorized: own === null,
-    verifier: verifierOf(authorities, revocations, files.rules),
-    authorities,
+    verifier: verifierOf(caCertificates, revocations, files.rules),
+    caCertificates,
     ...(revocations && { revocations }),
     // A client is verified only once, so disable renegotiation, which could change its certificate, and session
     // resumption, which provides no chain.

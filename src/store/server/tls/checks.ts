@@ -26,18 +26,18 @@ export interface Rules {
   /** If not empty, the certificate must be valid for one of these hosts. */
   readonly hosts: readonly string[];
   /** Whether a server's certificate must match the host that this member dialled. */
-  readonly checksCalledHost: boolean;
+  readonly checksServerHost: boolean;
   /** Whether a client's certificate must match its source address. */
-  readonly checksCallerAddress: boolean;
+  readonly checksClientAddress: boolean;
 }
 
 export function verifierOf(
-  authorities: readonly Certificate[],
+  caCertificates: readonly Certificate[],
   list: RevocationList | null,
   rules: Rules,
 ): Verifier {
   const trust = (): Trust => ({
-    authorities,
+    caCertificates,
     revoked: list?.serials ?? null,
     nowMs: timeOfDayMs(),
   });
@@ -52,7 +52,7 @@ export function verifierOf(
       };
       // Read the socket's properties before the first `await`.
       let fault = peerChains.faultOf(socket, check);
-      const address = rules.checksCallerAddress ? remoteHostOf(socket) : undefined;
+      const address = rules.checksClientAddress ? remoteHostOf(socket) : undefined;
       const checkedSerials = list?.serials;
       await list?.refresh();
       if (verified !== undefined) {
@@ -70,7 +70,7 @@ export function verifierOf(
     ofCalled(socket, host) {
       // This check is synchronous, so a new revocation list applies only to the next connection.
       void list?.refresh();
-      const expectedHost = rules.checksCalledHost ? host : null;
+      const expectedHost = rules.checksServerHost ? host : null;
       const fault = peerChains.faultOf(socket, (presented) => {
         const current = trust();
         const { path, fault } = verifyServer(presented, current, expectedHost);

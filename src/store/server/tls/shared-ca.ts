@@ -12,13 +12,17 @@ export function sharedCaProblem(uses: readonly CertificateUse[], nowMs: number):
   const { commonNames, hosts } = peer.files.rules;
   if (commonNames.length > 0 || hosts.length > 0) return null;
 
-  const verifyOptions = { authorities: peer.authorities, purpose: 'clientAuth', nowMs } as const;
+  const verifyOptions = {
+    caCertificates: peer.caCertificates,
+    purpose: 'clientAuth',
+    nowMs,
+  } as const;
   // Include intermediate CAs, which a client could send to chain its certificate to a CA that the peer port trusts.
-  const intermediates = [...client.authorities, ...uses.flatMap(({ chain }) => chain.slice(1))];
+  const intermediates = [...client.caCertificates, ...uses.flatMap(({ chain }) => chain.slice(1))];
   const opensPeerPort = (ca: Certificate): boolean =>
-    peer.authorities.some((it) => isSameCa(it, ca)) ||
+    peer.caCertificates.some((it) => isSameCa(it, ca)) ||
     verify([ca, ...intermediates], verifyOptions).fault === null;
-  const shared = client.authorities.find(opensPeerPort);
+  const shared = client.caCertificates.find(opensPeerPort);
   if (shared === undefined) return null;
 
   const restrict = phrase`list the common names of the members' certificates in ${setting('peer-cert-allowed-cn')}`;

@@ -97,7 +97,7 @@ class WatchStream implements MessageReceiver {
   #drop(watch: StreamWatch): void {
     this.#watches.delete(watch.id);
     this.#options.hub.delete(watch);
-    this.#call.account.calls.giveBack(watch.bytes);
+    this.#call.account.calls.release(watch.bytes);
   }
 
   #create(request: WatchCreateRequest): void {
@@ -134,7 +134,7 @@ class WatchStream implements MessageReceiver {
     }
     const { account } = this.#call;
     if (this.#options.hub.watchCount >= maxWatches) return 'too many watches at this member';
-    return account.calls.hasRoom(bytesOfWatch(request)) ? null : account.refuse().message;
+    return account.calls.hasCapacity(bytesOfWatch(request)) ? null : account.refuse().message;
   }
 
   #cancel(id: WatchId): void {
@@ -179,10 +179,10 @@ class WatchStream implements MessageReceiver {
     const { waitingBytes, account } = this.#call;
     const { freeReadBytes, unreadBytes } = this.#member.thresholds;
     // Use the allowance for small responses, so that a few events do not wait for memory held by large responses.
-    if (waitingBytes + bytes <= freeReadBytes) return !account.answers.hasRoomForSmall(bytes);
+    if (waitingBytes + bytes <= freeReadBytes) return !account.answers.hasCapacityForSmall(bytes);
     // Cap the memory required, because one revision's events cannot be split and might otherwise never fit.
     const neededBytes = Math.min(bytes, account.answers.pool.limitBytes / 4);
-    return waitingBytes > unreadBytes || !account.answers.hasRoom(neededBytes);
+    return waitingBytes > unreadBytes || !account.answers.hasCapacity(neededBytes);
   }
 
   /** The number of encoded events that are concatenated into one buffer per step. */

@@ -117,15 +117,15 @@ deepTest('checkHistory accepts 2,000 operations by 100 clients, mostly cas on 5 
   }
 });
 
-for (const spoilt of ['stale read', 'double cas'] as const) {
-  test(`checkHistory finds a ${spoilt} in 2,000 operations by 100 clients with unique values`, () => {
-    const lines = simulatedHistory({ ...crowd, values: 'unique', spoilt });
+for (const anomaly of ['stale read', 'double cas'] as const) {
+  test(`checkHistory finds a ${anomaly} in 2,000 operations by 100 clients with unique values`, () => {
+    const lines = simulatedHistory({ ...crowd, values: 'unique', anomaly });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'invalid');
   });
 
-  test(`checkHistory finds a ${spoilt} in 1,000 operations by 30 clients, 5 % of them indeterminate`, () => {
+  test(`checkHistory finds a ${anomaly} in 1,000 operations by 30 clients, 5 % of them indeterminate`, () => {
     const small: Simulated = { ...crowd, operations: 1000, clients: 30, info: 0.05 };
-    const lines = simulatedHistory({ ...small, values: 'unique', spoilt });
+    const lines = simulatedHistory({ ...small, values: 'unique', anomaly });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'invalid');
   });
 }

@@ -28,7 +28,7 @@ test(`the checker agrees with the reference Wing-Gong search on ${histories} his
   const counts = { valid: 0, invalid: 0, unknown: 0 };
   const ways: readonly (InjectedAnomaly | undefined)[] = [undefined, 'stale read', 'double cas'];
   for (let seed = 0; seed < histories; seed += 1) {
-    const spoilt = ways[seed % 3];
+    const anomaly = ways[seed % 3];
     const lines = simulatedHistory({
       seed,
       operations: 100,
@@ -37,7 +37,7 @@ test(`the checker agrees with the reference Wing-Gong search on ${histories} his
       reads: seed % 2 === 0 ? 0.3 : 0.6,
       cas: 0.3,
       info: seed % 5 === 0 ? 0.05 : 0,
-      ...(spoilt === undefined ? {} : { spoilt }),
+      ...(anomaly === undefined ? {} : { anomaly }),
     });
     if (lines === undefined) continue;
     const history = readJsonlHistory(lines);

@@ -46,7 +46,7 @@ export function plainSearch(
       held = after;
       done |= entry.bit;
       if (entry.completion !== undefined) owed -= 1;
-      takeOut(entry);
+      unlink(entry);
       entry = head.next;
       continue;
     }
@@ -56,7 +56,7 @@ export function plainSearch(
     held = last.held;
     done ^= last.entry.bit;
     if (last.entry.completion !== undefined) owed += 1;
-    putBack(last.entry);
+    relink(last.entry);
     entry = last.entry.next;
   }
   return true;
@@ -96,7 +96,7 @@ function listOf(operations: readonly Operation[]): Entry {
   return head;
 }
 
-function takeOut(entry: Entry): void {
+function unlink(entry: Entry): void {
   for (const it of [entry, entry.completion]) {
     if (it?.before !== undefined) it.before.next = it.next;
     if (it?.next !== undefined) it.next.before = it.before;
@@ -104,7 +104,7 @@ function takeOut(entry: Entry): void {
 }
 
 /** Undoes the last `unlink`, putting the operation back into the event list. */
-function putBack(entry: Entry): void {
+function relink(entry: Entry): void {
   for (const it of [entry.completion, entry]) {
     if (it?.before !== undefined) it.before.next = it;
     if (it?.next !== undefined) it.next.before = it;

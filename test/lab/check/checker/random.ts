@@ -49,7 +49,7 @@ export function randomHistory(seed: number, load: Load): string[] {
   let register: unknown;
   let invoked = 0;
 
-  const say = (process: number, type: string, it: Running, more: object = {}): void => {
+  const emit = (process: number, type: string, it: Running, more: object = {}): void => {
     const time = lines.length * 1_000_000;
     const event = { process, type, f: it.f, key: 'k', value: it.value, time, ...more };
     lines.push(JSON.stringify(event));
@@ -61,7 +61,7 @@ export function randomHistory(seed: number, load: Load): string[] {
     const argument = f === 'read' ? null : f === 'cas' ? [value(), value()] : value();
     const it: Running = { f, value: argument, answer: undefined };
     running.set(process, it);
-    say(process, 'invoke', it);
+    emit(process, 'invoke', it);
     invoked += 1;
   };
   const happen = (it: Running): void => {
@@ -90,13 +90,13 @@ export function randomHistory(seed: number, load: Load): string[] {
   const complete = (process: number, it: Running): void => {
     running.delete(process);
     if (it.answer === undefined || random() < load.info) {
-      if (random() < 0.5) say(process, 'info', it);
+      if (random() < 0.5) emit(process, 'info', it);
       free.push(nextProcess);
       nextProcess += 1;
       return;
     }
     const { type, ...more } = it.answer;
-    say(process, type, it, more);
+    emit(process, type, it, more);
     free.push(process);
   };
 

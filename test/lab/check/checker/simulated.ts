@@ -20,7 +20,7 @@ export interface Simulated {
   readonly cas?: number;
   /** Chance that an operation ends with info: it may still happen at any later time, or never. */
   readonly info?: number;
-  readonly spoilt?: InjectedAnomaly;
+  readonly anomaly?: InjectedAnomaly;
 }
 
 /**
@@ -105,20 +105,20 @@ class Simulation {
   readonly lines: string[] = [];
   readonly #options: Simulated;
   readonly #random: () => number;
-  readonly #spoilFrom: number;
+  readonly #injectFrom: number;
   readonly #held = new Map<number, Held[]>();
   readonly #seen = new Map<string, unknown>();
   #nextValue = 0;
-  #spoilt = false;
+  #hasInjected = false;
 
   constructor(options: Simulated, end: number) {
     this.#options = options;
     this.#random = seeded(options.seed + 1);
-    this.#spoilFrom = end / 4;
+    this.#injectFrom = end / 4;
   }
 
   get isDone(): boolean {
-    return this.#spoilt || this.#options.spoilt === undefined;
+    return this.#hasInjected || this.#options.anomaly === undefined;
   }
 
   invoke(it: Running): void {
@@ -126,15 +126,15 @@ class Simulation {
     const unique = this.#options.values === 'unique';
     if (it.f === 'write') it.argument = this.#value();
     if (it.f === 'cas') it.argument = [unique ? last : this.#value(), this.#value()];
-    this.#say(it, 'invoke', it.argument);
+    this.#emit(it, 'invoke', it.argument);
   }
 
   happen(it: Running, time: number): void {
     const history = this.#historyOf(it.key);
     const now = history.at(-1)?.value ?? null;
-    if (!this.isDone && time > this.#spoilFrom && !it.info) {
-      this.#spoilt = this.#spoil(it, history);
-      if (this.#spoilt) return;
+    if (!this.isDone && time > this.#injectFrom && !it.info) {
+      this.#hasInjected = this.#injectAnomaly(it, history);
+      if (this.#hasInjected) return;
     }
     it.answer = { type: 'ok', value: it.f === 'read' ? now : it.argument };
     if (it.f === 'write') this.#set(it, Number(it.argument));
@@ -149,13 +149,13 @@ class Simulation {
     const { answer, info } = it;
     const type = info ? 'info' : answer.type;
     const value = type === 'ok' ? answer.value : it.argument;
-    this.#say(it, type, value, answer.error);
+    this.#emit(it, type, value, answer.error);
     if (type !== 'ok') return this.#see(it, null);
     this.#see(it, Array.isArray(value) ? value[1] : value);
   }
 
-  #spoil(it: Running, history: readonly Held[]): boolean {
-    const { spoilt, values } = this.#options;
+  #injectAnomaly(it: Running, history: readonly Held[]): boolean {
+    const { anomaly, values } = this.#options;
     const stale = (held: Held): boolean => isOver(held, it);
     const taken = ({ value, until }: Held): boolean =>
       Array.isArray(it.argument) &&
@@ -165,12 +165,12 @@ class Simulation {
       (values === 'unique' || until === history.at(-1)?.by);
     switch (it.f) {
       case 'read': {
-        const held = spoilt === 'stale read' ? history.findLast(stale) : undefined;
+        const held = anomaly === 'stale read' ? history.findLast(stale) : undefined;
         if (held !== undefined) it.answer = { type: 'ok', value: held.value };
         return held !== undefined;
       }
       case 'cas':
-        if (spoilt !== 'double cas' || history.findLast(taken) === undefined) return false;
+        if (anomaly !== 'double cas' || history.findLast(taken) === undefined) return false;
         it.answer = { type: 'ok', value: it.argument };
         if (Array.isArray(it.argument)) this.#set(it, it.argument[1]);
         return true;
@@ -206,7 +206,7 @@ class Simulation {
     return this.#nextValue;
   }
 
-  #say({ process, f, key }: Running, type: string, value: unknown, error?: unknown): void {
+  #emit({ process, f, key }: Running, type: string, value: unknown, error?: unknown): void {
     const time = this.lines.length * 1000;
     this.lines.push(JSON.stringify({ process, type, f, key, value, time, error }));
   }

@@ -11,7 +11,7 @@ test('lastCommandAfter ignores non-command entries appended in the same step', (
     ({ log: { baseIndex: 3, entries } }) as unknown as RaftView;
   const watch = new NodeWatch('n1');
   const proposed = entry(5, 'command');
-  watch.lookAtLog(viewOf(entry(4, 'command'), proposed, entry(6, 'membership')));
+  watch.diffLog(viewOf(entry(4, 'command'), proposed, entry(6, 'membership')));
   assert.equal(watch.lastCommandAfter(4), proposed);
   // The leader refused a command in a step that also appended a membership.
   assert.equal(watch.lastCommandAfter(5), undefined);

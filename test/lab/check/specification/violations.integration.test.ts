@@ -67,7 +67,7 @@ function brokenRule(options: WorldOptions, disturb: (world: World) => void = () 
 }
 
 const tamperedWith = (tampering: Tampering): WorldOptions => ({
-  createJudge: (options) => new TamperedSpecification(options, tampering),
+  createSpecification: (options) => new TamperedSpecification(options, tampering),
 });
 
 /** Tampers with the messages of one kind. */

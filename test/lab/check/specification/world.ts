@@ -26,7 +26,7 @@ export function copyOf<T>(message: T & Message<Command>): T {
 
 export interface WorldOptions {
   /** Creates the specification. Tests override this to tamper with its input. */
-  readonly createJudge?: (options: SpecificationOptions) => Specification;
+  readonly createSpecification?: (options: SpecificationOptions) => Specification;
   /** Modifies a message before the network delivers it. */
   readonly alter?: (message: Message<Command>, random: Random) => Message<Command>;
 }
@@ -61,9 +61,11 @@ export class World {
       maxInflightAppends: nextInteger(this.random, 1, 5),
     };
     const doClocksAgree = this.#isLockstep;
-    const { createJudge = (judging) => new Specification(judging) } = options;
+    const {
+      createSpecification = (specificationOptions) => new Specification(specificationOptions),
+    } = options;
     this.#alter = options.alter ?? ((message) => message);
-    this.specification = createJudge({ nodes: ids, voters, doClocksAgree, leaseTicks: 10 });
+    this.specification = createSpecification({ nodes: ids, voters, doClocksAgree, leaseTicks: 10 });
     this.nodes = ids.map((id, i) => {
       const own = { ...settings, priority: this.chance(0.8) ? 0 : 1 };
       const { specification } = this;
@@ -87,8 +89,8 @@ export class World {
     };
   }
 
-  draw(most: number): number {
-    return this.chance(0.4) ? 0 : nextFraction(this.random) * most;
+  draw(max: number): number {
+    return this.chance(0.4) ? 0 : nextFraction(this.random) * max;
   }
 
   chance(probability: number): boolean {

@@ -107,7 +107,7 @@ function historyOf(answer: (request: Body) => Body): ClientEvent[] {
 function judge(events: readonly ClientEvent[], ...consistencyModels: readonly string[]) {
   const lineOf = ({ time }: ClientEvent): number => time + 1;
   const context = { nodes: ['n0'], concurrency: 6, strict: false, consistencyModels, lineOf };
-  return kafka.judge(events, context);
+  return kafka.check(events, context);
 }
 
 const behaviours: readonly (readonly [

@@ -192,7 +192,7 @@ function judge(
       value: value ?? null,
     }),
   );
-  return workload.judge(history, {
+  return workload.check(history, {
     nodes: ['n0'],
     concurrency: 1,
     strict: false,

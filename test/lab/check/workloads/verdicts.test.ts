@@ -9,7 +9,7 @@ import type {
   WorkloadResult,
 } from '../../../../src/lab/check/workloads/workload-definition.ts';
 import { History } from '../../../../src/lab/ground/history/history.ts';
-import { judgeHistory } from '../../../../src/lab/run/bench/judge-run.ts';
+import { checkWorkloadHistory } from '../../../../src/lab/run/bench/judge-run.ts';
 import { ExactNumber, type Json } from '../../../../src/machine/json.ts';
 
 /** Builds a history for two nodes and three clients. Processes 0 and 2 send requests to n0, and process 1 to n1. */
@@ -47,10 +47,10 @@ class HistoryBuilder {
     return this;
   }
 
-  judge(name: string, consistencyModels: readonly string[] = []): WorkloadResult {
+  check(name: string, consistencyModels: readonly string[] = []): WorkloadResult {
     const workload = findWorkload(name) ?? assert.fail(name);
     const context = { nodes: ['n0', 'n1'], concurrency: 3, strict: false, consistencyModels };
-    return judgeHistory(workload, this.#history.events, context);
+    return checkWorkloadHistory(workload, this.#history.events, context);
   }
 }
 
@@ -59,10 +59,10 @@ const read: ClientOperation = { f: 'read', key: null, value: null };
 
 test('the echo workload reports a changed value with its client and node', () => {
   const builder = new HistoryBuilder().ok(0, 'echo', 'Please echo 1', 'Please echo 1');
-  assert.equal(builder.judge('echo').verdict, 'valid');
+  assert.equal(builder.check('echo').verdict, 'valid');
   const { verdict, reasons } = builder
     .ok(1, 'echo', 'Please echo 2', 'please echo 2')
-    .judge('echo');
+    .check('echo');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Mismatch: "Please echo 2" came back to process 1 at n1 (lines 3–4) as "please echo 2".',
@@ -73,8 +73,8 @@ test('the unique-ids workload compares IDs as JSON values', () => {
   const builder = new HistoryBuilder()
     .ok(0, 'generate', null, [1, 2])
     .ok(1, 'generate', null, '[1,2]');
-  assert.equal(builder.judge('unique-ids').verdict, 'valid');
-  const { verdict, reasons } = builder.ok(2, 'generate', null, [1, 2]).judge('unique-ids');
+  assert.equal(builder.check('unique-ids').verdict, 'valid');
+  const { verdict, reasons } = builder.ok(2, 'generate', null, [1, 2]).check('unique-ids');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Not unique: [1,2] was given to process 0 at n0 (lines 1–2), process 2 at n0 (lines 5–6).',
@@ -88,7 +88,7 @@ test('the g-set workload reports who added a lost element, and which nodes still
     .final(0, [])
     .final(1, [7])
     .final(2, []);
-  const { verdict, reasons, figures } = builder.judge('g-set');
+  const { verdict, reasons, figures } = builder.check('g-set');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Lost: element 7, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n0; it is in those of n1.',
@@ -103,7 +103,7 @@ test('the broadcast workload uses the set checker, but its reports say "message"
     .final(0, [7, 8, 7])
     .final(1, [7])
     .final(2, [7]);
-  assert.deepEqual(builder.judge('broadcast').reasons, [
+  assert.deepEqual(builder.check('broadcast').reasons, [
     'Unexpected: message 8 in the read of process 0 at n0 (lines 3–4): it was never added.',
     'Duplicated: message 7 appears 2 times in the read of process 0 at n0 (lines 3–4).',
   ]);
@@ -114,7 +114,7 @@ test('workloads compare and print integers independently of their JSON notation'
     .ok(1, 'add', 10)
     .final(0, [new ExactNumber('10.0')])
     .final(1, []);
-  const { verdict, reasons } = written.final(2, [10]).judge('g-set');
+  const { verdict, reasons } = written.final(2, [10]).check('g-set');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Lost: element 10, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n1; it is in those of n0.',
@@ -123,14 +123,14 @@ test('workloads compare and print integers independently of their JSON notation'
 
 test('a node whose output the harness has stopped reading is not required to answer a final read', () => {
   const builder = new HistoryBuilder().ok(1, 'add', 7).silenced('n1').final(0, [7]);
-  const { verdict } = builder.ends(1, { ...read, final: true }, timedOut).judge('g-set');
+  const { verdict } = builder.ends(1, { ...read, final: true }, timedOut).check('g-set');
   assert.equal(verdict, 'valid');
 });
 
 test('if all final reads on a node fail, the verdict is unknown and names that node', () => {
   const builder = new HistoryBuilder().ok(1, 'add', 7).final(0, [7]);
   const failed: Completion = { type: 'fail', error: 'net-timeout' };
-  const { verdict, reasons } = builder.ends(1, { ...read, final: true }, failed).judge('g-set');
+  const { verdict, reasons } = builder.ends(1, { ...read, final: true }, failed).check('g-set');
   assert.equal(verdict, 'unknown');
   assert.deepEqual(reasons, ['No final read was answered by n1: losses there cannot be detected.']);
 });
@@ -141,9 +141,9 @@ test('a history without final reads has an unknown verdict, unless it is checked
     ['g-counter', 7, 7],
   ] as const) {
     const builder = new HistoryBuilder().ok(1, 'add', value).ok(0, 'read', null, seen);
-    assert.equal(builder.judge(name).verdict, 'unknown', name);
-    assert.match(builder.judge(name).reasons[0] ?? '', /^No final read succeeded/);
-    assert.equal(builder.judge(name, ['linearizable']).verdict, 'valid', name);
+    assert.equal(builder.check(name).verdict, 'unknown', name);
+    assert.match(builder.check(name).reasons[0] ?? '', /^No final read succeeded/);
+    assert.equal(builder.check(name, ['linearizable']).verdict, 'valid', name);
   }
 });
 
@@ -154,8 +154,8 @@ test('set and counter workloads allow stale reads unless the model is linearizab
   ] as const) {
     const builder = new HistoryBuilder().ok(1, 'add', 7).ok(0, 'read', null, before);
     builder.final(0, after).final(1, after).final(2, after);
-    assert.equal(builder.judge(name).verdict, 'valid', name);
-    const { verdict, reasons } = builder.judge(name, ['linearizable']);
+    assert.equal(builder.check(name).verdict, 'valid', name);
+    const { verdict, reasons } = builder.check(name, ['linearizable']);
     assert.equal(verdict, 'invalid', name);
     assert.match(reasons[0] ?? '', /^Not linearizable: .*process 0 at n0 \(lines 3–4\)/);
   }
@@ -164,19 +164,19 @@ test('set and counter workloads allow stale reads unless the model is linearizab
 test('a valid history is also checked against stricter consistency models, without affecting its verdict', () => {
   const held = 'if held to linearizable';
   const builder = new HistoryBuilder().ok(0, 'add', 7);
-  const fresh = builder.final(0, [7]).final(1, [7]).judge('g-set');
+  const fresh = builder.final(0, [7]).final(1, [7]).check('g-set');
   assert.deepEqual([fresh.verdict, fresh.figures[held]], ['valid', 'valid']);
   const late = new HistoryBuilder()
     .ok(0, 'add', 7)
     .ok(1, 'read', null, [])
     .final(0, [7])
     .final(1, [7]);
-  const { verdict, reasons, figures } = late.judge('g-set');
+  const { verdict, reasons, figures } = late.check('g-set');
   assert.deepEqual([verdict, reasons], ['valid', []]);
   assert.match(String(figures[held]), /^invalid: Not linearizable: element 7 was acknowledged to/);
-  assert.equal(held in late.judge('g-set', ['linearizable']).figures, false);
+  assert.equal(held in late.check('g-set', ['linearizable']).figures, false);
   assert.equal(
-    held in new HistoryBuilder().ok(0, 'add', 7).final(0, []).judge('g-set').figures,
+    held in new HistoryBuilder().ok(0, 'add', 7).final(0, []).check('g-set').figures,
     false,
   );
 });
@@ -186,10 +186,10 @@ test('counter workloads report a wrong sum with the acknowledged sum and the pos
     .ok(0, 'add', 4)
     .ends(1, { f: 'add', key: null, value: 3 }, timedOut);
   assert.equal(
-    new HistoryBuilder().ok(0, 'add', 4).final(0, 4).judge('g-counter').verdict,
+    new HistoryBuilder().ok(0, 'add', 4).final(0, 4).check('g-counter').verdict,
     'valid',
   );
-  const { verdict, reasons } = builder.final(0, 7).final(4, 5).final(2, 7).judge('g-counter');
+  const { verdict, reasons } = builder.final(0, 7).final(4, 5).final(2, 7).check('g-counter');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
     'Wrong sum: 5 in the final read of process 4 at n1 (lines 7–8). Acknowledged adds sum to 4; a final read must be 4, or 7, since it is unknown whether 1 add happened.',
@@ -200,7 +200,7 @@ test('final reads that disagree on an indeterminate add are reported, but are no
   const builder = new HistoryBuilder()
     .ends(1, { f: 'add', key: null, value: 3 }, timedOut)
     .ok(0, 'add', 1);
-  const { verdict, reasons } = builder.final(0, 4).final(4, 1).final(2, 4).judge('pn-counter');
+  const { verdict, reasons } = builder.final(0, 4).final(4, 1).final(2, 4).check('pn-counter');
   assert.equal(verdict, 'unknown');
   assert.deepEqual(reasons, [
     'Disagreement: final reads differ (4 by n0; 1 by n1). Only adds whose outcome is unknown can explain that.',
@@ -210,13 +210,13 @@ test('final reads that disagree on an indeterminate add are reported, but are no
 test('workloads describe the first few anomalies, and only count the rest', () => {
   const builder = new HistoryBuilder();
   for (let element = 0; element < 12; element++) builder.ok(0, 'add', element);
-  const { reasons } = builder.final(0, []).final(1, []).final(2, []).judge('g-set');
+  const { reasons } = builder.final(0, []).final(1, []).final(2, []).check('g-set');
   assert.equal(reasons.length, 6);
   assert.equal(reasons[5], 'and 7 more elements lost');
 });
 
 test('workloads accept an empty history', () => {
   for (const name of ['lin-kv', 'echo', 'unique-ids', 'g-set', 'broadcast', 'pn-counter']) {
-    assert.deepEqual(new HistoryBuilder().judge(name).reasons, [], name);
+    assert.deepEqual(new HistoryBuilder().check(name).reasons, [], name);
   }
 });

@@ -16,7 +16,7 @@ import { settled, VirtualClock } from '../../../../src/lab/ground/time/virtual-c
 import type { Disk, DiskFile } from '../../../../src/persistence/disk.ts';
 import { createRandom, nextFraction, nextInteger } from '../../../../src/raft/index.ts';
 
-const sound: SimulatedDiskFaults = {
+const noFaults: SimulatedDiskFaults = {
   diskMs: 0,
   diskFailure: 0,
   syncFailure: 0,
@@ -27,7 +27,7 @@ const sound: SimulatedDiskFaults = {
 function create(faults: Partial<SimulatedDiskFaults> = {}, seed = 1) {
   const clock = new VirtualClock();
   const random = createRandom(seed);
-  const disk = new SimulatedDisk({ clock, random, faults: { ...sound, ...faults } });
+  const disk = new SimulatedDisk({ clock, random, faults: { ...noFaults, ...faults } });
   return { clock, disk };
 }
 
@@ -191,7 +191,7 @@ test('a failed write to a simulated disk may still store part of its data', asyn
   for (let seed = 1; seed <= 40; seed++) {
     const { disk } = create({}, seed);
     const file = await durableFile(mountDisk(disk), 'log', '...');
-    disk.faults = { ...sound, diskFailure: 1 };
+    disk.faults = { ...noFaults, diskFailure: 1 };
     await assert.rejects(file.write(bytes('abc'), 0), /EIO/);
     disk.crash(allSurvives);
     texts.add(await textOf(disk, 'log'));
@@ -204,10 +204,10 @@ test('a successful fsync does not make the data of an earlier failed fsync durab
   for (let seed = 1; seed <= 60; seed++) {
     const { disk } = create({}, seed);
     const file = await durableFile(mountDisk(disk), 'log', '.....');
-    disk.faults = { ...sound, syncFailure: 1 };
+    disk.faults = { ...noFaults, syncFailure: 1 };
     await file.write(bytes('abc'), 0);
     await assert.rejects(file.sync(), /EIO/);
-    disk.faults = sound;
+    disk.faults = noFaults;
     await file.write(bytes('de'), 3);
     await file.sync();
     assert.equal(await textOf(disk, 'log'), 'abcde', 'readers do not see what is lost');
@@ -223,9 +223,9 @@ test('a successful directory sync does not make the changes of an earlier failed
     const { disk } = create({}, seed);
     const mounted = mountDisk(disk);
     await mounted.open('log');
-    disk.faults = { ...sound, syncFailure: 1 };
+    disk.faults = { ...noFaults, syncFailure: 1 };
     await assert.rejects(mounted.syncNames(), /EIO/);
-    disk.faults = sound;
+    disk.faults = noFaults;
     await mounted.syncNames();
     disk.crash(allSurvives);
     found.add((await textOf(disk, 'log')) !== null);
@@ -318,10 +318,10 @@ test('unsynced data on a simulated disk survives when only the process is killed
 test('after a process kill, data whose sync failed is still readable but is not written again', async () => {
   const { disk } = create({ lostWrites: 1 });
   const file = await durableFile(mountDisk(disk), 'log', 'abc');
-  disk.faults = { ...sound, syncFailure: 1, lostWrites: 1 };
+  disk.faults = { ...noFaults, syncFailure: 1, lostWrites: 1 };
   await file.write(bytes('def'), 3);
   await assert.rejects(file.sync(), /EIO/);
-  disk.faults = sound;
+  disk.faults = noFaults;
   disk.kill();
   assert.equal(await textOf(disk, 'log'), 'abcdef');
   await (await mountDisk(disk).open('log')).sync();

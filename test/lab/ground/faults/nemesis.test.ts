@@ -11,15 +11,15 @@ import {
 } from '../../../../src/lab/ground/faults/nemesis.ts';
 import { drawTarget } from '../../../../src/lab/ground/faults/targets.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
-import { FaultsInForce } from '../../../../src/lab/run/bench/faults-in-force.ts';
+import { ActiveFaults } from '../../../../src/lab/run/bench/faults-in-force.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 
 const names = (count: number) => Array.from({ length: count }, (_, position) => `n${position}`);
 
-type Noted = FaultEvent & { readonly atMs: number };
+type TimedEvent = FaultEvent & { readonly atMs: number };
 
 /** Fake processes that only track whether they are up, paused or down. */
-class PretendedProcesses implements Processes {
+class FakeProcesses implements Processes {
   readonly down = new Set<string>();
   readonly paused = new Set<string>();
 
@@ -55,8 +55,8 @@ class PretendedProcesses implements Processes {
 
 async function run(kinds: readonly FaultKind[], durationMs = 500_000, nodeCount = 5) {
   const clock = new VirtualClock();
-  const processes = new PretendedProcesses();
-  const events: Noted[] = [];
+  const processes = new FakeProcesses();
+  const events: TimedEvent[] = [];
   const stop = startNemesis({
     clock,
     kinds,
@@ -107,7 +107,7 @@ test('the schedule of each fault kind is independent of the other kinds', async 
   const together = await run(faultKinds);
   for (const [kind, begin, end] of turns) {
     const alone = await run([kind]);
-    const timesOf = (events: readonly Noted[]) =>
+    const timesOf = (events: readonly TimedEvent[]) =>
       events.filter(({ f }) => f === begin || f === end).map(({ f, atMs }) => `${f} ${atMs}`);
     const own = timesOf(alone.events);
     const withOthers = timesOf(together.events);
@@ -183,18 +183,18 @@ test('stopping the nemesis resumes paused nodes, and leaves killed nodes down', 
 });
 
 test('a progress line lists the active faults, and those that started and ended since the last line', () => {
-  const faults = new FaultsInForce(names(3));
+  const faults = new ActiveFaults(names(3));
   const grudge = new Map([['n0', new Set(['n1', 'n2'])]]);
   faults.note({ f: 'start-partition', shape: 'one', grudge });
   faults.note({ f: 'kill', target: 'majority', nodes: ['n1', 'n2'] });
   const hears = 'n0 hears, n1 hears n0 n2, n2 hears n0 n1';
-  assert.equal(faults.tell(), `partition (one): ${hears}; kill n1 n2`);
-  assert.equal(faults.tell(), 'partition (one); kill n1 n2', 'details are said once');
+  assert.equal(faults.report(), `partition (one): ${hears}; kill n1 n2`);
+  assert.equal(faults.report(), 'partition (one); kill n1 n2', 'details are said once');
   faults.note({ f: 'start', nodes: ['n1', 'n2'] });
   faults.note({ f: 'restarted', node: 'n1', tookMs: 100 });
   faults.note({ f: 'pause', target: 'one', nodes: ['n0'] });
   faults.note({ f: 'resume', nodes: ['n0'] });
   faults.note({ f: 'stop-partition' });
-  assert.equal(faults.tell(), 'partition (one); kill n1 n2; pause n0');
-  assert.equal(faults.tell(), '');
+  assert.equal(faults.report(), 'partition (one); kill n1 n2; pause n0');
+  assert.equal(faults.report(), '');
 });

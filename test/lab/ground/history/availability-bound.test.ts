@@ -8,8 +8,8 @@ import {
   type AnswersAlone,
   type AvailabilityBound,
   availabilityBound,
-  type JudgedOperation,
-  judgeOperations,
+  type ClassifiedOperation,
+  classifyOperations,
 } from '../../../../src/lab/ground/history/availability-bound.ts';
 import { History } from '../../../../src/lab/ground/history/history.ts';
 import type { Grudge } from '../../../../src/lab/ground/network/maelstrom-network.ts';
@@ -20,7 +20,7 @@ const timedOut: Completion = { type: 'info', error: 'net-timeout' };
 const three = ['n0', 'n1', 'n2'];
 const five = ['n0', 'n1', 'n2', 'n3', 'n4'];
 
-interface Told {
+interface Scenario {
   readonly nodes?: readonly string[];
   readonly latencyMs?: number;
   readonly answersAlone?: AnswersAlone;
@@ -33,13 +33,13 @@ interface Told {
   ])[];
 }
 
-function judge({
+function classify({
   nodes = three,
   latencyMs = 0,
   answersAlone = false,
   faults,
   writes,
-}: Told): JudgedOperation[] {
+}: Scenario): ClassifiedOperation[] {
   const happenings: [ms: number, happen: (history: History) => void][] = faults.map(
     ([ms, event]) => [ms, (history) => history.fault(ms, event)],
   );
@@ -50,11 +50,17 @@ function judge({
   });
   const history = new History();
   for (const [, happen] of happenings.sort(([a], [b]) => a - b)) happen(history);
-  return judgeOperations(history.events, { nodes, clientTimeoutMs: 1000, latencyMs, answersAlone });
+  return classifyOperations(history.events, {
+    nodes,
+    clientTimeoutMs: 1000,
+    latencyMs,
+    answersAlone,
+  });
 }
 
-const attainability = (told: Told): string[] => judge(told).map((each) => each.attainability);
-const bound = (told: Told): AvailabilityBound => availabilityBound(judge(told));
+const attainability = (scenario: Scenario): string[] =>
+  classify(scenario).map((each) => each.attainability);
+const bound = (scenario: Scenario): AvailabilityBound => availabilityBound(classify(scenario));
 
 /** Creates a partition event from the senders that each receiver is cut off from. */
 function cut(deaf: { readonly [receiver: string]: readonly string[] }): FaultEvent {
@@ -185,12 +191,12 @@ test('the availability analysis treats a request as lost if its node is killed o
     [200, start('n0')],
     [300, restarted('n0')],
   ] as const;
-  const told = (ms: number): string[] =>
+  const scenario = (ms: number): string[] =>
     attainability({ latencyMs: 20, faults, writes: [[ms, 0]] });
-  assert.deepEqual(told(0), ['attainable'], 'it takes five delays');
-  assert.deepEqual(told(1), ['uncertain'], 'killed too early');
-  assert.deepEqual(told(150), ['uncertain'], 'a few messages wait for a node that is down');
-  assert.deepEqual(told(300), ['attainable']);
+  assert.deepEqual(scenario(0), ['attainable'], 'it takes five delays');
+  assert.deepEqual(scenario(1), ['uncertain'], 'killed too early');
+  assert.deepEqual(scenario(150), ['uncertain'], 'a few messages wait for a node that is down');
+  assert.deepEqual(scenario(300), ['attainable']);
 });
 
 test('requests count as answerable during a pause that is shorter than the client timeout', () => {
@@ -314,34 +320,40 @@ test('availabilityBound totals answerable and unanswerable requests, and groups 
 });
 
 test('requests to a partitioned node count as answerable if the workload needs no quorum', () => {
-  const faults: Told['faults'] = [
+  const faults: Scenario['faults'] = [
     [0, cut({ n0: ['n1', 'n2'] })],
     [0, { f: 'pause', target: 'one', nodes: ['n1'] }],
     [100, { f: 'kill', target: 'one', nodes: ['n2'] }],
   ];
-  const writes: Told['writes'] = [
+  const writes: Scenario['writes'] = [
     [10, 0],
     [20, 1],
     [30, 2],
     [200, 2],
   ];
-  const told = { faults, writes };
-  const alone = judge({ ...told, answersAlone: true }).map((each) => each.attainability);
+  const scenario = { faults, writes };
+  const alone = classify({ ...scenario, answersAlone: true }).map((each) => each.attainability);
   assert.deepEqual(alone, ['attainable', 'unattainable', 'attainable', 'unattainable']);
-  assert.deepEqual(attainability(told), Array(4).fill('unattainable'), 'a majority is not there');
+  assert.deepEqual(
+    attainability(scenario),
+    Array(4).fill('unattainable'),
+    'a majority is not there',
+  );
 });
 
 test('requests to a partitioned node do not count as unanswerable if only some requests need a quorum', () => {
-  const told: Told = {
+  const scenario: Scenario = {
     faults: [[0, cut({ n0: ['n1', 'n2'], n1: ['n0'], n2: ['n0'] })]],
     writes: [
       [10, 0],
       [20, 1],
     ],
   };
-  const sometimes = judge({ ...told, answersAlone: 'sometimes' }).map((it) => it.attainability);
+  const sometimes = classify({ ...scenario, answersAlone: 'sometimes' }).map(
+    (it) => it.attainability,
+  );
   assert.deepEqual(sometimes, ['uncertain', 'attainable']);
-  assert.deepEqual(attainability(told), ['unattainable', 'attainable']);
+  assert.deepEqual(attainability(scenario), ['unattainable', 'attainable']);
 });
 
 test('the availability analysis maps clients to nodes round-robin, for any number of clients', () => {
@@ -353,7 +365,7 @@ test('the availability analysis maps clients to nodes round-robin, for any numbe
   }
   const options = { nodes: three, concurrency: 5, clientTimeoutMs: 1000, latencyMs: 0 };
   assert.deepEqual(
-    judgeOperations(history.events, options).map(({ node }) => node),
+    classifyOperations(history.events, options).map(({ node }) => node),
     ['n1', 'n1'],
   );
 });

@@ -4,13 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { showProgress } from '../../../../src/lab/run/bench/bench-progress.ts';
-import { FaultsInForce } from '../../../../src/lab/run/bench/faults-in-force.ts';
+import { ActiveFaults } from '../../../../src/lab/run/bench/faults-in-force.ts';
 
 test('the progress line counts a cas mismatch as a negative reply, not as a failure', async () => {
   const clock = new VirtualClock();
   const counts = { invoked: 0, ok: 0, fail: 0, no: 0, info: 0 };
   const lines: string[] = [];
-  const faults = new FaultsInForce(['n0']);
+  const faults = new ActiveFaults(['n0']);
   const stop = showProgress({ clock, counts, faults, print: (line) => void lines.push(line) });
   Object.assign(counts, { invoked: 9, ok: 3, fail: 1, info: 1 });
   await clock.advance(1000);

@@ -9,12 +9,12 @@ import { readTrace } from '../../../../src/observe/trace/index.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
-  bench,
   found,
   linKv,
   nodeProgram,
   raftwright,
   resultsOf,
+  runHarnessUntil,
   sound,
   store,
 } from './benching.ts';
@@ -24,7 +24,7 @@ test('five raftwright nodes are linearizable under partitions, and the run write
     ...['--node-count', '5', '--time-limit', '4', '--rate', '200', '--concurrency', '4n'],
     ...['--nemesis', 'partition', '--nemesis-interval', '1', '--seed', '11'],
   ];
-  const ended = await bench(linKv, flags, [], sound(/; [1-9]\d* lost to faults/));
+  const ended = await runHarnessUntil(linKv, flags, [], sound(/; [1-9]\d* lost to faults/));
   assert.equal(ended.status, 0, ended.stdout);
   assert.match(ended.stdout, /VALID: the history is linearizable/);
   assert.match(ended.stdout, /% of the servable requests were served: \d+ of \d+/);
@@ -73,7 +73,7 @@ test('five raftwright nodes are linearizable under partitions, and the run write
 });
 
 deepTest('three nodes pass the harness on a slow network with exponential latency', async () => {
-  const ended = await bench(linKv, [
+  const ended = await runHarnessUntil(linKv, [
     ...['--node-count', '3', '--time-limit', '5', '--rate', '100', '--latency', '20'],
     ...['--latency-dist', 'exponential', '--seed', '3', '--concurrency', '4n'],
   ]);
@@ -81,7 +81,7 @@ deepTest('three nodes pass the harness on a slow network with exponential latenc
 });
 
 test('nodes are named n1 to n5 without --node-count', async () => {
-  const ended = await bench(linKv, ['--time-limit', '0.1'], [], () => true);
+  const ended = await runHarnessUntil(linKv, ['--time-limit', '0.1'], [], () => true);
   assert.ok(existsSync(join(resultsOf(ended), 'node-logs', 'n5.log')), ended.stdout);
 });
 
@@ -108,7 +108,7 @@ for (const [what, program, flags, args] of wrong) {
   deepUnless(args.includes('own'))(`a broken node is caught: ${what}`, async () => {
     const base = ['--node-count', '3', '--time-limit', '4', '--rate', '200'];
     const isCaught = found(/INVALID/);
-    const ended = await bench(nodeProgram(program), [...base, ...flags], args, isCaught);
+    const ended = await runHarnessUntil(nodeProgram(program), [...base, ...flags], args, isCaught);
     assert.equal(ended.status, 1, ended.stdout);
     assert.match(ended.stdout, /INVALID/);
     const checked = await run(raftwright, ['check', join(resultsOf(ended), 'history.jsonl')]);
@@ -129,7 +129,7 @@ for (const [manner, fault] of badLines) {
   const name = `an invalid stdout line is reported with its cause: ${manner}`;
   deepUnless(manner === 'garbage')(name, async () => {
     const flags = ['--node-count', '2', '--time-limit', '1.5', '--rate', '100'];
-    const ended = await bench(nodeProgram('misbehaved'), flags, [manner], found(fault));
+    const ended = await runHarnessUntil(nodeProgram('misbehaved'), flags, [manner], found(fault));
     assert.equal(ended.status, 1, ended.stdout);
     assert.match(
       ended.stdout,
@@ -145,7 +145,7 @@ deepTest('a reply with an extra field makes the run invalid', async () => {
     ['wrong-reply', /expected write_ok, got wrote/],
   ] as const) {
     const flags = ['--node-count', '2', '--time-limit', '1', '--rate', '100'];
-    const ended = await bench(nodeProgram('misbehaved'), flags, [manner], found(fault));
+    const ended = await runHarnessUntil(nodeProgram('misbehaved'), flags, [manner], found(fault));
     assert.equal(ended.status, 1, ended.stdout);
     assert.match(ended.stdout, fault);
   }
@@ -153,7 +153,7 @@ deepTest('a reply with an extra field makes the run invalid', async () => {
 
 test('a node that forwards requests to the built-in lin-kv service passes, even if it calls console.log', async () => {
   const flags = ['--node-count', '2', '--time-limit', '2', '--rate', '100'];
-  const ended = await bench(nodeProgram('misbehaved'), flags, ['console']);
+  const ended = await runHarnessUntil(nodeProgram('misbehaved'), flags, ['console']);
   assert.equal(ended.status, 0, ended.stdout);
   const log = readFileSync(join(resultsOf(ended), 'node-logs', 'n0.log'), 'utf8');
   assert.match(log, /this must not reach the protocol\nnor this/);
@@ -161,21 +161,25 @@ test('a node that forwards requests to the built-in lin-kv service passes, even 
 
 test('a node that exits aborts the run, and its last output is shown', async () => {
   const flags = ['--node-count', '2', '--time-limit', '20', '--rate', '100'];
-  const ended = await bench(nodeProgram('misbehaved'), flags, ['crash']);
+  const ended = await runHarnessUntil(nodeProgram('misbehaved'), flags, ['crash']);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n1 exited unexpectedly: exit status 3/);
   assert.match(ended.stdout, /about to divide by zero/);
 });
 
 test('a node that rejects init aborts the run', async () => {
-  const ended = await bench(nodeProgram('misbehaved'), ['--node-count', '2'], ['no-init']);
+  const ended = await runHarnessUntil(
+    nodeProgram('misbehaved'),
+    ['--node-count', '2'],
+    ['no-init'],
+  );
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n0 answered init with .*I would rather not/);
 });
 
 test('a run with too few successful operations is unknown, not valid', async () => {
   const flags = ['--node-count', '1', '--time-limit', '0.3', '--rate', '0'];
-  const ended = await bench(linKv, flags, [], () => true);
+  const ended = await runHarnessUntil(linKv, flags, [], () => true);
   assert.equal(ended.status, 2, ended.stdout);
   assert.match(ended.stdout, /no read succeeded/);
 });

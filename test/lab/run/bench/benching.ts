@@ -25,33 +25,33 @@ export function nodeProgram(name: string): string {
 }
 
 /** Whether a run produced the outcome that a test waits for. */
-export type Shows = (ended: Ended) => boolean;
+export type RunPredicate = (ended: Ended) => boolean;
 
 /** Holds if the verdict is not unknown. */
-const aVerdict: Shows = ({ status }) => status !== 2;
+const hasVerdict: RunPredicate = ({ status }) => status !== 2;
 
 /** Returns a predicate that retries a run until its output matches `happened`. An invalid run is never retried. */
-export function sound(happened: RegExp): Shows {
+export function sound(happened: RegExp): RunPredicate {
   return ({ status, stdout }) => status === 1 || (status !== 2 && happened.test(stdout));
 }
 
 /** Returns a predicate that accepts a run whose output reports the expected bug. */
-export function found(fault: RegExp): Shows {
+export function found(fault: RegExp): RunPredicate {
   return ({ status, stdout }) => status === 1 && fault.test(stdout);
 }
 
 /** The maximum factor by which a run is extended on a slow machine. */
-const mostTimes = 32;
+const maxTimeFactor = 32;
 
 /**
  * Repeats a harness run until it produces the expected outcome. Progress depends on the machine's speed, so each
  * attempt doubles the time limit and the quiet time.
  */
-export async function bench(
+export async function runHarnessUntil(
   bin: string,
   flags: readonly string[],
   args: readonly string[] = [],
-  shows: Shows = aVerdict,
+  shows: RunPredicate = hasVerdict,
 ): Promise<Ended> {
   for (let times = 1; ; times *= 2) {
     const ended = await run(raftwright, [
@@ -60,7 +60,7 @@ export async function bench(
       ...prolonged(flags, times),
       ...(args.length > 0 ? ['--', ...args] : []),
     ]);
-    if (shows(ended) || times === mostTimes) return ended;
+    if (shows(ended) || times === maxTimeFactor) return ended;
   }
 }
 

@@ -102,7 +102,7 @@ class PuppetCluster {
   }
 }
 
-async function onStage(
+async function withCluster(
   nodes: readonly string[],
   play: (puppets: PuppetCluster) => Promise<void>,
 ): Promise<void> {
@@ -142,7 +142,7 @@ function isAlive(pid: Json | undefined): boolean {
 }
 
 test('a killed node is restarted with the same arguments and environment, and receives a new init message', () =>
-  onStage(['n1', 'n2'], async (puppets) => {
+  withCluster(['n1', 'n2'], async (puppets) => {
     const { cluster } = puppets;
     const before = await puppets.ask('n1', 'who');
     assert.deepEqual(cluster.kill(['n1']), ['n1']);
@@ -160,7 +160,7 @@ test('a killed node is restarted with the same arguments and environment, and re
   }));
 
 test('after a node replies to a client that has left the network, the harness silently ignores its further output', () =>
-  onStage(['n1', 'n2'], async (puppets) => {
+  withCluster(['n1', 'n2'], async (puppets) => {
     const { client } = puppets;
     const late = JSON.stringify({
       src: 'n1',
@@ -254,7 +254,7 @@ test('cluster startup fails immediately if a node exits or prints an invalid lin
 });
 
 test('the harness adds an ID to a message and preserves its content, whatever its JSON formatting', () =>
-  onStage(['n1', 'n2'], async (puppets) => {
+  withCluster(['n1', 'n2'], async (puppets) => {
     const body = '{"type":"note","text":"é }","number":1.0}';
     const spellings = [
       `{"src":"n1","dest":"n2","body":${body}}`,
@@ -278,7 +278,7 @@ test('the harness adds an ID to a message and preserves its content, whatever it
   }));
 
 test('a restarted node receives init, then the first messages that arrived while it was down', () =>
-  onStage(['n1'], async (puppets) => {
+  withCluster(['n1'], async (puppets) => {
     puppets.cluster.kill(['n1']);
     for (let number = 0; number < 15; number++) puppets.tell('n1', `m${number}`, '');
     puppets.cluster.startAll();
@@ -288,7 +288,7 @@ test('a restarted node receives init, then the first messages that arrived while
   }));
 
 test('complete lines from a killed node are delivered, and a truncated line is not an error', () =>
-  onStage(['n1'], async (puppets) => {
+  withCluster(['n1'], async (puppets) => {
     await letPrint(puppets, 'n1', `${messageLine('n1', 'my last words')}{"src":"n1","de`);
     puppets.cluster.kill(['n1']);
     puppets.cluster.startAll();
@@ -299,7 +299,7 @@ test('complete lines from a killed node are delivered, and a truncated line is n
   }));
 
 test('a complete invalid line is reported even if the node has since been killed', () =>
-  onStage(['n1'], async (puppets) => {
+  withCluster(['n1'], async (puppets) => {
     await letPrint(puppets, 'n1', 'no message\n');
     puppets.cluster.kill(['n1']);
     puppets.cluster.startAll();
@@ -309,7 +309,7 @@ test('a complete invalid line is reported even if the node has since been killed
   }));
 
 test('the harness reads only the first message on a stdout line, and still reads later lines', () =>
-  onStage(['n1'], async (puppets) => {
+  withCluster(['n1'], async (puppets) => {
     const [first, second] = ['a "}" in a text', 'the next'].map((text) =>
       messageLine('n1', text).trimEnd(),
     );
@@ -323,7 +323,7 @@ test('the harness reads only the first message on a stdout line, and still reads
   }));
 
 test('the harness ignores a node after an invalid stdout line, but reads its output again after a restart', () =>
-  onStage(['n1'], async (puppets) => {
+  withCluster(['n1'], async (puppets) => {
     puppets.tell('n1', 'print', '\n');
     puppets.tell('n1', 'print', messageLine('n1', 'from somebody silenced'));
     while (puppets.badLines.length === 0) await puppets.turn();
@@ -336,7 +336,7 @@ test('the harness ignores a node after an invalid stdout line, but reads its out
   }));
 
 test('a paused node sends nothing, and replies to queued requests when resumed', () =>
-  onStage(['n1', 'n2'], async (puppets) => {
+  withCluster(['n1', 'n2'], async (puppets) => {
     assert.deepEqual(puppets.cluster.pause(['n1']), ['n1']);
     puppets.tell('n1', 'print', messageLine('n1', 'late'));
     for (let count = 0; count < 5; count++) await puppets.ask('n2', 'echo');
@@ -347,7 +347,7 @@ test('a paused node sends nothing, and replies to queued requests when resumed',
   }));
 
 test('the queue of a paused node is bounded, and dropped messages are counted', () =>
-  onStage(['n1'], async (puppets) => {
+  withCluster(['n1'], async (puppets) => {
     puppets.cluster.pause(['n1']);
     const text = 'x'.repeat(10_000);
     for (let count = 0; count < 400; count++) {
@@ -365,7 +365,7 @@ test('the queue of a paused node is bounded, and dropped messages are counted', 
   }));
 
 test('a node that is killed while paused exits, and runs when it is restarted', () =>
-  onStage(['n1'], async (puppets) => {
+  withCluster(['n1'], async (puppets) => {
     const { pid } = await puppets.ask('n1', 'who');
     puppets.cluster.pause(['n1']);
     assert.deepEqual(puppets.cluster.kill(['n1']), ['n1']);
@@ -377,7 +377,7 @@ test('a node that is killed while paused exits, and runs when it is restarted', 
   }));
 
 test('a node may be killed again before it has answered init', () =>
-  onStage(['n1', 'n2'], async (puppets) => {
+  withCluster(['n1', 'n2'], async (puppets) => {
     writeFileSync(puppets.silentWhile, '');
     for (let times = 0; times < 4; times++) {
       assert.deepEqual(puppets.cluster.kill(['n1']), ['n1']);
@@ -394,7 +394,7 @@ test('a node may be killed again before it has answered init', () =>
 
 test('all nodes can be killed and restarted at once, and each keeps one stderr log across restarts', async () => {
   let logs = '';
-  await onStage(['n1', 'n2', 'n3'], async (puppets) => {
+  await withCluster(['n1', 'n2', 'n3'], async (puppets) => {
     const all = ['n1', 'n2', 'n3'];
     assert.deepEqual(puppets.cluster.kill(all), all);
     assert.deepEqual(puppets.cluster.startAll(), all);
@@ -411,7 +411,7 @@ test('all nodes can be killed and restarted at once, and each keeps one stderr l
 
 test('stopping the cluster leaves no process, whether nodes are paused, down or restarting', async () => {
   const pids: Json[] = [];
-  await onStage(['n1', 'n2', 'n3'], async (puppets) => {
+  await withCluster(['n1', 'n2', 'n3'], async (puppets) => {
     for (const node of ['n1', 'n2', 'n3']) pids.push((await puppets.ask(node, 'who'))['pid'] ?? 0);
     puppets.cluster.pause(['n1']);
     puppets.cluster.kill(['n2', 'n3']);

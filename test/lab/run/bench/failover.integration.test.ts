@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { describeFailover } from '../../../../src/lab/run/bench/failover.ts';
 import { repositoryFile } from '../../../support/process.ts';
-import { bench, linKv, nodeProgram, resultsOf, sound } from './benching.ts';
+import { linKv, nodeProgram, resultsOf, runHarnessUntil, sound } from './benching.ts';
 
 const failover =
   /^failover: (n\d), the leader of term (\d+), was isolated at .*; (n\d) took over in term (\d+) at/m;
@@ -15,7 +15,7 @@ test('"make run" reports a leader failover that matches the node logs', async ()
   const makefile = readFileSync(repositoryFile('Makefile'), 'utf8').replaceAll('\\\n', '');
   const [, recipe = ''] = /^run:[\s\S]*?--bin bin\/lin-kv (.*)/m.exec(makefile) ?? [];
   assert.match(recipe, /--isolate-leader/);
-  const ended = await bench(
+  const ended = await runHarnessUntil(
     linKv,
     [...recipe.split(/\s+/), '--time-limit', '5'],
     [],
@@ -32,7 +32,7 @@ test('"make run" reports a leader failover that matches the node logs', async ()
 
 test('--isolate-leader infers the leader of a course solution, and the report shows its roles', async () => {
   const flags = '--node-count 3 --time-limit 5 --isolate-leader'.split(' ');
-  const ended = await bench(repositoryFile('bin/short-raft'), flags, [], sound(failover));
+  const ended = await runHarnessUntil(repositoryFile('bin/short-raft'), flags, [], sound(failover));
   assert.match(ended.stdout, failover);
   assert.match(ended.stdout, /invariants: held/);
   assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /"role":"leader"/);
@@ -40,7 +40,7 @@ test('--isolate-leader infers the leader of a course solution, and the report sh
 
 test('--isolate-leader reports no failover if the node program does not reveal its Raft role', async () => {
   const flags = '--node-count 3 --time-limit 3 --isolate-leader'.split(' ');
-  const { stdout } = await bench(nodeProgram('central'), flags, [], () => true);
+  const { stdout } = await runHarnessUntil(nodeProgram('central'), flags, [], () => true);
   assert.match(stdout, /^no failover observed: .* trace of roles/m);
   assert.doesNotMatch(stdout, /partition \(leader\)/);
 });

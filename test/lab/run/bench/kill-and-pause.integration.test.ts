@@ -8,13 +8,13 @@ import { readTrace } from '../../../../src/observe/trace/index.ts';
 import { Child, hangMs, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
-  bench,
   found,
   linKv,
   nodeProgram,
+  type RunPredicate,
   raftwright,
   resultsOf,
-  type Shows,
+  runHarnessUntil,
   sound,
   store,
 } from './benching.ts';
@@ -29,12 +29,17 @@ const kills: readonly string[] = [
 deepTest('synced writes survive a kill, and runs share no data', async () => {
   const data = mkdtempSync(join(store, 'data-'));
   let runs = 0;
-  const isKilledTwice: Shows = (ended) => {
+  const isKilledTwice: RunPredicate = (ended) => {
     runs++;
     return sound(/nodes restarted: ([2-9]|\d\d)/)(ended);
   };
   for (let times = 0; times < 2; times++) {
-    const ended = await bench(nodeProgram('keeper'), kills, ['durable', data], isKilledTwice);
+    const ended = await runHarnessUntil(
+      nodeProgram('keeper'),
+      kills,
+      ['durable', data],
+      isKilledTwice,
+    );
     assert.equal(ended.status, 0, ended.stdout);
     assert.match(ended.stdout, /; kills every 0.6 s;/);
     assert.match(ended.stdout, / {2}kill n0/, 'progress');
@@ -51,7 +56,12 @@ for (const [what, manner] of [
   const name = `a broken node is caught: it loses ${what} when it is killed`;
   deepUnless(manner === 'lazy')(name, async () => {
     const data = mkdtempSync(join(store, 'data-'));
-    const ended = await bench(nodeProgram('keeper'), kills, [manner, data], found(/INVALID/));
+    const ended = await runHarnessUntil(
+      nodeProgram('keeper'),
+      kills,
+      [manner, data],
+      found(/INVALID/),
+    );
     assert.equal(ended.status, 1, ended.stdout);
     const history = join(resultsOf(ended), 'history.jsonl');
     const checked = await run(raftwright, ['check', '--strict', history]);
@@ -61,8 +71,8 @@ for (const [what, manner] of [
 
 test('a node that cannot restart aborts the run', async () => {
   const data = mkdtempSync(join(store, 'data-'));
-  const breaksOff: Shows = ({ status }) => status === 255;
-  const ended = await bench(nodeProgram('keeper'), kills, ['locked', data], breaksOff);
+  const breaksOff: RunPredicate = ({ status }) => status === 255;
+  const ended = await runHarnessUntil(nodeProgram('keeper'), kills, ['locked', data], breaksOff);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n0 answered init with .*EEXIST: file already exists/);
 });
@@ -74,9 +84,14 @@ deepTest(
     // Writes are slow, because they wait for leases to expire. Use many clients, so that at least one cas succeeds.
     const many = [...flags, '--concurrency', '16n'];
     const pauses = [...many, '--nemesis', 'pause', '--nemesis-interval', '0.3'];
-    const right = await bench(nodeProgram('leases'), pauses, ['clock'], sound(/paused: [1-9]/));
+    const right = await runHarnessUntil(
+      nodeProgram('leases'),
+      pauses,
+      ['clock'],
+      sound(/paused: [1-9]/),
+    );
     assert.equal(right.status, 0, right.stdout);
-    const wrong = await bench(nodeProgram('leases'), pauses, ['ticks'], found(/INVALID/));
+    const wrong = await runHarnessUntil(nodeProgram('leases'), pauses, ['ticks'], found(/INVALID/));
     assert.equal(wrong.status, 1, wrong.stdout);
   },
 );
@@ -87,7 +102,7 @@ test('three raftwright nodes with default settings survive kills, pauses and par
     ...['--nemesis', 'pause,partition,kill', '--nemesis-interval', '1'],
   ];
   const isHit = /paused: [1-9].*nodes restarted: [1-9]/s;
-  const ended = await bench(linKv, flags, [], sound(isHit));
+  const ended = await runHarnessUntil(linKv, flags, [], sound(isHit));
   assert.equal(ended.status, 0, ended.stdout);
   const log = readFileSync(join(resultsOf(ended), 'node-logs', 'n0.log'), 'utf8');
   const [, data] = /data in (.*)\/n0\//.exec(log) ?? [];

@@ -9,7 +9,7 @@ import { Cluster } from '../../../../src/lab/run/bench/cluster.ts';
 import { MessageCost } from '../../../../src/lab/run/bench/message-cost.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
-import { bench, linKv, nodeProgram, resultsOf, store } from './benching.ts';
+import { linKv, nodeProgram, resultsOf, runHarnessUntil, store } from './benching.ts';
 
 test('--message-cost delays reading node output until earlier messages are paid for, and loses none if the node is killed', async () => {
   const directory = mkdtempSync(join(store, 'logs-'));
@@ -85,7 +85,7 @@ test('--message-cost limits the rate at which operations start', async () => {
   const flags = ['--node-count', '1', '--concurrency', '20', '--rate', '2000'];
   const costly = [...flags, '--time-limit', '2', '--message-cost', '10'];
   // On a slow machine, the verdict may be unknown.
-  const ended = await bench(linKv, costly, [], () => true);
+  const ended = await runHarnessUntil(linKv, costly, [], () => true);
   assert.match(ended.stdout, /10 ms of CPU time per message/);
   const results = readFileSync(join(resultsOf(ended), 'results.json'), 'utf8');
   const { options, statistics } = JSON.parse(results);

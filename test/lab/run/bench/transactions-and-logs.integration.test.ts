@@ -7,12 +7,12 @@ import { describe, test } from 'node:test';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
-  bench as benchOf,
+  runHarnessUntil as benchOf,
   found,
   nodeProgram,
+  type RunPredicate,
   raftwright,
   resultsOf,
-  type Shows,
 } from './benching.ts';
 
 const base = ['--node-count', '3', '--concurrency', '4n', '--quiet-time', '0.5'];
@@ -22,7 +22,7 @@ function bench(
   bin: string,
   flags: readonly string[],
   args: readonly string[],
-  shows?: Shows,
+  shows?: RunPredicate,
 ) {
   return benchOf(bin, ['-w', workload, ...base, ...flags], args, shows);
 }
@@ -157,5 +157,8 @@ deepTest(
 test('an unknown consistency model is rejected with a list of the known ones', async () => {
   const ended = await bench('txn-list-append', raftwright, ['--consistency-models', 'perfect'], []);
   assert.equal(ended.status, 254);
-  assert.match(ended.stderr, /--consistency-models: unsupported model "perfect"; .*strict-serializable/);
+  assert.match(
+    ended.stderr,
+    /--consistency-models: unsupported model "perfect"; .*strict-serializable/,
+  );
 });

@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeUnanswered, type LastWords } from '../../../../src/lab/run/bench/unanswered.ts';
+import { describeUnanswered, type RecentOutput } from '../../../../src/lab/run/bench/unanswered.ts';
 
 const asked = { client: 'c0', type: 'init', msgId: 1 };
-const silence: LastWords = { stdout: [], unfinished: '', stderr: [] };
+const silence: RecentOutput = { stdout: [], unfinished: '', stderr: [] };
 
 function line(dest: string, body: object): string {
   return JSON.stringify({ src: 'n1', dest, body });
 }
 
 test('the explanation of a missing reply describes what the node printed instead', () => {
-  const table: [words: Partial<LastWords>, said: RegExp][] = [
+  const table: [words: Partial<RecentOutput>, said: RegExp][] = [
     [{}, /printed nothing to stdout.*flush.*\nIt printed nothing to stderr/s],
     [{ stderr: ['no field nodeId'] }, /Its last lines on stderr:\n {2}no field nodeId/],
     [{ unfinished: '{"src"' }, /no newline after it.*\n {2}\{"src"/],

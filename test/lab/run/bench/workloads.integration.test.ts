@@ -8,7 +8,14 @@ import { parseTestFlags } from '../../../../src/lab/cli/test-command.ts';
 import { readTrace } from '../../../../src/observe/trace/index.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
-import { bench, found, nodeProgram, raftwright, resultsOf, type Shows } from './benching.ts';
+import {
+  found,
+  nodeProgram,
+  type RunPredicate,
+  raftwright,
+  resultsOf,
+  runHarnessUntil,
+} from './benching.ts';
 
 /** The workloads that these tests always run. The others run only with `make deep`. */
 const usual: readonly string[] = ['g-set'];
@@ -39,7 +46,7 @@ describe('the raftwright node passes under stronger consistency models than the 
       const models = isSum ? ['--consistency-models', 'linearizable'] : [];
       const flags = [...base, '--time-limit', '2', ...partitions, '-w', workload, ...models];
       const machine = ['--machine', workload];
-      const ended = await bench(repositoryFile('bin/raft-node'), flags, machine);
+      const ended = await runHarnessUntil(repositoryFile('bin/raft-node'), flags, machine);
       assert.equal(ended.status, 0, ended.stdout);
       const report = readFileSync(join(resultsOf(ended), 'report.html'), 'utf8');
       assert.match(report, /<h2>Leaders<\/h2>/);
@@ -48,7 +55,8 @@ describe('the raftwright node passes under stronger consistency models than the 
 });
 
 /** Accepts a run once the nodes have converged. The `--quiet-time` needed for that depends on the host's speed. */
-const agrees: Shows = ({ status, stdout }) => status !== 2 && !/(Lost|Wrong sum): /.test(stdout);
+const agrees: RunPredicate = ({ status, stdout }) =>
+  status !== 2 && !/(Lost|Wrong sum): /.test(stdout);
 
 // The tests mostly wait, so they run concurrently.
 describe('the harness accepts correct nodes', { concurrency: 3 }, () => {
@@ -57,7 +65,12 @@ describe('the harness accepts correct nodes', { concurrency: 3 }, () => {
     deepUnless(program === 'gossip-set' && args.length === 0)(name, async () => {
       const all = [...base, '-w', workload, ...flags];
       const isHeardOf = program.startsWith('gossip') || args.includes('local');
-      const ended = await bench(nodeProgram(program), all, args, isHeardOf ? agrees : undefined);
+      const ended = await runHarnessUntil(
+        nodeProgram(program),
+        all,
+        args,
+        isHeardOf ? agrees : undefined,
+      );
       assert.equal(ended.status, 0, ended.stdout);
       assert.match(ended.stdout, /\nVALID: (?!the history)/);
       const directory = resultsOf(ended);
@@ -135,7 +148,7 @@ describe('the harness detects seeded bugs', { concurrency: 3 }, () => {
     const name = `${workload}: the harness detects the bug in "${[program, ...args].join(' ')}" ${flags.join(' ')}`;
     deepUnless(isFirst && usual.includes(workload))(name, async () => {
       const all = [...base, '-w', workload, ...flags];
-      const ended = await bench(nodeProgram(program), all, args, found(why));
+      const ended = await runHarnessUntil(nodeProgram(program), all, args, found(why));
       assert.equal(ended.status, 1, ended.stdout);
       assert.match(ended.stdout, why);
       assert.match(ended.stdout, /\nINVALID: see above/);
@@ -148,7 +161,7 @@ describe('the harness detects seeded bugs', { concurrency: 3 }, () => {
 deepTest(
   'the final phase heals all faults, restarts killed nodes, and reads from every client',
   async () => {
-    const ended = await bench(nodeProgram('gossip-set'), [
+    const ended = await runHarnessUntil(nodeProgram('gossip-set'), [
       ...['-w', 'g-set', '--node-count', '3', '--time-limit', '2', '--rate', '50', '--seed', '5'],
       ...['--nemesis', 'kill,pause,partition', '--nemesis-interval', '0.5', '--quiet-time', '0.5'],
       ...['--concurrency', '4'],
@@ -184,15 +197,18 @@ deepTest(
 
 deepTest('a node that rejects the topology message aborts the run', async () => {
   const flags = ['-w', 'broadcast', '--node-count', '2'];
-  const ended = await bench(nodeProgram('gossip-set'), flags, ['no-topology', 'broadcast']);
+  const ended = await runHarnessUntil(nodeProgram('gossip-set'), flags, [
+    'no-topology',
+    'broadcast',
+  ]);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n[01] sent an invalid reply to topology: expected topology_ok/);
 });
 
 deepTest('the run summary names a node that answered none of the final reads', async () => {
-  const isNamed: Shows = ({ stdout }) => stdout.includes('No final read was answered by n1');
+  const isNamed: RunPredicate = ({ stdout }) => stdout.includes('No final read was answered by n1');
   const flags = [...base, '-w', 'g-set'];
-  const ended = await bench(nodeProgram('gossip-set'), flags, ['silent'], isNamed);
+  const ended = await runHarnessUntil(nodeProgram('gossip-set'), flags, ['silent'], isNamed);
   assert.equal(ended.status, 2, ended.stdout);
   assert.match(ended.stdout, /No final read was answered by n1/);
   const checked = await run(raftwright, ['check', join(resultsOf(ended), 'history.jsonl')]);
@@ -230,7 +246,7 @@ test('flag values that a workload does not support are rejected with the support
 });
 
 test('the lin-kv summary states what was checked, and explains negative replies', async () => {
-  const ended = await bench(repositoryFile('bin/lin-kv'), [...base, '--time-limit', '2']);
+  const ended = await runHarnessUntil(repositoryFile('bin/lin-kv'), [...base, '--time-limit', '2']);
   assert.equal(ended.status, 0, ended.stdout);
   assert.match(
     ended.stdout,

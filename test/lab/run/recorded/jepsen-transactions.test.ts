@@ -7,7 +7,7 @@ import { txnListAppend } from '../../../../src/lab/check/workloads/txn-list-appe
 import { txnRwRegister } from '../../../../src/lab/check/workloads/txn-rw-register.ts';
 import type { WorkloadDefinition } from '../../../../src/lab/check/workloads/workload-definition.ts';
 import type { HistoryEvent } from '../../../../src/lab/ground/history/history.ts';
-import { judgeHistory } from '../../../../src/lab/run/bench/judge-run.ts';
+import { checkWorkloadHistory } from '../../../../src/lab/run/bench/judge-run.ts';
 import { readHistoryEvents } from '../../../../src/lab/run/recorded/history-events.ts';
 
 /** Events in Jepsen's format, with and without a record tag, interleaved with faults. */
@@ -28,7 +28,7 @@ function verdictOn(
 ): { readonly verdict: string; readonly reasons: string } {
   const context = { nodes: [], concurrency: 2, strict: false, consistencyModels: [] };
   const { events, lines } = readHistoryEvents(text, workload.functions);
-  const { verdict, reasons } = judgeHistory(workload, events, context, lines);
+  const { verdict, reasons } = checkWorkloadHistory(workload, events, context, lines);
   return { verdict, reasons: reasons.join('\n') };
 }
 

@@ -32,7 +32,7 @@ function runOf(directory: string, ...operations: readonly string[]) {
   return readMaelstromRun(new RunFiles(path));
 }
 
-const stories: readonly (readonly [
+const cases: readonly (readonly [
   workload: string,
   good: readonly string[],
   bad: readonly string[],
@@ -94,7 +94,7 @@ const stories: readonly (readonly [
   ],
 ];
 
-for (const [workload, good, bad] of stories) {
+for (const [workload, good, bad] of cases) {
   test(`a Maelstrom ${workload} history is detected and rechecked without jepsen.log`, () => {
     const run = runOf(`by-content/${workload}-run`, ...good);
     assert.equal(run.title, `${workload} under Maelstrom`);

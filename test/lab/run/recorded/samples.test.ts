@@ -28,7 +28,12 @@ import { expressions } from '../../../system/monitoring/dashboard.ts';
 import { familyOf, metricNamesOf } from '../../../system/monitoring/families.ts';
 import { Prometheus } from '../../../system/monitoring/prometheus.ts';
 import { promtool, withoutPrometheus } from '../../../system/monitoring/tools.ts';
-import { bench, linKv as linKvProgram, resultsOf, type Shows } from '../bench/benching.ts';
+import {
+  linKv as linKvProgram,
+  type RunPredicate,
+  resultsOf,
+  runHarnessUntil,
+} from '../bench/benching.ts';
 
 function copyOfRun(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-samples-'));
@@ -181,9 +186,9 @@ integrationTest(
       '--nemesis-interval',
       '1',
     ];
-    const hasRestart: Shows = (ended) =>
+    const hasRestart: RunPredicate = (ended) =>
       / restarted in term \d/.test(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'));
-    const ended = await bench(linKvProgram, flags, [], hasRestart);
+    const ended = await runHarnessUntil(linKvProgram, flags, [], hasRestart);
     assert.ok(hasRestart(ended));
     assert.doesNotMatch(
       readFileSync(join(resultsOf(ended), 'node-logs/n0.log'), 'utf8'),

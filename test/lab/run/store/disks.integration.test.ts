@@ -13,7 +13,9 @@ test('a member with a corrupted log repairs itself, and the fault log names the 
   withFaults(1, async (context, recover) => {
     await recover(start(context));
     const choose = (): string => '0000000001.wal';
-    await recover(corruptAndWait(context, { name: 'n2', harm: 'bit', isStopped: true, choose }));
+    await recover(
+      corruptAndWait(context, { name: 'n2', corruptionKind: 'bit', isStopped: true, choose }),
+    );
     assert.match(
       context.injected[0]?.text ?? '',
       /^0+1\.wal has a flipped bit at byte \d+, while n2 is stopped; n2 has quarantined its files and rejoined$/,

@@ -22,8 +22,8 @@ const kinds = [
   'store.json',
 ];
 
-for (const harm of corruptionKinds) {
-  test(`a running cluster repairs each kind of file after corruption of type "${harm}"`, (t) =>
+for (const corruptionKind of corruptionKinds) {
+  test(`a running cluster repairs each kind of file after corruption of type "${corruptionKind}"`, (t) =>
     withFaults(1, async (context, recover) => {
       const { members, clock, injected } = context;
       /** Writes until a member has every kind of file. SSTables appear only with its first snapshot. */
@@ -37,12 +37,12 @@ for (const harm of corruptionKinds) {
       };
       await recover(start(context));
       for (const [at, kind] of kinds.entries()) {
-        const name = members.names[(at + corruptionKinds.indexOf(harm)) % 3] ?? '';
+        const name = members.names[(at + corruptionKinds.indexOf(corruptionKind)) % 3] ?? '';
         await recover(fill(name));
         const choose = (files: readonly string[]) =>
           [...files].sort().find((file) => kindOf(file) === kind);
         const logStart = members.logs.endOf(name);
-        await recover(corruptAndWait(context, { name, harm, isStopped: false, choose }));
+        await recover(corruptAndWait(context, { name, corruptionKind, isStopped: false, choose }));
         const { text, fromMs, toMs } = injected[at] ?? assert.fail(`${name} has no ${kind}`);
         const claims = members.logs.linesOf(name, logStart).filter(reportsCorruption);
         for (const claim of claims)

@@ -30,8 +30,12 @@ export async function withFaults(
   mkdirSync(join(directory, 'data'));
   const names = ['n1', 'n2', 'n3'];
   const members = await StoreMembers.prepare({ names, bin: null, directory, clock });
-  const ledger = new ExpectedWrites(members, 'own');
-  const context = new FaultContext({ clock, seed, faults: [], print: () => {} }, members, ledger);
+  const expectedWrites = new ExpectedWrites(members, 'own');
+  const context = new FaultContext(
+    { clock, seed, faults: [], print: () => {} },
+    members,
+    expectedWrites,
+  );
   const hint = (): string => `${context.injected.at(-1)?.text}: see the logs in ${directory}`;
   const recover: Recover = async (fault) => {
     const timeout = setTimeout(hangMs, false, { ref: false });
@@ -40,12 +44,12 @@ export async function withFaults(
   const time = { leftMs: 1, sleep: (ms: number) => sleep(clock, ms) };
   try {
     members.enableSelfHealing();
-    const writing = ledger.run(time);
+    const writing = expectedWrites.run(time);
     await cause(context, recover);
     time.leftMs = 0;
     await writing;
     await recover(context.untilHealthy(names));
-    const lost = await ledger.check();
+    const lost = await expectedWrites.check();
     await members.verify();
     assert.deepEqual(
       [...lost, ...members.faults].map((fault) => `${fault}; ${hint()}`),

@@ -22,7 +22,7 @@ after(async () => {
   rmSync(directory, { recursive: true });
 });
 
-type Told = readonly [
+type EventRow = readonly [
   process: number,
   type: 'invoke' | 'ok' | 'info',
   f: 'read' | 'write',
@@ -31,8 +31,8 @@ type Told = readonly [
 ];
 
 /** Builds a history from the given client events, one millisecond apart, and adds a fault event. */
-function historyOf(told: readonly Told[]): HistoryEvent[] {
-  const events: HistoryEvent[] = told.map(([process, type, f, key, value], at) => ({
+function historyOf(rows: readonly EventRow[]): HistoryEvent[] {
+  const events: HistoryEvent[] = rows.map(([process, type, f, key, value], at) => ({
     time: (at + 1) * 1e6,
     process,
     type,
@@ -70,13 +70,13 @@ const events = historyOf([
   [1, 'info', 'write', 0, 4],
 ]);
 
-function inputOf(those: readonly HistoryEvent[] = events): CounterexampleInput {
+function inputOf(history: readonly HistoryEvent[] = events): CounterexampleInput {
   const input = counterexampleInput(
     {
       title: 'lin-kv <1>',
       nodes: ['n0', 'n1', 'n2'],
-      events: those,
-      checked: checkHistory(asCheckerHistory(those)),
+      events: history,
+      checked: checkHistory(asCheckerHistory(history)),
     },
     [{ label: 'report', href: 'report.html' }],
     'diagram.html',
@@ -123,7 +123,7 @@ test('a valid history has no counterexample, and an invalid one shows at most te
   const source = { title: '', nodes: [], events: fine, checked };
   assert.equal(counterexampleInput(source, [], null), null);
   const bad = historyOf(
-    Array.from({ length: 15 }, (_, key): Told[] => [
+    Array.from({ length: 15 }, (_, key): EventRow[] => [
       [0, 'invoke', 'read', key, null],
       [0, 'ok', 'read', key, 1],
     ]).flat(),

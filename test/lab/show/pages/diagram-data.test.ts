@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  answerOf,
   causeOf,
   chainOf,
   coneOf,
+  responseOf,
 } from '../../../../src/lab/show/pages/browser/diagram/causes.ts';
 import {
   readFragment,
@@ -16,7 +16,10 @@ import { groupOf, groups } from '../../../../src/lab/show/pages/browser/diagram/
 import { rowsOf } from '../../../../src/lab/show/pages/browser/diagram/layout.ts';
 import { Model } from '../../../../src/lab/show/pages/browser/diagram/model.ts';
 import { applyFilter, noFilter } from '../../../../src/lab/show/pages/browser/diagram/shown.ts';
-import { moment, stretch } from '../../../../src/lab/show/pages/browser/diagram/times.ts';
+import {
+  formatRange,
+  formatTimestamp,
+} from '../../../../src/lab/show/pages/browser/diagram/times.ts';
 import {
   countColumn,
   decodeColumn,
@@ -402,13 +405,13 @@ test('killing a paused node ends its pause in the diagram', () => {
 });
 
 test('the diagram formats times with a precision that suits the value or range', () => {
-  assert.equal(moment(9956.29), '9.956290 s');
-  assert.equal(moment(2500), '2.500 s');
-  assert.equal(moment(-1152.225), '−1.152225 s');
-  assert.equal(stretch(-1152.225, 13_208.457), '−1.2 s – 13.2 s (14.4 s)');
-  assert.equal(stretch(2488.47, 2888.47), '2.488 s – 2.888 s (400.0 ms)');
-  assert.equal(stretch(1000, 1000.02), '1.000000 s – 1.000020 s (20 µs)');
-  assert.equal(stretch(-0.001, 14_000), '0.0 s – 14.0 s (14.0 s)');
+  assert.equal(formatTimestamp(9956.29), '9.956290 s');
+  assert.equal(formatTimestamp(2500), '2.500 s');
+  assert.equal(formatTimestamp(-1152.225), '−1.152225 s');
+  assert.equal(formatRange(-1152.225, 13_208.457), '−1.2 s – 13.2 s (14.4 s)');
+  assert.equal(formatRange(2488.47, 2888.47), '2.488 s – 2.888 s (400.0 ms)');
+  assert.equal(formatRange(1000, 1000.02), '1.000000 s – 1.000020 s (20 µs)');
+  assert.equal(formatRange(-0.001, 14_000), '0.0 s – 14.0 s (14.0 s)');
 });
 
 test('progressAt finds the log indexes of a node at any time', () => {
@@ -513,9 +516,9 @@ const election: readonly TraceEvent[] = [
 
 test('the diagram finds the response, the cause and the causal chain of a message', () => {
   const model = modelOf(election);
-  assert.equal(answerOf(model, 0), 2);
-  assert.equal(answerOf(model, 1), null, 'a lost request has no response');
-  assert.equal(answerOf(model, 3), 4, 'matched by the echoed round');
+  assert.equal(responseOf(model, 0), 2);
+  assert.equal(responseOf(model, 1), null, 'a lost request has no response');
+  assert.equal(responseOf(model, 3), 4, 'matched by the echoed round');
   assert.equal(causeOf(model, 3), 2, 'the message received at the time of sending');
   assert.equal(causeOf(model, 0), null, 'a timer');
   assert.deepEqual([...chainOf(model, 4)].sort(), [0, 2, 3, 4]);

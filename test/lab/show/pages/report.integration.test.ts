@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { binsOf, stretchAt } from '../../../../src/lab/show/pages/report/bins.ts';
-import { drawn, reportData } from '../../../../src/lab/show/pages/report/data.ts';
+import { binRange, binsOf } from '../../../../src/lab/show/pages/report/bins.ts';
+import { reportData, sampleForPlot } from '../../../../src/lab/show/pages/report/data.ts';
 import {
   outcomeOf,
   type ReportInput,
@@ -223,21 +223,21 @@ test('the counts in the time bins of a report add up to the totals', () => {
   assert.equal(sum(bins.sent), 3, 'messages sent before time 0 are not counted');
   // A short remainder is merged into the last bin, because its own rate would be noisy.
   const longer = binsOf({ ...input, durationMs: 60_100, operations: manyOperations(9, 60_100) });
-  assert.deepEqual(stretchAt(longer, longer.ok.length - 1), { fromMs: 58_000, toMs: 60_100 });
+  assert.deepEqual(binRange(longer, longer.ok.length - 1), { fromMs: 58_000, toMs: 60_100 });
 });
 
 test('sampling for the latency plot keeps the slowest and the unserved operations', () => {
   const operations = manyOperations(5000, 60_000);
-  const shown = drawn(operations, 1000);
+  const shown = sampleForPlot(operations, 1000);
   assert.ok(shown.length <= 1000 && shown.length > 950, `${shown.length}`);
   const unanswered = (those: readonly ReportOperation[]): number =>
     those.filter(({ isAnswered }) => !isAnswered).length;
   assert.equal(unanswered(shown), unanswered(operations));
   const slowest = Math.max(...operations.map(({ durationMs }) => durationMs));
   assert.ok(shown.some(({ durationMs }) => durationMs === slowest));
-  assert.equal(drawn(operations, 5000), operations);
+  assert.equal(sampleForPlot(operations, 5000), operations);
   assert.ok(
-    drawn(operations, 10).length <= 10,
+    sampleForPlot(operations, 10).length <= 10,
     'the limit also applies to slow and unserved operations',
   );
 
@@ -570,7 +570,7 @@ test('without JavaScript, the report shows the verdict, statistics, tables and a
 }, async () => {
   const page = await open('about:blank');
   await page.send('Emulation.setScriptExecutionDisabled', { value: true });
-  const loaded = page.hear('Page.loadEventFired');
+  const loaded = page.waitForEvent('Page.loadEventFired');
   await page.send('Page.navigate', { url: write('few.html', few) });
   await loaded;
   const { root } = (await page.send('DOM.getDocument', { depth: 0 })) as {

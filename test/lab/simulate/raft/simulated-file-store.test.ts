@@ -144,8 +144,8 @@ test('after a bit flip, SimulatedFileStore either fails to load or loses no data
     for (let index = 1; index <= 20; index++) save(index);
     await clock.advance(1);
     store.crash();
-    store.rot();
-    assert.ok(store.isRotten);
+    store.corrupt();
+    assert.ok(store.isCorrupted);
     const found = await load();
     if (typeof found === 'string') refusals++;
     assert.equal(store.isLost, typeof found === 'string');

@@ -115,8 +115,8 @@ test('after a write failure, SimulatedLogStore fails all writes until the restar
 test('a corrupted SimulatedLogStore fails to load', async () => {
   const { store, save } = open();
   save(1);
-  store.rot();
-  assert.equal(store.isRotten, true);
+  store.corrupt();
+  assert.equal(store.isCorrupted, true);
   await assert.rejects(store.load(), /the simulated disk is corrupted/);
 });
 

@@ -28,20 +28,13 @@ const smallFiles: DrawnThresholds = {
 
 /** Builds a plan from the overrides. `variant` seeds the timing and the random details of each step. */
 export function directedPlan(overrides: PlanOverrides, variant = 1): Plan {
-  const {
-    steps = [],
-    gapMs = 20,
-    thresholds,
-    flags = [],
-    initialMembers: founders = 3,
-    ...rest
-  } = overrides;
+  const { steps = [], gapMs = 20, thresholds, flags = [], initialMembers = 3, ...rest } = overrides;
   const rng = new Rng(variant);
   return {
     seed: rng.seed(),
-    initialMembers: founders,
+    initialMembers,
     firstLevel: ownLevel,
-    thresholds: Array(founders + 1).fill({ ...smallFiles, ...thresholds }),
+    thresholds: Array(initialMembers + 1).fill({ ...smallFiles, ...thresholds }),
     flags: ['--strict-reconfig-check=false', ...flags],
     quotaBytes: 2 ** 31,
     maxRequestBytes: 1_500_000,

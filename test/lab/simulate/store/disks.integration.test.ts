@@ -19,10 +19,10 @@ test('the store simulator detects members that approve a repair without verifyin
 });
 
 test('the store simulator detects a member that repairs itself without approval from a majority', async (t) => {
-  const petition: Guard['petition'] = function (this: Guard, onConsent) {
+  const requestRepair: Guard['requestRepair'] = function (this: Guard, onConsent) {
     if (this.cluster !== null) onConsent({ damage: 'some damage', cluster: this.cluster });
   };
-  t.mock.method(Guard.prototype, 'petition', petition);
+  t.mock.method(Guard.prototype, 'requestRepair', requestRepair);
   assert.match(await firstViolation(twoOfThree), approvalRule);
 });
 

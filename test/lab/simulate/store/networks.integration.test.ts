@@ -57,7 +57,7 @@ test('the store simulator detects a lease that expires although it is renewed', 
 
 test('the store simulator detects an unnecessary election', async (t) => {
   t.mock.method(SteadyClients.prototype, 'keepWorking', function (this: SteadyClients) {
-    void this.root.connection.offer.member.replica.transferLeadership();
+    void this.root.connection.frontend.member.replica.transferLeadership();
   });
   assert.match(await firstViolation(planWith({})), /^no needless election: n\d begins term/);
 });
@@ -87,9 +87,9 @@ test('slow-network seeds cover 3 and 5 members, custom election timeouts, a remo
   const slow = plans.filter(({ network }) => network.links.size > 0);
   const links = slow.flatMap(({ network }) => [...network.links.values()]);
   assert.equal(slow.length, 40);
-  assert.deepEqual(new Set(slow.map(({ initialMembers: founders }) => founders)), new Set([3, 5]));
+  assert.deepEqual(new Set(slow.map(({ initialMembers }) => initialMembers)), new Set([3, 5]));
   assert.ok(slow.some(({ flags }) => flags.includes('--election-timeout=5000')));
-  assert.ok(slow.some(({ network, initialMembers: founders }) => network.links.size === founders));
+  assert.ok(slow.some(({ network, initialMembers }) => network.links.size === initialMembers));
   assert.ok(
     links.some(
       (link) => link.roundTripMs === 600 && link.bitsPerSecond === 1e6 && link.loss === 0.02,

@@ -37,11 +37,11 @@ test('the store simulator detects a member that exits on ENOSPC', async (t) => {
 });
 
 test('the store simulator detects NOSPACE on a disk with enough free space', async (t) => {
-  const { roomFor } = Volume.prototype;
-  const timid: typeof roomFor = function (this: Volume, work) {
-    return roomFor.call(this, work) - (work === 'puts' ? this.totalBytes / 4 : 0);
+  const { availableBytesFor } = Volume.prototype;
+  const timid: typeof availableBytesFor = function (this: Volume, work) {
+    return availableBytesFor.call(this, work) - (work === 'puts' ? this.totalBytes / 4 : 0);
   };
-  t.mock.method(Volume.prototype, 'roomFor', timid);
+  t.mock.method(Volume.prototype, 'availableBytesFor', timid);
   assert.match(await firstViolation(alone, 5), /^NOSPACE is returned only when space is short/);
 });
 

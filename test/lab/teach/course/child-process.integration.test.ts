@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { ChildProcess } from '../../../../src/lab/teach/course/child-process.ts';
 import { ChildProgram } from '../../../../src/lab/teach/course/child-program.ts';
 import type { Program } from '../../../../src/lab/teach/course/program.ts';
-import { realTimeMistake } from '../../../../src/lab/teach/course/real-time.ts';
+import { detectWallClockUse } from '../../../../src/lab/teach/course/real-time.ts';
 
 const init: Message = {
   src: 'c0',
@@ -100,7 +100,7 @@ test('the grader distinguishes a node that uses wall-clock time from an idle nod
         stop: async () => {},
       }),
     };
-    const found = realTimeMistake(program, [init, tick], clock);
+    const found = detectWallClockUse(program, [init, tick], clock);
     await clock.advance(2000);
     return (await found)?.rule.name;
   };

@@ -1,6 +1,6 @@
 /** Buggy Raft programs that the grader's cluster test must reject, and a helper that collects their failures. */
 
-import { drawPlan } from '../../../../src/lab/teach/course/cluster/plan.ts';
+import { generatePlan } from '../../../../src/lab/teach/course/cluster/plan.ts';
 import { runPlan } from '../../../../src/lab/teach/course/cluster/run.ts';
 import type { Failure } from '../../../../src/lab/teach/course/stage.ts';
 import { isDeep } from '../../../support/tiers.ts';
@@ -74,7 +74,7 @@ export async function clusterFailures(): Promise<Failure[]> {
     const program = shortRaft(replacements);
     const compacts = withSnapshots.every((it) => replacements.includes(it));
     for (const seed of [3, 4, 5]) {
-      const { failure } = await runPlan(program, drawPlan(seed, compacts));
+      const { failure } = await runPlan(program, generatePlan(seed, compacts));
       if (failure !== null) failures.push({ ...failure, situation: `Seed ${seed}.` });
     }
   }

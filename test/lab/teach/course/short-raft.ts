@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
 import { connect } from '../../../../course/skeletons/typescript/wire.ts';
 import type { Message } from '../../../../src/lab/check/wire/mistake.ts';
-import { Mistake } from '../../../../src/lab/check/wire/mistake.ts';
-import { WireCheck } from '../../../../src/lab/check/wire/wire.ts';
+import { RuleViolation } from '../../../../src/lab/check/wire/mistake.ts';
+import { WireValidator } from '../../../../src/lab/check/wire/wire.ts';
 import { keepRunning } from '../../../../src/lab/check/wire/wire-rules.ts';
 import type { NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';
 import { repositoryFile } from '../../../support/process.ts';
@@ -71,7 +71,7 @@ export function reseeded(program: Program, round: number): Program {
 }
 
 function start(create: Create): NodeProcess {
-  const check = new WireCheck();
+  const check = new WireValidator();
   const lines: string[] = [];
   // Let patched programs send a raw message, including its `src`, which the skeleton's API does not allow.
   const emit = (message: Message): number => lines.push(JSON.stringify(message));
@@ -80,11 +80,11 @@ function start(create: Create): NodeProcess {
     (line) => lines.push(line),
   );
   const handle = (message: Message): Message[] => {
-    check.told(message);
+    check.recordInput(message);
     try {
       receive(JSON.stringify(message));
     } catch (error) {
-      throw new Mistake(keepRunning, 'the node keeps reading its input', `it threw ${error}`);
+      throw new RuleViolation(keepRunning, 'the node keeps reading its input', `it threw ${error}`);
     }
     return lines.splice(0).map((line) => check.read(line));
   };

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { Mistake } from '../../../../src/lab/check/wire/mistake.ts';
-import { forms, WireCheck } from '../../../../src/lab/check/wire/wire.ts';
+import { RuleViolation } from '../../../../src/lab/check/wire/mistake.ts';
+import { schemas, WireValidator } from '../../../../src/lab/check/wire/wire.ts';
 import * as rules from '../../../../src/lab/check/wire/wire-rules.ts';
 import { anchorOf, sectionsOf } from '../../../docs/guide/markdown.ts';
 import { repositoryFile } from '../../../support/process.ts';
@@ -12,12 +12,12 @@ import { repositoryFile } from '../../../support/process.ts';
 const page = readFileSync(repositoryFile('docs/learn/course/wire.md'), 'utf8');
 
 /** Returns a validator for n1, which has received a RequestVote with `msg_id` 5 from n2 and one without from n3. */
-function checkOfN1(): WireCheck {
-  const check = new WireCheck();
+function checkOfN1(): WireValidator {
+  const check = new WireValidator();
   const init = { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2', 'n3'] };
-  check.told({ src: 'c0', dest: 'n1', body: init });
-  check.told({ src: 'n2', dest: 'n1', body: { type: 'RequestVote', msg_id: 5 } });
-  check.told({ src: 'n3', dest: 'n1', body: { type: 'RequestVote' } });
+  check.recordInput({ src: 'c0', dest: 'n1', body: init });
+  check.recordInput({ src: 'n2', dest: 'n1', body: { type: 'RequestVote', msg_id: 5 } });
+  check.recordInput({ src: 'n3', dest: 'n1', body: { type: 'RequestVote' } });
   return check;
 }
 
@@ -71,7 +71,7 @@ const mistakes: readonly (readonly [line: string, said: RegExp])[] = [
 test('the wire validator diagnoses common formatting errors', () => {
   for (const [text, said] of mistakes) {
     const isNamed = (error: unknown): boolean =>
-      error instanceof Mistake && said.test(error.message);
+      error instanceof RuleViolation && said.test(error.message);
     assert.throws(() => checkOfN1().read(text), isNamed, `${said}`);
   }
 });
@@ -90,16 +90,16 @@ test('the wire validator accepts unusual but valid messages', () => {
 });
 
 test('wire.md documents every message type, field and wire rule, and its example is valid', () => {
-  for (const [type, { fields, optional }] of forms) {
+  for (const [type, { fields, optional }] of schemas) {
     for (const name of [type, ...Object.keys({ ...fields, ...optional })]) {
       assert.ok(page.includes(`\`${name}\``) || page.includes(`# ${name}\n`), name);
     }
   }
   const sections = sectionsOf(page).map(({ title }) => `course/wire.md#${anchorOf(title)}`);
   for (const { guide } of Object.values(rules)) assert.ok(sections.includes(guide), guide);
-  const check = new WireCheck();
+  const check = new WireValidator();
   for (const [, way, text = ''] of page.matchAll(/^([<>]) (.*)/gm)) {
-    if (way === '<') check.told(JSON.parse(text));
+    if (way === '<') check.recordInput(JSON.parse(text));
     else check.read(text);
   }
 });

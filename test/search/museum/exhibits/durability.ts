@@ -1,8 +1,8 @@
 /** Bugs in persisting state, and in responding before it is durable. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const durability: readonly Exhibit[] = [
+export const durability: readonly SeededBug[] = [
   {
     number: 29,
     title: 'the vote is not persisted before the reply',

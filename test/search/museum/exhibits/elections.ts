@@ -1,8 +1,8 @@
 /** Bugs in terms, votes, pre-votes and leadership. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const elections: readonly Exhibit[] = [
+export const elections: readonly SeededBug[] = [
   {
     number: 14,
     title: 'pre-vote missing: a returning node deposes the leader',
@@ -113,8 +113,8 @@ export const elections: readonly Exhibit[] = [
     note: 'A leader whose target is dead accepts no proposals any more. (Dissertation 3.10)',
     seen: 'https://github.com/databendlabs/openraft/issues/2088',
     file: 'raft/transfer.ts',
-    find: 'if (isGone || transfer.ticks >= limit) {',
-    replace: 'if (isGone) {',
+    find: 'if (isTargetRemoved || transfer.ticks >= limit) {',
+    replace: 'if (isTargetRemoved) {',
     caughtBy: { rules: 'transfer/dead-target-is-given-up' },
   },
   {

@@ -1,8 +1,8 @@
 /** Bugs in the order in which snapshots and the write-ahead log become durable. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const fileStoreSnapshots: readonly Exhibit[] = [
+export const fileStoreSnapshots: readonly SeededBug[] = [
   {
     number: 95,
     title: 'a snapshot is used before its file is durable',

@@ -1,8 +1,8 @@
 /** Bugs in the file store's recovery at startup. See docs/internals/log-on-disk.md. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const fileStoreStarts: readonly Exhibit[] = [
+export const fileStoreRecovery: readonly SeededBug[] = [
   {
     number: 44,
     title: 'a corrupt entry is treated as a torn tail',
@@ -175,7 +175,7 @@ export const fileStoreStarts: readonly Exhibit[] = [
     title: 'a directory of a newer version is used',
     note: 'Data in an unknown format is read as if it were known.',
     file: 'persistence/identity.ts',
-    find: "if (typeof format === 'number' && format > formatVersion && !isKnown) {",
+    find: "if (typeof format === 'number' && format > formatVersion && !matchesKnownFormat) {",
     replace: "if (typeof format !== 'number') {",
     caughtBy: {
       stories:

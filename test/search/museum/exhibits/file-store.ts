@@ -1,8 +1,8 @@
 /** Bugs in writing the write-ahead log. See docs/internals/log-on-disk.md. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const fileStore: readonly Exhibit[] = [
+export const fileStore: readonly SeededBug[] = [
   {
     number: 75,
     title: 'a write is acknowledged before its sync',

@@ -1,8 +1,8 @@
 /** Congestion bugs: a recovery mechanism reacts to delay with more messages, which cause more delay. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const floods: readonly Exhibit[] = [
+export const congestion: readonly SeededBug[] = [
   {
     number: 194,
     title: 'a large cluster probes all its links when one response is late',
@@ -24,7 +24,8 @@ export const floods: readonly Exhibit[] = [
     find: 'const maxOverlaps = 6;',
     replace: 'const maxOverlaps = 0;',
     caughtBy: {
-      stories: 'replica/relaying.test: on a slow network, link probes back off until consecutive probes no longer overlap',
+      stories:
+        'replica/relaying.test: on a slow network, link probes back off until consecutive probes no longer overlap',
     },
   },
   {

@@ -1,8 +1,8 @@
 /** Bugs that this project once had, and variants of the well-known bugs. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const foundHere: readonly Exhibit[] = [
+export const regressions: readonly SeededBug[] = [
   {
     number: 51,
     title: "a node's own older snapshot replaces a received one",

@@ -1,12 +1,12 @@
 /** Bugs in identifying members when operators reuse names or copy data directories. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-const stories = 'stories of identity';
-const founding = 'identity/bootstrap.integration.test';
-const losses = 'identity/data-loss.integration.test';
+const identityTests = 'stories of identity';
+const bootstrapTests = 'identity/bootstrap.integration.test';
+const dataLossTests = 'identity/data-loss.integration.test';
 
-export const identity: readonly Exhibit[] = [
+export const identity: readonly SeededBug[] = [
   {
     number: 185,
     title: 'a member is identified only by its name',
@@ -15,7 +15,7 @@ export const identity: readonly Exhibit[] = [
     find: '    ...(guard && { gate: guard }),\n',
     replace: '',
     caughtBy: {
-      [stories]: `${losses}: a wiped member that starts first cannot cause the loss of an acknowledged write`,
+      [identityTests]: `${dataLossTests}: a wiped member that starts first cannot cause the loss of an acknowledged write`,
       accidents: '20',
     },
   },
@@ -27,7 +27,7 @@ export const identity: readonly Exhibit[] = [
     find: '  if (cluster.id !== other.cluster.id) {',
     replace: '  if (cluster.id === node) {',
     caughtBy: {
-      [stories]: `${founding}: a member of another cluster is rejected with a message that names both cluster IDs`,
+      [identityTests]: `${bootstrapTests}: a member of another cluster is rejected with a message that names both cluster IDs`,
     },
   },
   {
@@ -38,7 +38,7 @@ export const identity: readonly Exhibit[] = [
     find: '  if (!isBefore(localPosition, mark)) return null;',
     replace: '  if (!isBefore(localPosition, mark) || node !== directory) return null;',
     caughtBy: {
-      [stories]: `${losses}: a restarted follower still detects a peer whose data directory was rolled back`,
+      [identityTests]: `${dataLossTests}: a restarted follower still detects a peer whose data directory was rolled back`,
       accidents: '100',
     },
   },
@@ -50,7 +50,7 @@ export const identity: readonly Exhibit[] = [
     find: 'known?.socket.writable && known.earlierIncarnations',
     replace: 'known?.earlierIncarnations',
     caughtBy: {
-      [stories]:
+      [identityTests]:
         'transport/tcp-reconnects.test: ' +
         'a displaced peer process can reconnect once the process that replaced it has gone',
     },
@@ -63,7 +63,7 @@ export const identity: readonly Exhibit[] = [
     find: 'const hasWaited = this.#hasListened(isTick);',
     replace: 'const hasWaited = true;',
     caughtBy: {
-      [stories]: `${founding}: the only initial member of a grown cluster does not bootstrap a second cluster after it is wiped`,
+      [identityTests]: `${bootstrapTests}: the only initial member of a grown cluster does not bootstrap a second cluster after it is wiped`,
     },
   },
   {
@@ -74,8 +74,8 @@ export const identity: readonly Exhibit[] = [
     find: 'forkBetween(cluster.terms, other.cluster.terms)',
     replace: 'forkBetween(cluster.terms, [])',
     caughtBy: {
-      [stories]:
-        `${losses}: ` +
+      [identityTests]:
+        `${dataLossTests}: ` +
         'members that made progress on rolled-back data directories stay isolated from the up-to-date member',
     },
   },
@@ -87,8 +87,8 @@ export const identity: readonly Exhibit[] = [
     find: 'hasQuorum(membershipOf(core), (voter) => hasSaved(claim, voter))',
     replace: 'hasQuorum(membershipOf(core), () => hasSaved(claim, core.id))',
     caughtBy: {
-      [stories]:
-        `${founding}: ` +
+      [identityTests]:
+        `${bootstrapTests}: ` +
         'two of five members cannot admit a new data directory, even if one of them is the leader',
     },
   },
@@ -100,7 +100,7 @@ export const identity: readonly Exhibit[] = [
     find: '    if (tracker.isCatchingUp(core)) return true;\n',
     replace: '',
     caughtBy: {
-      [stories]: `${losses}: a rejoining initial member does not elect itself using the first configuration in its log`,
+      [identityTests]: `${dataLossTests}: a rejoining initial member does not elect itself using the first configuration in its log`,
     },
   },
   {

@@ -1,19 +1,19 @@
 /** All seeded bugs. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 import { durability } from './durability.ts';
 import { elections } from './elections.ts';
 import { fileStore } from './file-store.ts';
 import { fileStoreSnapshots } from './file-store-snapshots.ts';
-import { fileStoreStarts } from './file-store-starts.ts';
-import { floods } from './floods.ts';
-import { foundHere } from './found-here.ts';
+import { fileStoreRecovery } from './file-store-starts.ts';
+import { congestion } from './floods.ts';
+import { regressions } from './found-here.ts';
 import { identity } from './identity.ts';
 import { membership } from './membership.ts';
 import { reads } from './reads.ts';
 import { replication } from './replication.ts';
 import { requests } from './requests.ts';
-import { secondLives } from './second-lives.ts';
+import { staleState } from './second-lives.ts';
 import { sessions } from './sessions.ts';
 import { slowLinks } from './slow-links.ts';
 import { snapshots } from './snapshots.ts';
@@ -21,9 +21,9 @@ import { store } from './store.ts';
 import { storeState } from './store-state.ts';
 
 /** The number of well-known bugs, which are numbered from 1. */
-export const listedCount = 50;
+export const wellKnownCount = 50;
 
-export const exhibits: readonly Exhibit[] = [
+export const seededBugs: readonly SeededBug[] = [
   ...elections,
   ...replication,
   ...reads,
@@ -32,20 +32,20 @@ export const exhibits: readonly Exhibit[] = [
   ...durability,
   ...requests,
   ...sessions,
-  ...foundHere,
+  ...regressions,
   ...fileStore,
   ...fileStoreSnapshots,
-  ...fileStoreStarts,
-  ...secondLives,
+  ...fileStoreRecovery,
+  ...staleState,
   ...slowLinks,
   ...store,
   ...storeState,
   ...identity,
-  ...floods,
+  ...congestion,
 ].sort((a, b) => a.number - b.number);
 
 /** Changes no behaviour, so a detector that reports it is broken. */
-export const control: Exhibit = {
+export const control: SeededBug = {
   number: 0,
   title: 'control: only a comment is changed',
   note: '',

@@ -1,8 +1,8 @@
 /** Bugs in membership changes, in the log and in snapshots. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const membership: readonly Exhibit[] = [
+export const membership: readonly SeededBug[] = [
   {
     number: 7,
     title: 'a leader changes the membership before it has committed an entry of its term',

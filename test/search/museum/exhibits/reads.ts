@@ -1,8 +1,8 @@
 /** Bugs in linearizable reads. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const reads: readonly Exhibit[] = [
+export const reads: readonly SeededBug[] = [
   {
     number: 2,
     title: 'a leader serves a read before it has committed an entry of its term',
@@ -27,8 +27,8 @@ export const reads: readonly Exhibit[] = [
     title: 'a lease read is served during a leadership transfer',
     note: 'The target campaigns without waiting for the lease to end. (Dissertation 6.4.1)',
     file: 'raft/reads.ts',
-    find: 'const isPossible = leaseReads && !leader.isLeaseVoid && leader.transfer === null;',
-    replace: 'const isPossible = leaseReads;',
+    find: 'const isLeaseAllowed = leaseReads && !leader.isLeaseVoid && leader.transfer === null;',
+    replace: 'const isLeaseAllowed = leaseReads;',
     caughtBy: { rules: 'reads/lease-is-void-once-the-target-was-told' },
   },
   {
@@ -107,8 +107,8 @@ export const reads: readonly Exhibit[] = [
       'Its process was stopped, or was collecting garbage, and the others have elected a new ' +
       'leader.',
     file: 'replica/ticks.ts',
-    find: 'const isLeased = holdsLease(core);',
-    replace: 'const isLeased = false;',
+    find: 'const hasLease = holdsLease(core);',
+    replace: 'const hasLease = false;',
     caughtBy: {
       stories: 'replica/ticks.test: a leader with a lease replays missed ticks before a read',
     },

@@ -1,8 +1,8 @@
 /** Bugs in log replication and commitment. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const replication: readonly Exhibit[] = [
+export const replication: readonly SeededBug[] = [
   {
     number: 1,
     title: 'an entry of an older term is committed by counting replicas',

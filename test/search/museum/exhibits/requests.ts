@@ -1,8 +1,8 @@
 /** Bugs in retrying client requests and reporting their outcome. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const requests: readonly Exhibit[] = [
+export const requests: readonly SeededBug[] = [
   {
     number: 49,
     title: 'a request retried after failover is applied twice',
@@ -23,8 +23,8 @@ export const requests: readonly Exhibit[] = [
     note: 'The request was forwarded to another node, which did not respond in time.',
     seen: 'https://github.com/databendlabs/openraft/issues/2095',
     file: 'replica/requests.ts',
-    find: "return operation?.kind === 'query' || (attempts.length === 0 && !isDoubtful);",
-    replace: "return operation?.kind === 'query' || !isDoubtful;",
+    find: "return operation?.kind === 'query' || (attempts.length === 0 && !hasUnknownAttempt);",
+    replace: "return operation?.kind === 'query' || !hasUnknownAttempt;",
     caughtBy: {
       stories:
         'replica/replica.test: a forwarded command that gets no response times out with an unknown outcome',

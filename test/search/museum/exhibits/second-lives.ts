@@ -1,10 +1,10 @@
 /** Bugs in which state from an earlier incarnation, session, term or snapshot affects the next one. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-const secondLife = (name: string): string => `replica/stale-state.test: ${name}`;
+const staleStateTest = (name: string): string => `replica/stale-state.test: ${name}`;
 
-export const secondLives: readonly Exhibit[] = [
+export const staleState: readonly SeededBug[] = [
   {
     number: 140,
     title: 'a member that is removed and added again at once is never replicated to',
@@ -37,7 +37,7 @@ export const secondLives: readonly Exhibit[] = [
     find: '{session}/$',
     replace: '',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'a leader does not merge commands with equal sequence numbers from different sessions',
       ),
     },
@@ -50,7 +50,7 @@ export const secondLives: readonly Exhibit[] = [
     find: '{command.owner.life} of $',
     replace: '',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'concurrent openSession commands from two incarnations of a node open separate sessions',
       ),
     },
@@ -63,7 +63,7 @@ export const secondLives: readonly Exhibit[] = [
     find: 'if (this.#id === id) this.#id = null;',
     replace: 'this.#id = null;',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'a late sessionExpired for an old session does not close the new session',
       ),
     },
@@ -76,7 +76,7 @@ export const secondLives: readonly Exhibit[] = [
     find: '  opened(id: number): void {\n    this.#id = id;\n',
     replace: '  opened(id: number): void {\n    this.#id = id;\n    this.#nextSequence = 1;\n',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'a late sessionExpired for an old session does not close the new session',
       ),
     },
@@ -90,7 +90,7 @@ export const secondLives: readonly Exhibit[] = [
     replace:
       '  opened(id: number): void {\n    this.#id = id;\n    this.#firstOpen = this.#nextSequence;\n',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'a command that may have been applied is retried with its original session and sequence number after expiry',
       ),
     },
@@ -103,7 +103,7 @@ export const secondLives: readonly Exhibit[] = [
     find: 'if (isOfOldSession && definitelyHadNoEffect(request)) this.#releaseSequence(request);',
     replace: 'if (isOfOldSession) this.#releaseSequence(request);',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'a command that may have been applied is retried with its original session and sequence number after expiry',
       ),
     },
@@ -116,7 +116,7 @@ export const secondLives: readonly Exhibit[] = [
     find: 'if (node === this.#leader) this.setLeader(node);',
     replace: 'this.setLeader(node);',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'a node keeps forwarding commands to the leader after losing its connection to a follower',
       ),
     },
@@ -129,7 +129,7 @@ export const secondLives: readonly Exhibit[] = [
     find: 'return currentTerm === 0 ?',
     replace: 'return currentTerm >= 0 ?',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'the first election timeout is shortened in a new cluster, but not after a restart',
       ),
     },
@@ -142,7 +142,7 @@ export const secondLives: readonly Exhibit[] = [
     find: '    this.#isStopped = true;\n    this.#snapshotTask = null;\n',
     replace: '    this.#isStopped = true;\n',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'work pending when a replica stops changes neither its state machine nor its store',
       ),
     },
@@ -155,7 +155,7 @@ export const secondLives: readonly Exhibit[] = [
     find: '    if (this.#isStopped) return;\n',
     replace: '',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'work pending when a replica stops changes neither its state machine nor its store',
       ),
     },
@@ -263,7 +263,7 @@ export const secondLives: readonly Exhibit[] = [
     find: "this.#end(request, { kind: 'unknown', reason });",
     replace: "this.#end(request, { kind: 'refused', reason });",
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'a leader that times out or stops reports a pending forwarded command as unknown',
       ),
     },
@@ -276,7 +276,7 @@ export const secondLives: readonly Exhibit[] = [
     find: '    if (request.attempts.some(({ to }) => to === id)) return;\n',
     replace: '',
     caughtBy: {
-      stories: secondLife('a re-elected leader does not append its pending command twice'),
+      stories: staleStateTest('a re-elected leader does not append its pending command twice'),
     },
   },
   {
@@ -287,7 +287,7 @@ export const secondLives: readonly Exhibit[] = [
     find: 'if (this.#session.id !== null || this.#opening !== null) return;',
     replace: 'if (this.#session.id !== null) return;',
     caughtBy: {
-      stories: secondLife('a node has at most one openSession request pending'),
+      stories: staleStateTest('a node has at most one openSession request pending'),
     },
   },
   {
@@ -298,7 +298,7 @@ export const secondLives: readonly Exhibit[] = [
     find: '  #nextId = -1;',
     replace: '  #nextId = 1;',
     caughtBy: {
-      stories: secondLife(
+      stories: staleStateTest(
         'the rejection of a membership change is not attributed to a client request',
       ),
     },

@@ -1,11 +1,11 @@
 /** Bugs in client sessions, which deduplicate retried commands. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-const machineStory = (name: string): string => `machine/sessions.test: ${name}`;
-const replicaStory = (name: string): string => `replica/exactly-once.test: ${name}`;
+const machineTest = (name: string): string => `machine/sessions.test: ${name}`;
+const replicaTest = (name: string): string => `replica/exactly-once.test: ${name}`;
 
-export const sessions: readonly Exhibit[] = [
+export const sessions: readonly SeededBug[] = [
   {
     number: 64,
     title: 'the rejection of one attempt is treated as the rejection of all attempts',
@@ -14,7 +14,7 @@ export const sessions: readonly Exhibit[] = [
     find: 'if (at !== -1) attempts.splice(at, 1);',
     replace: 'if (at !== -1) attempts.splice(0);',
     caughtBy: {
-      stories: replicaStory(
+      stories: replicaTest(
         'a command is reported as refused only if all of its attempts were rejected, and otherwise as unknown',
       ),
     },
@@ -27,7 +27,7 @@ export const sessions: readonly Exhibit[] = [
     find: '  request.attempts.shift();\n  request.hasUnknownAttempt = true;\n',
     replace: '  request.attempts.shift();\n',
     caughtBy: {
-      stories: replicaStory(
+      stories: replicaTest(
         'a command has an unknown outcome if it had too many unanswered retries to track, even if later ones are rejected',
       ),
     },
@@ -41,7 +41,7 @@ export const sessions: readonly Exhibit[] = [
     find: '        request.hasUnknownAttempt = true;\n        this.#retrySoon(request);\n',
     replace: '        this.#retrySoon(request);\n',
     caughtBy: {
-      stories: replicaStory(
+      stories: replicaTest(
         "a command's outcome stays unknown after the leader reports an attempt as unknown",
       ),
     },
@@ -54,7 +54,9 @@ export const sessions: readonly Exhibit[] = [
     find: '    if (!definitelyHadNoEffect(request)) {\n',
     replace: '    if (request.hasUnknownAttempt) {\n',
     caughtBy: {
-      stories: replicaStory('a command has an unknown outcome if its session expires after it may have been applied'),
+      stories: replicaTest(
+        'a command has an unknown outcome if its session expires after it may have been applied',
+      ),
     },
   },
   {
@@ -67,7 +69,7 @@ export const sessions: readonly Exhibit[] = [
     find: 'const firstOpen = this.#firstOpen;',
     replace: 'const firstOpen = sequence;',
     caughtBy: {
-      stories: replicaStory(
+      stories: replicaTest(
         'a forwarded command carries the lowest sequence number for which its sender awaits a result',
       ),
     },
@@ -80,7 +82,7 @@ export const sessions: readonly Exhibit[] = [
     find: 'if (floor <= session.floor) return;',
     replace: 'if (floor === session.floor) return;',
     caughtBy: {
-      stories: machineStory(
+      stories: machineTest(
         'a cached result is dropped only when the session owner no longer waits for it',
       ),
     },
@@ -93,7 +95,9 @@ export const sessions: readonly Exhibit[] = [
     find: '    if (sequence < session.floor) return forgotten;\n',
     replace: '',
     caughtBy: {
-      stories: machineStory('a session rejects an unused sequence number that is below its low-water mark (firstOpen)'),
+      stories: machineTest(
+        'a session rejects an unused sequence number that is below its low-water mark (firstOpen)',
+      ),
     },
   },
   {
@@ -106,7 +110,7 @@ export const sessions: readonly Exhibit[] = [
       "    if (ofNode[0] !== undefined) return { kind: 'opened', session: ofNode[0].id };\n" +
       '    const id = state.nextSession++;\n',
     caughtBy: {
-      stories: replicaStory(
+      stories: replicaTest(
         'a restarted node opens a new session and receives no results from its old one',
       ),
       simulation: '40',
@@ -120,7 +124,7 @@ export const sessions: readonly Exhibit[] = [
     find: 'const maxSessionsPerNode = 2;',
     replace: 'const maxSessionsPerNode = 1;',
     caughtBy: {
-      stories: machineStory(
+      stories: machineTest(
         'each node keeps two sessions, so a delayed openSession does not evict the active one',
       ),
     },
@@ -133,7 +137,7 @@ export const sessions: readonly Exhibit[] = [
     find: 'results.set(sequence, { result: format.decode(reader.sized()), appliedAt });',
     replace: 'reader.sized();',
     caughtBy: {
-      stories: machineStory('a snapshot preserves sessions, sequence numbers and cached results'),
+      stories: machineTest('a snapshot preserves sessions, sequence numbers and cached results'),
     },
   },
   {
@@ -144,7 +148,7 @@ export const sessions: readonly Exhibit[] = [
     find: 'return { id, node, usedAt, floor, results };',
     replace: 'return { id, node, usedAt: id, floor, results };',
     caughtBy: {
-      stories: machineStory(
+      stories: machineTest(
         'SessionMachine matches a reference model under random commands and snapshot restores',
       ),
     },

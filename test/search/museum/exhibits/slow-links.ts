@@ -1,10 +1,10 @@
 /** Bugs that treat delayed messages as lost, which makes a slow link slower. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
 const largeCommand = (name: string): string => `replica/large-commands.test: ${name}`;
 
-export const slowLinks: readonly Exhibit[] = [
+export const slowLinks: readonly SeededBug[] = [
   {
     number: 160,
     title: 'entries in transit on a slow link are retransmitted',

@@ -1,8 +1,8 @@
 /** Bugs in taking and installing snapshots. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const snapshots: readonly Exhibit[] = [
+export const snapshots: readonly SeededBug[] = [
   {
     number: 18,
     title: 'a stale snapshot rolls the state back',

@@ -1,8 +1,8 @@
 /** Bugs in the store's keyspace, storage, state machine, watches and leases. Many occur only above a size threshold. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
-export const storeState: readonly Exhibit[] = [
+export const storeState: readonly SeededBug[] = [
   {
     number: 199,
     title:

@@ -1,6 +1,6 @@
 /** Known bugs of networked stores, mostly in watches and leases. */
 
-import type { Exhibit } from '../exhibit.ts';
+import type { SeededBug } from '../exhibit.ts';
 
 const restarts =
   'store/server/machine/store-machine.test: ' +
@@ -10,7 +10,7 @@ const watches =
   'store/server/watches/watch-hub.test: ' +
   'a watch sees every event of its keys once and in order, on whichever member it resumes';
 
-export const store: readonly Exhibit[] = [
+export const store: readonly SeededBug[] = [
   {
     number: 175,
     title: 'a watch that begins at the compacted revision loses the events of that revision',

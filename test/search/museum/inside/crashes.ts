@@ -2,12 +2,12 @@
 
 import { fileStoreCases } from '../../../persistence/file-store-cases.ts';
 
-const say = (problem: string | null): void => void process.stdout.write(JSON.stringify(problem));
+const print = (problem: string | null): void => void process.stdout.write(JSON.stringify(problem));
 
 let current = '';
 // An unexpected failure of the store also counts as a detection, even if no caller awaits it.
 process.once('uncaughtException', (error) => {
-  say(`${current}: ${firstLine(error)}`);
+  print(`${current}: ${firstLine(error)}`);
   process.exit(0);
 });
 
@@ -25,4 +25,4 @@ function firstLine({ message }: Error): string {
   return message.split('\n')[0] ?? '';
 }
 
-say(await problemIn(process.argv.slice(2)));
+print(await problemIn(process.argv.slice(2)));

@@ -1,23 +1,23 @@
 /** Crashes the file store at every byte that it writes, and corrupts its files: test/persistence. */
 
 import { runNode } from '../child.ts';
-import { isOfFileStore, type Net } from '../net.ts';
+import { type Detector, isFileStoreFile } from '../net.ts';
 
-const processorSeconds = 600;
+const cpuSeconds = 600;
 
-export const crashes: Net = {
+export const crashes: Detector = {
   name: 'crashes',
-  what:
+  description:
     'the crash harness of test/persistence: the file store crashes at every byte, ' +
     'bits of its files are flipped, and the files are truncated',
   isRandom: false,
-  reaches: isOfFileStore,
+  reaches: isFileStoreFile,
   async run(build, { known, isQuick }) {
     const only = isQuick && known !== null ? [known] : [];
     const { stdout, stderr, isSuccess, end } = await runNode(
       build,
       ['dist/test/search/museum/inside/crashes.js', ...only],
-      { processorSeconds },
+      { cpuSeconds },
     );
     if (end !== null) return { by: end };
     if (!isSuccess) throw new Error(`the crash tests failed to run:\n${stderr}`);

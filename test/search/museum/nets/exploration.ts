@@ -1,23 +1,23 @@
 /** Model checking of small clusters: `raftwright explore`. */
 
 import { runNode } from '../child.ts';
-import { isOfCore, type Net } from '../net.ts';
+import { type Detector, isCoreFile } from '../net.ts';
 
 /** Most models reach the bug that they were designed for within this many states. */
 const maxStates = 60_000;
 
-export const exploration: Net = {
+export const exploration: Detector = {
   name: 'exploration',
-  what: `\`raftwright explore\`, ${maxStates} states of each model ("world")`,
+  description: `\`raftwright explore\`, ${maxStates} states of each model ("world")`,
   isRandom: false,
-  reaches: isOfCore,
+  reaches: isCoreFile,
   async run(build, { known, isQuick }) {
     const world = isQuick && known !== null ? [known] : [];
     const args = ['bin/raftwright', 'explore', ...world, '--json'];
     const { stdout, stderr, end } = await runNode(
       build,
       [...args, '--max-states', String(maxStates)],
-      { processorSeconds: 1200 },
+      { cpuSeconds: 1200 },
     );
     if (end !== null) return { by: end };
     if (stdout === '') return { by: stderr.split('\n')[0] ?? 'no output' };

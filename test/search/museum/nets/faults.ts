@@ -2,15 +2,15 @@
 
 import { join } from 'node:path';
 import { runNode } from '../child.ts';
-import { isOfServer, type Net } from '../net.ts';
+import { type Detector, isServerFile } from '../net.ts';
 
 const seconds = 40;
 
-export const faults: Net = {
+export const faults: Detector = {
   name: 'faults',
-  what: `\`raftwright test -w store\` with all faults, for ${seconds} s`,
+  description: `\`raftwright test -w store\` with all faults, for ${seconds} s`,
   isRandom: false,
-  reaches: isOfServer,
+  reaches: isServerFile,
   async run(build) {
     const { stdout, stderr, end } = await runNode(
       build,
@@ -18,7 +18,7 @@ export const faults: Net = {
         ...['bin/raftwright', 'test', '-w', 'store', '--store', join(build.directory, 'store')],
         ...['--time-limit', String(seconds), '--nemesis-interval', '3', '--seed', '1'],
       ],
-      { processorSeconds: 600 },
+      { cpuSeconds: 600 },
     );
     if (end !== null) return { by: end };
     if (/^VALID$/m.test(stdout)) return null;

@@ -2,30 +2,33 @@
 
 import { runNode } from '../child.ts';
 import type { ScenarioFailure } from '../inside/rules.ts';
-import { type Catch, isOfCore, type Net } from '../net.ts';
+import { type Detection, type Detector, isCoreFile } from '../net.ts';
 
-const processorSeconds = 600;
+const cpuSeconds = 600;
 
-export const rules: Net = {
+export const rules: Detector = {
   name: 'rules',
-  what: 'the scenarios of test/scenarios',
+  description: 'the scenarios of test/scenarios',
   isRandom: false,
-  reaches: isOfCore,
+  reaches: isCoreFile,
   async run(build, { known, isQuick }) {
     const only = isQuick && known !== null ? [`${known}.txt`] : [];
     const { stdout, stderr, isSuccess, end } = await runNode(
       build,
       ['dist/test/search/museum/inside/rules.js', ...only],
-      { processorSeconds },
+      { cpuSeconds },
     );
     if (end !== null) return { by: end };
     if (!isSuccess) throw new Error(`the scenarios cannot be run:\n${stderr}`);
-    return theMostTelling(JSON.parse(stdout), known);
+    return mostRelevantFailure(JSON.parse(stdout), known);
   },
 };
 
 /** Prefers the scenario that the bug names, then one with a failed expectation, then one whose trace differs. */
-function theMostTelling(failures: readonly ScenarioFailure[], known: string | null): Catch | null {
+function mostRelevantFailure(
+  failures: readonly ScenarioFailure[],
+  known: string | null,
+): Detection | null {
   const pathOf = ({ path }: ScenarioFailure): string => path.replace(/\.txt$/, '');
   const best =
     failures.find((failure) => pathOf(failure) === known) ??

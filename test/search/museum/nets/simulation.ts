@@ -1,7 +1,14 @@
 /** Whole clusters on virtual time: `raftwright simulate`. */
 
 import { runNode } from '../child.ts';
-import { type Build, type Catch, isOfIdentity, isOfServer, type Net, type Task } from '../net.ts';
+import {
+  type Build,
+  type Detection,
+  type Detector,
+  isIdentityFile,
+  isServerFile,
+  type SearchOptions,
+} from '../net.ts';
 
 /** A timeout counts as a detection, so each limit is at least ten times the usual CPU time of a seed. */
 const secondsPerSeed = 5;
@@ -9,15 +16,15 @@ const secondsPerStoreSeed = 50;
 
 async function simulate(
   build: Build,
-  { seeds, known, isQuick }: Task,
+  { seeds, known, isQuick }: SearchOptions,
   flags: readonly string[],
-): Promise<Catch | null> {
+): Promise<Detection | null> {
   // A bug names a number of seeds, not one seed, because any change in the use of the RNG changes which seed fails.
   const count = isQuick && known !== null ? Number(known) : seeds;
   const args = ['simulate', '--seeds', `1..${count}`, '--max-failures', '1', '--json'];
   const seconds = flags.includes('--store') ? secondsPerStoreSeed : secondsPerSeed;
   const { stdout, end } = await runNode(build, ['bin/raftwright', ...args, ...flags], {
-    processorSeconds: 60 + count * seconds,
+    cpuSeconds: 60 + count * seconds,
   });
   if (end !== null) return { by: end };
   const [failure] = (JSON.parse(stdout) as Summary).failures;
@@ -34,36 +41,38 @@ interface Summary {
   }[];
 }
 
-const isSimulated = (file: string): boolean => !isOfServer(file) && !isOfIdentity(file);
+const isSimulated = (file: string): boolean => !isServerFile(file) && !isIdentityFile(file);
 
-export const simulation: Net = {
+export const simulation: Detector = {
   name: 'simulation',
-  what: '`raftwright simulate`, without the specification: invariants, client responses, convergence',
+  description:
+    '`raftwright simulate`, without the specification: invariants, client responses, convergence',
   isRandom: true,
   reaches: isSimulated,
   run: (build, task) => simulate(build, task, ['--jobs', '1', '--no-specification']),
 };
 
-export const specification: Net = {
+export const specification: Detector = {
   name: 'specification',
-  what: '`raftwright simulate`, the specification alone',
+  description: '`raftwright simulate`, the specification alone',
   isRandom: true,
   reaches: isSimulated,
   run: (build, task) => simulate(build, task, ['--jobs', '1', '--net', 'specification']),
 };
 
-export const accidents: Net = {
+export const identitySimulation: Detector = {
   name: 'accidents',
-  what: '`raftwright simulate --identity`: wipes, old copies, clones, and a second cluster',
+  description: '`raftwright simulate --identity`: wipes, old copies, clones, and a second cluster',
   isRandom: true,
-  reaches: isOfIdentity,
+  reaches: isIdentityFile,
   run: (build, task) => simulate(build, task, ['--identity']),
 };
 
-export const simulatedStore: Net = {
+export const simulatedStore: Detector = {
   name: 'simulated store',
-  what: '`raftwright simulate --store`: whole clusters with tiny thresholds, against a reference model',
+  description:
+    '`raftwright simulate --store`: whole clusters with tiny thresholds, against a reference model',
   isRandom: true,
-  reaches: isOfServer,
+  reaches: isServerFile,
   run: (build, task) => simulate(build, task, ['--store', '--jobs', '1']),
 };

@@ -3,16 +3,16 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { runNode } from '../child.ts';
-import { type Build, isOfIdentity, isOfServer, type Net } from '../net.ts';
+import { type Build, type Detector, isIdentityFile, isServerFile } from '../net.ts';
 
 /** The `crashes` detector runs these tests. */
 const excluded = 'persistence/file-store-crashes.integration.test.js';
 
 /** CPU time limits for one test and for all tests. Some tests use a real disk. */
-const processorSeconds = 600;
-const processorSecondsOfAll = 3000;
+const cpuSeconds = 600;
+const allTestsCpuSeconds = 3000;
 /** The selected tests of the store do not use a disk. */
-const processorSecondsOfStore = 120;
+const storeTestsCpuSeconds = 120;
 
 /** @param places folders of test, or files in them without the `.test.ts` suffix */
 function testsOf(
@@ -20,14 +20,14 @@ function testsOf(
   places: readonly string[],
   reaches: (file: string) => boolean,
   secondsOfAll: number,
-): Net {
+): Detector {
   return {
     name,
-    what: `the tests of ${places.map((place) => `test/${place}`).join(', ')}`,
+    description: `the tests of ${places.map((place) => `test/${place}`).join(', ')}`,
     isRandom: false,
     reaches,
     async run(build, { known, isQuick }) {
-      const { file, name } = parseStory(known);
+      const { file, name } = parseTestId(known);
       const isNarrow = isQuick && file !== null;
       const { stdout, isSuccess, end } = await runNode(
         build,
@@ -39,44 +39,44 @@ function testsOf(
           'dist/test/search/museum/inside/stories.js',
           ...(isNarrow ? [`${file}.js`] : places.flatMap((place) => filesOf(build, place))),
         ],
-        { processorSeconds: isNarrow ? processorSeconds : secondsOfAll },
+        { cpuSeconds: isNarrow ? cpuSeconds : secondsOfAll },
       );
-      const failed = failedStories(stdout);
-      const best = failed.find((story) => story === known) ?? failed[0] ?? end;
+      const failed = failedTests(stdout);
+      const best = failed.find((testId) => testId === known) ?? failed[0] ?? end;
       if (best === null && !isSuccess) throw new Error(`no test was run:\n${stdout}`);
       return best === null ? null : { by: best };
     },
   };
 }
 
-export const stories: Net = testsOf(
+export const unitTests: Detector = testsOf(
   'stories',
   ['machine', 'raft', 'replica', 'persistence'],
-  (file) => !isOfServer(file) && !isOfIdentity(file),
-  processorSecondsOfAll,
+  (file) => !isServerFile(file) && !isIdentityFile(file),
+  allTestsCpuSeconds,
 );
 
 /** Omits the other tests of test/store/server, which are slow because they start processes. */
-export const storeStories: Net = testsOf(
+export const storeTests: Detector = testsOf(
   'stories of the store',
   [
     ...['store/mvcc', 'store/server/leases/lease-clock', 'store/server/machine/store-machine'],
     ...['store/server/cluster/reconfiguration', 'store/server/watches/watch-hub'],
   ],
-  isOfServer,
-  processorSecondsOfStore,
+  isServerFile,
+  storeTestsCpuSeconds,
 );
 
-export const identityStories: Net = testsOf(
+export const identityTests: Detector = testsOf(
   'stories of identity',
   ['identity/bootstrap.integration', 'identity/data-loss.integration', 'transport/tcp-reconnects'],
-  isOfIdentity,
-  processorSeconds,
+  isIdentityFile,
+  cpuSeconds,
 );
 
 /** "raft/reads.test: a read waits" is a test of test/raft/reads.test.ts. */
-function parseStory(story: string | null): { file: string | null; name: string } {
-  const [, file, name] = /^(\S+\.test): (.+)$/.exec(story ?? '') ?? [];
+function parseTestId(testId: string | null): { file: string | null; name: string } {
+  const [, file, name] = /^(\S+\.test): (.+)$/.exec(testId ?? '') ?? [];
   return { file: file ?? null, name: name ?? '' };
 }
 
@@ -94,7 +94,7 @@ function filesOf({ directory }: Build, place: string): string[] {
 }
 
 /** Parses failed tests from TAP output: a line "not ok 3 - name", followed by the location. */
-function failedStories(tap: string): string[] {
+function failedTests(tap: string): string[] {
   const failed = tap.matchAll(
     /^not ok \d+ - (.+)\n[\s\S]*?location: '(.*?\/dist\/test\/(.*?)\.js)/gm,
   );

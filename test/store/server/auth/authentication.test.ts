@@ -69,7 +69,7 @@ test('a client certificate identifies the user of a stream opened before authent
 test('after a restart, streams wait until log replay shows whether authentication is enabled', () => {
   const waiting: (() => void)[] = [];
   const member = {
-    takesPart: true,
+    isParticipating: true,
     hasCaughtUp: false,
     replica: { leader: null },
     machine: { access: new AccessControl(), roster: { corrupt: new Set() } },

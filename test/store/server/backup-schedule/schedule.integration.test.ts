@@ -238,13 +238,13 @@ test("a slow member's unfinished backup is not deleted, even if its peers cannot
 
 test('lowering --backup-keep lets scheduled backups resume on a full disk', async (t) => {
   const all = new Schedules(t);
-  const spare = async (): Promise<number> => 10_000 * (3 - all.numbers.length);
-  const full = all.start({ spare });
+  const availableSpace = async (): Promise<number> => 10_000 * (3 - all.numbers.length);
+  const full = all.start({ availableSpace });
   await all.pass(31 * minute);
   assert.deepEqual(all.numbers, [3, 2, 1]);
   assert.match(`${full.problems.get('backup-failed')?.remedy}`, /lower --backup-keep/);
   await full.schedule.stop();
-  const { problems } = all.start({ spare, keep: 2 });
+  const { problems } = all.start({ availableSpace, keep: 2 });
   await all.pass(minute);
   assert.deepEqual([all.numbers, [...problems]], [[4, 3], []]);
 });
@@ -264,7 +264,7 @@ test('a hanging backup directory aborts the backup, and gets no further I/O unti
   const all = new Schedules(t);
   const answers: ((bytes: number) => void)[] = [];
   const { traits, problems } = all.start({
-    spare: () =>
+    availableSpace: () =>
       new Promise((resolve) => {
         answers.push(resolve);
         all.isHanging = true;
@@ -273,7 +273,7 @@ test('a hanging backup directory aborts the backup, and gets no further I/O unti
   await all.pass(8 * minute);
   assert.match(`${problems.get('backup-failed')?.cause}`, /has not answered for more than 30/);
   assert.equal(answers.length, 1);
-  traits.spare = async () => 1e9;
+  traits.availableSpace = async () => 1e9;
   all.isHanging = false;
   answers[0]?.(1e9);
   await all.pass(minute);

@@ -39,7 +39,7 @@ export interface Traits {
   isConnected: boolean;
   /** Whether the member's disk corrupts writes. */
   writesWrong: boolean;
-  spare: () => Promise<number>;
+  availableSpace: () => Promise<number>;
 }
 
 export interface Scheduled {
@@ -68,14 +68,14 @@ export class Schedules {
     const traits: Traits = {
       ...{ node: 'a', directory: this.directory, cluster: 'c1', keep: 3, revision: 5 },
       ...{ aheadMs: 0, takesMs: 0, obstacle: null, hasMajority: true, isConnected: true },
-      ...{ writesWrong: false, spare: async () => 1e9 },
+      ...{ writesWrong: false, availableSpace: async () => 1e9 },
       ...changes,
     };
     const problems = new Map<string, Problem>();
     const schedule = new BackupSchedule({
       flags: { directory: traits.directory, intervalMs: 10 * minute, keep: traits.keep },
       source: this.#sourceOf(traits),
-      spare: () => traits.spare(),
+      availableSpace: () => traits.availableSpace(),
       clock: this.#watchingClock(),
       loop: { ...realLoop, now: () => 0 },
       timeOfDayMs: () => Date.UTC(2030, 0, 1) + this.#clock.now() + traits.aheadMs,

@@ -81,7 +81,7 @@ async function started() {
       clock,
       problems,
       dataDir: '',
-      spare: availableOnDisk,
+      availableSpace: availableOnDisk,
       budgetBytes: 2 ** 28,
     }),
   );

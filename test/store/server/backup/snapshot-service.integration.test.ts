@@ -116,7 +116,7 @@ test('a member whose linearizable read times out sends a backup of its local sta
       snapshotService(member, {
         clock: realClock,
         problems: { note() {} },
-        spare: availableOnDisk,
+        availableSpace: availableOnDisk,
         dataDir: '',
         budgetBytes: 2 ** 28,
       }),

@@ -42,8 +42,8 @@ test('DNS discovery gives all members the same list, including hosts that do not
   const nodes = { 'a:1': ['http://a:1'], 'b:1': ['https://B:1'], 'late:1': ['http://late:1'] };
   const selves = { 'http://10.0.0.1:1': 'a:1', 'https://b:1': 'b:1', 'http://late:1': 'late:1' };
   for (const [url, node] of Object.entries(selves)) {
-    const { founder, initialCluster } = await membersInDns(dns, [url], records);
-    assert.deepEqual([founder, [...initialCluster]], [node, Object.entries(nodes)]);
+    const { bootstrapName, initialCluster } = await membersInDns(dns, [url], records);
+    assert.deepEqual([bootstrapName, [...initialCluster]], [node, Object.entries(nodes)]);
   }
 });
 
@@ -69,7 +69,7 @@ test('DNS discovery fails unless exactly one SRV record matches this member', as
 test('a member discovered through DNS uses the node ID that its peers derive for it', async () => {
   const flags = {
     ...parse('--name=n1'),
-    founder: 'a:1',
+    bootstrapName: 'a:1',
     initialCluster: new Map([['a:1', ['http://a:1']]]),
   };
   const { node, first } = await findBootstrap(flags, null, realHost);

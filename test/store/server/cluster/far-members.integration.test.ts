@@ -82,7 +82,7 @@ test('a member with a long catch-up publishes its name only once, and then serve
   behind.start();
   await cluster.until(
     'catching up',
-    () => behind.process?.isReady && behind.process.offer !== null,
+    () => behind.process?.isReady && behind.process.frontend !== null,
   );
   const entries = memberAt(leader).replica.status().lastIndex - lastIndex;
   assert.equal(entries, 2, 'its session and its name');
@@ -109,8 +109,8 @@ test('with --election-timeout set, a member without a leader considers itself is
   const [, follower] = cluster.byRole;
   const member = memberAt(follower);
   let isIsolated = false;
-  assert.ok(follower.process?.offer);
-  const { health } = follower.process.offer.services;
+  assert.ok(follower.process?.frontend);
+  const { health } = follower.process.frontend.services;
   new Isolation(member, cluster.world.clock, health).during({ isOver: false }, () => {
     isIsolated = true;
   });

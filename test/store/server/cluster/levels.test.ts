@@ -82,7 +82,7 @@ test("a peer's actual version is derived from its feature level if it misreports
   const levels = new Levels('2.0.0', () => 0);
   const versionOf = (level: number, sent: string): string | undefined => {
     levels.admit('b', JSON.stringify({ level, version: sent }));
-    return levels.toldBy('b')?.version;
+    return levels.detailsOf('b')?.version;
   };
   assert.deepEqual(
     [0, 1, 2, 3, 4, 5].map((level) => versionOf(level, '0.1.0')),

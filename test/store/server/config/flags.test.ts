@@ -193,6 +193,6 @@ test('the flags with which kubeadm starts etcd are accepted', () => {
     );
   const known = flags('--experimental-initial-corrupt-check=true');
   assert.deepEqual(known.listenMetricsUrls, ['http://127.0.0.1:2381']);
-  assert.deepEqual([known.progressIntervalMs, known.isComparedFirst], [5000, true]);
+  assert.deepEqual([known.progressIntervalMs, known.hasInitialCorruptCheck], [5000, true]);
   assert.deepEqual(flags('--feature-gates=InitialCorruptCheck=true'), known);
 });

@@ -94,8 +94,8 @@ test('feature gates are applied, or logged as having no effect', () => {
   assert.deepEqual(remarked(gated('LeaseCheckpoint=true, InitialCorruptCheck = 1,')), [
     'info --feature-gates LeaseCheckpoint',
   ]);
-  assert.ok(gated('AllAlpha=true').isComparedFirst);
-  assert.ok(!gated('InitialCorruptCheck=false,AllAlpha=true').isComparedFirst);
+  assert.ok(gated('AllAlpha=true').hasInitialCorruptCheck);
+  assert.ok(!gated('InitialCorruptCheck=false,AllAlpha=true').hasInitialCorruptCheck);
   const times = ['--corrupt-check-time=0s', '--experimental-compact-hash-check-time=5m'];
   assert.equal(gated('CompactHashCheck=true', ...times).corruptCheckMs, 300_000);
   assert.equal(gated('CompactHashCheck=false', ...times).corruptCheckMs, 0);

@@ -71,7 +71,7 @@ test('client certificates are required as in etcd, with a warning if a requested
 test('TLS can be used for metrics only, or only for outbound peer connections behind a proxy', () => {
   assert.ok(parse(`--listen-metrics-urls=https://h:1 ${clientPair}`).clientTls);
   const { peerTls } = parse('--initial-advertise-peer-urls=https://proxy:1');
-  assert.deepEqual([peerTls?.pair, peerTls?.rules.checksCalledHost], [null, true]);
+  assert.deepEqual([peerTls?.pair, peerTls?.rules.checksServerHost], [null, true]);
 });
 
 test("Go's cipher suite names map to suites that Node.js knows, strongest first", () => {

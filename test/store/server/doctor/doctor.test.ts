@@ -18,7 +18,7 @@ class FakeCluster {
   messages = 0;
   isLosing = false;
 
-  constructor(reports: readonly Report[], { delayMs = 1, patienceMs = 200 } = {}) {
+  constructor(reports: readonly Report[], { delayMs = 1, responseTimeoutMs = 200 } = {}) {
     const machine = {
       keys: { revision: 1 },
       access: { isRoot: (user: string) => user === 'root' },
@@ -28,13 +28,13 @@ class FakeCluster {
         header: () => new Uint8Array(0),
         machine,
       } as unknown as DoctorOptions['member'];
-      const tell = (to: string, bytes: Uint8Array): void => {
+      const sendToPeer = (to: string, bytes: Uint8Array): void => {
         this.messages++;
         if (this.isLosing) return;
         this.clock.after(delayMs, () => this.#doctors.get(to)?.receive(own.node, bytes));
       };
-      const reporter = { report: () => own, patienceMs };
-      this.#doctors.set(own.node, new Doctor({ member, reporter, clock: this.clock, tell }));
+      const reporter = { report: () => own, responseTimeoutMs };
+      this.#doctors.set(own.node, new Doctor({ member, reporter, clock: this.clock, sendToPeer }));
     }
   }
 
@@ -74,10 +74,10 @@ test("a paused member delays the doctor's response by one second", async () => {
 });
 
 test('the doctor waits for high-latency members, but responds before the client times out', async () => {
-  const far = new FakeCluster(three(), { delayMs: 700, patienceMs: 1200 });
+  const far = new FakeCluster(three(), { delayMs: 700, responseTimeoutMs: 1200 });
   far.ask();
   assert.deepEqual(await far.after(1400), [3]);
-  const paused = new FakeCluster(three().slice(0, 2), { patienceMs: 5000 });
+  const paused = new FakeCluster(three().slice(0, 2), { responseTimeoutMs: 5000 });
   paused.ask();
   assert.deepEqual(await paused.after(3000), [2]);
 });

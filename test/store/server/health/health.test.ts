@@ -32,7 +32,7 @@ function setUp(electionMs = 1000) {
   const member = {
     node: 'a',
     hasCaughtUp: true,
-    takesPart: true,
+    isParticipating: true,
     thresholds: {},
     machine,
     query: (read: () => void) => read(),
@@ -45,8 +45,8 @@ function setUp(electionMs = 1000) {
     },
   } as unknown as Member;
   const guard = {
-    standing: { kind: 'admitted' },
-    isTroubleShared: false,
+    admissionStatus: { kind: 'admitted' },
+    isDamageWidespread: false,
     successors: ['b'],
     hasLostData: (_: string): boolean => false,
   };
@@ -65,7 +65,7 @@ function setUp(electionMs = 1000) {
     logDisk: new LogDisk(world.clock),
     stalls: { isStalled: false, poll() {}, hasNoticeFrom: () => false },
     quota: new Quota(member, 100, { isShort: false }),
-    space: { volumes: [], intake: { lack: null } },
+    space: { volumes: [], intake: { shortfall: null } },
     reports: { successors: [] },
   };
   const health = new Health({ ...world, ...evidence } as unknown as HealthOptions);
@@ -86,7 +86,7 @@ test('a member without a leader becomes unready at once, and warns only after a 
 test('a member reports that it is waiting for the cluster to bootstrap', async () => {
   const { clock, textOf, status, guard } = setUp();
   status.leader = null;
-  guard.standing.kind = 'founding';
+  guard.admissionStatus.kind = 'founding';
   await clock.advance(11_000);
   assert.match(textOf('leader'), /not admitted to a cluster yet.*not bootstrapped/);
 });
@@ -189,9 +189,9 @@ test('corrupt or unreadable files make a member unready only while another membe
   files.unreadable = new ReadFailure('a.table', new Error('EIO'));
   assert.deepEqual([failing(), health.alarms], ['serializable_read', []]);
   const damage = { where: 'b.table', what: 'its checksum is wrong' };
-  files.damaged = { damage, prospect: 'noOption', petition: null };
+  files.damaged = { damage, repairability: 'noOption', repairRequest: null };
   assert.equal(failing(), 'serializable_read,data_corruption');
-  guard.isTroubleShared = true;
+  guard.isDamageWidespread = true;
   assert.deepEqual([failing(), health.alarms], ['', [{ node: 'a', name: 'CORRUPT' }]]);
 });
 

@@ -44,19 +44,19 @@ const call = (cluster: FarCluster, ...what: Parameters<FarCluster['begin']>): Pr
   cluster.within(2000, cluster.begin(...what), what[1]);
 
 function keepWriting(cluster: FarCluster, machine: Machine, bytes = 5000): () => void {
-  const dice = new Rng(1);
+  const rng = new Rng(1);
   return cluster.world.clock.every(100, () => {
-    const request = putRequest.encode({ key: 'key', value: dice.bytes(bytes).toString('latin1') });
+    const request = putRequest.encode({ key: 'key', value: rng.bytes(bytes).toString('latin1') });
     cluster.begin(machine, 'KV/Put', request).catch(() => {});
   });
 }
 
 /** Begins a call that stays open. */
-function open({ process: life }: Machine, path: string, request: Uint8Array) {
-  assert.ok(life?.offer);
+function open({ process }: Machine, path: string, request: Uint8Array) {
+  assert.ok(process?.frontend);
   const result = { path, messages: [] as Buffer[], error: '' };
-  const sender = new Connection(life, life.offer, Number.POSITIVE_INFINITY).call(path, {
-    caller: null,
+  const sender = new Connection(process, process.frontend, Number.POSITIVE_INFINITY).call(path, {
+    credentials: null,
     timeoutMs: Number.POSITIVE_INFINITY,
     onMessage: (message) => result.messages.push(message),
     onEnd: (error) => {
@@ -71,13 +71,9 @@ const outagesOf = ({ world }: FarCluster): number =>
   world.reached.get('a member is out of service') ?? 0;
 
 /** Makes each batch of commands wait. */
-function delayCommands(
-  t: TestContext,
-  { process: life }: Machine,
-  delay: () => Promise<void>,
-): void {
-  assert.ok(life?.offer);
-  const { machine } = life.offer;
+function delayCommands(t: TestContext, { process }: Machine, delay: () => Promise<void>): void {
+  assert.ok(process?.frontend);
+  const { machine } = process.frontend;
   const { prepare } = MemberState.prototype;
   t.mock.method(MemberState.prototype, 'prepare', function (this: MemberState) {
     if (this.machine !== machine) return prepare.call(this);
@@ -202,7 +198,7 @@ test('a follower that restarts on a full disk answers Status', async () => {
   await cluster.pass(3000);
   follower.kill(false);
   follower.start();
-  await cluster.until('the open port', () => Boolean(follower.process?.offer), 10_000);
+  await cluster.until('the open port', () => Boolean(follower.process?.frontend), 10_000);
   await call(cluster, follower, 'Maintenance/Status', empty);
   await assert.rejects(call(cluster, follower, 'KV/Range', read), rejected);
 });

@@ -43,8 +43,8 @@ export class RandomJson {
       : null;
     const members = fields.flatMap((field) => {
       const isUsual = ['key', 'value', 'ID', 'TTL'].includes(field.name) || field.isRepeated;
-      const isThere = field.isInOneof ? field === chosen : this.below(20) < (isUsual ? 19 : 4);
-      if (!isThere) return [];
+      const isPresent = field.isInOneof ? field === chosen : this.below(20) < (isUsual ? 19 : 4);
+      if (!isPresent) return [];
       const name = this.pick([field.protoName, field.name]);
       if (!field.isRepeated) return `"${name}":${this.#value(field, name, depth)}`;
       const length = depth > 3 ? 0 : this.below(3);

@@ -75,7 +75,7 @@ class Cluster {
       timeoutMs: 7000,
       query,
     } as unknown as Member;
-    const tell = (to: string, bytes: Uint8Array): void => {
+    const sendToPeer = (to: string, bytes: Uint8Array): void => {
       // Emulate an older version, which sends no term: in protobuf, the last value of field 6 wins.
       const isAnswer = node === this.#leader;
       const sent =
@@ -84,7 +84,7 @@ class Cluster {
           : bytes;
       this.#members.get(to)?.times.receive(node, sent);
     };
-    const times = new LeaseTimes({ member, leaseClock, clock, tell, firstNumber: 1 });
+    const times = new LeaseTimes({ member, leaseClock, clock, sendToPeer, firstNumber: 1 });
     this.#members.set(node, { keyspace, timers: clock, leaseClock, times });
   }
 

@@ -50,8 +50,8 @@ async function findOne(
       machine: { keys: keyspace, roster: new Roster() },
       command: (_: number, name: Uint8Array) => corrupt.push(Buffer.from(name).toString()),
     } as unknown as Member;
-    const tell = (to: string, bytes: Uint8Array): void => all.get(to)?.receive(node, bytes);
-    all.set(node, new CorruptionCheck({ ...setup, member, clock, tell, log: () => {} }));
+    const sendToPeer = (to: string, bytes: Uint8Array): void => all.get(to)?.receive(node, bytes);
+    all.set(node, new CorruptionCheck({ ...setup, member, clock, sendToPeer, log: () => {} }));
   }
   await clock.advance(1000);
   while (corrupt.length === 0) await new Promise((resolve) => setImmediate(resolve));
@@ -79,7 +79,14 @@ test('a leader skips the corruption check if it is the only member, or is still 
       },
       machine: { keys: { revision: 1, view } },
     } as unknown as Member;
-    new CorruptionCheck({ member, clock, intervalMs: 1000, isFirst: false, tell() {}, log() {} });
+    new CorruptionCheck({
+      member,
+      clock,
+      intervalMs: 1000,
+      isFirst: false,
+      sendToPeer() {},
+      log() {},
+    });
     await clock.advance(10_000);
     assert.equal(hashes, voters.length === 1 ? 0 : 1);
   }
@@ -95,8 +102,8 @@ test('the next corruption check waits for the hash of a high-latency member', as
     machine: { keys: keyspaceInMemory() },
   } as unknown as Member;
   const askedMs: number[] = [];
-  const tell = (): void => void askedMs.push(clock.now());
-  new CorruptionCheck({ member, clock, intervalMs: 100, isFirst: false, tell, log() {} });
+  const sendToPeer = (): void => void askedMs.push(clock.now());
+  new CorruptionCheck({ member, clock, intervalMs: 100, isFirst: false, sendToPeer, log() {} });
   await clock.advance(3000);
   assert.deepEqual(askedMs, [100, 2100]);
 });
@@ -140,7 +147,7 @@ test('the corruption check runs soon after startup and then once per interval, a
       loop,
       machine: { keys: keyspaceInMemory() },
     } as unknown as Member;
-    const tell = (to: string, bytes: Uint8Array): void => {
+    const sendToPeer = (to: string, bytes: Uint8Array): void => {
       if (node !== replica.leader) return;
       asked.push(`${node} at ${Math.floor(clock.now() / 60_000)}`);
       all.get(to)?.receive(node, bytes);
@@ -152,7 +159,7 @@ test('the corruption check runs soon after startup and then once per interval, a
         isFirst: false,
         member,
         clock,
-        tell,
+        sendToPeer,
         log: () => {},
       }),
     );

@@ -52,10 +52,10 @@ test('responses count against the memory pool until they are read, or their conn
   };
   for (const free of [() => (slow.socket.writableLength = 0), () => slow.socket.destroy()]) {
     fill();
-    assert.equal(other.client.answers.hasRoom(mebibyte), false);
+    assert.equal(other.client.answers.hasCapacity(mebibyte), false);
     free();
     await clock.advance(1);
-    assert.equal(other.client.answers.hasRoom(mebibyte), true);
+    assert.equal(other.client.answers.hasCapacity(mebibyte), true);
   }
   slow.client.sent(mebibyte);
   assert.equal(other.client.answers.pool.heldBytes, 0);
@@ -78,7 +78,7 @@ test('when memory is short, only stalled clients that hold a lot of it are disco
   }
   const closed = () => [unread, unsent, small, slow].map(({ socket }) => socket.isClosed);
   assert.deepEqual(closed(), [false, false, false, false]);
-  assert.equal(connect().client.answers.hasRoom(10 * mebibyte), false);
+  assert.equal(connect().client.answers.hasCapacity(10 * mebibyte), false);
   await clock.advance(500);
   assert.deepEqual(closed(), [true, true, false, false]);
   assert.match(noted[0]?.what ?? '', /stalled/);
@@ -119,8 +119,8 @@ test('at the connection limit, a new connection evicts an idle one, or is reject
   const { clock, connect, noted } = setUp({ descriptors: () => 3 });
   const [watching, between, unused] = [connect(), connect(), connect()];
   watching.client.calls.add(100);
-  watching.client.hasCalled = true;
-  between.client.hasCalled = true;
+  watching.client.hasSentRequest = true;
+  between.client.hasSentRequest = true;
   assert.equal(connect().client, null);
   assert.match(`${noted[0]?.cause}`, /limit of open files allows 3/);
   await clock.advance(1000);

@@ -86,12 +86,12 @@ test("the store's auth-enabled marker in a backup applies only until etcd change
     ...buckets,
     auth: [...(buckets['auth'] ?? []), { key, value }],
   });
-  const { inEtcd, inStore, isAsBackedUp } = stored(buckets);
+  const { inEtcd, inStore, isUnchangedSinceBackup } = stored(buckets);
   assert.deepEqual([inEtcd.isEnabled, inStore.isEnabled], [false, true]);
-  assert.deepEqual([isAsBackedUp(20), isAsBackedUp(21)], [true, false]);
-  assert.ok(!stored(withAuth('authRevision', Buffer.alloc(8, 1))).isAsBackedUp(20));
+  assert.deepEqual([isUnchangedSinceBackup(20), isUnchangedSinceBackup(21)], [true, false]);
+  assert.ok(!stored(withAuth('authRevision', Buffer.alloc(8, 1))).isUnchangedSinceBackup(20));
   // In backups from versions up to 0.3.0, the auth-enabled marker contains no revisions.
   const earlier = withAuth('authEnabledInRaftwright', Buffer.of(1));
-  assert.ok(stored(earlier).inStore.isEnabled && stored(earlier).isAsBackedUp(21));
-  assert.ok(!stored({ ...earlier, authUsers: [] }).isAsBackedUp(20));
+  assert.ok(stored(earlier).inStore.isEnabled && stored(earlier).isUnchangedSinceBackup(21));
+  assert.ok(!stored({ ...earlier, authUsers: [] }).isUnchangedSinceBackup(20));
 });

@@ -47,7 +47,7 @@ async function startCluster(
   };
   for (const machine of cluster.machines) machine.start();
   await cluster.until('the founding', () =>
-    cluster.machines.every(({ process: life }) => life?.isReady),
+    cluster.machines.every(({ process }) => process?.isReady),
   );
   // Wait for the cluster's feature level to rise.
   await cluster.pass(500);
@@ -57,13 +57,15 @@ async function startCluster(
       valueBytes,
       () => cluster.pass(500),
     );
-  const problemsOf = ({ process: life }: Machine): string =>
-    (life?.offer?.problems.open ?? []).map(({ what, remedy }) => `${what}: ${remedy}`).join('\n');
+  const problemsOf = ({ process }: Machine): string =>
+    (process?.frontend?.problems.open ?? [])
+      .map(({ what, remedy }) => `${what}: ${remedy}`)
+      .join('\n');
   const untilLogged = (sign: RegExp): Promise<void> =>
     cluster.until(`${sign}`, () => cluster.world.trace.some((line) => sign.test(line)));
   const untilCaughtUp = (): Promise<void> =>
     cluster.until('the catching up', () => {
-      const revision = small.process?.offer?.member.machine.keys.revision;
+      const revision = small.process?.frontend?.member.machine.keys.revision;
       return revision === memberAt(first).machine.keys.revision;
     });
   return { cluster, first, small, load: loadAt(first), problemsOf, untilLogged, untilCaughtUp };
@@ -80,7 +82,7 @@ test('a member with a full disk rejects puts and leases, and a deletion plus a c
   await cluster.pass(1000);
   assert.match(problemsOf(small), /alarm NOSPACE: a disk is full/);
 
-  await load.makeRoom(0.8);
+  await load.freeSpace(0.8);
   await cluster.pass(8000);
 
   assert.equal(problemsOf(small), '');
@@ -127,8 +129,8 @@ test('garbage collection leaves space for rewriting tables while a read view pin
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 50) % 100) await load.put(at, 50);
   }, noSpace);
-  assert.ok(small.process?.offer);
-  const view = small.process.offer.machine.keyspace.versions.view();
+  assert.ok(small.process?.frontend);
+  const view = small.process.frontend.machine.keyspace.versions.view();
 
   await load.compact();
   await cluster.pass(8000);
@@ -169,7 +171,7 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
   }
   assert.equal(problemsOf(first), '');
   assert.doesNotMatch(problemsOf(small), /NOSPACE/);
-  assert.equal(small.process?.offer?.services.health.obstacles.length, 1);
+  assert.equal(small.process?.frontend?.services.health.obstacles.length, 1);
 
   // The member cannot know how much data it has missed, so it may ask for more disk space several times.
   for (let round = 0; round < 3; round++) {
@@ -177,7 +179,7 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
     await cluster.pass(6000);
   }
   await untilCaughtUp();
-  assert.deepEqual(small.process?.offer?.services.health.obstacles, []);
+  assert.deepEqual(small.process?.frontend?.services.health.obstacles, []);
 });
 
 test('a leader with a full disk transfers leadership once, and no put is rejected', async () => {
@@ -199,7 +201,7 @@ test('puts are rejected while the quorum depends on a voter with a full disk', a
   await load.fill(1);
   await cluster.pass(1000);
   assert.match(problemsOf(first), /alarm NOSPACE.*give n3 more space/);
-  await load.makeRoom(0.5);
+  await load.freeSpace(0.5);
   await load.fill(1);
   away.start();
   await load.untilTaken();
@@ -222,10 +224,10 @@ test('at feature level 0, a deletion that needs too much space is rejected, and 
 test('values written through the election API are subject to the same disk limit as puts', async () => {
   const { load } = await startCluster(1);
   await load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9999, ID: 7n }));
-  const dice = new Rng(1);
+  const rng = new Rng(1);
   await assert.rejects(async () => {
     for (;;) {
-      const request = { name: 'a', lease: 7n, value: dice.bytes(2000).toString('latin1') };
+      const request = { name: 'a', lease: 7n, value: rng.bytes(2000).toString('latin1') };
       await load.call('/v3electionpb.Election/Campaign', campaignRequest.encode(request));
     }
   }, noSpace);
@@ -238,7 +240,7 @@ test('a single deletion frees a disk filled by a few very long keys', async () =
   Object.assign(memberAt(small).thresholds, { shortKeys: 1000 });
   load.suffixBytes = 300;
   await load.fill(1);
-  await load.makeRoom(1);
+  await load.freeSpace(1);
 });
 
 /** A cluster whose small member has missed more keys than it has room for. */
@@ -259,22 +261,22 @@ async function leftBehind(missed: 'entries' | 'tables') {
 for (const missed of ['entries', 'tables'] as const) {
   test(`the cluster continues without a follower that lacks disk space for ${missed}`, async () => {
     const { cluster, small, load, untilCaughtUp } = await leftBehind(missed);
-    const { process: life } = small;
+    const { process } = small;
     await cluster.pass(1000);
     assert.ok(await load.add(1));
 
     small.volume.capacityBytes = 10 * smallBytes;
     await untilCaughtUp();
-    assert.equal(small.process, life);
+    assert.equal(small.process, process);
   });
 
   test(`a follower that lacks disk space for ${missed} catches up after the keys are deleted`, async () => {
     const { small, load, untilCaughtUp } = await leftBehind(missed);
-    const { process: life } = small;
-    await load.makeRoom(1);
+    const { process } = small;
+    await load.freeSpace(1);
     await load.compact();
     await untilCaughtUp();
-    assert.equal(small.process, life);
+    assert.equal(small.process, process);
   });
 }
 
@@ -283,7 +285,7 @@ test("a follower's disk space check for a snapshot includes cached command resul
   small.kill(false);
   await cluster.pass(7000);
   for (let added = 0; added < 280; added += 10) assert.ok(await load.add(10));
-  await load.makeRoom(0.75);
+  await load.freeSpace(0.75);
   await load.call('Maintenance/Defragment', new Uint8Array(0));
   // A restarted member never acknowledges its last command result, so that result stays in snapshots.
   const other = cluster.machines[1] as Machine;
@@ -329,17 +331,17 @@ test('deleting a range a second time is rejected on a full disk until the histor
   await assert.rejects(load.call('KV/DeleteRange', all), noSpace);
   await load.compact();
   await load.untilTaken();
-  await load.makeRoom(1);
+  await load.freeSpace(1);
 });
 
 test('deleted keys whose removal needs a second compaction do not count against the quota', async () => {
   const { first, load } = await startCluster(1, 1, ['--quota-backend-bytes=50000']);
   await load.fill(100);
-  assert.ok(first.process?.offer);
-  const { deferred } = first.process.offer.machine.keyspace;
+  assert.ok(first.process?.frontend);
+  const { deferred } = first.process.frontend.machine.keyspace;
   // Report a full disk only to the code that defers deletions.
-  Object.assign(deferred, { disk: { roomFor: () => -1, fileBytes: 0 } });
-  await load.makeRoom(1);
+  Object.assign(deferred, { disk: { availableBytesFor: () => -1, fileBytes: 0 } });
+  await load.freeSpace(1);
   assert.ok(deferred.isPostponed);
   await load.compact();
   await load.untilTaken();
@@ -407,12 +409,12 @@ test('a member with neither free nor reserved disk space serves reads, and resum
 
   volume.release();
   await load.untilTaken();
-  await load.makeRoom(1);
+  await load.freeSpace(1);
 });
 
 test('a member that loses all free space waits, reports what it needs, and resumes by itself', async () => {
   const { cluster, small, load, problemsOf } = await startCluster(1, 300);
-  const { process: life, volume } = small;
+  const { process, volume } = small;
   await load.put(0, 5);
   volume.fill(true);
   memberAt(small).renewSnapshot();
@@ -424,19 +426,19 @@ test('a member that loses all free space waits, reports what it needs, and resum
   volume.release();
   await load.untilTaken();
   await load.check();
-  assert.equal(small.process, life);
+  assert.equal(small.process, process);
 });
 
 test('a member that is waiting for disk space can still shut down', async () => {
   const { cluster, small, load, untilLogged } = await startCluster(1, 300);
-  const { process: life } = small;
+  const { process } = small;
   await load.put(0, 5);
   small.volume.fill(true);
   memberAt(small).renewSnapshot();
   await untilLogged(/waits for space/);
   small.isHeld = true;
   small.stop();
-  await cluster.until('the stop', () => small.process !== life);
+  await cluster.until('the stop', () => small.process !== process);
 });
 
 test('to take a snapshot on a full disk, a member proposes a no-op entry only if there is no entry since the last snapshot', async (t) => {

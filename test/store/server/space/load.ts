@@ -95,7 +95,7 @@ export class Load {
   }
 
   /** Reads, deletes, compacts, and waits until a put is accepted. */
-  async makeRoom(share: number): Promise<void> {
+  async freeSpace(share: number): Promise<void> {
     await this.check();
     await this.delete(share);
     await this.compact();

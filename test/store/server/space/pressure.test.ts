@@ -46,14 +46,14 @@ test('puts leave disk space for lease expiry, and deletions do not', () => {
 
 test('garbage collection alternates with table rewrites only when disk space is tight', () => {
   const turn = { garbage: 'collecting', dirtyBytes: 20 * mebibyte } as const;
-  assert.deepEqual(decideWith(50, turn).due, ['thin', 'holdCollector']);
+  assert.deepEqual(decideWith(50, turn).due, ['reclaimSpace', 'holdCollector']);
   assert.deepEqual(decideWith(50, { ...turn, dirtyBytes: 0 }).due, []);
   assert.deepEqual(decideWith(500, turn).due, []);
 });
 
 test('a leader shrinks its SSTables to help a follower with a full disk, but does not delete its own quarantined files', () => {
   const found = { behind: 'follower', garbage: 'collected', releasableBytes: 1 } as const;
-  assert.deepEqual(decideWith(2000, found).due, ['snapshot', 'thin']);
+  assert.deepEqual(decideWith(2000, found).due, ['snapshot', 'reclaimSpace']);
 });
 
 test('ballast files grow into free disk space, and probe for a raised disk quota while the member is idle or rejects puts', () => {

@@ -32,7 +32,7 @@ function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, nu
 }
 
 test('puts need disk space on a quorum of running voters', () => {
-  assert.ok(reportsOf({ c: -1, d: -1 }).reports.hasPlenty);
+  assert.ok(reportsOf({ c: -1, d: -1 }).reports.hasAmpleSpace);
   assert.equal(reportsOf({ b: 5, c: -1 }).put(), verdicts.pass);
   assert.equal(reportsOf({ b: -1, c: -1 }).put(), verdicts.refuse);
   assert.equal(reportsOf({ c: -1 }, { b: null }).put(), verdicts.refuse);

@@ -78,7 +78,7 @@ export class SmallDisk {
   }
 
   /** Frees the space that `takeRest` filled. */
-  giveBack(): void {
+  release(): void {
     rmSync(join(this.path, 'other'));
   }
 }

@@ -54,11 +54,11 @@ test(
       await members.kill(0, round === 0 ? 'SIGKILL' : 'SIGTERM');
       disk.takeRest();
       await members.restart(0);
-      await load.makeRoom(0.4);
+      await load.freeSpace(0.4);
       await load.fill(10);
     }
 
-    disk.giveBack();
+    disk.release();
     await load.untilTaken();
     await load.fill(10);
     await disk.resize(128 * megabyte);
@@ -121,7 +121,7 @@ deepTest(
     await members.kill(0);
     for (const disk of [data, log]) disk.takeRest();
     await members.restart(0);
-    await load.makeRoom(0.5);
+    await load.freeSpace(0.5);
   },
 );
 
@@ -137,7 +137,7 @@ for (const [megabytes, valueBytes, keysAtOnce] of [
     const load = loadAt(members, 0, valueBytes);
     for (const share of [0.5, 1]) {
       await load.fill(keysAtOnce);
-      await load.makeRoom(share);
+      await load.freeSpace(share);
     }
     assert.doesNotMatch(members.logOf(0), /ENOSPC|used up/);
   });
@@ -148,7 +148,7 @@ deepTest('three members recover after filling a shared disk', needsSmallDisk, as
   const load = loadAt(await startOn([disk, disk, disk]), 0, 20_000);
   for (const share of [0.5, 1]) {
     await load.fill(10);
-    await load.makeRoom(share);
+    await load.freeSpace(share);
   }
 });
 
@@ -166,10 +166,10 @@ deepTest(
     await members.untilLogged(0, /needs at least.*move files of other programs away/);
 
     clearInterval(taking);
-    disk.giveBack();
+    disk.release();
 
     await load.untilTaken();
-    await load.makeRoom(0.5);
+    await load.freeSpace(0.5);
   },
 );
 
@@ -182,7 +182,7 @@ deepTest(
     const load = loadAt(members, 0, 10_000);
     for (let at = 0; at < 7000; at += 100) await load.put(at, 100);
     await members.kill(2, 'SIGTERM');
-    await load.makeRoom(1);
+    await load.freeSpace(1);
     for (let round = 0; round < 70; round++) assert.ok(await load.add(100));
     await members.restart(2, /lacks disk space for the leader's tables.*start it with --rejoin/);
 

@@ -31,7 +31,7 @@ test(
     await setTimeout(2000);
     assert.equal(members.logOf(0), logged);
 
-    disk.giveBack();
+    disk.release();
 
     await members.untilLogged(0, /ready to serve/);
     assert.doesNotMatch(members.logOf(0), /damaged/);

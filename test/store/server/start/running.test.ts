@@ -60,7 +60,7 @@ test('a member that cannot read its identity at startup closes the audit log', {
 test("a member's components close once and in a fixed order, even if one of them fails", async () => {
   const life = new Lifetime({ flags: parseMemberFlags([], {}), host: realHost, log });
   const closed: string[] = [];
-  for (const part of ['state', 'logStore', 'peers', 'guard', 'links', 'front'] as const) {
+  for (const part of ['state', 'logStore', 'peers', 'guard', 'links', 'frontend'] as const) {
     life.atEnd(part, async () => {
       closed.push(part);
       if (part === 'guard') throw new Error('the disk is gone');
@@ -69,6 +69,6 @@ test("a member's components close once and in a fixed order, even if one of them
 
   await Promise.all([life.end(), life.end()]);
 
-  assert.deepEqual(closed, ['peers', 'front', 'links', 'guard', 'state', 'logStore']);
+  assert.deepEqual(closed, ['peers', 'frontend', 'links', 'guard', 'state', 'logStore']);
   assert.equal(await life.ended, 'the disk is gone');
 });

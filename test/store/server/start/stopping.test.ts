@@ -24,7 +24,7 @@ async function startCluster(size: number) {
         machine.isHeld = false;
         machine.start();
       }
-      await cluster.until('the start', () => machines.every(({ process: life }) => life?.isReady));
+      await cluster.until('the start', () => machines.every(({ process }) => process?.isReady));
     },
   };
 }

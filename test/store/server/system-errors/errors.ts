@@ -17,7 +17,7 @@ export interface Call {
 
 /** The out-of-space errors, which must never stop a member. */
 export const noSpace: readonly string[] = ['ENOSPC', 'EDQUOT'];
-const noRight = ['EACCES', 'EPERM', 'EROFS'];
+const permissionErrors = ['EACCES', 'EPERM', 'EROFS'];
 
 /** read(2) allows "other errors". These come from checksums of ext4 and XFS, and from NFS and FUSE. */
 const ofFileSystems = ['EBADMSG', 'EUCLEAN', 'ESTALE', 'ETIMEDOUT', 'ENOTCONN'];
@@ -55,19 +55,19 @@ export const calls: readonly Call[] = [
       'ETXTBSY',
       'EIO',
       'ESTALE',
-      ...noRight,
+      ...permissionErrors,
       ...noSpace,
     ],
     writes: true,
   },
   {
     names: ['rename', 'renameat', 'renameat2'],
-    errors: ['EBUSY', 'EMLINK', 'ENOMEM', 'EIO', ...noRight, ...noSpace],
+    errors: ['EBUSY', 'EMLINK', 'ENOMEM', 'EIO', ...permissionErrors, ...noSpace],
     writes: true,
   },
   {
     names: ['unlink', 'unlinkat'],
-    errors: ['EBUSY', 'ENOMEM', 'EIO', ...noRight, ...noSpace],
+    errors: ['EBUSY', 'ENOMEM', 'EIO', ...permissionErrors, ...noSpace],
     writes: true,
   },
   { names: ['pread64', 'preadv'], errors: ['EIO', 'EUCLEAN', 'ESTALE'], atStart: true },

@@ -7,7 +7,7 @@ import { isLocked } from '../../../../src/store/server/takeover/running-etcd.ts'
 const filesOn = (dev: bigint) => ({
   database: { dev, ino: 10n },
   segment: { dev, ino: 11n },
-  spares: [12n, 13n].map((ino) => ({ dev, ino })),
+  preallocated: [12n, 13n].map((ino) => ({ dev, ino })),
 });
 
 const locks = (device: string, ...inodes: readonly number[]): string =>
@@ -26,7 +26,10 @@ test("a running etcd is detected by a lock that matches its file's device and in
 
 test('on overlayfs, a running etcd is detected by its WAL locks, because the database lock may be hidden', () => {
   assert.ok(isLocked(filesOn(40n), locks('00:29', 11, 13), mounts));
-  assert.ok(isLocked({ ...filesOn(40n), spares: [] }, locks('00:29', 11), mounts), 'a full disk');
+  assert.ok(
+    isLocked({ ...filesOn(40n), preallocated: [] }, locks('00:29', 11), mounts),
+    'a full disk',
+  );
   assert.ok(isLocked(filesOn(0xfe01n), locks('00:50', 11, 12), mounts), "a container's mount");
 });
 

@@ -160,9 +160,9 @@ test('CAs that cross-sign each other are not passed to OpenSSL', () => {
   const [one, other] = [issueCa(null), issueCa(null)];
   const crossed = [issueCa(other, one), issueCa(one, other)];
   const file = written('crossed.pem', pemOf([...crossed, one, other]));
-  const { ca, authorities } = readCertificates(filesOf('client', flagsOf('client', good, file)));
+  const { ca, caCertificates } = readCertificates(filesOf('client', flagsOf('client', good, file)));
   assert.deepEqual(ca, [one.cert, other.cert]);
-  assert.equal(authorities.length, 4);
+  assert.equal(caCertificates.length, 4);
 });
 
 test('a truncated or invalid CRL rejects all certificates, and is reported', () => {

@@ -28,9 +28,9 @@ export class KeyLog {
   }
 
   note({ offset, message }: Placed, operation: number, isPoll: boolean): void {
-    const there = this.#byOffset.get(offset) ?? [];
-    this.#byOffset.set(offset, there);
-    if (there.every((it) => it.message !== message)) there.push({ message, operation });
+    const atOffset = this.#byOffset.get(offset) ?? [];
+    this.#byOffset.set(offset, atOffset);
+    if (atOffset.every((it) => it.message !== message)) atOffset.push({ message, operation });
     const places = this.#placesOf.get(message) ?? new Map<number, number>();
     this.#placesOf.set(message, places);
     if (!places.has(offset)) places.set(offset, operation);

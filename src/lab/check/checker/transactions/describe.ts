@@ -212,12 +212,12 @@ function describePrecedence(
   names: Names,
 ): string {
   const { earlier, later, hasEarlierWritten, hasLaterRead } = reason;
-  const did = hasEarlierWritten ? 'wrote' : 'read';
-  const does = hasLaterRead ? 'read' : 'wrote';
-  const first = `${names(earlier)}, which ${did} ${before},`;
+  const earlierVerb = hasEarlierWritten ? 'wrote' : 'read';
+  const laterVerb = hasLaterRead ? 'read' : 'wrote';
+  const first = `${names(earlier)}, which ${earlierVerb} ${before},`;
   return reason.kind === 'real-time'
-    ? `${first} ended before ${names(later)}, which ${does} ${after}, began`
-    : `${names(later)} read from ${first} and itself ${does} ${after}`;
+    ? `${first} ended before ${names(later)}, which ${laterVerb} ${after}, began`
+    : `${names(later)} read from ${first} and itself ${laterVerb} ${after}`;
 }
 
 function versionReasons({ key, steps }: VersionCycle, names: Names): readonly string[] {

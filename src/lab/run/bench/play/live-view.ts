@@ -8,7 +8,7 @@ import { storyOf, withFaults } from '../../../../observe/pages/cluster/story.ts'
 import type { Span } from '../../../../observe/pages/timeline.ts';
 import type { SamplesByNode } from '../../../../observe/samples/sample.ts';
 import type { HistoryEvent } from '../../../ground/history/history.ts';
-import { type Situation, situationsIn } from '../../../ground/history/situations.ts';
+import { type FaultPeriod, faultPeriodsIn } from '../../../ground/history/situations.ts';
 import type { PlayState } from '../../../show/pages/play/protocol.ts';
 import { conditionsIn, faultsIn, lanesOf } from '../../../show/runs/from-history.ts';
 import { withRecordedCuts } from '../../../show/runs/link-traffic.ts';
@@ -36,7 +36,7 @@ export function liveView(
   const { events, traced, nowMs } = run;
   const inferred = traced.history;
   const { nodes } = inferred;
-  const situations = situationsIn(events, nodes);
+  const situations = faultPeriodsIn(events, nodes);
   const history = run.samples === null ? inferred : sampledHistory(run, run.samples, situations);
   const atMs = Math.max(0, Math.min(chosenMs, nowMs));
   const range = { fromMs: Math.max(0, Math.min(atMs, nowMs - windowMs)), toMs: nowMs };
@@ -77,7 +77,7 @@ export function liveView(
 function sampledHistory(
   { traced, zeroMs }: LiveRun,
   samples: SamplesByNode,
-  situations: readonly Situation[],
+  situations: readonly FaultPeriod[],
 ): ClusterHistory {
   const nodes = [...samples.keys()];
   return withRelaying({

@@ -16,7 +16,7 @@ import {
 } from '../../../show/pages/play/protocol.ts';
 import { entriesIn } from '../../../show/runs/manual-requests.ts';
 import type { TracedCluster } from '../../../show/runs/traced-cluster.ts';
-import type { BenchOptions } from '../bench-options.ts';
+import type { HarnessOptions } from '../bench-options.ts';
 import { parseActions, RejectedAction } from './actions.ts';
 import { LiveCheck } from './live-check.ts';
 import { liveView } from './live-view.ts';
@@ -26,7 +26,7 @@ import { type PlayServer, servePlay } from './server.ts';
 
 export interface PlayOptions
   extends ManualNemesisOptions,
-    Pick<BenchOptions, 'args' | 'latency' | 'print'> {
+    Pick<HarnessOptions, 'args' | 'latency' | 'print'> {
   readonly clock: Clock;
   /** The start of the run, on `clock`. */
   readonly originMs: number;

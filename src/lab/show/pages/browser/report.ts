@@ -14,7 +14,7 @@ import { clusterViewer } from './report/cluster.ts';
 import { availabilityPlot, messagesPlot, ratePlot } from './report/curves.ts';
 import { LatencyPlot } from './report/latency-plot.ts';
 import { Operations } from './report/operations.ts';
-import { Pointer, type Shown } from './report/pointer.ts';
+import { type PlotCanvas, Pointer } from './report/pointer.ts';
 import { View } from './report/view.ts';
 
 const tip = new Tip();
@@ -36,7 +36,7 @@ function showPlots(): void {
     ...(cluster && graphPlots(cluster.graphs.ofNodes, cluster.graphs.stretches, faults)),
   };
   const canvases = document.querySelectorAll<HTMLCanvasElement>('canvas[data-plot]');
-  const shown = Array.from(canvases, (canvas): Shown => {
+  const shown = Array.from(canvases, (canvas): PlotCanvas => {
     const plot = plots[canvas.dataset['plot'] ?? ''];
     if (plot === undefined) throw new Error(`unknown plot ${canvas.dataset['plot']}`);
     return { canvas, plot };
@@ -51,7 +51,7 @@ function showPlots(): void {
   const draw = (): void => {
     isDue = false;
     for (const { canvas, plot } of shown) plot.draw(new Brush(canvas, plot.heightPx, view));
-    sayRange(view);
+    showRange(view);
     showMoment();
   };
   const drawSoon = (): void => {
@@ -101,7 +101,7 @@ function showPlots(): void {
   goTo();
 }
 
-function sayRange(view: View): void {
+function showRange(view: View): void {
   const seconds = (ms: number): string => {
     if (!view.isWhole) return (ms / 1000).toFixed(3);
     return String(Number((ms / 1000).toFixed(view.wholeMs < 10_000 ? 3 : 0)));

@@ -16,14 +16,14 @@ const barHeight = 16;
  * The limits on the distance between consecutive events, in pixels. Labels must fit, and a short timeline should still
  * fill the page.
  */
-const leastStep = 84;
-const mostStep = 150;
+const minStepWidth = 84;
+const maxStepWidth = 150;
 const fullWidth = 905;
 const registerHeight = 58;
 const top = 10;
 
 /** The horizontal layout of the timeline: assigns evenly spaced columns to the invocations and completions. */
-interface Places {
+interface EventPositions {
   readonly of: ReadonlyMap<number, number>;
   readonly count: number;
   readonly stepWidth: number;
@@ -32,11 +32,11 @@ interface Places {
 export function timeline(bad: BadKey, diagram: string | null): string {
   const { operations } = bad;
   const rows = [...new Set(operations.map(({ process }) => process))];
-  const places = placesOf(operations);
+  const places = eventPositions(operations);
   const width = left + places.stepWidth * (places.count + 0.5);
   const registerY = top + rows.length * rowHeight;
   const height = registerY + registerHeight;
-  const points = pointsOf(operations, places);
+  const points = linearizationPoints(operations, places);
   const parts = rows.map((process, row) => {
     const y = top + row * rowHeight;
     const node = operations.find((it) => it.process === process)?.node ?? '';
@@ -57,22 +57,28 @@ ${parts.join('\n')}
 </svg></div>`;
 }
 
-function placesOf(operations: readonly ShownOperation[]): Places {
+function eventPositions(operations: readonly ShownOperation[]): EventPositions {
   const ranks = operations.flatMap(({ invokedRank, completedRank }) =>
     completedRank === null ? [invokedRank] : [invokedRank, completedRank],
   );
   ranks.sort((a, b) => a - b);
   const count = ranks.length;
-  const stepWidth = Math.min(mostStep, Math.max(leastStep, Math.floor(fullWidth / (count + 0.5))));
+  const stepWidth = Math.min(
+    maxStepWidth,
+    Math.max(minStepWidth, Math.floor(fullWidth / (count + 0.5))),
+  );
   return { of: new Map(ranks.map((rank, place) => [rank, place])), count, stepWidth };
 }
 
-function xOf(places: Places, rank: number): number {
+function xOf(places: EventPositions, rank: number): number {
   return left + places.stepWidth * ((places.of.get(rank) ?? 0) + 0.25);
 }
 
 /** Places each operation's linearization point between its invocation and completion, as early as the order allows. */
-function pointsOf(operations: readonly ShownOperation[], places: Places): Map<number, number> {
+function linearizationPoints(
+  operations: readonly ShownOperation[],
+  places: EventPositions,
+): Map<number, number> {
   const ordered = [...operations.entries()]
     .filter(([, { place }]) => place !== null)
     .sort(([, a], [, b]) => (a.place ?? 0) - (b.place ?? 0));
@@ -83,9 +89,9 @@ function pointsOf(operations: readonly ShownOperation[], places: Places): Map<nu
     gaps.set(gap, [...(gaps.get(gap) ?? []), at]);
   }
   const points = new Map<number, number>();
-  for (const [place, those] of gaps) {
-    for (const [nth, at] of those.entries()) {
-      const share = (nth + 1) / (those.length + 1);
+  for (const [place, indexes] of gaps) {
+    for (const [nth, at] of indexes.entries()) {
+      const share = (nth + 1) / (indexes.length + 1);
       points.set(at, left + places.stepWidth * (place + 0.25 + share));
     }
   }
@@ -94,7 +100,7 @@ function pointsOf(operations: readonly ShownOperation[], places: Places): Map<nu
 
 function bar(
   operation: ShownOperation,
-  places: Places,
+  places: EventPositions,
   y: number,
   width: number,
   diagram: string | null,

@@ -6,10 +6,10 @@
 
 import type { Body } from './bodies.ts';
 import type { Fate } from './format.ts';
-import type { Keeper, Kept } from './keeper.ts';
+import type { Retained, RetentionBuffer } from './keeper.ts';
 
 /** One message on its way from one node to the next. Times are in microseconds. */
-export interface Arrow extends Kept {
+export interface Arrow extends Retained {
   readonly sentUs: number;
   /** When the message was received or lost; null while it is in flight. */
   endUs: number | null;
@@ -26,7 +26,7 @@ export interface Arrow extends Kept {
 const maxParts = 1000;
 
 export class NetworkArrows {
-  readonly #keeper: Keeper<Arrow>;
+  readonly #buffer: RetentionBuffer<Arrow>;
   readonly #laneOf: (name: string) => number | null;
   /** The arrows of each packet, by its ID in the trace. */
   readonly #packets = new Map<number, readonly Arrow[]>();
@@ -34,8 +34,8 @@ export class NetworkArrows {
   clientMessages = 0;
 
   /** @param laneOf returns a node's lane index in the diagram, or null for a client */
-  constructor(keeper: Keeper<Arrow>, laneOf: (name: string) => number | null) {
-    this.#keeper = keeper;
+  constructor(buffer: RetentionBuffer<Arrow>, laneOf: (name: string) => number | null) {
+    this.#buffer = buffer;
     this.#laneOf = laneOf;
   }
 
@@ -62,20 +62,20 @@ export class NetworkArrows {
       };
     });
     this.#packets.set(id, arrows);
-    for (const arrow of arrows) this.#keeper.keep(sentUs, arrow);
+    for (const arrow of arrows) this.#buffer.keep(sentUs, arrow);
   }
 
   /** Records a packet's delivery or loss. Ignores packets that predate the trace or were dropped to limit page size. */
   end(atUs: number, id: number, isLost: boolean): void {
     const arrows = this.#packets.get(id) ?? [];
-    const isAgain = arrows.some(({ endUs }) => endUs !== null);
+    const isDuplicate = arrows.some(({ endUs }) => endUs !== null);
     for (const arrow of arrows) {
-      if (!isAgain) {
+      if (!isDuplicate) {
         arrow.endUs = atUs;
         arrow.fate = isLost ? 'lost' : 'received';
       } else {
         const fate = isLost ? 'lost' : 'receivedAgain';
-        this.#keeper.keep(arrow.sentUs, { ...arrow, endUs: atUs, fate });
+        this.#buffer.keep(arrow.sentUs, { ...arrow, endUs: atUs, fate });
       }
     }
   }

@@ -8,7 +8,7 @@ import type { Effect } from '../../../../raft/index.ts';
 import { addToGroup } from '../../../ground/collections.ts';
 import type { Arrow } from './arrows.ts';
 import type { Body } from './bodies.ts';
-import type { Keeper } from './keeper.ts';
+import type { RetentionBuffer } from './keeper.ts';
 
 interface NodeMessage {
   readonly kind: string;
@@ -23,20 +23,20 @@ interface Held {
 }
 
 /** Arrows with the same contents: those in flight, and the last that has arrived. */
-interface Alike {
+interface EqualArrows {
   readonly onTheirWay: Arrow[];
   arrived: Arrow | null;
 }
 
 export class ContentArrows {
-  readonly #keeper: Keeper<Arrow>;
+  readonly #buffer: RetentionBuffer<Arrow>;
   readonly #laneOf: (name: string) => number | null;
-  readonly #alike = new Map<string, Alike>();
+  readonly #byContent = new Map<string, EqualArrows>();
   readonly #held = new Map<string, Held[]>();
   #packet = 0;
 
-  constructor(keeper: Keeper<Arrow>, laneOf: (name: string) => number | null) {
-    this.#keeper = keeper;
+  constructor(buffer: RetentionBuffer<Arrow>, laneOf: (name: string) => number | null) {
+    this.#buffer = buffer;
     this.#laneOf = laneOf;
   }
 
@@ -65,7 +65,7 @@ export class ContentArrows {
 
   receive(atUs: number, message: NodeMessage | undefined): void {
     if (!isMessage(message)) return;
-    const alike = this.#alike.get(keyOf(message));
+    const alike = this.#byContent.get(keyOf(message));
     const arrow = alike?.onTheirWay.shift();
     if (alike !== undefined && arrow !== undefined) {
       arrow.endUs = atUs;
@@ -73,26 +73,26 @@ export class ContentArrows {
       alike.arrived = arrow;
     } else if (alike !== undefined && alike.arrived !== null) {
       const { sentUs } = alike.arrived;
-      this.#keeper.keep(sentUs, { ...alike.arrived, endUs: atUs, fate: 'receivedAgain' });
+      this.#buffer.keep(sentUs, { ...alike.arrived, endUs: atUs, fate: 'receivedAgain' });
     } else {
       // The sender's trace is missing or begins later, so the sending time is unknown.
       const unknown = this.#arrow(atUs, message);
       if (unknown === null) return;
       unknown.endUs = atUs;
       unknown.fate = 'sentUnseen';
-      this.#keeper.keep(atUs, unknown);
+      this.#buffer.keep(atUs, unknown);
     }
   }
 
   #send(atUs: number, message: NodeMessage | undefined): void {
     if (!isMessage(message)) return;
     const key = keyOf(message);
-    const arrow = this.#arrow(atUs, message, () => this.#alike.delete(key));
+    const arrow = this.#arrow(atUs, message, () => this.#byContent.delete(key));
     if (arrow === null) return;
-    const alike = this.#alike.get(key);
-    if (alike === undefined) this.#alike.set(key, { onTheirWay: [arrow], arrived: null });
+    const alike = this.#byContent.get(key);
+    if (alike === undefined) this.#byContent.set(key, { onTheirWay: [arrow], arrived: null });
     else alike.onTheirWay.push(arrow);
-    this.#keeper.keep(atUs, arrow);
+    this.#buffer.keep(atUs, arrow);
   }
 
   #arrow(

@@ -6,26 +6,26 @@
 
 import { addToGroup } from '../../../ground/collections.ts';
 
-export interface Kept {
+export interface Retained {
   /** Called when the item is dropped. */
   readonly forget?: () => void;
 }
 
 /** Items in one interval of this length are kept or dropped together. */
-const stretchUs = 250_000;
+const intervalUs = 250_000;
 
 /** A notable event, such as a fault, also raises the retention priority of this many time intervals on each side. */
-const reach = 4;
+const contextIntervals = 4;
 
 /** The item count may exceed its limit by this factor before eviction runs, which amortizes the cost of sorting. */
 const slack = 1.2;
 
-export type Interest = 1 | 2;
+export type Priority = 1 | 2;
 
-export class Keeper<Thing extends Kept> {
+export class RetentionBuffer<Item extends Retained> {
   readonly #limit: number;
-  readonly #stretches = new Map<number, Thing[]>();
-  readonly #interests = new Map<number, Interest>();
+  readonly #intervals = new Map<number, Item[]>();
+  readonly #priorities = new Map<number, Priority>();
   readonly #dropped = new Map<number, number>();
   #count = 0;
 
@@ -33,27 +33,27 @@ export class Keeper<Thing extends Kept> {
     this.#limit = limit;
   }
 
-  keep(atUs: number, thing: Thing): void {
-    const stretch = Math.floor(atUs / stretchUs);
+  keep(atUs: number, item: Item): void {
+    const stretch = Math.floor(atUs / intervalUs);
     if (this.#dropped.has(stretch)) {
       this.#dropped.set(stretch, (this.#dropped.get(stretch) ?? 0) + 1);
-      thing.forget?.();
+      item.forget?.();
       return;
     }
-    addToGroup(this.#stretches, stretch, thing);
+    addToGroup(this.#intervals, stretch, item);
     this.#count++;
     if (this.#count > this.#limit * slack) this.#drop();
   }
 
   /** Raises the retention priority around a time: 2 for a failure, 1 for another notable event. */
-  mark(atUs: number, interest: Interest): void {
-    const stretch = Math.floor(atUs / stretchUs);
-    if ((this.#interests.get(stretch) ?? 0) < interest) this.#interests.set(stretch, interest);
+  mark(atUs: number, priority: Priority): void {
+    const stretch = Math.floor(atUs / intervalUs);
+    if ((this.#priorities.get(stretch) ?? 0) < priority) this.#priorities.set(stretch, priority);
   }
 
   /** Returns the kept items, and the intervals of the dropped ones. */
   finish(): {
-    readonly things: readonly Thing[];
+    readonly things: readonly Item[];
     readonly dropped: number;
     readonly spans: readonly { readonly fromUs: number; readonly toUs: number }[];
   } {
@@ -62,33 +62,33 @@ export class Keeper<Thing extends Kept> {
     let dropped = 0;
     for (const stretch of [...this.#dropped.keys()].sort((a, b) => a - b)) {
       dropped += this.#dropped.get(stretch) ?? 0;
-      const fromUs = stretch * stretchUs;
+      const fromUs = stretch * intervalUs;
       const last = spans.at(-1);
-      if (last?.toUs === fromUs) last.toUs += stretchUs;
-      else spans.push({ fromUs, toUs: fromUs + stretchUs });
+      if (last?.toUs === fromUs) last.toUs += intervalUs;
+      else spans.push({ fromUs, toUs: fromUs + intervalUs });
     }
-    return { things: [...this.#stretches.values()].flat(), dropped, spans };
+    return { things: [...this.#intervals.values()].flat(), dropped, spans };
   }
 
   #drop(): void {
     if (this.#count <= this.#limit) return;
-    const byWorth = [...this.#stretches.keys()]
-      .map((stretch) => ({ stretch, worth: this.#worth(stretch) }))
+    const byPriority = [...this.#intervals.keys()]
+      .map((stretch) => ({ stretch, worth: this.#priorityOf(stretch) }))
       .sort((a, b) => a.worth - b.worth || a.stretch - b.stretch);
-    for (const { stretch } of byWorth) {
+    for (const { stretch } of byPriority) {
       if (this.#count <= this.#limit) return;
-      const things = this.#stretches.get(stretch) ?? [];
-      for (const thing of things) thing.forget?.();
-      this.#stretches.delete(stretch);
+      const things = this.#intervals.get(stretch) ?? [];
+      for (const item of things) item.forget?.();
+      this.#intervals.delete(stretch);
       this.#dropped.set(stretch, things.length);
       this.#count -= things.length;
     }
   }
 
-  #worth(stretch: number): number {
+  #priorityOf(stretch: number): number {
     let worth = 0;
-    for (let near = stretch - reach; near <= stretch + reach; near++) {
-      worth = Math.max(worth, this.#interests.get(near) ?? 0);
+    for (let near = stretch - contextIntervals; near <= stretch + contextIntervals; near++) {
+      worth = Math.max(worth, this.#priorities.get(near) ?? 0);
     }
     return worth;
   }

@@ -58,7 +58,7 @@ export class NodeStates {
    * traces only role changes never updates them, so the diagram would show stale indexes.
    */
   start(atUs: number, node: number, state: StateSummary): void {
-    this.#remember(atUs, node, state);
+    this.#recordRole(atUs, node, state);
     this.#starts[node] = { atUs, state };
   }
 
@@ -67,15 +67,15 @@ export class NodeStates {
     const start = this.#starts[node];
     this.#starts[node] = undefined;
     if (start !== undefined) this.#advance(start.atUs, node, start.state);
-    this.#remember(atUs, node, state);
+    this.#recordRole(atUs, node, state);
     this.#advance(atUs, node, state);
   }
 
-  #remember(atUs: number, node: number, state: StateSummary): void {
+  #recordRole(atUs: number, node: number, state: StateSummary): void {
     const { role, term, votedFor } = state;
     // Traces from older versions have no `leader` field.
     const leader = state.leader ?? null;
-    this.#become({ node, fromUs: atUs, role, term, leader, votedFor, reason: null });
+    this.#beginSpan({ node, fromUs: atUs, role, term, leader, votedFor, reason: null });
   }
 
   roleChange(
@@ -104,7 +104,7 @@ export class NodeStates {
   ): void {
     const span = this.#current[node];
     const votedFor = span !== undefined && span.term === term ? span.votedFor : null;
-    this.#become({ node, fromUs: atUs, role, term, leader, votedFor, reason });
+    this.#beginSpan({ node, fromUs: atUs, role, term, leader, votedFor, reason });
   }
 
   /** Records that the node went down. It is shown as down until its next state is recorded. */
@@ -112,16 +112,16 @@ export class NodeStates {
     if (this.#current[node]?.role === 'down') return;
     const term = this.#current[node]?.term ?? 0;
     const gone = { role: 'down', term, leader: null, votedFor: null, reason };
-    this.#become({ node, fromUs: atUs, ...gone });
+    this.#beginSpan({ node, fromUs: atUs, ...gone });
   }
 
   /** Records that the node restarted. Its role is shown as unknown until it reports one. */
-  back(atUs: number, node: number): void {
+  restarted(atUs: number, node: number): void {
     const span = this.#current[node];
     if (span?.role !== 'down') return;
     const { term } = span;
-    const back = { role: 'unknown', term, leader: null, votedFor: null, reason: 'restarted' };
-    this.#become({ node, fromUs: atUs, ...back });
+    const restarted = { role: 'unknown', term, leader: null, votedFor: null, reason: 'restarted' };
+    this.#beginSpan({ node, fromUs: atUs, ...restarted });
   }
 
   mark(atUs: number, node: number, kind: string, text: string): void {
@@ -129,7 +129,7 @@ export class NodeStates {
     else this.#marks.push({ atUs, node, kind, text });
   }
 
-  #become(next: Span): void {
+  #beginSpan(next: Span): void {
     const span = this.#current[next.node];
     const isSame =
       span !== undefined &&
@@ -168,11 +168,11 @@ export class NodeStates {
     }
     rows.push({ atUs, ...next });
     this.#progressCount++;
-    if (this.#progressCount > maxProgress) this.#thin();
+    if (this.#progressCount > maxProgress) this.#downsample();
   }
 
   /** Downsamples the log index history: doubles `progressUs`, and merges changes that are closer together than that. */
-  #thin(): void {
+  #downsample(): void {
     this.progressUs = Math.max(1000, this.progressUs * 2);
     this.#progressCount = 0;
     for (const rows of this.#progress) {

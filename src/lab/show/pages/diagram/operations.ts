@@ -4,13 +4,13 @@ import type { ClientEvent } from '../../../../observe/trace/format.ts';
 import { isAnswerOfRegister } from '../../../ground/workload/observation.ts';
 import { encodeBounded } from './columns.ts';
 import { type OperationColumns, type Outcome, outcomes } from './format.ts';
-import type { Keeper, Kept } from './keeper.ts';
+import type { Retained, RetentionBuffer } from './keeper.ts';
 import type { Values } from './values.ts';
 
 type Invoke = Extract<ClientEvent, { readonly kind: 'invoke' }>;
 type Complete = Extract<ClientEvent, { readonly kind: 'complete' }>;
 
-export interface Operation extends Kept {
+export interface Operation extends Retained {
   readonly invoke: Invoke;
   readonly invokedUs: number;
   readonly node: number;
@@ -19,11 +19,11 @@ export interface Operation extends Kept {
 }
 
 export class Operations {
-  readonly #keeper: Keeper<Operation>;
+  readonly #buffer: RetentionBuffer<Operation>;
   readonly #open = new Map<number, Operation>();
 
-  constructor(keeper: Keeper<Operation>) {
-    this.#keeper = keeper;
+  constructor(buffer: RetentionBuffer<Operation>) {
+    this.#buffer = buffer;
   }
 
   invoke(atUs: number, node: number, invoke: Invoke): void {
@@ -31,7 +31,7 @@ export class Operations {
     const forget = () => void this.#open.delete(operation);
     const opened = { invoke, invokedUs: atUs, node, completedUs: null, complete: null, forget };
     this.#open.set(operation, opened);
-    this.#keeper.keep(atUs, opened);
+    this.#buffer.keep(atUs, opened);
   }
 
   complete(atUs: number, complete: Complete): void {
@@ -40,7 +40,7 @@ export class Operations {
     operation.completedUs = atUs;
     operation.complete = complete;
     this.#open.delete(complete.operation);
-    if (complete.type === 'info') this.#keeper.mark(operation.invokedUs, 1);
+    if (complete.type === 'info') this.#buffer.mark(operation.invokedUs, 1);
   }
 }
 

@@ -28,10 +28,10 @@ export interface Bins {
 }
 
 /** The approximate number of bins in a run: wide enough for useful counts, narrow enough to show changes. */
-const stretches = 60;
+const targetBinCount = 60;
 
 export function binsOf({ durationMs, operations, bound, sends }: ReportInput): Bins {
-  const widthMs = niceCeiling(Math.max(durationMs, 100) / stretches);
+  const widthMs = niceCeiling(Math.max(durationMs, 100) / targetBinCount);
   const count = Math.max(1, Math.round(durationMs / widthMs));
   const zeros = (): number[] => new Array<number>(count).fill(0);
   const add = (bins: number[], timeMs: number): void => {
@@ -64,7 +64,7 @@ export function binsOf({ durationMs, operations, bound, sends }: ReportInput): B
 }
 
 /** The time range of the bin with index `at`. */
-export function stretchAt(
+export function binRange(
   { widthMs, endMs, ok }: Bins,
   at: number,
 ): { readonly fromMs: number; readonly toMs: number } {

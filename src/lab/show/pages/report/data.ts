@@ -51,7 +51,7 @@ export function isMissed({ attainability, isAnswered }: ReportOperation): boolea
 
 export function reportData(input: ReportInput, shown: readonly ReportOperation[]): ReportData {
   const { durationMs, faults, lanes, diagram, cluster = null } = input;
-  const texts = new Texts();
+  const texts = new StringTable();
   const operations = columnsOf(shown, texts);
   const bins = binsOf(input);
   return { durationMs, texts: texts.all, operations, bins, faults, lanes, diagram, cluster };
@@ -61,29 +61,30 @@ export function reportData(input: ReportInput, shown: readonly ReportOperation[]
  * Selects the operations to plot. If there are too many, it prefers the unserved and slow ones, and samples the others
  * evenly.
  */
-export function drawn(
+export function sampleForPlot(
   operations: readonly ReportOperation[],
-  most: number = maxOperations,
+  limit: number = maxOperations,
 ): readonly ReportOperation[] {
-  if (operations.length <= most) return operations;
+  if (operations.length <= limit) return operations;
   const durations = operations.map(({ durationMs }) => durationMs).sort((a, b) => b - a);
-  const isLongMs = durations[Math.floor(most / 4)] ?? 0;
-  const isTelling = (it: ReportOperation): boolean => !it.isAnswered || it.durationMs > isLongMs;
-  const others = operations.filter((it) => !isTelling(it)).length;
+  const slowThresholdMs = durations[Math.floor(limit / 4)] ?? 0;
+  const isNotable = (it: ReportOperation): boolean =>
+    !it.isAnswered || it.durationMs > slowThresholdMs;
+  const others = operations.filter((it) => !isNotable(it)).length;
   const telling = operations.length - others;
-  const share = Math.max(0, most - telling) / Math.max(1, others);
-  const tellingShare = Math.min(1, most / Math.max(1, telling));
+  const share = Math.max(0, limit - telling) / Math.max(1, others);
+  const notableShare = Math.min(1, limit / Math.max(1, telling));
   const due = { telling: 0, other: 0 };
   return operations.filter((it) => {
-    const kind = isTelling(it) ? 'telling' : 'other';
-    due[kind] += kind === 'telling' ? tellingShare : share;
+    const kind = isNotable(it) ? 'telling' : 'other';
+    due[kind] += kind === 'telling' ? notableShare : share;
     if (due[kind] < 1) return false;
     due[kind] -= 1;
     return true;
   });
 }
 
-function columnsOf(operations: readonly ReportOperation[], texts: Texts): OperationColumns {
+function columnsOf(operations: readonly ReportOperation[], texts: StringTable): OperationColumns {
   let beforeUs = 0;
   const sinceUs = operations.map(({ startMs }) => {
     const startUs = Math.round(startMs * 1000);
@@ -109,7 +110,7 @@ function columnsOf(operations: readonly ReportOperation[], texts: Texts): Operat
 }
 
 /** A table of deduplicated strings. */
-class Texts {
+class StringTable {
   readonly all: string[] = [];
   readonly #places = new Map<string, number>();
 

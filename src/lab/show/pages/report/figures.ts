@@ -19,7 +19,7 @@ export function tiles({ figures, bound, operations }: ReportInput): string {
   if (bound !== null && bound.attainable > 0) {
     shown.push([percent(bound.attainedShare), 'of the servable requests were served']);
   }
-  const answered = all.ok + answersOfNo(operations);
+  const answered = all.ok + countNegativeReplies(operations);
   const share = percent(answered / Math.max(1, all.invoked));
   shown.push([share, `of ${plural(all.invoked, 'operation')} served`]);
   if (all.latencyMs !== null) {
@@ -38,18 +38,18 @@ export function tiles({ figures, bound, operations }: ReportInput): string {
 }
 
 /** Counts negative replies: cas mismatches and missing keys. */
-function answersOfNo(operations: readonly ReportOperation[]): number {
+function countNegativeReplies(operations: readonly ReportOperation[]): number {
   return operations.filter((it) => outcomeOf(it) === 'no').length;
 }
 
 export function figuresTable({ figures, operations }: ReportInput): string {
   const { all, byFunction } = figures;
-  const hasNo = answersOfNo(operations) > 0;
+  const hasNegativeReplies = countNegativeReplies(operations) > 0;
   const rows = Object.entries({ ...byFunction, all }).map(([name, row]) => {
     const { invoked, ok, fail, info, latencyMs } = row;
-    const its = row === all ? operations : operations.filter(({ f }) => f === name);
-    const no = answersOfNo(its);
-    const counts = [invoked, ok, ...(hasNo ? [no] : []), fail - no, info].map(grouped);
+    const rowOperations = row === all ? operations : operations.filter(({ f }) => f === name);
+    const no = countNegativeReplies(rowOperations);
+    const counts = [invoked, ok, ...(hasNegativeReplies ? [no] : []), fail - no, info].map(grouped);
     const times =
       latencyMs === null
         ? ['', '', '', '']
@@ -58,7 +58,7 @@ export function figuresTable({ figures, operations }: ReportInput): string {
     return `<tr><th scope="row">${escapeHtml(name)}</th>${cells}</tr>`;
   });
   return `<div class="scroll"><table class="figures">
-<thead><tr><th></th><th>invoked</th><th>ok</th>${hasNo ? '<th>negative reply</th>' : ''}<th>fail</th><th>info</th><th>median</th><th>p95</th><th>p99</th><th>max</th></tr></thead>
+<thead><tr><th></th><th>invoked</th><th>ok</th>${hasNegativeReplies ? '<th>negative reply</th>' : ''}<th>fail</th><th>info</th><th>median</th><th>p95</th><th>p99</th><th>max</th></tr></thead>
 <tbody>${rows.join('\n')}</tbody>
 </table></div>`;
 }
@@ -73,7 +73,7 @@ export function remarks({
 }: ReportInput): string {
   const { messages, faults } = figures;
   const sentences = ['Latencies cover successful operations only.'];
-  if (answersOfNo(operations) > 0) {
+  if (countNegativeReplies(operations) > 0) {
     sentences.push(
       'A negative reply is a compare-and-set mismatch or a missing key. Histories and <code>results.json</code> count that as <code>fail</code>.',
     );
@@ -99,15 +99,15 @@ function boundText(
   answersAlone: ReportInput['answersAlone'],
   forwardsAsClient: boolean,
 ): string {
-  const could =
+  const servableText =
     attainable === 0
       ? 'No request was servable.'
       : `${grouped(attained)} of the ${plural(attainable, 'servable request')} ${attained === 1 ? 'was' : 'were'} served.`;
-  const not =
+  const unservableText =
     unattainable.invoked === 0
       ? ''
       : ` ${grouped(unattainable.invoked)} ${unattainable.invoked === 1 ? 'was' : 'were'} not servable.`;
-  const perhaps =
+  const uncertainText =
     uncertain.invoked === 0
       ? ''
       : ` ${grouped(uncertain.invoked)} may or may not have been servable; ${answeredOf(uncertain)}.`;
@@ -115,11 +115,11 @@ function boundText(
     unattainable.answered === 0
       ? ''
       : ` <strong>${grouped(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} served anyway</strong>, ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}.`;
-  const way =
+  const criterion =
     answersAlone === true
       ? 'was running'
       : 'had time for two round trips to a majority, through other nodes if need be';
-  return `<p>${could} A request is servable if its node ${way}, in spite of the faults.${not}${wrong}${perhaps}</p>`;
+  return `<p>${servableText} A request is servable if its node ${criterion}, in spite of the faults.${unservableText}${wrong}${uncertainText}</p>`;
 }
 
 function answeredOf({ answered }: Bound['uncertain']): string {

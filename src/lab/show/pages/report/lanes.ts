@@ -66,7 +66,7 @@ function reasonOf(input: Extract<TraceEvent, { kind: 'step' }>['input']): string
 }
 
 /** The leadership periods of all nodes, sorted by start time. */
-export function reigns(
+export function leadershipPeriods(
   lanes: readonly { readonly node: string; readonly roles: readonly RoleSpan[] }[],
 ): readonly (RoleSpan & { readonly node: string })[] {
   return lanes

@@ -5,7 +5,7 @@ import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
 import { faultClass, faultWord } from '../../../../observe/pages/timeline.ts';
 import { grouped } from '../../../ground/counts.ts';
-import { drawn, isMissed, outcomes, reportData } from './data.ts';
+import { isMissed, outcomes, reportData, sampleForPlot } from './data.ts';
 import { distribution } from './distribution.ts';
 import { errorTable, figuresTable, remarks, tiles } from './figures.ts';
 import { type Link, type Outcome, outcomeOf, type ReportInput } from './input.ts';
@@ -17,7 +17,7 @@ import { outcomeWords } from './words.ts';
 export function renderReport(input: ReportInput): string {
   const { title, verdict } = input;
   const word = verdict === 'valid' ? input.validWord : verdict;
-  const shown = drawn(input.operations);
+  const shown = sampleForPlot(input.operations);
   return renderPage({
     title: `${title}: ${verdict}`,
     style: reportStyle,
@@ -28,14 +28,14 @@ export function renderReport(input: ReportInput): string {
       `<h1>${escapeHtml(title)} <span class="verdict ${verdict}">${escapeHtml(word)}</span></h1>`,
       ...input.warnings.map((it) => `<p class="warning">${escapeHtml(it)}</p>`),
       violations(input),
-      whyNot(input.links),
+      counterexampleLink(input.links),
       ...input.reasons.map((it) => `<pre class="reason">${escapeHtml(it)}</pre>`),
       tiles(input),
       figuresTable(input),
       remarks(input),
       findings(input),
       notes(input, shown.length),
-      input.durationMs > 0 ? pictures(input) : '',
+      input.durationMs > 0 ? timePlots(input) : '',
       distribution(input.operations),
       operationTables(input),
       errorTable(input.operations),
@@ -57,7 +57,7 @@ function navigation(links: readonly Link[]): string {
 }
 
 /** Renders a prominent link to the counterexample, if there is one. */
-function whyNot(links: readonly Link[]): string {
+function counterexampleLink(links: readonly Link[]): string {
   const link = links.find(({ href }) => href === 'counterexample.html');
   if (link === undefined) return '';
   return `<p class="lead"><a href="${link.href}">Why it is not linearizable: see the counterexample</a></p>`;
@@ -93,7 +93,7 @@ function notes({ operations, omitted }: ReportInput, shown: number): string {
   return lines.map((line) => `<p class="soft note">${escapeHtml(line)}</p>`).join('\n');
 }
 
-function pictures(input: ReportInput): string {
+function timePlots(input: ReportInput): string {
   const { operations, bound, sends, lanes } = input;
   const parts = [
     input.cluster === undefined ? '' : `<h2>The cluster, moment by moment</h2>\n${momentSection()}`,
@@ -172,8 +172,8 @@ function laneLegend({ lanes, whyNoRoles }: ReportInput): string {
 
 /** The outcomes to list in legends. Negative replies are listed only if the run has any. */
 function outcomesIn({ operations }: ReportInput): readonly Outcome[] {
-  const hasNo = operations.some((it) => outcomeOf(it) === 'no');
-  return outcomes.filter((outcome) => outcome !== 'no' || hasNo);
+  const hasNegativeReplies = operations.some((it) => outcomeOf(it) === 'no');
+  return outcomes.filter((outcome) => outcome !== 'no' || hasNegativeReplies);
 }
 
 const meanings: { readonly [O in Outcome]: string } = {

@@ -7,7 +7,7 @@ import { shortened } from '../../../../observe/pages/words.ts';
 import { grouped } from '../../../ground/counts.ts';
 import { isMissed } from './data.ts';
 import type { Bound, ReportInput, ReportOperation } from './input.ts';
-import { reigns } from './lanes.ts';
+import { leadershipPeriods } from './lanes.ts';
 import { formatMs, formatTime } from './words.ts';
 
 /** The maximum number of rows in a table. The files in the results directory contain the complete data. */
@@ -112,7 +112,7 @@ export function missedTable(bound: Bound | null): string {
 }
 
 export function leaderTable(lanes: readonly NodeLane[]): string {
-  const leaders = reigns(lanes);
+  const leaders = leadershipPeriods(lanes);
   if (leaders.length === 0) return '';
   const rows = leaders
     .slice(0, maxRows)

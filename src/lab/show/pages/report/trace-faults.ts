@@ -22,11 +22,11 @@ export class ConditionSpans {
     if (event.kind === 'halt') {
       this.#begin(event.node, 'down', timeMs, `halted: ${event.reason.split('\n')[0]}`);
     }
-    if (event.kind !== 'fault' || !isOfNodes(event.fault)) return;
+    if (event.kind !== 'fault' || !affectsNodes(event.fault)) return;
     const condition = conditions[event.fault];
-    const isOfAll = event.fault === 'partition' || event.nodes.length === 0;
+    const affectsAll = event.fault === 'partition' || event.nodes.length === 0;
     if (event.phase === 'end' || event.fault === 'partition') {
-      const ended = isOfAll ? [...this.#open.keys()] : event.nodes;
+      const ended = affectsAll ? [...this.#open.keys()] : event.nodes;
       for (const node of ended) this.#end(node, condition, timeMs);
     }
     if (event.phase !== 'begin') return;
@@ -61,6 +61,6 @@ export class ConditionSpans {
   }
 }
 
-function isOfNodes(fault: string): fault is keyof typeof conditions {
+function affectsNodes(fault: string): fault is keyof typeof conditions {
   return Object.hasOwn(conditions, fault);
 }

@@ -115,7 +115,7 @@ const delivery: Commands = {
     usage: 'messages',
     description: 'Prints the in-flight messages, in the order in which they were sent.',
     run({ world }) {
-      return world.network.flying.map(
+      return world.network.inFlight.map(
         (message) => `${message.from} → ${message.to} ${formatMessage(message)}`,
       );
     },

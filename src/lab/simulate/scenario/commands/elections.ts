@@ -49,7 +49,7 @@ function forgetLeader(world: World, { node, voters }: Campaign): void {
 }
 
 function dropMessages(world: World, isSelected: MessageTest): void {
-  for (const message of world.network.flying.filter(isSelected)) world.network.remove(message);
+  for (const message of world.network.inFlight.filter(isSelected)) world.network.remove(message);
 }
 
 /** Delivers the candidate's messages of the given kinds to and from the chosen voters. Drops those for other nodes. */

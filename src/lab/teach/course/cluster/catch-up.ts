@@ -1,15 +1,15 @@
 /** Infers each follower's replication progress from the AppendEntries requests that it has accepted. */
 
-import type { Line } from '../../../check/wire/journal.ts';
-import { type Place, requestOf } from '../../../check/wire/lines.ts';
+import type { RecordedMessage } from '../../../check/wire/journal.ts';
+import { type LogPosition, requestOf } from '../../../check/wire/lines.ts';
 
 export class CatchUp {
   /** The last log position of each delivered AppendEntries, keyed by link and `msg_id`. */
-  readonly #requests = new Map<string, Place>();
+  readonly #requests = new Map<string, LogPosition>();
   /** The highest index that each node has accepted, or sent as leader, in each term. */
   readonly #reached = new Map<string, Map<number, number>>();
 
-  sent(line: Line): void {
+  sent(line: RecordedMessage): void {
     const { src, dest, body } = line.message;
     if (body.type === 'AppendEntries') this.#reach(src, endOf(line));
     if (body.type !== 'AppendEntriesResult' || body['success'] !== true) return;
@@ -18,7 +18,7 @@ export class CatchUp {
     if (end !== undefined) this.#reach(src, end);
   }
 
-  arrived(line: Line): void {
+  arrived(line: RecordedMessage): void {
     const { src, dest, body } = line.message;
     if (body.type !== 'AppendEntries') return;
     const key = `${src} ${dest} ${body['msg_id'] ?? ''}`.trim();
@@ -30,18 +30,18 @@ export class CatchUp {
    * Whether the node's log contains the given committed entry. All leaders from the entry's term onward have the entry,
    * so it suffices that the node matched one of those leaders up to the entry's index.
    */
-  has(node: string, entry: Place): boolean {
+  has(node: string, entry: LogPosition): boolean {
     const reached = [...(this.#reached.get(node) ?? [])];
     return reached.some(([term, index]) => term >= entry.term && index >= entry.index);
   }
 
-  #reach(node: string, { term, index }: Place): void {
+  #reach(node: string, { term, index }: LogPosition): void {
     const reached = this.#reached.get(node) ?? new Map<number, number>();
     this.#reached.set(node, reached.set(term, Math.max(index, reached.get(term) ?? 0)));
   }
 }
 
-function endOf(line: Line): Place {
+function endOf(line: RecordedMessage): LogPosition {
   const { term, prevLogIndex, entries } = requestOf(line);
   return { term, index: prevLogIndex + entries.length };
 }

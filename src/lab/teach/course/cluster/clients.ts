@@ -13,10 +13,14 @@ import {
   type Value,
   whyNot,
 } from '../../../check/checker/index.ts';
-import { Breach, type Journal, type Line } from '../../../check/wire/journal.ts';
-import { isOfType, requestOf, showCommand } from '../../../check/wire/lines.ts';
+import {
+  type Journal,
+  type RecordedMessage,
+  ViolationWithEvidence,
+} from '../../../check/wire/journal.ts';
+import { formatCommand, isOfType, requestOf } from '../../../check/wire/lines.ts';
 import type { Message } from '../../../check/wire/mistake.ts';
-import { Mistake } from '../../../check/wire/mistake.ts';
+import { RuleViolation } from '../../../check/wire/mistake.ts';
 import { rules } from '../../../check/wire/rules.ts';
 import { textOf } from '../../../check/workloads/value-text.ts';
 import type { Command } from './plan.ts';
@@ -25,8 +29,8 @@ export interface Call {
   /** The client's number: 3 for the client `c3`. */
   readonly client: number;
   readonly command: Command;
-  readonly request: Line;
-  answer: Line | null;
+  readonly request: RecordedMessage;
+  answer: RecordedMessage | null;
 }
 
 type Event = Pick<HistoryEvent, 'type'> & Partial<HistoryEvent>;
@@ -55,28 +59,34 @@ export class Clients {
   }
 
   /** @throws ViolationWithEvidence if the message is not a valid response to the client's request */
-  answer(line: Line): void {
+  answer(line: RecordedMessage): void {
     const { src, dest, body } = line.message;
     const call = this.#calls.get(dest);
     line.arrivesMs = line.atMs;
     if (call === undefined) {
-      const came = `${src} sent ${body.type} to ${dest}, which sent no request`;
-      throw new Breach(new Mistake(rules.answer, 'answers only to requests', came), [line]);
+      const actual = `${src} sent ${body.type} to ${dest}, which sent no request`;
+      throw new ViolationWithEvidence(
+        new RuleViolation(rules.answer, 'answers only to requests', actual),
+        [line],
+      );
     }
     // A client reads only the first answer.
     if (call.answer !== null) return;
     const type = `${call.command.type}_ok`;
     if (body['in_reply_to'] !== 1 || ![type, 'error'].includes(body.type)) {
       const expected = `${type} or error for ${dest}, with in_reply_to 1`;
-      const came = `${src} sent ${body.type} with in_reply_to ${Number(body['in_reply_to'])}`;
-      throw new Breach(new Mistake(rules.answer, expected, came), [...this.#wayOf(call), line]);
+      const actual = `${src} sent ${body.type} with in_reply_to ${Number(body['in_reply_to'])}`;
+      throw new ViolationWithEvidence(new RuleViolation(rules.answer, expected, actual), [
+        ...this.#messagesOf(call),
+        line,
+      ]);
     }
     call.answer = line;
-    this.#record(call, endOf(body));
+    this.#record(call, completionOf(body));
   }
 
   /** @throws ViolationWithEvidence when the answers so far are not linearizable */
-  judge(): void {
+  checkLinearizability(): void {
     if (this.count === 0) return;
     const strictly = { strict: true };
     const pairing = new Pairing();
@@ -87,7 +97,7 @@ export class Clients {
     const { operation, possible, refused } = key.counterexample;
     const { history } = minimize(key.history, key.counterexample, strictly);
     const expected = `answers for key ${history.key} that one copy of the store could have given`;
-    const came = `the answer to the ${operation.f} of c${operation.process} is inconsistent with every order of the requests. ${whyNot(operation, possible)}`;
+    const actual = `the answer to the ${operation.f} of c${operation.process} is inconsistent with every order of the requests. ${whyNot(operation, possible)}`;
     const callsOf = (operations: readonly Operation[]): Call[] =>
       operations.flatMap(({ process }) => this.#calls.get(`c${process}`) ?? []);
     const seen = operation.f === 'read' && operation.outcome === 'ok' ? [operation.value] : [];
@@ -97,12 +107,15 @@ export class Clients {
     const evidence = [
       ...callsOf([operation]).flatMap(({ answer }) => answer ?? []),
       ...named.map(({ request }) => request),
-      ...involved.flatMap((call) => this.#wayOf(call)),
+      ...involved.flatMap((call) => this.#messagesOf(call)),
       ...this.#journal
         .lines((it) => isOfType(it, 'InstallSnapshot') && it.arrivesMs !== null)
         .slice(-1),
     ];
-    throw new Breach(new Mistake(rules.linearizable, expected, came), evidence);
+    throw new ViolationWithEvidence(
+      new RuleViolation(rules.linearizable, expected, actual),
+      evidence,
+    );
   }
 
   /** Finds the last request that wrote each value, preferring writes to `key`. */
@@ -134,11 +147,11 @@ export class Clients {
    * Returns the messages involved in a client operation: the request, the first AppendEntries that replicates its
    * command (except for reads), and the reply.
    */
-  #wayOf({ command, request, answer }: Call): Line[] {
-    const text = showCommand(command);
-    const carries = (line: Line): boolean =>
+  #messagesOf({ command, request, answer }: Call): RecordedMessage[] {
+    const text = formatCommand(command);
+    const carries = (line: RecordedMessage): boolean =>
       isOfType(line, 'AppendEntries') &&
-      requestOf(line).entries.some((it) => showCommand(it.command) === text);
+      requestOf(line).entries.some((it) => formatCommand(it.command) === text);
     const spread = command.type === 'read' ? [] : this.#journal.lines(carries).slice(0, 1);
     return [request, ...spread, ...(answer === null ? [] : [answer])];
   }
@@ -153,7 +166,7 @@ function valueIn(command: Command): EventValue | undefined {
   return { value: textOf([from, to]), pair: [textOf(from), textOf(to)] };
 }
 
-function endOf(body: Message['body']): Event {
+function completionOf(body: Message['body']): Event {
   if (body.type === 'read_ok') return { type: 'ok', value: plain(body['value'] as Json) };
   if (body.type !== 'error') return { type: 'ok' };
   const code = Number(body['code']);

@@ -4,11 +4,15 @@
  */
 
 import { createRandom, nextInteger } from '../../../../raft/index.ts';
-import { Breach, Journal, type Line } from '../../../check/wire/journal.ts';
+import {
+  Journal,
+  type RecordedMessage,
+  ViolationWithEvidence,
+} from '../../../check/wire/journal.ts';
 import type { Message } from '../../../check/wire/mistake.ts';
-import { type Happening, Mistake } from '../../../check/wire/mistake.ts';
+import { RuleViolation, type TraceEvent } from '../../../check/wire/mistake.ts';
 import { rules } from '../../../check/wire/rules.ts';
-import { Watch } from '../../../check/wire/watch.ts';
+import { SafetyChecker } from '../../../check/wire/watch.ts';
 import { excerpt } from '../../../check/wire/wire-line.ts';
 import { answerSync, flushOutput, noFlood } from '../../../check/wire/wire-rules.ts';
 import { describeGrudge } from '../../../ground/faults/nemesis.ts';
@@ -23,13 +27,13 @@ import type { Program } from '../program.ts';
 import { CatchUp } from './catch-up.ts';
 import { type Call, Clients } from './clients.ts';
 import { Member, tickMs } from './member.ts';
-import type { Command, Weather } from './plan.ts';
+import type { Command, NetworkMode } from './plan.ts';
 import { Recording } from './recording.ts';
 
 /** A message in flight. It uses the sending node's link, even if its `src` is a client. */
-interface Parcel {
+interface Packet {
   readonly type: string;
-  readonly line: Line;
+  readonly line: RecordedMessage;
 }
 
 /**
@@ -38,7 +42,9 @@ interface Parcel {
  */
 const mixed = { loss: 0.1, duplication: 0.1, isReordering: true, spikeChance: 0, spikeMs: 0 };
 
-const weathers: Readonly<Record<Weather, [text: string, meanMs: number, Disturbance | null]>> = {
+const networkModes: Readonly<
+  Record<NetworkMode, [text: string, meanMs: number, Disturbance | null]>
+> = {
   calm: ['is reliable again', 5, null],
   lossy: ['loses, duplicates and reorders messages', 20, { ...mixed, loss: 0.2, duplication: 0.2 }],
   slow: ['is slow, and loses, duplicates and reorders messages', 70, mixed],
@@ -63,7 +69,7 @@ export class Cluster {
   readonly names: readonly string[];
   readonly journal: Journal = new Journal();
   readonly clients: Clients = new Clients(this.journal);
-  readonly watch: Watch;
+  readonly watch: SafetyChecker;
   readonly recording: Recording;
   readonly catchUp: CatchUp = new CatchUp();
   /** The time of the first message between nodes, which approximates the program's election timeout. */
@@ -74,11 +80,11 @@ export class Cluster {
   work = 0;
   readonly #clock = new VirtualClock();
   readonly #random = createRandom(0);
-  readonly #network: MaelstromNetwork<Parcel>;
+  readonly #network: MaelstromNetwork<Packet>;
   readonly #members: readonly Member[];
-  readonly #inFlight = new Set<Line>();
-  #trap: { readonly line: string; readonly downMs: number } | null = null;
-  #weather: Weather = 'calm';
+  readonly #inFlight = new Set<RecordedMessage>();
+  #crashTrigger: { readonly line: string; readonly downMs: number } | null = null;
+  #networkMode: NetworkMode = 'calm';
   #lines = 0;
   #linesInTick = 0;
   #characters = 0;
@@ -89,11 +95,11 @@ export class Cluster {
     this.#members = this.names.map(
       (name) => new Member(name, this.names, program, nextInteger(seeds, 0, 2 ** 31)),
     );
-    this.watch = new Watch(nodeCount, this.journal, (violation) => {
+    this.watch = new SafetyChecker(nodeCount, this.journal, (violation) => {
       throw violation;
     });
     this.recording = new Recording(this.names);
-    this.#network = new MaelstromNetwork<Parcel>({
+    this.#network = new MaelstromNetwork<Packet>({
       clock: this.#clock,
       random: this.#random,
       latency: latencyOf('calm'),
@@ -118,7 +124,7 @@ export class Cluster {
    *
    * @throws ViolationWithEvidence
    */
-  async pass(ms: number, isDone: () => boolean = () => false): Promise<void> {
+  async advance(ms: number, isDone: () => boolean = () => false): Promise<void> {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs && !isDone(); ) await this.#step();
   }
 
@@ -140,10 +146,10 @@ export class Cluster {
     this.recording.fault(this.nowMs, { f: 'stop-partition' });
   }
 
-  setWeather(weather: Weather, seed: number): void {
-    const [text, , disturbance] = weathers[weather];
-    if (weather !== this.#weather) this.remark(`the network ${text}`);
-    this.#recordWeather(weather);
+  setNetworkMode(weather: NetworkMode, seed: number): void {
+    const [text, , disturbance] = networkModes[weather];
+    if (weather !== this.#networkMode) this.remark(`the network ${text}`);
+    this.#recordNetworkMode(weather);
     this.#random.state = seed;
     this.#network.disturb(latencyOf(weather), disturbance);
   }
@@ -169,7 +175,7 @@ export class Cluster {
   compact(node: string): void {
     if (!this.#member(node)?.isUp) return;
     const message = { src: 'disk', dest: node, body: { type: 'compact' } };
-    const line: Line = { kind: 'message', atMs: this.nowMs, message, arrivesMs: null };
+    const line: RecordedMessage = { kind: 'message', atMs: this.nowMs, message, arrivesMs: null };
     this.journal.event(line);
     this.#arrive(line);
   }
@@ -177,20 +183,20 @@ export class Cluster {
   /**
    * Crashes the next node that sends a message of type `line`, right after the send, and keeps it down for `downMs`.
    */
-  setTrap(line: string, downMs: number): void {
-    this.#trap = { line, downMs };
+  crashAfterNext(line: string, downMs: number): void {
+    this.#crashTrigger = { line, downMs };
   }
 
   endFaults(): void {
-    const isCalm = this.#weather === 'calm' && !this.#network.isPartitioned;
+    const isCalm = this.#networkMode === 'calm' && !this.#network.isPartitioned;
     const isAwake = this.#members.every((member) => member.asleepUntilMs <= this.nowMs);
     if (!isCalm || !isAwake) this.remark('all faults end');
-    this.#recordWeather('calm');
+    this.#recordNetworkMode('calm');
     // Use a constant latency to prevent reordering, because some followers accept snapshot chunks only in order.
     this.#network.disturb({ ...latencyOf('calm'), distribution: 'constant' }, null);
     this.#network.heal();
     this.recording.fault(this.nowMs, { f: 'stop-partition' });
-    this.#trap = null;
+    this.#crashTrigger = null;
     for (const member of this.#members) member.asleepUntilMs = 0;
   }
 
@@ -198,23 +204,23 @@ export class Cluster {
     this.journal.event({ kind: 'remark', atMs: this.nowMs, text });
   }
 
-  story({ evidence }: Breach): Happening[] {
+  failureTrace({ evidence }: ViolationWithEvidence): TraceEvent[] {
     // Mark messages that are still in flight, so that the failure trace shows them as neither lost nor delivered.
     const waiting = this.#members.flatMap(({ inbox }) => inbox);
     for (const line of [...this.#inFlight, ...waiting]) line.arrivesMs ??= Number.POSITIVE_INFINITY;
-    return this.journal.story(evidence);
+    return this.journal.failureTrace(evidence);
   }
 
   async stop(): Promise<void> {
     await Promise.all(this.#members.map((member) => member.stop()));
   }
 
-  #recordWeather(weather: Weather): void {
-    if (weather === this.#weather) return;
-    this.#weather = weather;
+  #recordNetworkMode(weather: NetworkMode): void {
+    if (weather === this.#networkMode) return;
+    this.#networkMode = weather;
     this.recording.say({
       atMs: this.nowMs,
-      text: `The network ${weathers[weather][0]}.`,
+      text: `The network ${networkModes[weather][0]}.`,
       lesson: 'timeouts',
     });
   }
@@ -230,10 +236,10 @@ export class Cluster {
       const { member, output } = turn.value;
       for (const message of output) {
         this.#handle(member, message);
-        if (this.#trap?.line !== message.body.type) continue;
-        this.remark(`${member.name} is stopped right after sending ${this.#trap.line}`);
-        await this.crash(member.name, this.#trap.downMs);
-        this.#trap = null;
+        if (this.#crashTrigger?.line !== message.body.type) continue;
+        this.remark(`${member.name} is stopped right after sending ${this.#crashTrigger.line}`);
+        await this.crash(member.name, this.#crashTrigger.downMs);
+        this.#crashTrigger = null;
         break;
       }
     }
@@ -255,15 +261,15 @@ export class Cluster {
       this.work += read;
       return { member, output };
     } catch (error) {
-      if (!(error instanceof Mistake)) throw error;
+      if (!(error instanceof RuleViolation)) throw error;
       // Reproducing a hang or excessive output takes seconds. Report an infinite cost, so that the grader does not
       // rerun this failure to minimize it.
       if ([answerSync, flushOutput, noFlood].includes(error.rule))
         this.work = Number.POSITIVE_INFINITY;
       this.remark(`${name} fails`);
       const got = this.journal.arrivals(name);
-      const quoted = got.filter((it) => error.came.includes(excerpt(JSON.stringify(it.message))));
-      throw new Breach(error, [...quoted.slice(-1), ...got.slice(-5)]);
+      const quoted = got.filter((it) => error.actual.includes(excerpt(JSON.stringify(it.message))));
+      throw new ViolationWithEvidence(error, [...quoted.slice(-1), ...got.slice(-5)]);
     }
   }
 
@@ -288,12 +294,12 @@ export class Cluster {
     const isCalm = ++this.#linesInTick <= maxLinesPerTick;
     if (isCalm && this.#lines <= maxLines && this.#characters <= maxCharacters) return;
     const expected = 'a few messages for each heartbeat and each request';
-    const came = `the nodes wrote ${this.#lines} lines with ${this.#characters} characters in ${this.nowMs} ms, ${this.#linesInTick} of them in the last tick`;
+    const actual = `the nodes wrote ${this.#lines} lines with ${this.#characters} characters in ${this.nowMs} ms, ${this.#linesInTick} of them in the last tick`;
     const evidence = this.journal.lines(() => true).slice(-10);
-    throw new Breach(new Mistake(rules.storm, expected, came), evidence);
+    throw new ViolationWithEvidence(new RuleViolation(rules.storm, expected, actual), evidence);
   }
 
-  #arrive(line: Line): void {
+  #arrive(line: RecordedMessage): void {
     const member = this.#member(line.message.dest);
     if (!member?.isUp) return;
     member.inbox.push(line);
@@ -307,6 +313,6 @@ export class Cluster {
   }
 }
 
-function latencyOf(weather: Weather): Latency {
-  return { meanMs: weathers[weather][1], distribution: 'uniform' };
+function latencyOf(weather: NetworkMode): Latency {
+  return { meanMs: networkModes[weather][1], distribution: 'uniform' };
 }

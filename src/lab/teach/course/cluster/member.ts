@@ -1,7 +1,7 @@
 /** One node of the cluster: its process, its clock, its disk, and the messages that wait for it. */
 
 import { createRandom, nextInteger, type Random } from '../../../../raft/index.ts';
-import type { Line } from '../../../check/wire/journal.ts';
+import type { RecordedMessage } from '../../../check/wire/journal.ts';
 import type { Message } from '../../../check/wire/mistake.ts';
 import type { NodeProcess, Program } from '../program.ts';
 
@@ -12,7 +12,7 @@ export class Member {
   /** The node does nothing before this time, because it is down or paused. */
   asleepUntilMs = 0;
   /** Messages that have arrived but have not yet been delivered to the node's process. */
-  inbox: Line[] = [];
+  inbox: RecordedMessage[] = [];
   readonly #names: readonly string[];
   readonly #program: Program;
   readonly #random: Random;

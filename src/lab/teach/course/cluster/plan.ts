@@ -15,7 +15,7 @@ export type Command =
   | { readonly type: 'write'; readonly key: Json; readonly value: Json }
   | { readonly type: 'cas'; readonly key: Json; readonly from: Json; readonly to: Json };
 
-export type Weather = 'calm' | 'lossy' | 'slow' | 'late';
+export type NetworkMode = 'calm' | 'lossy' | 'slow' | 'late';
 
 export type Step =
   | { readonly kind: 'request'; readonly target: Target; readonly command: Command }
@@ -25,7 +25,7 @@ export type Step =
   | { readonly kind: 'isolate'; readonly targets: readonly Target[] }
   | { readonly kind: 'partition'; readonly shape: AnyPartitionShape; readonly seed: number }
   | { readonly kind: 'heal' }
-  | { readonly kind: 'weather'; readonly weather: Weather; readonly seed: number }
+  | { readonly kind: 'weather'; readonly weather: NetworkMode; readonly seed: number }
   | { readonly kind: 'pause'; readonly target: Target; readonly ms: number }
   | { readonly kind: 'crash'; readonly targets: readonly Target[]; readonly downMs: number }
   /** Crashes the next node that sends a message of type `line`, right after the send. */
@@ -44,8 +44,8 @@ export interface Plan {
 }
 
 /** Keys that collide, and values that are lost or changed, if a snapshot is serialized naively. */
-const oddKeys: readonly Json[] = [1, '1', true, [1], 2];
-const oddValues: readonly Json[] = [0, false, null, '', [1, '1']];
+const edgeCaseKeys: readonly Json[] = [1, '1', true, [1], 2];
+const edgeCaseValues: readonly Json[] = [0, false, null, '', [1, '1']];
 
 const episodesPerPlan = 10;
 
@@ -53,19 +53,19 @@ const episodesPerPlan = 10;
  * Generates the steps of a cluster run from a seed. The cluster has five nodes for every third seed, and otherwise
  * three.
  */
-export function drawPlan(seed: number, compacts: boolean): Plan {
+export function generatePlan(seed: number, compacts: boolean): Plan {
   const nodeCount = seed % 3 === 0 ? 5 : 3;
-  const keys = compacts ? oddKeys : [1, 2, 3];
-  const draw = new Draw(seed, nodeCount, keys);
+  const keys = compacts ? edgeCaseKeys : [1, 2, 3];
+  const draw = new StepGenerator(seed, nodeCount, keys);
   const steps = compacts ? stepsWithSnapshots(draw) : usualSteps(draw);
   return { seed, nodeCount, keys, steps: [election, ...steps] };
 }
 
-function usualSteps(draw: Draw): Step[] {
+function usualSteps(draw: StepGenerator): Step[] {
   return Array.from({ length: episodesPerPlan }).flatMap(() => draw.oneOf(episodes)(draw));
 }
 
-function stepsWithSnapshots(draw: Draw): Step[] {
+function stepsWithSnapshots(draw: StepGenerator): Step[] {
   const faults = episodesOfSnapshots.flatMap((episode) => [
     ...episode(draw),
     ...draw
@@ -73,7 +73,7 @@ function stepsWithSnapshots(draw: Draw): Step[] {
       .flatMap((step) => [...(step.kind === 'request' ? [] : draw.maybe(draw.compact())), step]),
   ]);
   const inspections = draw.all().map((_, position) => inspect(position));
-  return [...faults, inspect(0), ...spreadOddValues(draw), ...inspections];
+  return [...faults, inspect(0), ...writeEdgeCaseValues(draw), ...inspections];
 }
 
 const election: Step = { kind: 'election' };
@@ -86,7 +86,7 @@ const inspect = (position: number): Step => ({ kind: 'inspect', position });
  * Generators for episodes: short sequences of faults and requests that tend to expose bugs. A fault may remain active
  * into the next episode.
  */
-const episodes: readonly ((draw: Draw) => Step[])[] = [
+const episodes: readonly ((draw: StepGenerator) => Step[])[] = [
   // An isolated leader keeps receiving requests while the majority elects a new leader.
   (draw) => [
     draw.isolateLeader(),
@@ -162,7 +162,7 @@ const episodes: readonly ((draw: Draw) => Step[])[] = [
  * Returns steps that isolate a follower, make the leader compact entries that the follower lacks, and then send more
  * client requests.
  */
-const outrun = (draw: Draw): Step[] => [
+const compactPastFollower = (draw: StepGenerator): Step[] => [
   heal,
   draw.weather('calm'),
   draw.wait(200),
@@ -173,10 +173,10 @@ const outrun = (draw: Draw): Step[] => [
   ...draw.requests('leader'),
 ];
 
-const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
+const episodesOfSnapshots: readonly ((draw: StepGenerator) => Step[])[] = [
   // A newer snapshot replaces one that is in flight.
   (draw) => [
-    ...outrun(draw),
+    ...compactPastFollower(draw),
     draw.weather(draw.oneOf(['lossy', 'slow', 'late'])),
     heal,
     snapshot,
@@ -186,7 +186,7 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
   ],
   // The sender or the receiver of a snapshot crashes.
   (draw) => [
-    ...outrun(draw),
+    ...compactPastFollower(draw),
     { kind: 'trap', line: draw.oneOf(['InstallSnapshot', 'InstallSnapshotResult']), downMs: 0 },
     heal,
     snapshot,
@@ -195,7 +195,7 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
   ],
   // A node that is behind campaigns against nodes whose logs are empty except for a snapshot.
   (draw) => [
-    ...outrun(draw),
+    ...compactPastFollower(draw),
     draw.wait(200),
     compact(...draw.all()),
     draw.isolateLeader(),
@@ -235,10 +235,10 @@ const episodesOfSnapshots: readonly ((draw: Draw) => Step[])[] = [
  * Returns steps that write the edge-case values, and then make the nodes take, install or restore a snapshot that
  * contains those values.
  */
-function spreadOddValues(draw: Draw): Step[] {
-  const shift = draw.below(oddValues.length);
-  const writes = oddKeys.map((key, at): Step => {
-    const value = oddValues[(at + shift) % oddValues.length] ?? null;
+function writeEdgeCaseValues(draw: StepGenerator): Step[] {
+  const shift = draw.below(edgeCaseValues.length);
+  const writes = edgeCaseKeys.map((key, at): Step => {
+    const value = edgeCaseValues[(at + shift) % edgeCaseValues.length] ?? null;
     return { kind: 'request', target: 'leader', command: { type: 'write', key, value } };
   });
   return [
@@ -254,7 +254,7 @@ function spreadOddValues(draw: Draw): Step[] {
 
 const lines = ['save', 'AppendEntries', 'AppendEntriesResult', 'RequestVote', 'write_ok'];
 
-class Draw {
+class StepGenerator {
   readonly #random: Random;
   readonly #nodeCount: number;
   readonly #keys: readonly Json[];
@@ -288,7 +288,7 @@ class Draw {
     return { kind: 'wait', ms: this.below(maxMs) };
   }
 
-  weather(weather: Weather): Step {
+  weather(weather: NetworkMode): Step {
     return { kind: 'weather', weather, seed: this.seed() };
   }
 

@@ -4,11 +4,11 @@ import { noGraphs } from '../../../../observe/pages/cluster/graphs.ts';
 import { downsample } from '../../../../observe/pages/cluster/history.ts';
 import type { Sentence } from '../../../../observe/pages/cluster/story.ts';
 import { InferredNode } from '../../../check/wire/inferred-node.ts';
-import type { Breach, Line } from '../../../check/wire/journal.ts';
+import type { RecordedMessage, ViolationWithEvidence } from '../../../check/wire/journal.ts';
 import { LogTree } from '../../../check/wire/log-tree.ts';
 import type { FaultEvent } from '../../../ground/faults/nemesis.ts';
 import { History } from '../../../ground/history/history.ts';
-import { situationsIn } from '../../../ground/history/situations.ts';
+import { faultPeriodsIn } from '../../../ground/history/situations.ts';
 import type { Replay } from '../../../show/pages/replay.ts';
 import { conditionsIn, faultsIn, lanesOf } from '../../../show/runs/from-history.ts';
 import {
@@ -34,11 +34,11 @@ export class Recording {
     this.#traffic = new LinkTraffic(names, linkStepMs);
   }
 
-  sent(line: Line): void {
+  sent(line: RecordedMessage): void {
     this.#nodes.get(line.message.src)?.sent(line);
   }
 
-  arrived(atMs: number, line: Line): void {
+  arrived(atMs: number, line: RecordedMessage): void {
     const { src, dest } = line.message;
     this.#nodes.get(dest)?.arrived(line);
     this.#traffic.add(atMs, src, dest, true);
@@ -79,7 +79,7 @@ export class Recording {
   }
 
   /** Ends the recording at the failure, and returns the replay data. */
-  finish(atMs: number, { mistake, evidence }: Breach): Replay {
+  finish(atMs: number, { mistake, evidence }: ViolationWithEvidence): Replay {
     const { events } = this.#history;
     const nodes = [...this.#nodes.keys()];
     // Fault intervals exclude their end time. Add 1 ms, so that ongoing faults still appear active at the failure.
@@ -90,7 +90,7 @@ export class Recording {
     const history = {
       nodes,
       states: downsample([...this.#nodes.values()].map(({ states }) => states)),
-      links: withRecordedCuts(nodes, this.#traffic.states, situationsIn(events, nodes)),
+      links: withRecordedCuts(nodes, this.#traffic.states, faultPeriodsIn(events, nodes)),
       story: [
         ...this.#story,
         ...inferredStory(this.#nodes),

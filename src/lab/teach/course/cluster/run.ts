@@ -2,8 +2,8 @@
 
 import type { Json } from '../../../../machine/json.ts';
 import { createRandom } from '../../../../raft/index.ts';
-import { Breach } from '../../../check/wire/journal.ts';
-import { type Happening, Mistake } from '../../../check/wire/mistake.ts';
+import { ViolationWithEvidence } from '../../../check/wire/journal.ts';
+import { RuleViolation, type TraceEvent } from '../../../check/wire/mistake.ts';
 import { rules } from '../../../check/wire/rules.ts';
 import { drawPartition } from '../../../ground/faults/partitions.ts';
 import { isAnswerOfRegister } from '../../../ground/workload/observation.ts';
@@ -17,8 +17,8 @@ import type { Command, Plan, Step, Target } from './plan.ts';
 export interface FailedRun {
   /** The plan, truncated at the failing step. */
   readonly plan: Plan;
-  readonly mistake: Mistake;
-  readonly story: readonly Happening[];
+  readonly mistake: RuleViolation;
+  readonly story: readonly TraceEvent[];
   readonly replay: Replay;
 }
 
@@ -35,21 +35,21 @@ export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
   const cluster = new Cluster(program, plan.nodeCount, plan.seed);
   const steps: Step[] = [];
   try {
-    await cluster.pass(maxTimeoutMs, () => cluster.firstMessageMs !== null);
+    await cluster.advance(maxTimeoutMs, () => cluster.firstMessageMs !== null);
     for (const step of plan.steps) {
       steps.push(step);
       await perform(cluster, step, plan.keys);
-      if (step.kind === 'election') cluster.clients.judge();
+      if (step.kind === 'election') cluster.clients.checkLinearizability();
     }
-    cluster.clients.judge();
+    cluster.clients.checkLinearizability();
     await recover(cluster, plan.keys);
     return { failure: null, work: cluster.work };
   } catch (error) {
-    if (!(error instanceof Breach)) throw error;
+    if (!(error instanceof ViolationWithEvidence)) throw error;
     const failure = {
       plan: { ...plan, steps },
       mistake: error.mistake,
-      story: cluster.story(error),
+      story: cluster.failureTrace(error),
       replay: cluster.recording.finish(cluster.nowMs, error),
     };
     return { failure, work: cluster.work };
@@ -64,11 +64,11 @@ async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Pro
     case 'request':
       return void cluster.ask(nodeOf(cluster, step.target), step.command);
     case 'wait':
-      return cluster.pass(step.ms);
+      return cluster.advance(step.ms);
     case 'election': {
       const before = cluster.watch.leaders.length;
       const timeoutMs = Math.max(200, cluster.firstMessageMs ?? 0);
-      return cluster.pass(3 * timeoutMs, () => cluster.watch.leaders.length > before);
+      return cluster.advance(3 * timeoutMs, () => cluster.watch.leaders.length > before);
     }
     case 'isolate':
       return isolate(
@@ -80,20 +80,20 @@ async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Pro
     case 'heal':
       return cluster.heal();
     case 'weather':
-      return cluster.setWeather(step.weather, step.seed);
+      return cluster.setNetworkMode(step.weather, step.seed);
     case 'pause':
       return cluster.pause(nodeOf(cluster, step.target), step.ms);
     case 'crash':
       for (const target of step.targets) await cluster.crash(nodeOf(cluster, target), step.downMs);
       return;
     case 'trap':
-      return cluster.setTrap(step.line, step.downMs);
+      return cluster.crashAfterNext(step.line, step.downMs);
     case 'compact':
       for (const target of step.targets) cluster.compact(nodeOf(cluster, target));
-      return cluster.pass(tickMs);
+      return cluster.advance(tickMs);
     case 'snapshot': {
       const before = cluster.snapshotsSent;
-      return cluster.pass(500, () => cluster.snapshotsSent > before);
+      return cluster.advance(500, () => cluster.snapshotsSent > before);
     }
     case 'inspect':
       return inspect(cluster, step.position, keys);
@@ -136,12 +136,12 @@ async function inspect(cluster: Cluster, position: number, keys: readonly Json[]
 }
 
 /** Creates the command that the client with the given number will send. */
-type Ask = (client: number) => Command;
+type CommandFactory = (client: number) => Command;
 
 const read =
-  (key: Json): Ask =>
+  (key: Json): CommandFactory =>
   () => ({ type: 'read', key });
-const write: Ask = (client) => ({ type: 'write', key: 0, value: 1000 + client });
+const write: CommandFactory = (client) => ({ type: 'write', key: 0, value: 1000 + client });
 
 /**
  * Heals all faults, and checks that every node serves a request and catches up. Then stops the leader permanently and
@@ -153,61 +153,67 @@ async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
     const key = keys[position];
     await serve(cluster, node, key === undefined ? write : read(key));
   }
-  await expectCopies(cluster);
-  const heir = nodeOf(cluster, 0);
+  await expectReplicated(cluster);
+  const survivor = nodeOf(cluster, 0);
   cluster.remark(
     'as in every run, the last leader is stopped, and the others must keep serving clients',
   );
   await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
-  for (const ask of [write, ...keys.map(read)]) await serve(cluster, heir, ask);
+  for (const ask of [write, ...keys.map(read)]) await serve(cluster, survivor, ask);
 }
 
 /** The liveness timeout. It allows ten slow elections, plus repairing the log at one entry per heartbeat. */
-function patienceMs(cluster: Cluster): number {
+function livenessTimeoutMs(cluster: Cluster): number {
   return 10 * 2000 + 500 * cluster.clients.count;
 }
 
 /** Sends commands to a node until one of them is executed, and returns that command. Fails on timeout. */
-async function serve(cluster: Cluster, node: string, ask: Ask): Promise<Command> {
-  const limitMs = patienceMs(cluster);
+async function serve(cluster: Cluster, node: string, ask: CommandFactory): Promise<Command> {
+  const limitMs = livenessTimeoutMs(cluster);
   const endMs = cluster.nowMs + limitMs;
   const calls: Call[] = [];
   const isServed = (): boolean => calls.some(hasResult);
   // Back off, because each retry may add a log entry.
   for (let waitMs = 100; cluster.nowMs < endMs && !isServed(); waitMs *= 1.5) {
     calls.push(cluster.ask(node, ask(cluster.clients.count + 1)));
-    await cluster.pass(Math.min(waitMs, 3000, endMs - cluster.nowMs), isServed);
+    await cluster.advance(Math.min(waitMs, 3000, endMs - cluster.nowMs), isServed);
   }
-  cluster.clients.judge();
+  cluster.clients.checkLinearizability();
   const served = calls.find(hasResult);
   if (served !== undefined) return served.command;
   const refused = calls.filter(({ answer }) => answer !== null).length;
   const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority runs and the network between them is reliable`;
-  const came = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} no answer. The trace shows the last request, from c${cluster.clients.count}`;
+  const actual = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} no answer. The trace shows the last request, from c${cluster.clients.count}`;
   const latest = cluster.journal.lines(({ message }) => 'term' in message.body).slice(-8);
   const evidence = calls.slice(-1).flatMap((it) => [it.request, it.answer ?? it.request]);
-  throw new Breach(new Mistake(rules.progress, expected, came), [...evidence, ...latest]);
+  throw new ViolationWithEvidence(new RuleViolation(rules.progress, expected, actual), [
+    ...evidence,
+    ...latest,
+  ]);
 }
 
 /**
  * Checks that every follower replicates a new write. Client responses alone would not reveal a lagging follower,
  * because the other nodes can commit without it.
  */
-async function expectCopies(cluster: Cluster): Promise<void> {
+async function expectReplicated(cluster: Cluster): Promise<void> {
   const entry = cluster.watch.entryOf(await serve(cluster, nodeOf(cluster, 'leader'), write));
   if (entry === undefined) return;
   const behind = (): string | undefined =>
     cluster.names.find((name) => !cluster.catchUp.has(name, entry));
-  const limitMs = patienceMs(cluster);
-  await cluster.pass(limitMs, () => behind() === undefined);
+  const limitMs = livenessTimeoutMs(cluster);
+  await cluster.advance(limitMs, () => behind() === undefined);
   const node = behind();
   if (node === undefined) return;
   const expected = `that ${node} gets the entry of term ${entry.term} at index ${entry.index} within ${Math.floor(limitMs / 1000)} s, while all nodes run and the network is reliable`;
-  const came = 'it has accepted no AppendEntries that reaches this index';
+  const actual = 'it has accepted no AppendEntries that reaches this index';
   const latest = cluster.journal.lines(
     ({ message: { src, dest, body } }) => 'term' in body && [src, dest].includes(node),
   );
-  throw new Breach(new Mistake(rules.catchUp, expected, came), [entry.line, ...latest.slice(-8)]);
+  throw new ViolationWithEvidence(new RuleViolation(rules.catchUp, expected, actual), [
+    entry.line,
+    ...latest.slice(-8),
+  ]);
 }
 
 function hasResult({ answer }: Call): boolean {

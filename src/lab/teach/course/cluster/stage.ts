@@ -1,10 +1,10 @@
 /** Stage 12: runs a whole cluster of the student's nodes on virtual time, with seeded random faults. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { Mistake } from '../../../check/wire/mistake.ts';
+import { RuleViolation } from '../../../check/wire/mistake.ts';
 import type { Program } from '../program.ts';
 import type { Failure, Stage } from '../stage.ts';
-import { drawPlan, type Plan } from './plan.ts';
+import { generatePlan, type Plan } from './plan.ts';
 import { type FailedRun, type Outcome, runPlan } from './run.ts';
 import { shrink } from './shrink.ts';
 
@@ -60,7 +60,7 @@ async function firstFailure(
   repeats: (seed: number) => string,
 ): Promise<Failure | null> {
   for (let seed = seeds.from; seed <= seeds.to; seed++) {
-    const plan = drawPlan(seed, compacts);
+    const plan = generatePlan(seed, compacts);
     const { failure, work } = await runPlan(program, plan);
     if (failure === null) continue;
     if (Number.isFinite(work)) return explain(program, plan, failure, repeats(seed));
@@ -89,17 +89,17 @@ async function explain(
   const compacts = plan.steps.some(({ kind }) => kind === 'compact');
   return {
     situation: situation.join(' '),
-    mistake: compacts ? ofSnapshots(mistake) : mistake,
+    mistake: compacts ? withSnapshotHint(mistake) : mistake,
     story,
     replay,
   };
 }
 
 /** Prepends a hint about snapshots to a violation, because the generic cluster hints do not mention compaction. */
-function ofSnapshots({ rule, expected, came }: Mistake): Mistake {
+function withSnapshotHint({ rule, expected, actual }: RuleViolation): RuleViolation {
   const hint =
     'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the compacted log, its last index and term, and the map, which must preserve each key and value exactly.';
-  return new Mistake({ ...rule, hints: [hint, ...rule.hints] }, expected, came);
+  return new RuleViolation({ ...rule, hints: [hint, ...rule.hints] }, expected, actual);
 }
 
 function sizeOf({ steps }: Plan): string {

@@ -46,7 +46,7 @@ async function expectAnswers(
     const answer = show(await expectResult(scene, command, rules.answerClients, client));
     const result = show(resultOf(command, done));
     if (answer !== result) {
-      scene.judge.fail(
+      scene.checker.fail(
         rules.keyValueStore,
         `${result} for ${show(command)}`,
         `${client} got ${answer}`,
@@ -58,13 +58,13 @@ async function expectAnswers(
 
 async function servesClients(scene: Scene): Promise<void> {
   scene.situation('n1 is the only node. Clients send it one request after the other.');
-  await scene.pass(longestTimeoutMs);
+  await scene.advance(longestTimeoutMs);
   const done: { command: Body }[] = [];
   await expectAnswers(scene, commands.flat(), done);
   for (const id of [0, 2 ** 40 + 1]) {
     await expectResults(scene, [await scene.call(read(1), 'c3', id)], rules.answerClients);
   }
-  scene.say('A minute passes.');
+  scene.note('A minute passes.');
   await scene.passLongWait();
   await expectAnswers(scene, [read(1), read('name')], done);
 }

@@ -2,8 +2,14 @@
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { withAlikeNames } from './scene/edges.ts';
-import { askForVote, candidacy, expectVote, noAnswer, rivalCampaigns } from './scene/elections.ts';
+import { withSimilarIds } from './scene/edges.ts';
+import {
+  askForVote,
+  expectVote,
+  failNoResponse,
+  rivalCampaigns,
+  voteRequest,
+} from './scene/elections.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
@@ -14,14 +20,14 @@ async function votesOnce(scene: Scene): Promise<void> {
   const term = await rivalCampaigns(scene, n2, rules.grantVote);
   await expectRefusal(scene, n3, term);
   await expectRefusal(scene, n3, term);
-  scene.say('n2 has not received the answer, and asks again. So does n3.');
+  scene.note('n2 has not received the answer, and asks again. So does n3.');
   await expectVote(scene, n2, term, rules.repeatVote);
   await expectRefusal(scene, n3, term);
 }
 
 async function votesInEachTerm(scene: Scene): Promise<void> {
   scene.situation('n1 has voted for n2, but nobody has won. New elections follow.');
-  scene.say(`n1 has voted for n2 in term ${scene.term}.`);
+  scene.note(`n1 has voted for n2 in term ${scene.term}.`);
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await expectRefusal(scene, n2, await rivalCampaigns(scene, n3, rules.newTermNewVote));
   await expectRefusal(scene, n2, await rivalCampaigns(scene, n3, rules.newTermNewVote));
@@ -33,7 +39,7 @@ async function refusesEarlierTerms(scene: Scene): Promise<void> {
   const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
   await expectRefusal(scene, n2, term - 1);
   await expectRefusal(scene, n3, term - 1);
-  scene.say(`The late requests must have changed nothing in term ${term}.`);
+  scene.note(`The late requests must have changed nothing in term ${term}.`);
   await expectRefusal(scene, n3, term);
   await expectVote(scene, n2, term, rules.repeatVote);
 }
@@ -43,11 +49,11 @@ async function countsBeyondNine(scene: Scene): Promise<void> {
   for (const least of [9, 10, 11, 100_001]) {
     const term = Math.max(least, scene.term + 1);
     const peer = scene.peer(2 + (term % 2));
-    const answer = await scene.ask(peer, { ...candidacy('RequestVote', peer, term), note: [] });
-    if (answer === null) noAnswer(scene, peer, 'RequestVote');
+    const answer = await scene.ask(peer, { ...voteRequest('RequestVote', peer, term), note: [] });
+    if (answer === null) failNoResponse(scene, peer, 'RequestVote');
     if (answer['term'] !== term) {
-      const came = `it has term ${answer['term']}`;
-      scene.judge.fail(rules.adoptHigherTerm, `term ${term} in the answer`, came);
+      const actual = `it has term ${answer['term']}`;
+      scene.checker.fail(rules.adoptHigherTerm, `term ${term} in the answer`, actual);
     }
     await expectVote(scene, peer, term, rules.newTermNewVote);
     await expectRefusal(scene, peer, term - 1);
@@ -72,13 +78,13 @@ async function tellsCandidatesApart(scene: Scene): Promise<void> {
  * the test if the vote is wrongly granted.
  */
 async function expectRefusal(scene: Scene, peer: Peer, term: number): Promise<void> {
-  if ((await askForVote(scene, peer, term)) === null) noAnswer(scene, peer, 'RequestVote');
+  if ((await askForVote(scene, peer, term)) === null) failNoResponse(scene, peer, 'RequestVote');
 }
 
 export const termsAndVotes: Stage = stageOf(
   { number: 2, title: 'Terms and votes', page: '02-terms-and-votes.md', isExtra: false },
   [
     { nodes: 3, cases: [votesOnce, votesInEachTerm, refusesEarlierTerms, countsBeyondNine] },
-    withAlikeNames(tellsCandidatesApart),
+    withSimilarIds(tellsCandidatesApart),
   ],
 );

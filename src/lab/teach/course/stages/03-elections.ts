@@ -3,11 +3,10 @@
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { withAlikeNames } from './scene/edges.ts';
+import { withSimilarIds } from './scene/edges.ts';
 import {
   askForVote,
   campaignsDespite,
-  candidacy,
   elect,
   expectVictory,
   expectVote,
@@ -15,12 +14,13 @@ import {
   repeat,
   rivalCampaigns,
   voteOf,
+  voteRequest,
 } from './scene/elections.ts';
 import { is } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
 import { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
-import { dueMs, tickMs } from './scene/timing.ts';
+import { maxDelayMs, tickMs } from './scene/timing.ts';
 
 /**
  * The maximum number of election timeouts to sample. If they are drawn from a 100 ms range, two of these samples almost
@@ -35,10 +35,10 @@ async function nextTimeoutMs(scene: Scene): Promise<number> {
   const timeoutMs = (await nodeCampaigns(scene)).atMs - lastMs;
   // Accept 100 ms instead of the required 150 ms, because buffered output can shorten the observed interval.
   if (timeoutMs >= 100) return timeoutMs;
-  return scene.judge.fail(
+  return scene.checker.fail(
     rules.electionTimeout,
     'a timeout of at least 150 ms',
-    `${scene.judge.id} began an election after ${timeoutMs} ms`,
+    `${scene.checker.id} began an election after ${timeoutMs} ms`,
   );
 }
 
@@ -50,14 +50,14 @@ async function campaignsAtRandomTimes(scene: Scene): Promise<void> {
   while (timeouts.length < 16 || spreadMs() < minSpreadMs) {
     if (timeouts.length === maxElections) {
       const expected = 'timeouts from a range of 100 ms or more';
-      const came = `those of ${maxElections - 1} elections in a row differed by at most ${spreadMs()} ms`;
-      scene.judge.fail(rules.randomTimeouts, expected, came, 'n2');
+      const actual = `those of ${maxElections - 1} elections in a row differed by at most ${spreadMs()} ms`;
+      scene.checker.fail(rules.randomTimeouts, expected, actual, 'n2');
     }
     timeouts.push(await nextTimeoutMs(scene));
   }
 }
 
-async function differsFromItsTwin(scene: Scene): Promise<void> {
+async function timeoutsDifferBetweenNodes(scene: Scene): Promise<void> {
   scene.situation('Two processes of the program start together, with different names and seeds.');
   const twin = new Scene(scene.program, { stage: 3, nodes: 3, id: 'n0' });
   let differs = false;
@@ -68,12 +68,12 @@ async function differsFromItsTwin(scene: Scene): Promise<void> {
     }
   });
   if (failure !== null) {
-    scene.say('The second process is named n0.');
+    scene.note('The second process is named n0.');
     throw failure.mistake;
   }
   if (differs) return;
-  const came = `both began ${maxElections} elections at the very same times`;
-  scene.judge.fail(rules.randomTimeouts, 'different timeouts on different nodes', came, 'n2');
+  const actual = `both began ${maxElections} elections at the very same times`;
+  scene.checker.fail(rules.randomTimeouts, 'different timeouts on different nodes', actual, 'n2');
 }
 
 async function votesForItself(scene: Scene): Promise<void> {
@@ -89,7 +89,7 @@ async function waitsAfterVoting(scene: Scene): Promise<void> {
   scene.situation('n2 never gets the vote from n1, and keeps asking for it in the same term.');
   const term = await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
   await repeat(scene, () => askForVote(scene, scene.peer(2), term));
-  scene.say('n2 crashes.');
+  scene.note('n2 crashes.');
   await nodeCampaigns(scene);
 }
 
@@ -112,11 +112,11 @@ async function yieldsToLaterTerms(scene: Scene): Promise<void> {
   );
   const { term } = await nodeCampaigns(scene);
   await scene.deliver(voteOf(n2, false, term + 5), voteOf(n3));
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
   const answer = await askForVote(scene, n3, term);
   if (answer !== null && answer.term < term + 5) {
     const expected = `term ${term + 5}, which the refusal from n2 had`;
-    scene.judge.fail(rules.stepDown, expected, `n1 answered with term ${answer.term}`);
+    scene.checker.fail(rules.stepDown, expected, `n1 answered with term ${answer.term}`);
   }
   await expectVote(scene, n2, term + 5, rules.newTermNewVote);
 
@@ -125,42 +125,42 @@ async function yieldsToLaterTerms(scene: Scene): Promise<void> {
   const late = voteOf(n3);
   await rivalCampaigns(scene, n2, rules.newTermNewVote);
   await scene.deliver(late);
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
 }
 
 async function needsMajority(scene: Scene): Promise<void> {
-  const { size, majority } = scene.judge;
+  const { size, majority } = scene.checker;
   scene.situation(
     `n1 campaigns in a cluster of ${size}, and is one vote short. The others refuse.`,
   );
   await nodeCampaigns(scene);
   await scene.deliver(...scene.peers.map((peer, at) => voteOf(peer, at < majority - 2)));
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
 }
 
 async function countsVotersOnce(scene: Scene): Promise<void> {
-  const { size, majority } = scene.judge;
+  const { size, majority } = scene.checker;
   scene.situation(
     `n1 campaigns in a cluster of ${size}, and is one vote short. Each vote arrives three times.`,
   );
   await nodeCampaigns(scene);
   const votes = scene.peers.slice(0, majority - 2).map((peer) => voteOf(peer));
-  scene.judge.suspect(rules.countVotersOnce, rules.winByMajority);
+  scene.checker.suspect(rules.countVotersOnce, rules.winByMajority);
   await scene.deliver(...votes, ...votes, ...votes);
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
 }
 
 async function forgetsOldVotes(scene: Scene): Promise<void> {
   scene.situation('n1 campaigns twice in a cluster of 5, and gets one vote in each term.');
-  scene.judge.suspect(rules.countCurrentVotes, rules.winByMajority);
+  scene.checker.suspect(rules.countCurrentVotes, rules.winByMajority);
   await nodeCampaigns(scene);
   await scene.deliver(voteOf(scene.peer(2)));
   const late = [voteOf(scene.peer(4)), voteOf(scene.peer(5))];
   await nodeCampaigns(scene);
   await scene.deliver(voteOf(scene.peer(3)));
-  scene.say('Two votes of the earlier election arrive late.');
+  scene.note('Two votes of the earlier election arrive late.');
   await scene.deliver(...late);
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
 }
 
 /** Asserts that `fields` are 0, as they must be for an empty log, in the first `type` request that the node sends. */
@@ -176,22 +176,29 @@ function expectZeros(scene: Scene, type: string, fields: readonly string[]): voi
     const field = fields.find((name) => message.body[name] !== 0);
     if (field === undefined) return;
     const expected = `${field} 0, because the log is empty`;
-    scene.judge.fail(indexFromOne, expected, `it is ${message.body[field]}`);
+    scene.checker.fail(indexFromOne, expected, `it is ${message.body[field]}`);
   };
 }
 
 async function wins(scene: Scene): Promise<void> {
-  const { size, majority } = scene.judge;
+  const { size, majority } = scene.checker;
   scene.situation(`n1 gets just enough votes in a cluster of ${size}. The others do not answer.`);
   expectZeros(scene, 'RequestVote', ['lastLogIndex', 'lastLogTerm']);
   expectZeros(scene, 'AppendEntries', ['prevLogIndex', 'prevLogTerm', 'leaderCommit']);
   const { wonMs } = await elect(scene, scene.peers.slice(1 - majority));
-  const untold = (): Peer | undefined => scene.peers.find(({ last }) => !last.has('AppendEntries'));
-  if (await scene.until(() => untold() === undefined, (wonMs ?? 0) + dueMs - scene.nowMs)) return;
-  scene.judge.fail(
+  const peerWithoutHeartbeat = (): Peer | undefined =>
+    scene.peers.find(({ last }) => !last.has('AppendEntries'));
+  if (
+    await scene.until(
+      () => peerWithoutHeartbeat() === undefined,
+      (wonMs ?? 0) + maxDelayMs - scene.nowMs,
+    )
+  )
+    return;
+  scene.checker.fail(
     rules.announceVictory,
     'AppendEntries for every peer',
-    `${untold()?.name} got none`,
+    `${peerWithoutHeartbeat()?.name} got none`,
   );
 }
 
@@ -205,9 +212,9 @@ async function collectsVotes(scene: Scene): Promise<void> {
   );
   await scene.deliver(...votes.slice(0, 3));
   for (const term of [campaign.term, campaign.term - 1]) {
-    await scene.send(scene.peer(3), candidacy('RequestVote', scene.peer(3), term));
+    await scene.send(scene.peer(3), voteRequest('RequestVote', scene.peer(3), term));
   }
-  await scene.pass(tickMs);
+  await scene.advance(tickMs);
   await scene.deliver(...votes.slice(3));
   await expectVictory(scene, campaign);
 }
@@ -232,7 +239,8 @@ async function keepsVoteAsLeader(scene: Scene): Promise<void> {
 
 async function ignoringLeaders(scene: Scene): Promise<void> {
   for (const peer of scene.peers) {
-    peer.answer = (request) => (is(request, 'AppendEntries') ? null : peer.usualAnswer(request));
+    peer.answer = (request) =>
+      is(request, 'AppendEntries') ? null : peer.defaultResponse(request);
   }
 }
 
@@ -259,12 +267,12 @@ export const electionChecks: readonly Check[] = [
 export const elections: Stage = stageOf(
   { number: 3, title: 'Elections', page: '03-elections.md', isExtra: false },
   [
-    { nodes: 3, cases: [campaignsAtRandomTimes, differsFromItsTwin] },
+    { nodes: 3, cases: [campaignsAtRandomTimes, timeoutsDifferBetweenNodes] },
     ...electionChecks,
     ...[5, 4, 2, 7].map((nodes) => ({
       nodes,
       cases: [ignoringLeaders, needsMajority, countsVotersOnce, wins],
     })),
-    withAlikeNames(ignoringLeaders, needsMajority, tellsVotersApart),
+    withSimilarIds(ignoringLeaders, needsMajority, tellsVotersApart),
   ],
 );

@@ -5,6 +5,7 @@ import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import {
   askForVote,
+  askForVoteTwice,
   campaignsBeyond,
   campaignsDespite,
   elect,
@@ -13,16 +14,21 @@ import {
   leadForLong,
   nodeCampaigns,
   rivalCampaigns,
-  tempt,
   voteOf,
   waitsWhenDeposed,
 } from './scene/elections.ts';
 import { cut, heal, settle } from './scene/followers.ts';
-import { appendEntries, crown, keepLeading, keepLeadingForLong, probe } from './scene/leaders.ts';
+import {
+  appendEntries,
+  keepLeading,
+  keepLeadingForLong,
+  makeLeader,
+  probe,
+} from './scene/leaders.ts';
 import type { Peer } from './scene/peer.ts';
 import { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
-import { dueMs, longestTimeoutMs, retryMs, shortestTimeoutMs } from './scene/timing.ts';
+import { longestTimeoutMs, maxDelayMs, retryMs, shortestTimeoutMs } from './scene/timing.ts';
 
 async function followsLeader(scene: Scene): Promise<void> {
   scene.situation('n1 has voted for n3, but n2 has won that term, and sends heartbeats.');
@@ -43,7 +49,7 @@ async function keepsVoteAsFollower(scene: Scene): Promise<void> {
   scene.situation(
     'n1 has voted for n2. It hears from n3, the leader of a later term. Then n3 and n2 request its vote in that term.',
   );
-  await probe(scene, crown(scene, n3, []));
+  await probe(scene, makeLeader(scene, n3, []));
   await expectNoOldVote(scene, n3.term, rules.newTermNewVote);
 }
 
@@ -52,24 +58,24 @@ async function keepsVoteForLong(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n2.term = await rivalCampaigns(scene, n2, rules.grantVote);
   await keepLeadingForLong(scene, n2);
-  await tempt(scene, n3, n2.term);
+  await askForVoteTwice(scene, n3, n2.term);
 }
 
-async function bearsRareHeartbeats(scene: Scene): Promise<void> {
+async function toleratesRareHeartbeats(scene: Scene): Promise<void> {
   scene.situation(`n2 leads, and only one heartbeat every ${shortestTimeoutMs} ms reaches n1.`);
-  scene.judge.suspect(rules.electionTimeout, rules.heartbeatRestartsTimer);
-  const n2 = crown(scene, scene.peer(2), []);
+  scene.checker.suspect(rules.electionTimeout, rules.heartbeatRestartsTimer);
+  const n2 = makeLeader(scene, scene.peer(2), []);
   for (let count = 0; count < 30; count++) {
     const nextMs = scene.nowMs + shortestTimeoutMs;
     await probe(scene, n2);
-    await scene.pass(nextMs - scene.nowMs);
+    await scene.advance(nextMs - scene.nowMs);
   }
 }
 
 async function refusesDeposedLeader(scene: Scene): Promise<void> {
   scene.situation('n3 has replaced n2 as the leader, and has crashed. n2 still sends heartbeats.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  await probe(scene, crown(scene, n3, scene.log.known));
+  await probe(scene, makeLeader(scene, n3, scene.log.known));
   await scene.ask(n3, { ...appendEntries(n3, 0, 0), term: n3.term - 2 });
   await campaignsDespite(scene, () => probe(scene, n2));
 }
@@ -87,9 +93,9 @@ async function checksItsRole(program: Program): Promise<boolean> {
     const vote = async (): Promise<void> => {
       const { term } = scene;
       await scene.deliver(...votes.map((it) => ({ ...it, body: { ...it.body, term } })));
-      await scene.pass(dueMs);
+      await scene.advance(maxDelayMs);
     };
-    await probe(scene, crown(scene, scene.peer(2), []));
+    await probe(scene, makeLeader(scene, scene.peer(2), []));
     // If these votes make the follower act as leader, the safety checks abort the scene and `isElected` stays false.
     await vote();
     await nodeCampaigns(scene);
@@ -104,17 +110,17 @@ async function yieldsToWinner(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const { term } = await nodeCampaigns(scene);
   n2.term = term;
-  scene.judge.suspect(rules.candidateYields, rules.acceptLeader);
-  scene.judge.suspect(rules.oneVotePerTerm, rules.voteForYourself);
+  scene.checker.suspect(rules.candidateYields, rules.acceptLeader);
+  scene.checker.suspect(rules.oneVotePerTerm, rules.voteForYourself);
   await probe(scene, n2);
   await askForVote(scene, n3, term);
   const cause = (await checksItsRole(scene.program))
     ? rules.candidateYields
     : rules.countCurrentVotes;
-  scene.judge.suspect(cause, rules.stepDown);
-  scene.say('To see whether n1 still counts votes, the grader sends it one.');
+  scene.checker.suspect(cause, rules.stepDown);
+  scene.note('To see whether n1 still counts votes, the grader sends it one.');
   await scene.deliver(voteOf(n3));
-  await keepLeading(scene, n2, 2 * dueMs);
+  await keepLeading(scene, n2, 2 * maxDelayMs);
 }
 
 async function learnsFromLateRefusal(scene: Scene): Promise<void> {
@@ -137,7 +143,7 @@ async function winsDespiteDeposedLeader(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const campaign = await nodeCampaigns(scene);
   const vote = voteOf(n3);
-  scene.judge.suspect(rules.refuseStaleLeader, rules.announceVictory);
+  scene.checker.suspect(rules.refuseStaleLeader, rules.announceVictory);
   await scene.send(n2, { ...appendEntries(n2, 0, 0), term: campaign.term - 1 });
   await scene.deliver(vote);
   await expectVictory(scene, campaign);
@@ -155,7 +161,7 @@ async function sendsHeartbeats(scene: Scene): Promise<void> {
   await expectHeartbeats(scene, term, startMs);
 
   scene.situation('n1 is the leader, and a heartbeat from the deposed leader n2 arrives.');
-  scene.judge.suspect(rules.refuseStaleLeader, rules.leaderKeepsLeading, rules.sendHeartbeats);
+  scene.checker.suspect(rules.refuseStaleLeader, rules.leaderKeepsLeading, rules.sendHeartbeats);
   await scene.send(n2, { ...appendEntries(n2, 0, 0), term: term - 1 });
   await expectHeartbeats(scene, term, startMs);
 }
@@ -164,19 +170,23 @@ async function expectHeartbeats(scene: Scene, term: number, startMs: number): Pr
   const silenceMs = ({ last }: Peer): number =>
     scene.nowMs - Math.max(startMs, last.get('AppendEntries')?.atMs ?? 0);
   const neglected = (): Peer | undefined =>
-    scene.peers.find((peer) => silenceMs(peer) >= (peer.link === 'down' ? retryMs : dueMs));
+    scene.peers.find((peer) => silenceMs(peer) >= (peer.link === 'down' ? retryMs : maxDelayMs));
   await scene.until(
     () => scene.terms.leading !== term || neglected() !== undefined,
     longestTimeoutMs,
   );
   if (scene.terms.leading !== term) {
-    const came = `it moved to term ${scene.terms.shown}`;
-    scene.judge.fail(rules.leaderKeepsLeading, `that n1 stays the leader of term ${term}`, came);
+    const actual = `it moved to term ${scene.terms.maxSent}`;
+    scene.checker.fail(
+      rules.leaderKeepsLeading,
+      `that n1 stays the leader of term ${term}`,
+      actual,
+    );
   }
   const peer = neglected();
   if (peer === undefined) return;
   const expected = `AppendEntries for ${peer.name} every 100 ms`;
-  scene.judge.fail(
+  scene.checker.fail(
     rules.sendHeartbeats,
     expected,
     `none was sent for ${silenceMs(peer)} ms`,
@@ -190,7 +200,7 @@ async function stepsDown(scene: Scene): Promise<void> {
     'n1 is the leader, and gets a heartbeat from a later term. Then that leader crashes.',
   );
   cut(scene, [n2, n3]);
-  await probe(scene, crown(scene, n3, scene.log.known));
+  await probe(scene, makeLeader(scene, n3, scene.log.known));
   await nodeCampaigns(scene);
 
   scene.situation(
@@ -199,14 +209,14 @@ async function stepsDown(scene: Scene): Promise<void> {
   heal(scene);
   await elect(scene);
   n2.term = scene.term + 3;
-  scene.say(`n2 has entered term ${n2.term}.`);
+  scene.note(`n2 has entered term ${n2.term}.`);
   await campaignsBeyond(scene, n2.term, rules.leaderStepsDown);
 
   scene.situation('n1 has led for a long time. Then a response from n2 has a later term.');
   await leadForLong(scene);
   const laterTerm = scene.term + 1;
   n2.term = laterTerm;
-  await scene.until(() => scene.terms.offered === laterTerm, 2 * dueMs);
+  await scene.until(() => scene.terms.maxReceived === laterTerm, 2 * maxDelayMs);
   await waitsWhenDeposed(scene, scene.nowMs);
 
   scene.situation('n1 is the leader, and n3 asks for its vote in a later term.');
@@ -216,16 +226,16 @@ async function stepsDown(scene: Scene): Promise<void> {
   n3.log = scene.log.known;
   const term = scene.term + 2;
   const answer = await askForVote(scene, n3, term);
-  if (answer?.term === term && !answer.voteGranted && !scene.terms.isLoyal) {
-    scene.judge.fail(rules.newTermNewVote, `a vote for n3 in term ${term}`, 'n1 refused it');
+  if (answer?.term === term && !answer.voteGranted && !scene.terms.mayBeSticky) {
+    scene.checker.fail(rules.newTermNewVote, `a vote for n3 in term ${term}`, 'n1 refused it');
   }
-  await scene.pass(2 * dueMs);
+  await scene.advance(2 * maxDelayMs);
 }
 
 async function leadsTwice(scene: Scene): Promise<void> {
   scene.situation('n1 is the leader, is deposed by n3, and wins again.');
   await elect(scene);
-  await probe(scene, crown(scene, scene.peer(3), scene.log.known));
+  await probe(scene, makeLeader(scene, scene.peer(3), scene.log.known));
   const { term } = await elect(scene);
   await expectHeartbeats(scene, term, scene.nowMs);
 
@@ -250,5 +260,8 @@ export const heartbeatChecks: readonly Check[] = [
 
 export const heartbeats: Stage = stageOf(
   { number: 4, title: 'Heartbeats', page: '04-heartbeats.md', isExtra: false },
-  [...heartbeatChecks, { nodes: 3, cases: [keepsVoteForLong, bearsRareHeartbeats, leadsTwice] }],
+  [
+    ...heartbeatChecks,
+    { nodes: 3, cases: [keepsVoteForLong, toleratesRareHeartbeats, leadsTwice] },
+  ],
 );

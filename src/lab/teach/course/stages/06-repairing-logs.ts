@@ -3,23 +3,23 @@
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { atEdge, longLog } from './scene/edges.ts';
+import { longLog, withSetups } from './scene/edges.ts';
 import { askForVote, elect, nodeCampaigns } from './scene/elections.ts';
 import {
   cut,
-  expectCopies,
-  expectRest,
+  expectOnlyHeartbeats,
+  expectReplicated,
   heal,
   propose,
   releaseResults,
   settle,
 } from './scene/followers.ts';
 import { lateResultChecks } from './scene/late-results.ts';
-import { append, crown, giveLog, keepLeadingForLong, probe } from './scene/leaders.ts';
+import { append, keepLeadingForLong, makeLeader, probe, replicateLog } from './scene/leaders.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { write } from './scene/store.ts';
-import { dueMs } from './scene/timing.ts';
+import { maxDelayMs } from './scene/timing.ts';
 
 const leaderOfFigure7 = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
 const followersOfFigure7 = Object.entries({
@@ -44,13 +44,13 @@ async function deletesSuffix(scene: Scene): Promise<void> {
     );
     const term = scene.term + 1;
     const old = [term, term, term, term];
-    await giveLog(scene, n2, scene.logOf(old));
-    crown(scene, n3, scene.logOf([...old.slice(0, agreeing), n2.term + 1]));
-    scene.judge.suspect(rules.deleteConflicts, rules.storeEntries, rules.consistencyCheck);
+    await replicateLog(scene, n2, scene.logOf(old));
+    makeLeader(scene, n3, scene.logOf([...old.slice(0, agreeing), n2.term + 1]));
+    scene.checker.suspect(rules.deleteConflicts, rules.storeEntries, rules.consistencyCheck);
     await append(scene, n3, scene.at(after));
     await probe(scene, n3, conflict);
-    scene.say('To see whether the old entries are gone, the grader elects a node that has them.');
-    crown(scene, n2, scene.logOf(old));
+    scene.note('To see whether the old entries are gone, the grader elects a node that has them.');
+    makeLeader(scene, n2, scene.logOf(old));
     for (let index = scene.at(4); index > conflict; index--) await probe(scene, n2, index);
   }
 }
@@ -59,7 +59,7 @@ async function comparesOnlyTerms(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const term = scene.term + 1;
   const log = scene.logOf([term, term]);
-  await giveLog(scene, n2, log);
+  await replicateLog(scene, n2, log);
   const conflicts = [
     [
       'a later',
@@ -72,8 +72,8 @@ async function comparesOnlyTerms(scene: Scene): Promise<void> {
     scene.situation(
       `Entry ${scene.at(2)} of a new leader has the same command as that of n1, but ${which} term.`,
     );
-    scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
-    await append(scene, crown(scene, leader, entries), scene.at(1));
+    scene.checker.suspect(rules.deleteConflicts, rules.storeEntries);
+    await append(scene, makeLeader(scene, leader, entries), scene.at(1));
     await probe(scene, leader);
   }
   await nodeCampaigns(scene);
@@ -90,14 +90,14 @@ async function keepsWhatAgrees(scene: Scene): Promise<void> {
   ] as const;
   for (const [situation, after, upTo] of requests) {
     scene.situation(situation);
-    scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
+    scene.checker.suspect(rules.deleteConflicts, rules.storeEntries);
     const term = scene.term + 1;
-    await giveLog(scene, n2, scene.logOf([term, term, term, term]));
+    await replicateLog(scene, n2, scene.logOf([term, term, term, term]));
     await probe(scene, n2, scene.at(4));
     n2.log = scene.logOf([term, term, term, term, term, term]);
-    scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
+    scene.checker.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
     await append(scene, n2, scene.at(after), scene.at(upTo));
-    scene.say(`A heartbeat shows whether n1 still has entry ${scene.at(4)}.`);
+    scene.note(`A heartbeat shows whether n1 still has entry ${scene.at(4)}.`);
     await probe(scene, n2, scene.at(4));
   }
 }
@@ -105,8 +105,8 @@ async function keepsWhatAgrees(scene: Scene): Promise<void> {
 async function ignoresDeposedLeader(scene: Scene): Promise<void> {
   scene.situation('The deposed leader n2 sends entries that conflict with those of the leader n3.');
   const term = scene.term + 1;
-  const n3 = await giveLog(scene, scene.peer(3), scene.logOf([term, term]));
-  scene.judge.suspect(rules.refuseStaleLeader, rules.storeEntries);
+  const n3 = await replicateLog(scene, scene.peer(3), scene.logOf([term, term]));
+  scene.checker.suspect(rules.refuseStaleLeader, rules.storeEntries);
   await append(scene, scene.peer(2), scene.at(0), scene.at(2));
   await probe(scene, n3);
 }
@@ -117,8 +117,8 @@ async function keepsLogInNewTerm(scene: Scene): Promise<void> {
     scene.situation(
       'A new leader has all entries of n1. Its first request stops short of the last entry.',
     );
-    const n2 = crown(scene, scene.peer(2), log);
-    scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
+    const n2 = makeLeader(scene, scene.peer(2), log);
+    scene.checker.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
     await append(scene, n2, after, scene.at(1));
     await probe(scene, n2);
   }
@@ -126,9 +126,9 @@ async function keepsLogInNewTerm(scene: Scene): Promise<void> {
 
 async function keepsLogForLong(scene: Scene): Promise<void> {
   scene.situation('n1 has entries of the leader n2, which commits none of them for a minute.');
-  const n2 = await giveLog(scene, scene.peer(2), scene.logOf([1, 1]));
+  const n2 = await replicateLog(scene, scene.peer(2), scene.logOf([1, 1]));
   await keepLeadingForLong(scene, n2);
-  scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
+  scene.checker.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
   await probe(scene, n2);
 }
 
@@ -138,9 +138,9 @@ async function isRepaired(scene: Scene): Promise<void> {
     const base = 10 * Math.ceil((scene.term + 1) / 10);
     const raised = (log: readonly number[]): number[] => log.map((term) => base + term);
     scene.situation(`n1 is follower (${name}) of Figure 7, with all terms raised by ${base}.`);
-    scene.judge.suspect(rules.deleteConflicts, rules.storeEntries);
-    await giveLog(scene, scene.peer(2), scene.logOf(raised(terms)));
-    const leader = crown(scene, scene.peer(3), scene.logOf(raised([...leaderOfFigure7, 8])));
+    scene.checker.suspect(rules.deleteConflicts, rules.storeEntries);
+    await replicateLog(scene, scene.peer(2), scene.logOf(raised(terms)));
+    const leader = makeLeader(scene, scene.peer(3), scene.logOf(raised([...leaderOfFigure7, 8])));
     let after = scene.at(leaderOfFigure7.length);
     while (after > 0 && !(await probe(scene, leader, after))) after--;
     // Start the request with a matching entry, as if the leader had backtracked too far.
@@ -153,8 +153,8 @@ async function isRepaired(scene: Scene): Promise<void> {
 
 async function repairs(scene: Scene): Promise<void> {
   scene.situation('n1 is the leader of Figure 7, and n2 to n7 are its followers (a) to (f).');
-  scene.judge.suspect(rules.backUp, indexFromOne);
-  await giveLog(scene, scene.peer(2), scene.logOf(leaderOfFigure7));
+  scene.checker.suspect(rules.backUp, indexFromOne);
+  await replicateLog(scene, scene.peer(2), scene.logOf(leaderOfFigure7));
   for (const [at, [, terms]] of followersOfFigure7.entries())
     scene.peer(at + 2).log = scene.logOf(terms);
   await askForVote(scene, scene.peer(5), 7);
@@ -163,22 +163,22 @@ async function repairs(scene: Scene): Promise<void> {
     [2, 3, 6, 7].map((number) => scene.peer(number)),
   );
   await propose(scene, write(1, 1));
-  await expectCopies(scene, write(1, 1), rules.backUp);
+  await expectReplicated(scene, write(1, 1), rules.backUp);
 }
 
 async function repairsFromTheStart(scene: Scene): Promise<void> {
   scene.situation(
     `n1 is the leader. n3 has an empty log, and the log of n4 differs from index ${scene.at(1)} on.`,
   );
-  scene.judge.suspect(rules.backUp, indexFromOne);
+  scene.checker.suspect(rules.backUp, indexFromOne);
   const log = scene.logOf([2, 2, 3, 3, 3]);
-  await giveLog(scene, scene.peer(2), log);
+  await replicateLog(scene, scene.peer(2), log);
   scene.peer(3).log = [];
   scene.peer(4).log = scene.logOf([1, 1, 1, 1, 1, 1, 1]);
   scene.peer(5).log = [...log];
   await elect(scene);
   await propose(scene, write(1, 1));
-  await expectCopies(scene, write(1, 1), rules.backUp);
+  await expectReplicated(scene, write(1, 1), rules.backUp);
 }
 
 async function leadsAgain(scene: Scene): Promise<void> {
@@ -190,39 +190,39 @@ async function leadsAgain(scene: Scene): Promise<void> {
   const log = scene.log.known;
   cut(scene, scene.peers.slice(1));
   for (const value of [2, 3, 4, 5]) await scene.call(write(1, value));
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
   cut(scene, [n2]);
-  scene.story.rewind(0);
-  await giveLog(scene, n3, [...log, { term: scene.term + 1, command: write(2, 1) }]);
+  scene.trace.rewind(0);
+  await replicateLog(scene, n3, [...log, { term: scene.term + 1, command: write(2, 1) }]);
   heal(scene);
   await elect(scene, [n3, n4]);
   await propose(scene, write(1, 6));
-  await expectCopies(scene, write(1, 6), rules.backUp);
+  await expectReplicated(scene, write(1, 6), rules.backUp);
 }
 
 async function survivesLateResults(scene: Scene): Promise<void> {
   scene.situation('n1 repairs the log of n3, whose responses arrive twice, and again much later.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  await giveLog(scene, n2, scene.logOf([1, 1, 2]));
-  scene.judge.suspect(rules.surviveLateResults, rules.describeOwnLog, indexFromOne);
+  await replicateLog(scene, n2, scene.logOf([1, 1, 2]));
+  scene.checker.suspect(rules.surviveLateResults, rules.describeOwnLog, indexFromOne);
   n3.copies = 2;
   n3.isSlow = true;
   await elect(scene, [n2]);
-  await scene.until(() => n3.held.length > 0, dueMs);
+  await scene.until(() => n3.held.length > 0, maxDelayMs);
   const late = [...n3.held];
   await releaseResults(scene, [n3]);
   late.push(...n3.held);
   n3.isSlow = false;
   await propose(scene, write(1, 1));
-  await expectCopies(scene, write(1, 1), rules.surviveLateResults, [n3]);
+  await expectReplicated(scene, write(1, 1), rules.surviveLateResults, [n3]);
   await settle(scene);
-  scene.say('The first refusals from n3 arrive again.');
+  scene.note('The first refusals from n3 arrive again.');
   await scene.deliver(...late, ...late, ...late, ...late, ...late, ...late);
   await propose(scene, write(1, 2));
-  await expectCopies(scene, write(1, 2), rules.surviveLateResults, [n3]);
-  await scene.pass(dueMs);
+  await expectReplicated(scene, write(1, 2), rules.surviveLateResults, [n3]);
+  await scene.advance(maxDelayMs);
   n3.copies = 1;
-  await expectRest(scene, n3);
+  await expectOnlyHeartbeats(scene, n3);
 }
 
 async function keepsLogWhenDeposed(scene: Scene): Promise<void> {
@@ -230,18 +230,18 @@ async function keepsLogWhenDeposed(scene: Scene): Promise<void> {
     'n1 appends an entry, and is deposed at once by n3, which has received that entry.',
   );
   await propose(scene, write(1, 3));
-  scene.judge.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
-  await probe(scene, crown(scene, scene.peer(3), scene.log.known));
+  scene.checker.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
+  await probe(scene, makeLeader(scene, scene.peer(3), scene.log.known));
 }
 
 async function stopsRepairing(scene: Scene): Promise<void> {
   scene.situation('n1 has just won. Its followers refuse its first requests, with a later term.');
-  await giveLog(scene, scene.peer(2), scene.logOf([1, 1, 1]));
+  await replicateLog(scene, scene.peer(2), scene.logOf([1, 1, 1]));
   for (const peer of scene.peers) peer.link = 'only votes';
   const { term } = await elect(scene);
   for (const peer of scene.peers) peer.term = term + 1;
   heal(scene);
-  await scene.pass(3 * dueMs);
+  await scene.advance(3 * maxDelayMs);
 }
 
 /** Tests how the node deletes conflicting entries as a follower. It never becomes leader in these cases. */
@@ -271,6 +271,6 @@ export const repairingLogs: Stage = stageOf(
     { nodes: 3, cases: [keepsLogForLong] },
     ...lateResultChecks('AppendEntries'),
     ...lateResultChecks('RequestVote'),
-    ...atEdge([longLog], repairingChecks),
+    ...withSetups([longLog], repairingChecks),
   ],
 );

@@ -3,7 +3,7 @@
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import { comparisonsOf } from './scene/candidates.ts';
-import { atEdge, longLog } from './scene/edges.ts';
+import { longLog, withSetups } from './scene/edges.ts';
 import {
   askForVote,
   campaignsDespite,
@@ -15,8 +15,8 @@ import {
   waitsWhenDeposed,
 } from './scene/elections.ts';
 import { cut, heal, propose } from './scene/followers.ts';
-import { giveLog } from './scene/leaders.ts';
-import { showLog } from './scene/messages.ts';
+import { replicateLog } from './scene/leaders.ts';
+import { formatLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { write } from './scene/store.ts';
@@ -25,16 +25,16 @@ async function comparesLogs(scene: Scene): Promise<void> {
   const n3 = scene.peer(3);
   for (const { own, worse, better } of comparisonsOf(scene)) {
     scene.situation('n1 follows n2, which then crashes.');
-    await giveLog(scene, scene.peer(2), own);
+    await replicateLog(scene, scene.peer(2), own);
     // Let the node's election timer expire first. It can then no longer reject a candidate because it recently heard
     // from a leader, so any rejection is due to the log comparison.
     await nodeCampaigns(scene);
     for (const log of [...worse, ...better]) {
       n3.log = log;
-      scene.situation(`n1 has the log ${showLog(own)}. n3 campaigns with ${showLog(log)}.`);
+      scene.situation(`n1 has the log ${formatLog(own)}. n3 campaigns with ${formatLog(log)}.`);
       const mustGrant = better.includes(log) ? rules.voteForUpToDate : undefined;
       const term = await rivalCampaigns(scene, n3, mustGrant);
-      scene.say('n3 asks again in the same term.');
+      scene.note('n3 asks again in the same term.');
       await askForVote(scene, n3, term);
     }
   }
@@ -73,7 +73,7 @@ async function usesItsPresentLog(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation('A leader has replaced the last entries of n1, which is now shorter.');
   n3.log = scene.log.known;
-  await giveLog(scene, n2, scene.logOf([1, scene.term + 1]));
+  await replicateLog(scene, n2, scene.logOf([1, scene.term + 1]));
   await nodeCampaigns(scene);
   await rivalCampaigns(scene, n3);
   await rivalCampaigns(scene, n2, rules.voteForUpToDate);
@@ -84,7 +84,7 @@ async function usesItsPresentLog(scene: Scene): Promise<void> {
   cut(scene, [n3]);
   await propose(scene, write(1, 1));
   n2.term = scene.term + 1;
-  scene.say(`n2 has entered term ${n2.term}.`);
+  scene.note(`n2 has entered term ${n2.term}.`);
   await nodeCampaigns(scene);
   await rivalCampaigns(scene, n3);
 }
@@ -122,5 +122,5 @@ export const electionRestriction: Stage = stageOf(
     page: '07-the-election-restriction.md',
     isExtra: false,
   },
-  [restrictionCheck, ...atEdge([longLog], [restrictionCheck])],
+  [restrictionCheck, ...withSetups([longLog], [restrictionCheck])],
 );

@@ -28,7 +28,7 @@ import {
   figure8WithNewEntry,
   figure8WithOneEntry,
 } from './commitment/figure-8.ts';
-import { atEdge, longLog, withAlikeNames } from './scene/edges.ts';
+import { longLog, withSetups, withSimilarIds } from './scene/edges.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 
 export const commitmentChecks: readonly Check[] = [
@@ -60,7 +60,7 @@ export const commitment: Stage = stageOf(
     { nodes: 5, cases: [commitsWhatAMajorityHas] },
     { nodes: 5, cases: [commitsByHeartbeat] },
     { nodes: 5, cases: [commitsWithEntries] },
-    withAlikeNames(commitsWithMajority, waitsForMajority),
-    ...atEdge([longLog], commitmentChecks),
+    withSimilarIds(commitsWithMajority, waitsForMajority),
+    ...withSetups([longLog], commitmentChecks),
   ],
 );

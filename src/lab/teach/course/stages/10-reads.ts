@@ -14,13 +14,13 @@ import {
   settle,
 } from './scene/followers.ts';
 import { expectRelayed } from './scene/forwarding.ts';
-import { append, commit, crown, giveLog, probe } from './scene/leaders.ts';
+import { append, commit, makeLeader, probe, replicateLog } from './scene/leaders.ts';
 import { leaseEndsInTime } from './scene/leases.ts';
 import type { Body } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, keysOf, read, show, write } from './scene/store.ts';
-import { dueMs, maxLeaseMs } from './scene/timing.ts';
+import { maxDelayMs, maxLeaseMs } from './scene/timing.ts';
 
 async function answersReads(scene: Scene): Promise<void> {
   scene.situation('n1 has just won, and n3 is down. The first request is a read.');
@@ -30,7 +30,7 @@ async function answersReads(scene: Scene): Promise<void> {
   await expectResult(scene, write(1, 1), rules.advanceCommit);
   await expectResult(scene, read(1), rules.answerReads, 'c2');
   await expectResult(scene, read(1), rules.serveForwarded, 'n2');
-  scene.say('Two clients read, and only the last response from n2 arrives.');
+  scene.note('Two clients read, and only the last response from n2 arrives.');
   const n2 = scene.peer(2);
   n2.isSlow = true;
   const calls = [await scene.call(read(1), 'c2', 1), await scene.call(read(1), 'c3', 1)];
@@ -42,10 +42,10 @@ async function answersReads(scene: Scene): Promise<void> {
 async function hidesUncommitted(scene: Scene): Promise<void> {
   scene.situation('n1 is the leader. A write is not yet committed when a read comes.');
   scene.peer(2).link = 'only heartbeats';
-  scene.say('Only heartbeats reach n2.');
+  scene.note('Only heartbeats reach n2.');
   await scene.call(write(1, 2));
   await scene.call(read(1), 'c2');
-  await scene.pass(2 * dueMs);
+  await scene.advance(2 * maxDelayMs);
 }
 
 async function answersEachReadInTurn(scene: Scene): Promise<void> {
@@ -62,15 +62,15 @@ async function answersEachReadInTurn(scene: Scene): Promise<void> {
     cut(scene, [scene.peer(3)]);
     n2.isSlow = true;
     const call = await scene.call(read(1));
-    await scene.pass(dueMs);
+    await scene.advance(maxDelayMs);
     await holdResults(scene, [n2]);
     if (isFollowed) await scene.call(read(2), 'c2');
-    await scene.pass(dueMs);
+    await scene.advance(maxDelayMs);
     await releaseResults(scene, [n2]);
     const releasedMs = scene.nowMs;
-    if (await scene.until(() => call.answer !== null, 2 * dueMs)) continue;
+    if (await scene.until(() => call.answer !== null, 2 * maxDelayMs)) continue;
     if (!isFollowed || (n2.last.get('AppendEntries')?.atMs ?? 0) <= releasedMs) return;
-    scene.judge.fail(
+    scene.checker.fail(
       rules.answerReads,
       'the result of read(1), which n2 has confirmed',
       'none was sent',
@@ -80,25 +80,25 @@ async function answersEachReadInTurn(scene: Scene): Promise<void> {
 
 async function followerForwards(scene: Scene): Promise<void> {
   scene.situation('n1 follows n2, which has committed writes that n1 has not received yet.');
-  const n2 = crown(scene, scene.peer(2), scene.past);
+  const n2 = makeLeader(scene, scene.peer(2), scene.initialLog);
   n2.add(write(1, 1));
   commit(scene, n2);
   await append(scene, n2, scene.at(0));
-  scene.judge.suspect(rules.noFollowerReads, rules.confirmLeadership);
+  scene.checker.suspect(rules.noFollowerReads, rules.confirmLeadership);
   for (const key of [1, 2]) {
     n2.add(write(key, 2));
     commit(scene, n2);
-    scene.say(`n2 and n3 commit ${show(write(key, 2))}, and its client gets write_ok.`);
+    scene.note(`n2 and n3 commit ${show(write(key, 2))}, and its client gets write_ok.`);
     await expectRelayed(scene, n2, read(key));
   }
 }
 
 async function candidateIsSilent(scene: Scene): Promise<void> {
   scene.situation('n1 campaigns, and lacks writes that n2 has committed. A client reads.');
-  scene.judge.suspect(rules.noFollowerReads, rules.confirmLeadership);
+  scene.checker.suspect(rules.noFollowerReads, rules.confirmLeadership);
   await nodeCampaigns(scene);
   for (const key of [1, 2]) await scene.call(read(key), `c${key}`);
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
 }
 
 async function newLeaderWaits(scene: Scene): Promise<void> {
@@ -112,7 +112,7 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
       term: scene.term + 1,
       command,
     }));
-    await giveLog(scene, n2, [...scene.log.known, ...entries]);
+    await replicateLog(scene, n2, [...scene.log.known, ...entries]);
     commit(scene, n2);
     cut(scene, [n2], `n2 commits ${show(write(1, value))}, answers its client, and crashes.`);
     // For values 3 and 4, n3's log lags, so n3 rejects the first AppendEntries. This is tested both before and after
@@ -120,18 +120,18 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
     if (value === 5) n3.log = [...n2.log];
     n3.link = 'only votes';
     await elect(scene, [n3]);
-    scene.judge.suspect(rules.newLeaderReads, rules.confirmLeadership);
+    scene.checker.suspect(rules.newLeaderReads, rules.confirmLeadership);
     await scene.call(read(1));
     n3.link = value === 5 ? 'only heartbeats' : 'up';
-    for (const waitMs of [20, 30, 2 * dueMs]) {
-      await scene.pass(waitMs);
+    for (const waitMs of [20, 30, 2 * maxDelayMs]) {
+      await scene.advance(waitMs);
       await scene.call(read(1), 'c2');
     }
     if (value < 5) await expectResult(scene, write(2, value), rules.advanceCommit);
   }
 }
 
-interface Twists {
+interface StaleReadOptions {
   readonly client?: string;
   /**
    * A client request that is sent before the leader is partitioned, and stays pending because the followers' responses
@@ -155,7 +155,7 @@ function asRefusal(result: Message, term: number): Message {
 async function deposedLeaderIsSilent(
   scene: Scene,
   command: Body,
-  { client = 'c2', pending, late = [] }: Twists = {},
+  { client = 'c2', pending, late = [] }: StaleReadOptions = {},
 ): Promise<void> {
   scene.situation(
     'n1 leads 5 nodes, and is cut off with n2. The other three elect n3, which commits writes.',
@@ -172,28 +172,28 @@ async function deposedLeaderIsSilent(
   for (const peer of others) peer.isSlow = true;
   if (pending !== undefined) await scene.call(pending);
   await holdResults(scene, others);
-  await scene.pass(maxLeaseMs);
-  scene.story.rewind(0);
-  scene.say('In the map of n1, key 1 has the value 1. For 150 ms, n1 has reached only n2.');
-  if (pending !== undefined) scene.say(`An earlier ${show(pending)} of c1 still waits.`);
-  crown(scene, n3, n3.log).add(write(1, 2));
+  await scene.advance(maxLeaseMs);
+  scene.trace.rewind(0);
+  scene.note('In the map of n1, key 1 has the value 1. For 150 ms, n1 has reached only n2.');
+  if (pending !== undefined) scene.note(`An earlier ${show(pending)} of c1 still waits.`);
+  makeLeader(scene, n3, n3.log).add(write(1, 2));
   n3.link = 'down';
   n3.add(write(2, 2));
   commit(scene, n3);
-  scene.say('n3 commits write(1, 2) and write(2, 2), and their clients get write_ok.');
-  scene.judge.suspect(rules.confirmLeadership, rules.answerAfterCommit);
+  scene.note('n3 commits write(1, 2) and write(2, 2), and their clients get write_ok.');
+  scene.checker.suspect(rules.confirmLeadership, rules.answerAfterCommit);
   await scene.call(command, client);
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
   await scene.deliver(...late.map((it) => (it.src === 'n5' ? asRefusal(it, term) : it)));
   await releaseResults(scene, others);
   await scene.call(read(1), 'c3');
-  if (pending === undefined) await scene.pass(dueMs);
+  if (pending === undefined) await scene.advance(maxDelayMs);
   else await scene.passLongWait();
   // Let n1 learn the new term, either from n3's response, which must not count as confirming n1's leadership, or from
   // n3's heartbeat.
   if (command.type === 'read' && pending === undefined) heal(scene, [n3]);
   else await probe(scene, n3, 0);
-  await scene.pass(2 * dueMs);
+  await scene.advance(2 * maxDelayMs);
 }
 
 async function forgetsEarlierConfirmations(scene: Scene): Promise<void> {
@@ -204,29 +204,30 @@ async function forgetsEarlierConfirmations(scene: Scene): Promise<void> {
   await scene.call(read(4));
   await holdResults(scene, scene.peers);
   const late = scene.peers.flatMap(({ held }) => held.splice(0));
-  await giveLog(scene, scene.peer(2), scene.peer(2).log);
+  await replicateLog(scene, scene.peer(2), scene.peer(2).log);
   heal(scene);
   scene.circumstances = [...scene.circumstances, 'It has served reads in an earlier term.'];
   await deposedLeaderIsSilent(scene, read(1), { late });
 }
 
 /** Elects the node, and checks reads of every key that was written by its initial log. */
-export async function knowsThePast(scene: Scene): Promise<void> {
+export async function readsInitialKeys(scene: Scene): Promise<void> {
   scene.situation('n1 is the leader, and a client reads the keys of the first entries.');
   await elect(scene);
-  for (const key of keysOf(scene.past)) await expectResult(scene, read(key), rules.answerReads);
+  for (const key of keysOf(scene.initialLog))
+    await expectResult(scene, read(key), rules.answerReads);
 }
 
-const tempting = (command: Body, twists?: Twists): Check => ({
+const staleReadCheck = (command: Body, options?: StaleReadOptions): Check => ({
   nodes: 5,
-  cases: [(scene) => deposedLeaderIsSilent(scene, command, twists)],
+  cases: [(scene) => deposedLeaderIsSilent(scene, command, options)],
 });
 
 export const readChecks: readonly Check[] = [
   { nodes: 3, cases: [answersReads, hidesUncommitted] },
   { nodes: 3, cases: [followerForwards, candidateIsSilent] },
   { nodes: 3, cases: [newLeaderWaits] },
-  tempting(read(2)),
+  staleReadCheck(read(2)),
 ];
 
 export const reads: Stage = stageOf(
@@ -234,9 +235,9 @@ export const reads: Stage = stageOf(
   [
     ...readChecks,
     // Test each command in a new process, because a leader may have a fast path for when no other request is pending.
-    ...[read(1), cas(1, 2, 3), cas(2, 2, 3), write(1, 1)].map((command) => tempting(command)),
-    tempting(read(1), { client: 'n2' }),
-    tempting(read(2), { pending: read(3) }),
+    ...[read(1), cas(1, 2, 3), cas(2, 2, 3), write(1, 1)].map((command) => staleReadCheck(command)),
+    staleReadCheck(read(1), { client: 'n2' }),
+    staleReadCheck(read(2), { pending: read(3) }),
     { nodes: 5, cases: [forgetsEarlierConfirmations] },
     { nodes: 5, cases: [leaseEndsInTime] },
     { nodes: 3, cases: [answersEachReadInTurn] },

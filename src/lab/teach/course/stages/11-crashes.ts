@@ -5,32 +5,44 @@ import type { Stage } from '../stage.ts';
 import { appendingChecks, storingCheck } from './05-appending.ts';
 import { deletingCheck } from './06-repairing-logs.ts';
 import { restrictionCheck } from './07-the-election-restriction.ts';
-import { knowsThePast, readChecks } from './10-reads.ts';
+import { readChecks, readsInitialKeys } from './10-reads.ts';
 import * as rules from './rules/index.ts';
-import { atEdge, blaming, longLog, restarted, restarts } from './scene/edges.ts';
+import { blaming, longLog, restarted, restarts, withSetups } from './scene/edges.ts';
 import {
   askForVote,
-  candidacy,
+  askForVoteTwice,
   elect,
   expectNoOldVote,
   nodeCampaigns,
   rivalCampaigns,
-  tempt,
   voteOf,
+  voteRequest,
 } from './scene/elections.ts';
 import { cut, expectResult } from './scene/followers.ts';
 import { expectForward, serve } from './scene/forwarding.ts';
 import { lateResultChecks } from './scene/late-results.ts';
-import { append, appendEntries, crown, giveLog, letApply, probe } from './scene/leaders.ts';
+import {
+  append,
+  appendEntries,
+  letApply,
+  makeLeader,
+  probe,
+  replicateLog,
+} from './scene/leaders.ts';
 import { leaseEndsInTime } from './scene/leases.ts';
-import { type Entry, showLog } from './scene/messages.ts';
+import { type Entry, formatLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, read, show, write } from './scene/store.ts';
-import { ofLog, ofMap, ofTerm, ofVote } from './scene/symptoms.ts';
-import { dueMs, longestTimeoutMs } from './scene/timing.ts';
+import { logSymptoms, mapSymptoms, termSymptoms, voteSymptoms } from './scene/symptoms.ts';
+import { longestTimeoutMs, maxDelayMs } from './scene/timing.ts';
 
-const ofCommitment = [...ofMap, rules.followerCommit, rules.commitOwnTerm, rules.commitByMajority];
+const commitSymptoms = [
+  ...mapSymptoms,
+  rules.followerCommit,
+  rules.commitOwnTerm,
+  rules.commitByMajority,
+];
 
 const isSave = ({ dest }: Message): boolean => dest === 'disk';
 
@@ -38,12 +50,12 @@ const isSave = ({ dest }: Message): boolean => dest === 'disk';
 async function restart(scene: Scene): Promise<void> {
   await scene.restart();
   const cause = (rule: Rule): Rule => (scene.savedTooLate ? rules.saveBeforeSending : rule);
-  scene.judge.suspect(cause(rules.saveTerm), ...ofTerm);
-  scene.judge.suspect(cause(rules.saveVote), ...ofVote);
-  scene.judge.suspect(cause(rules.saveLog), ...ofLog);
-  scene.judge.suspect(rules.restartAsFollower, rules.leaderStepsDown, rules.stepDown);
+  scene.checker.suspect(cause(rules.saveTerm), ...termSymptoms);
+  scene.checker.suspect(cause(rules.saveVote), ...voteSymptoms);
+  scene.checker.suspect(cause(rules.saveLog), ...logSymptoms);
+  scene.checker.suspect(rules.restartAsFollower, rules.leaderStepsDown, rules.stepDown);
   const late = scene.savedTooLate ? ' The crash happened before a later save.' : '';
-  scene.say(
+  scene.note(
     `The new process gets ${JSON.stringify(scene.saved).slice(0, 300)} as \`saved\`.${late}`,
   );
 }
@@ -71,7 +83,7 @@ async function keepsVote(scene: Scene): Promise<void> {
   await askForVote(scene, n3, term);
   await restart(scene);
   await probe(scene, n3);
-  await tempt(scene, n3, term);
+  await askForVoteTwice(scene, n3, term);
 }
 
 async function keepsOwnVote(scene: Scene): Promise<void> {
@@ -83,7 +95,7 @@ async function keepsOwnVote(scene: Scene): Promise<void> {
   const { term } = scene;
   await restart(scene);
   await askForVote(scene, scene.peer(3), term - 1);
-  await tempt(scene, scene.peer(3), term);
+  await askForVoteTwice(scene, scene.peer(3), term);
 }
 
 /** The ways in which a node that has voted for n2 enters a later term. */
@@ -94,7 +106,7 @@ const laterTerms: readonly (readonly [string, (scene: Scene, term: number) => Pr
       'a request for its vote that it has to refuse',
       (scene, term) =>
         scene.ask(scene.peer(3), {
-          ...candidacy('RequestVote', scene.peer(3), term),
+          ...voteRequest('RequestVote', scene.peer(3), term),
           lastLogIndex: 0,
           lastLogTerm: 0,
         }),
@@ -115,7 +127,7 @@ const laterTerms: readonly (readonly [string, (scene: Scene, term: number) => Pr
 async function savesVoteWithTerm(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation('n1 follows n2.');
-  n3.log = (await giveLog(scene, n2, scene.logOf([1]))).log;
+  n3.log = (await replicateLog(scene, n2, scene.logOf([1]))).log;
   for (const [cause, enter] of laterTerms) {
     scene.situation(
       `n1 has voted for n2. It crashes at its first save for a later term, which is triggered by ${cause}.`,
@@ -124,8 +136,8 @@ async function savesVoteWithTerm(scene: Scene): Promise<void> {
     scene.crashAfter(isSave);
     await enter(scene, term + 1);
     await restart(scene);
-    scene.judge.suspect(rules.saveTogether, ...ofTerm, ...ofVote);
-    await tempt(scene, n3, term);
+    scene.checker.suspect(rules.saveTogether, ...termSymptoms, ...voteSymptoms);
+    await askForVoteTwice(scene, n3, term);
     await expectNoOldVote(scene, term + 1, rules.saveTogether);
   }
 }
@@ -156,15 +168,15 @@ async function keepsTermOfRefusal(scene: Scene): Promise<void> {
 async function savesTermWithEntries(scene: Scene): Promise<void> {
   scene.situation('n1 crashes at its first save for the first entry of a new leader.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  crown(scene, n3, scene.log.known).add(write(5, 1));
+  makeLeader(scene, n3, scene.log.known).add(write(5, 1));
   scene.crashAfter(isSave);
   await scene.ask(n3, appendEntries(n3, n3.log.length - 1, n3.log.length));
   await restart(scene);
-  scene.say('Two heartbeats show what n1 has saved: one of a deposed leader, and one of n3.');
+  scene.note('Two heartbeats show what n1 has saved: one of a deposed leader, and one of n3.');
   const before = await scene.ask(n2, appendEntries(n2, 0, 0));
   const result = await scene.ask(n3, appendEntries(n3, n3.log.length, n3.log.length));
   if (result?.['success'] !== true || Number(before?.['term']) >= n3.term) return;
-  scene.judge.fail(
+  scene.checker.fail(
     rules.saveTogether,
     `term ${n3.term} on the disk, because an entry of that term is there`,
     `n1 started in term ${before?.['term']}`,
@@ -173,7 +185,7 @@ async function savesTermWithEntries(scene: Scene): Promise<void> {
 
 async function keepsEntries(scene: Scene): Promise<void> {
   scene.situation('n1 crashes after it has acknowledged entries.');
-  const n2 = crown(scene, scene.peer(2), scene.logOf([1, 1, 1]));
+  const n2 = makeLeader(scene, scene.peer(2), scene.logOf([1, 1, 1]));
   n2.add(null);
   await append(scene, n2, scene.at(0), scene.at(1));
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
@@ -185,26 +197,26 @@ async function keepsEntries(scene: Scene): Promise<void> {
 async function keepsReplacement(scene: Scene): Promise<void> {
   scene.situation('n1 crashes at its first save for a request that replaces its last entries.');
   const old = scene.log.known;
-  const n3 = crown(scene, scene.peer(3), scene.logOf([1, 1, scene.term + 1]));
+  const n3 = makeLeader(scene, scene.peer(3), scene.logOf([1, 1, scene.term + 1]));
   await probe(scene, n3, scene.at(2));
   scene.crashAfter(isSave);
   await scene.ask(n3, appendEntries(n3, scene.at(0), scene.at(3)));
   await restart(scene);
-  scene.judge.suspect(rules.saveTogether, rules.storeEntries);
+  scene.checker.suspect(rules.saveTogether, rules.storeEntries);
   await probe(scene, n3, scene.at(2));
-  scene.say('Two heartbeats ask whether n1 has its old log, or the new one.');
+  scene.note('Two heartbeats ask whether n1 has its old log, or the new one.');
   const has = async (log: readonly Entry[]): Promise<boolean> => {
     const last = { prevLogIndex: log.length, prevLogTerm: log.at(-1)?.term };
     return (await scene.ask(n3, { ...appendEntries(n3, 0, 0), ...last }))?.['success'] === true;
   };
   if (!(await has(old)) && !(await has(n3.log))) {
-    const expected = `the log ${showLog(old)} or ${showLog(n3.log)} on the disk`;
-    scene.judge.fail(rules.saveTogether, expected, 'n1 has neither');
+    const expected = `the log ${formatLog(old)} or ${formatLog(n3.log)} on the disk`;
+    scene.checker.fail(rules.saveTogether, expected, 'n1 has neither');
   }
   await append(scene, n3, scene.at(2));
 
   scene.situation('n1 crashes after it has replaced its last entry. The log is as long as before.');
-  const n2 = crown(scene, scene.peer(2), scene.logOf([1, 1, scene.term + 1]));
+  const n2 = makeLeader(scene, scene.peer(2), scene.logOf([1, 1, scene.term + 1]));
   await probe(scene, n2, scene.at(2));
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
   await append(scene, n2, scene.at(2));
@@ -214,7 +226,7 @@ async function keepsReplacement(scene: Scene): Promise<void> {
 
 async function keepsShorterLog(scene: Scene): Promise<void> {
   scene.situation('n1 crashes after it has replaced its last two entries with one.');
-  const n3 = crown(scene, scene.peer(3), scene.logOf([1, scene.term + 1]));
+  const n3 = makeLeader(scene, scene.peer(3), scene.logOf([1, scene.term + 1]));
   await probe(scene, n3, scene.at(1));
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
   await append(scene, n3, scene.at(1));
@@ -225,14 +237,14 @@ async function keepsShorterLog(scene: Scene): Promise<void> {
 
 async function forgetsCandidacy(scene: Scene): Promise<void> {
   scene.situation('n1 campaigns and crashes. The votes reach the new process.');
-  const start = scene.story.length;
-  await scene.pass(longestTimeoutMs);
-  scene.story.rewind(start);
+  const start = scene.trace.length;
+  await scene.advance(longestTimeoutMs);
+  scene.trace.rewind(start);
   await nodeCampaigns(scene);
   const votes = scene.peers.map((peer) => voteOf(peer));
   await restart(scene);
   await scene.deliver(...votes);
-  scene.judge.suspect(rules.restartAsFollower, rules.electionTimeout);
+  scene.checker.suspect(rules.restartAsFollower, rules.electionTimeout);
   await nodeCampaigns(scene);
 }
 
@@ -245,9 +257,9 @@ async function keepsVoteOfKnownTerm(scene: Scene): Promise<void> {
   scene.crashAfter(({ body }) => body['voteGranted'] === true);
   await askForVote(scene, n2, term);
   await restart(scene);
-  scene.say('To see whether n1 knows its vote, the grader gives n3 an up-to-date log.');
+  scene.note('To see whether n1 knows its vote, the grader gives n3 an up-to-date log.');
   n3.log = [...n2.log];
-  await tempt(scene, n3, term);
+  await askForVoteTwice(scene, n3, term);
 }
 
 async function leaderKeepsEntries(scene: Scene): Promise<void> {
@@ -255,15 +267,15 @@ async function leaderKeepsEntries(scene: Scene): Promise<void> {
     'n1 is the leader, commits a write with n2 alone, and crashes after it has answered.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  await giveLog(scene, n2, scene.logOf([1]));
+  await replicateLog(scene, n2, scene.logOf([1]));
   await elect(scene);
   cut(scene, [n3]);
   await expectResult(scene, write(1, 1), rules.advanceCommit);
-  scene.story.rewind(2);
+  scene.trace.rewind(2);
   scene.crashAfter(({ body }) => body.type === 'cas_ok');
   await expectResult(scene, cas(1, 1, 2), rules.advanceCommit);
   await restart(scene);
-  await probe(scene, crown(scene, n2, n2.log), scene.log.committed.length);
+  await probe(scene, makeLeader(scene, n2, n2.log), scene.log.committed.length);
 }
 
 async function leaderKeepsWhatItCommits(scene: Scene): Promise<void> {
@@ -275,15 +287,15 @@ async function leaderKeepsWhatItCommits(scene: Scene): Promise<void> {
   scene.crashAfter(({ body }) => Number(body['leaderCommit']) > scene.at(0));
   await elect(scene, [n2]);
   // Give the leader time to commit a no-op. If it appends none, the read or write below creates its first entry.
-  await scene.until(() => !scene.isUp, 4 * dueMs);
+  await scene.until(() => !scene.isUp, 4 * maxDelayMs);
   for (const command of [read(1), write(1, 1)]) {
     if (scene.isUp) await scene.call(command);
-    await scene.until(() => !scene.isUp, 4 * dueMs);
+    await scene.until(() => !scene.isUp, 4 * maxDelayMs);
   }
   await restart(scene);
-  scene.say('Nobody sends anything.');
-  await scene.pass(2 * dueMs);
-  await probe(scene, crown(scene, n2, n2.log), scene.log.committed.length);
+  scene.note('Nobody sends anything.');
+  await scene.advance(2 * maxDelayMs);
+  await probe(scene, makeLeader(scene, n2, n2.log), scene.log.committed.length);
 }
 
 async function rebuildsItsMap(scene: Scene): Promise<void> {
@@ -298,37 +310,37 @@ async function rebuildsItsMap(scene: Scene): Promise<void> {
   n2.add(write(2, 3));
   await append(scene, n2, scene.log.committed.length);
   await restart(scene);
-  await giveLog(scene, n3, [...log, { term: scene.term + 1, command: write(3, 4) }]);
-  scene.judge.suspect(rules.rebuildState, ...ofCommitment);
+  await replicateLog(scene, n3, [...log, { term: scene.term + 1, command: write(3, 4) }]);
+  scene.checker.suspect(rules.rebuildState, ...commitSymptoms);
   await elect(scene);
   for (const key of [1, 2, 3, 101]) await expectResult(scene, read(key), rules.rebuildState);
 }
 
 async function ignoresOldAnswers(scene: Scene): Promise<void> {
   scene.situation('n1 forwards a write and crashes. The answer reaches the new process.');
-  const n2 = await giveLog(scene, scene.peer(2), scene.past);
+  const n2 = await replicateLog(scene, scene.peer(2), scene.initialLog);
   const first = await scene.call(write(1, 1));
   await expectForward(scene, n2, first);
   const late = serve(scene, n2, first);
   await restart(scene);
   await probe(scene, n2, 0);
   await expectForward(scene, n2, await scene.call(write(1, 2), 'c2'));
-  scene.judge.suspect(rules.freshMessageIds, rules.answerAfterCommit);
+  scene.checker.suspect(rules.freshMessageIds, rules.answerAfterCommit);
   await scene.deliver(...late);
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
 }
 
 async function singleNodeKeepsWrites(scene: Scene): Promise<void> {
   scene.situation('n1 is the only node, and crashes after it has answered a write.');
-  await scene.pass(longestTimeoutMs);
+  await scene.advance(longestTimeoutMs);
   scene.crashAfter(({ body }) => body.type === 'write_ok');
   await expectResult(scene, write(1, 1), rules.answerClients);
   await restart(scene);
-  await scene.pass(longestTimeoutMs);
+  await scene.advance(longestTimeoutMs);
   const answer = await expectResult(scene, read(1), rules.rebuildState);
   if (answer['value'] === 1) return;
   const rule = scene.savedTooLate ? rules.saveBeforeSending : rules.saveLog;
-  scene.judge.fail(rule, 'read_ok with the value 1', `c1 got ${show(answer)}`);
+  scene.checker.fail(rule, 'read_ok with the value 1', `c1 got ${show(answer)}`);
 }
 
 export const crashChecks: readonly Check[] = [
@@ -338,13 +350,16 @@ export const crashChecks: readonly Check[] = [
 
 /** Checks from earlier stages that are repeated after the node has restarted and loaded its log from disk. */
 export const checksAfterRestart: readonly Check[] = [
-  { nodes: 3, cases: [knowsThePast] },
+  { nodes: 3, cases: [readsInitialKeys] },
   restrictionCheck,
   ...appendingChecks.slice(-1),
   ...readChecks.slice(0, 1),
 ];
 
-const blameTheDisk = blaming([rules.saveLog, ...ofLog], [rules.rebuildState, ...ofCommitment]);
+const blameTheDisk = blaming(
+  [rules.saveLog, ...logSymptoms],
+  [rules.rebuildState, ...commitSymptoms],
+);
 
 export const crashes: Stage = stageOf(
   { number: 11, title: 'Crashes and what must be on disk', page: '11-crashes.md', isExtra: false },
@@ -357,7 +372,7 @@ export const crashes: Stage = stageOf(
     ...lateResultChecks('AppendEntries', ['has been restarted and leads']),
     { nodes: 1, cases: [singleNodeKeepsWrites] },
     { nodes: 5, cases: [(scene) => leaseEndsInTime(scene, true)] },
-    ...atEdge([blameTheDisk, longLog, restarted], checksAfterRestart),
-    ...atEdge([blameTheDisk, longLog, restarts], [storingCheck, deletingCheck]),
+    ...withSetups([blameTheDisk, longLog, restarted], checksAfterRestart),
+    ...withSetups([blameTheDisk, longLog, restarts], [storingCheck, deletingCheck]),
   ],
 );

@@ -10,14 +10,14 @@ import { clientChecks } from './09-clients-and-forwarding.ts';
 import { readChecks } from './10-reads.ts';
 import { checksAfterRestart, crashChecks } from './11-crashes.ts';
 import * as rules from './rules/index.ts';
-import { atEdge, blaming, compactions, longLog, restarted } from './scene/edges.ts';
+import { blaming, compactions, longLog, restarted, withSetups } from './scene/edges.ts';
 import { lateResultChecks } from './scene/late-results.ts';
 import type { Scene } from './scene/scene.ts';
-import { type Check, playChecks } from './scene/stage-of.ts';
-import { before } from './scene/symptoms.ts';
+import { type Check, runChecks } from './scene/stage-of.ts';
+import { rulesBefore } from './scene/symptoms.ts';
 import { checkChunks } from './snapshots/chunks.ts';
 import { copyingChecks } from './snapshots/copying.ts';
-import { installings } from './snapshots/installing.ts';
+import { installCases } from './snapshots/installing.ts';
 import * as taking from './snapshots/taking.ts';
 import type { Snapshot } from './snapshots/transfer.ts';
 
@@ -26,11 +26,11 @@ const number = 13;
 const blameSnapshots = blaming(
   [rules.sendSnapshot, rules.backUp, rules.surviveLateResults],
   [rules.saveSnapshot, rules.saveLog, rules.saveTogether, rules.rebuildState],
-  [rules.indexesGoOn, ...before(number)],
+  [rules.indexesGoOn, ...rulesBefore(number)],
 );
 
 function withCompaction(checks: readonly Check[]): Check[] {
-  return atEdge([blameSnapshots, longLog, compactions], checks);
+  return withSetups([blameSnapshots, longLog, compactions], checks);
 }
 
 /**
@@ -47,12 +47,12 @@ function allChecks(): Check[] {
     alone(taking.savesSnapshotWithLog),
     alone(taking.sendsSnapshot),
     ...withCompaction([storingCheck, deletingCheck]),
-    ...installings.map((play) => alone(play)),
+    ...installCases.map((play) => alone(play)),
     ...copyingChecks(),
     alone(taking.repairsAcrossSnapshot, 5),
     alone(taking.learnsTermFromResult),
     alone(taking.ignoresOldResult),
-    ...atEdge([longLog, compactions], lateResultChecks('InstallSnapshot')),
+    ...withSetups([longLog, compactions], lateResultChecks('InstallSnapshot')),
     alone(taking.confirmsNoReadLate),
     alone(taking.singleNodeCompacts, 1),
     alone(taking.waitsForCompact),
@@ -65,7 +65,7 @@ function allChecks(): Check[] {
       ...readChecks,
       ...crashChecks,
     ]),
-    ...withCompaction(atEdge([restarted], checksAfterRestart)),
+    ...withCompaction(withSetups([restarted], checksAfterRestart)),
   ];
 }
 
@@ -75,7 +75,7 @@ export const snapshots: Stage = {
   page: '13-snapshots.md',
   isExtra: true,
   check: async (program) =>
-    (await playChecks(program, number, allChecks())) ??
+    (await runChecks(program, number, allChecks())) ??
     (await checkChunks(program)) ??
     checkCluster(program, { seeds: seedsOfExtras, compacts: true }),
 };

@@ -19,11 +19,11 @@ import {
   stopsAskingInNewTerm,
 } from './pre-votes/asking.ts';
 import * as rules from './rules/index.ts';
-import { atEdge, blaming, compactions, longLog, pastLog, preVotes } from './scene/edges.ts';
+import { blaming, compactions, edgeCaseLog, longLog, preVotes, withSetups } from './scene/edges.ts';
 import { lateResultChecks } from './scene/late-results.ts';
 import type { Scene } from './scene/scene.ts';
-import { type Check, playChecks } from './scene/stage-of.ts';
-import { before } from './scene/symptoms.ts';
+import { type Check, runChecks } from './scene/stage-of.ts';
+import { rulesBefore } from './scene/symptoms.ts';
 import { longestTimeoutMs } from './scene/timing.ts';
 import { snapshotOf } from './snapshots/transfer.ts';
 
@@ -47,8 +47,8 @@ const ownChecks: readonly Check[] = [
   ...lateResultChecks('PreVote'),
 ];
 
-const earlierChecks = atEdge(
-  [blaming([rules.preVoteChangesNothing, ...before(number)]), preVotes],
+const earlierChecks = withSetups(
+  [blaming([rules.preVoteChangesNothing, ...rulesBefore(number)]), preVotes],
   [...electionChecks, ...heartbeatChecks, ...clientChecks.slice(0, 1), ...readChecks.slice(0, 1)],
 );
 
@@ -57,15 +57,15 @@ const earlierChecks = atEdge(
  * not a prerequisite for this stage.
  */
 async function checkWithSnapshots(program: Program): Promise<Failure | null> {
-  const snapshot = await snapshotOf(program, pastLog);
+  const snapshot = await snapshotOf(program, edgeCaseLog);
   const compacts = !('mistake' in snapshot);
   const checks: Check[] = compacts
     ? [
-        ...atEdge([longLog, compactions], [comparing]),
+        ...withSetups([longLog, compactions], [comparing]),
         { nodes: 3, cases: [(scene) => hearsSnapshot(scene, snapshot)] },
       ]
-    : atEdge([longLog], [comparing]);
-  const failure = await playChecks(program, number, checks);
+    : withSetups([longLog], [comparing]);
+  const failure = await runChecks(program, number, checks);
   return failure ?? checkCluster(program, { seeds: clusterSeeds, compacts });
 }
 
@@ -77,8 +77,8 @@ export async function failureOfPreVotes(program: Program): Promise<Failure | nul
   const waits = async (scene: Scene): Promise<void> => {
     asks = await scene.until(() => scene.peer(2).last.has('PreVote'), longestTimeoutMs);
   };
-  await playChecks(program, number, [{ nodes: 3, cases: [waits] }]);
-  return asks ? playChecks(program, number, ownChecks) : null;
+  await runChecks(program, number, [{ nodes: 3, cases: [waits] }]);
+  return asks ? runChecks(program, number, ownChecks) : null;
 }
 
 export const preVote: Stage = {
@@ -87,6 +87,6 @@ export const preVote: Stage = {
   page: '14-pre-vote.md',
   isExtra: true,
   check: async (program) =>
-    (await playChecks(program, number, [...ownChecks, ...earlierChecks])) ??
+    (await runChecks(program, number, [...ownChecks, ...earlierChecks])) ??
     checkWithSnapshots(program),
 };

@@ -7,7 +7,7 @@ import type { ClusterHead } from '../../cluster/answer.ts';
 export const keptMs = 300_000;
 
 /** The request timeout. A node responds within a second unless it is paused. */
-const patienceMs = 2500;
+const timeoutMs = 2500;
 
 /** The maximum number of nodes to try in one refresh. */
 const attemptsMax = 3;
@@ -53,7 +53,7 @@ export class Feed {
     const bases = ['', ...others];
     for (let attempt = 0; attempt < Math.min(attemptsMax, bases.length); attempt++) {
       try {
-        await this.#ask(bases[this.#failures % bases.length] ?? '');
+        await this.#fetchSamples(bases[this.#failures % bases.length] ?? '');
         return true;
       } catch {
         this.#failures++;
@@ -62,10 +62,10 @@ export class Feed {
     return false;
   }
 
-  async #ask(base: string): Promise<void> {
+  async #fetchSamples(base: string): Promise<void> {
     const after = [...this.#samples.values()].map((own) => own.at(-1)?.atMs ?? 0);
     // The first request gets a longer timeout: its response is large, and no other node is known to fail over to.
-    const signal = AbortSignal.timeout(this.#head === null ? 10 * patienceMs : patienceMs);
+    const signal = AbortSignal.timeout(this.#head === null ? 10 * timeoutMs : timeoutMs);
     const response = await fetch(`${base}cluster?after=${after}`, { signal, cache: 'no-store' });
     const [first = '', ...lines] = (await response.text()).split('\n');
     const head = JSON.parse(first) as ClusterHead;

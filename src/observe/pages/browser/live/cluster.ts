@@ -17,15 +17,15 @@ interface Place {
 
 export function clusterShapes(status: LiveStatus, width: number): Shape[] {
   const { members } = status;
-  const many = members.length;
-  const radius = many > 12 ? 14 : many > 7 ? 18 : 24;
+  const memberCount = members.length;
+  const radius = memberCount > 12 ? 14 : memberCount > 7 ? 18 : 24;
   const reachX = Math.min(width / 2 - radius - 30, 190);
-  const angles = members.map((_, position) => (2 * Math.PI * position) / many - Math.PI / 2);
+  const angles = members.map((_, position) => (2 * Math.PI * position) / memberCount - Math.PI / 2);
   const lowest = Math.max(...angles.map(Math.sin));
   const [top, bottom] = [radius + 8, clusterHeight - radius - 30];
   const places = members.map((member, position): Place => {
     const angle = angles[position] ?? 0;
-    if (many === 1) return { member, x: width / 2, y: (top + bottom) / 2 };
+    if (memberCount === 1) return { member, x: width / 2, y: (top + bottom) / 2 };
     // Scale the ring vertically to fill the drawing.
     const y = top + ((Math.sin(angle) + 1) / (lowest + 1)) * (bottom - top);
     return { member, x: width / 2 + reachX * Math.cos(angle), y };
@@ -54,14 +54,14 @@ function linkShapes(status: LiveStatus, here: Place, there: Place): Shape[] {
   });
   if (peer === undefined) return [link];
   const behind = status.marks.lastIndex - peer.matchIndex;
-  const said = isSilent
+  const label = isSilent
     ? `unreachable for ${duration(peer.silentMs)}`
     : behind > 0
       ? `−${count(behind)}`
       : '';
-  if (said === '') return [link];
+  if (label === '') return [link];
   const [x, y] = [(here.x + there.x) / 2, (here.y + there.y) / 2];
-  return [link, shape('text', { x, y: y + 4, 'text-anchor': 'middle', ...halo }, said)];
+  return [link, shape('text', { x, y: y + 4, 'text-anchor': 'middle', ...halo }, label)];
 }
 
 function linkColour(peer: LivePeer | undefined): string {
@@ -95,7 +95,7 @@ function memberShape(status: LiveStatus, { member, x, y }: Place, radius: number
   const role = colourOf(status, member);
   const colour = `var(--${role})`;
   const isFilled = isHere || isLeader;
-  const says = isHere
+  const label = isHere
     ? `${roleWords[status.role]}, this node`
     : isLeader
       ? 'leader'
@@ -119,7 +119,7 @@ function memberShape(status: LiveStatus, { member, x, y }: Place, radius: number
       ...(part === 'outgoing' || part === 'none' ? { 'stroke-dasharray': '4 3' } : {}),
     }),
     shape('text', { class: isFilled ? `on ${role}` : '', y: 4, 'text-anchor': 'middle' }, name),
-    shape('text', { class: 'soft', y: radius + 20, 'text-anchor': 'middle', ...halo }, says),
+    shape('text', { class: 'soft', y: radius + 20, 'text-anchor': 'middle', ...halo }, label),
   ]);
 }
 

@@ -72,9 +72,9 @@ export class Line {
 
   #quantile(buckets: Buckets, quantile: number): number | null {
     const previous = this.#buckets.at(-1);
-    const hasBegunAnew = (previous?.at(-1)?.[1] ?? 0) > (buckets.at(-1)?.[1] ?? 0);
+    const wasReset = (previous?.at(-1)?.[1] ?? 0) > (buckets.at(-1)?.[1] ?? 0);
     // Restart the window after a counter reset or an empty scrape: neither leaves baseline counts to subtract.
-    if (hasBegunAnew || previous?.length === 0) this.#buckets.length = 0;
+    if (wasReset || previous?.length === 0) this.#buckets.length = 0;
     this.#buckets.push(buckets);
     if (this.#buckets.length > windowScrapes + 1) this.#buckets.shift();
     if (this.#buckets.length < 2) return null;
@@ -90,10 +90,10 @@ export class Line {
 /** Sums a metric's samples whose labels match. Returns null rather than 0 if the metric is missing. */
 export function sumOf(
   samples: readonly Sample[] | undefined,
-  isMeant: (labels: Sample['labels']) => boolean = () => true,
+  matches: (labels: Sample['labels']) => boolean = () => true,
 ): number | null {
   if (samples === undefined) return null;
-  return samples.reduce((sum, { labels, value }) => (isMeant(labels) ? sum + value : sum), 0);
+  return samples.reduce((sum, { labels, value }) => (matches(labels) ? sum + value : sum), 0);
 }
 
 function bucketsOf(samples: readonly Sample[] = []): Buckets {

@@ -115,7 +115,7 @@ function barShapes({ first, marks, next }: Row, x: (index: number) => number): S
   });
   const match = marks.durable;
   if (next === undefined || match === undefined || next - 1 <= match) return bars;
-  const underWay = shape('rect', {
+  const inFlight = shape('rect', {
     x: x(match),
     y: middle - 7.5,
     width: Math.max(2, x(next - 1) - x(match)),
@@ -124,7 +124,7 @@ function barShapes({ first, marks, next }: Row, x: (index: number) => number): S
     stroke: 'var(--follower)',
     'stroke-dasharray': '3 2',
   });
-  return [...bars, underWay];
+  return [...bars, inFlight];
 }
 
 export function kindsLegend(): Shape[] {
@@ -134,7 +134,7 @@ export function kindsLegend(): Shape[] {
   ];
 }
 
-export function figuresShapes(status: LiveStatus): Shape[] {
+export function indexTableShapes(status: LiveStatus): Shape[] {
   const { marks, node, peers } = status;
   const own = [
     node,

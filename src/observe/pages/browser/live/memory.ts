@@ -14,7 +14,7 @@ export interface Silence {
   readonly toMs: number | null;
 }
 
-export class Memory {
+export class StatusHistory {
   #status: LiveStatus | null = null;
   /** The role changes of earlier incarnations, oldest first. */
   #earlier: readonly LiveRoleChange[] = [];

@@ -1,13 +1,13 @@
 /** The plots of the node page. List each metric family in `plottedFamilies` too, so that the node keeps its history. */
 
-import { outcomeLooks, outcomeOfAnswer } from '../../outcomes.ts';
-import { latency, type PlotOf, rate, second, value } from './plots.ts';
+import { outcomeOfAnswer, outcomeStyles } from '../../outcomes.ts';
+import { latency, type PlotSpec, rate, second, value } from './plots.ts';
 
-export const nodePlots: readonly PlotOf[] = [
+export const nodePlots: readonly PlotSpec[] = [
   {
     title: 'Client requests',
     unit: 'perSecond',
-    lines: Object.entries(outcomeLooks).map(([outcome, { name, colour }]) =>
+    lines: Object.entries(outcomeStyles).map(([outcome, { name, colour }]) =>
       rate(
         name,
         'kv_requests_total',

@@ -9,16 +9,16 @@ import { Brush } from '../plots/brush.ts';
 import { Line, type Source } from './figures.ts';
 import type { Sample, Scrape } from './prometheus-text.ts';
 
-interface LineOf {
+interface LineSpec {
   readonly name: string;
   readonly source: Source;
   readonly colour: string;
 }
 
-export interface PlotOf {
+export interface PlotSpec {
   readonly title: string;
   readonly unit: Unit;
-  readonly lines: readonly LineOf[];
+  readonly lines: readonly LineSpec[];
   /** Whether to show the plot even when it has no data. */
   readonly isAlwaysShown?: boolean;
 }
@@ -32,15 +32,15 @@ export const rate = (
   family: string,
   colour: string = first,
   where: (labels: Sample['labels']) => boolean = () => true,
-): LineOf => ({ name, source: { kind: 'rate', family, where }, colour });
+): LineSpec => ({ name, source: { kind: 'rate', family, where }, colour });
 
-export const value = (name: string, family: string, colour: string = first): LineOf => ({
+export const value = (name: string, family: string, colour: string = first): LineSpec => ({
   name,
   source: { kind: 'value', family },
   colour,
 });
 
-export const latency = (title: string, family: string): PlotOf => ({
+export const latency = (title: string, family: string): PlotSpec => ({
   title,
   unit: 'seconds',
   lines: [
@@ -54,15 +54,15 @@ const heightPx = 84;
 const minShownMs = 60_000;
 const maxShownMs = 300_000;
 
-interface Card extends PlotOf {
-  readonly lines: readonly (LineOf & { readonly line: Line })[];
+interface Card extends PlotSpec {
+  readonly lines: readonly (LineSpec & { readonly line: Line })[];
 }
 
 export class Plots {
   readonly #cards: readonly Card[];
   readonly #tip = new Tip();
 
-  constructor(plots: readonly PlotOf[]) {
+  constructor(plots: readonly PlotSpec[]) {
     this.#cards = plots.map((plot) => ({
       ...plot,
       lines: plot.lines.map((line) => ({ ...line, line: new Line(line.source) })),

@@ -8,7 +8,7 @@ import type { Silence } from './memory.ts';
 
 export const timelineHeight = 112;
 
-interface Stretch extends Span {
+interface ChangeSpan extends Span {
   readonly change: LiveRoleChange;
 }
 
@@ -28,7 +28,7 @@ export function timelineShapes(
   const scale = (width - left) / (shown.toMs - shown.fromMs);
   const x = (ms: number): number => left + (Math.max(ms, shown.fromMs) - shown.fromMs) * scale;
   const stretches = changes
-    .map((change, position): Stretch => {
+    .map((change, position): ChangeSpan => {
       const next = changes[position + 1];
       return { change, fromMs: change.atMs, toMs: endOf(change, next, silences) ?? shown.toMs };
     })
@@ -56,23 +56,23 @@ function endOf(
   return last?.fromMs ?? next.atMs;
 }
 
-interface Look {
+interface LaneStyle {
   readonly colour: string;
   readonly text: string;
   readonly isFilled: boolean;
 }
 
-function roleLane({ role }: LiveRoleChange): Look {
+function roleLane({ role }: LiveRoleChange): LaneStyle {
   const colour = role === 'preCandidate' ? 'pre-candidate' : role;
   return { colour, text: roleWords[role], isFilled: true };
 }
 
-function leaderLane({ leader }: LiveRoleChange): Look {
+function leaderLane({ leader }: LiveRoleChange): LaneStyle {
   if (leader === null) return { colour: 'down', text: 'none', isFilled: false };
   return { colour: 'leader', text: leader, isFilled: true };
 }
 
-function termLane({ term }: LiveRoleChange): Look {
+function termLane({ term }: LiveRoleChange): LaneStyle {
   return { colour: 'line', text: String(term), isFilled: false };
 }
 
@@ -81,14 +81,14 @@ const sameTerm = (a: LiveRoleChange, b: LiveRoleChange): boolean => a.term === b
 
 /** Merges adjacent spans that look the same. */
 function joined(
-  stretches: readonly Stretch[],
+  stretches: readonly ChangeSpan[],
   areSame: (a: LiveRoleChange, b: LiveRoleChange) => boolean,
-): Stretch[] {
-  const result: Stretch[] = [];
+): ChangeSpan[] {
+  const result: ChangeSpan[] = [];
   for (const stretch of stretches) {
     const last = result.at(-1);
-    const isOneLife = stretch.change.reason !== 'started';
-    if (last !== undefined && isOneLife && areSame(last.change, stretch.change)) {
+    const isSameIncarnation = stretch.change.reason !== 'started';
+    if (last !== undefined && isSameIncarnation && areSame(last.change, stretch.change)) {
       result[result.length - 1] = { ...last, toMs: stretch.toMs };
     } else result.push(stretch);
   }
@@ -96,13 +96,13 @@ function joined(
 }
 
 function laneShapes(
-  stretches: readonly Stretch[],
+  stretches: readonly ChangeSpan[],
   y: number,
   x: (ms: number) => number,
-  look: (change: LiveRoleChange) => Look,
+  styleOf: (change: LiveRoleChange) => LaneStyle,
 ): Shape[] {
   return stretches.map(({ change, fromMs, toMs }) => {
-    const { colour, text, isFilled } = look(change);
+    const { colour, text, isFilled } = styleOf(change);
     const begin = x(fromMs);
     const width = Math.max(1, x(toMs) - begin - 1);
     const fits = width > 8 + 7 * text.length;

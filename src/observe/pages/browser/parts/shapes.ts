@@ -33,18 +33,18 @@ const svg = 'http://www.w3.org/2000/svg';
 /** Updates the children of `parent` to match `shapes`, leaving unchanged elements untouched. */
 export function draw(parent: Element, shapes: readonly Shape[]): void {
   for (const [position, wanted] of shapes.entries()) {
-    const there = parent.children[position];
-    if (there?.localName === wanted.tag) {
-      update(there, wanted);
+    const existing = parent.children[position];
+    if (existing?.localName === wanted.tag) {
+      update(existing, wanted);
       continue;
     }
     const isSvg = wanted.tag === 'svg' || parent.namespaceURI === svg;
-    const made = isSvg
+    const created = isSvg
       ? document.createElementNS(svg, wanted.tag)
       : document.createElement(wanted.tag);
-    update(made, wanted);
-    if (there === undefined) parent.append(made);
-    else there.replaceWith(made);
+    update(created, wanted);
+    if (existing === undefined) parent.append(created);
+    else existing.replaceWith(created);
   }
   while (parent.children.length > shapes.length) parent.lastElementChild?.remove();
 }
@@ -66,8 +66,8 @@ function update(element: Element, { attributes, text, children }: Shape): void {
     if (!(name in attributes)) element.removeAttribute(name);
   }
   for (const [name, value] of Object.entries(attributes)) {
-    const said = String(value);
-    if (element.getAttribute(name) !== said) element.setAttribute(name, said);
+    const serialized = String(value);
+    if (element.getAttribute(name) !== serialized) element.setAttribute(name, serialized);
   }
   if (children !== undefined) {
     // Remove text left by the previous shape, because `draw` handles only child elements.

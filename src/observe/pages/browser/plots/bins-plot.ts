@@ -27,20 +27,20 @@ export interface BinsPlotOptions {
 export class BinsPlot implements Plot {
   readonly heightPx: number;
   readonly #options: BinsPlotOptions;
-  readonly #most: number;
+  readonly #max: number;
 
   constructor(options: BinsPlotOptions) {
     this.heightPx = options.heightPx;
     this.#options = options;
     const values = options.curves.flatMap((curve) => curve.values.map((value) => value ?? 0));
-    this.#most = options.most ?? roundUp(values.reduce((most, value) => Math.max(most, value), 0));
+    this.#max = options.most ?? roundUp(values.reduce((most, value) => Math.max(most, value), 0));
   }
 
   draw(brush: Brush): void {
     const { faults, curves, areas = [], label } = this.#options;
     // Do not shade the background during faults if the plot has filled areas, because the colours would blend.
     brush.inside(() => brush.faults(faults, areas.length > 0 ? 0 : undefined));
-    for (const share of [0, 0.5, 1]) brush.level(share, label(share * this.#most));
+    for (const share of [0, 0.5, 1]) brush.level(share, label(share * this.#max));
     brush.inside(() => {
       for (const area of areas) this.#area(brush, area);
       for (const curve of curves) this.#curve(brush, curve);
@@ -56,18 +56,18 @@ export class BinsPlot implements Plot {
     context.lineJoin = 'round';
     context.setLineDash(isDashed ? [5, 3] : []);
     context.beginPath();
-    let isDown = false;
+    let isPenDown = false;
     for (const [at, value] of values.entries()) {
       if (value === null) {
-        isDown = false;
+        isPenDown = false;
         continue;
       }
-      const y = brush.y(value / this.#most);
+      const y = brush.y(value / this.#max);
       const { from, to } = this.#stretch(brush, at);
-      if (isDown) context.lineTo(from, y);
+      if (isPenDown) context.lineTo(from, y);
       else context.moveTo(from, y);
       context.lineTo(to, y);
-      isDown = true;
+      isPenDown = true;
     }
     context.stroke();
     context.setLineDash([]);
@@ -81,8 +81,8 @@ export class BinsPlot implements Plot {
       const bottom = low[at] ?? null;
       if (value === null || bottom === null) continue;
       const { from, to } = this.#stretch(brush, at);
-      const y = brush.y(value / this.#most);
-      context.fillRect(from, y, to - from, brush.y(bottom / this.#most) - y);
+      const y = brush.y(value / this.#max);
+      context.fillRect(from, y, to - from, brush.y(bottom / this.#max) - y);
     }
     context.globalAlpha = 1;
   }

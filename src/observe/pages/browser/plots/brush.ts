@@ -94,8 +94,8 @@ export class Brush {
   time(): void {
     const { context } = this;
     const { fromMs, toMs } = this.#view;
-    const most = Math.max(3, Math.floor(this.plotWidth / 90));
-    const step = roundUp(Math.max(1e-6, (toMs - fromMs) / most));
+    const maxTicks = Math.max(3, Math.floor(this.plotWidth / 90));
+    const step = roundUp(Math.max(1e-6, (toMs - fromMs) / maxTicks));
     const digits = Math.max(0, -Math.floor(Math.log10(step / 1000) + 1e-9));
     const y = top + this.plotHeight;
     context.fillStyle = this.colour('soft');
@@ -127,7 +127,7 @@ export class Brush {
     const kinds = [...new Set(faults.map(({ kind }) => kind))];
     for (const [lane, kind] of kinds.entries()) {
       context.fillStyle = this.colour(faultClass(kind));
-      for (const { fromMs, toMs } of united(faults.filter((it) => it.kind === kind))) {
+      for (const { fromMs, toMs } of mergeOverlapping(faults.filter((it) => it.kind === kind))) {
         const x = Math.max(left - 1, this.x(fromMs));
         const width = Math.max(1, Math.min(this.width, this.x(toMs)) - x);
         if (x > this.width || this.x(toMs) < left) continue;
@@ -162,7 +162,7 @@ export class Brush {
 }
 
 /** Merges overlapping fault intervals, so that the background is not shaded twice. */
-function united(faults: readonly Fault[]): { fromMs: number; toMs: number }[] {
+function mergeOverlapping(faults: readonly Fault[]): { fromMs: number; toMs: number }[] {
   const stretches: { fromMs: number; toMs: number }[] = [];
   for (const { fromMs, toMs } of faults) {
     const last = stretches.at(-1);

@@ -7,7 +7,7 @@ import type { Plot } from './plot.ts';
 const laneHeight = 24;
 const barHeight = 16;
 /** The height reserved for the time axis below the lanes. */
-const rest = 26;
+const axisHeight = 26;
 
 /** Text colours that are readable on the colour of each role. */
 const textColours: { readonly [role: string]: string } = {
@@ -24,7 +24,7 @@ export class LanesPlot implements Plot {
   constructor(lanes: readonly NodeLane[], faults: readonly Fault[]) {
     this.#lanes = lanes;
     this.#faults = faults;
-    this.heightPx = lanes.length * laneHeight + rest;
+    this.heightPx = lanes.length * laneHeight + axisHeight;
   }
 
   draw(brush: Brush): void {

@@ -1,9 +1,9 @@
 /** A read-only client for the JSON gateway of the member that served the page. */
 
-export class GatewayFault extends Error {
+export class GatewayError extends Error {
   readonly code: number;
 
-  constructor({ code = 0, message = '' }: Fault) {
+  constructor({ code = 0, message = '' }: ErrorBody) {
     super(message);
     this.code = code;
   }
@@ -14,14 +14,14 @@ export class GatewayFault extends Error {
   }
 }
 
-interface Fault {
+interface ErrorBody {
   readonly code?: number;
   readonly message?: string;
 }
 
 /** A human-readable reason for a failed call. */
 export function reasonOf(error: unknown): string {
-  if (!(error instanceof GatewayFault)) return 'The member does not answer.';
+  if (!(error instanceof GatewayError)) return 'The member does not answer.';
   return error.needsUser ? 'Log in to see this.' : error.message;
 }
 
@@ -41,7 +41,7 @@ export class Gateway {
   ): Promise<Answer> {
     const response = await this.#post(method, body, signal);
     const answer: unknown = await response.json();
-    if (!response.ok) throw new GatewayFault(answer as Fault);
+    if (!response.ok) throw new GatewayError(answer as ErrorBody);
     return answer as Answer;
   }
 
@@ -56,8 +56,8 @@ export class Gateway {
       const lines = (rest + (part?.value ?? '\n')).split('\n');
       rest = lines.pop() ?? '';
       for (const line of lines.filter((text) => text !== '')) {
-        const { result, error } = JSON.parse(line) as { result: Answer; error?: Fault };
-        if (error !== undefined) throw new GatewayFault(error);
+        const { result, error } = JSON.parse(line) as { result: Answer; error?: ErrorBody };
+        if (error !== undefined) throw new GatewayError(error);
         yield result;
       }
     }

@@ -4,7 +4,7 @@ import { amount, clock, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
 import type { Diagnosis, Finding, Member, Roster, Verdict } from './answers.ts';
-import { type Gateway, GatewayFault } from './gateway.ts';
+import { type Gateway, GatewayError } from './gateway.ts';
 import { drawTable } from './table.ts';
 import { idText, visible } from './text.ts';
 
@@ -25,7 +25,7 @@ const titles: { readonly [verdict in Verdict]: string } = {
 const unhealthy = '✗ This member is not healthy';
 
 /** The request timeout. It must exceed the 5 s for which `/health` waits for a quorum. */
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 export class Health {
   readonly #gateway: Gateway;
@@ -34,7 +34,7 @@ export class Health {
   #banner: Banner | null = null;
   /** When the member stopped responding, in Unix milliseconds; null while it is responding. */
   #silentMs: number | null = null;
-  #askings = 0;
+  #latestRequestId = 0;
 
   constructor(gateway: Gateway) {
     this.#gateway = gateway;
@@ -48,21 +48,21 @@ export class Health {
   noteAnswer(hasAnswered: boolean): void {
     if (hasAnswered !== this.isSilent) return;
     this.#silentMs = hasAnswered ? null : Date.now();
-    this.#askings++;
+    this.#latestRequestId++;
     this.#forget();
     this.#draw();
   }
 
   /** Fetches the cluster diagnosis with the Doctor RPC, and displays it. */
   async refresh(): Promise<void> {
-    const asking = ++this.#askings;
+    const requestId = ++this.#latestRequestId;
     const answer = await this.#gateway
-      .call<Diagnosis>('maintenance/doctor', {}, AbortSignal.timeout(patienceMs))
+      .call<Diagnosis>('maintenance/doctor', {}, AbortSignal.timeout(timeoutMs))
       .catch((error: Error) => error);
-    if (asking !== this.#askings) return;
-    if (answer instanceof GatewayFault && answer.needsUser) {
+    if (requestId !== this.#latestRequestId) return;
+    if (answer instanceof GatewayError && answer.needsUser) {
       element('#login').hidden = false;
-      return this.#refreshWithoutUser(asking);
+      return this.#refreshWithoutUser(requestId);
     }
     if (answer instanceof Error) {
       this.#forget();
@@ -85,16 +85,16 @@ export class Health {
   }
 
   /** Shows the result of `/health` when no user is logged in. Unlike the Doctor RPC, it needs no authentication. */
-  async #refreshWithoutUser(asking: number): Promise<void> {
+  async #refreshWithoutUser(requestId: number): Promise<void> {
     const advice = 'Log in to see the doctor’s verdict.';
     const unknown: Banner = { tone: 'unknown', title: 'No verdict', text: advice };
     this.#forget(this.#banner?.title === unhealthy ? this.#banner : unknown);
     this.#draw();
-    const signal = AbortSignal.timeout(patienceMs);
+    const signal = AbortSignal.timeout(timeoutMs);
     const fault = await fetch('health', { signal, cache: 'no-store' })
       .then(async (response) => ((await response.json()) as { reason: string }).reason)
       .catch(() => 'no answer');
-    if (asking !== this.#askings) return;
+    if (requestId !== this.#latestRequestId) return;
     const text = `Its health check says: ${fault}. ${advice}`;
     this.#banner = fault === '' ? unknown : { tone: 'broken', title: unhealthy, text };
     this.#draw();

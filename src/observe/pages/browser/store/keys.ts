@@ -8,7 +8,7 @@ import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
 import type { Excerpt, HistoryResponse, ListResponse, ListRow } from './answers.ts';
 import { type Gateway, reasonOf } from './gateway.ts';
-import { addressOf, type Place, placeOf } from './place.ts';
+import { addressOf, type KeySelection, parseSelection } from './place.ts';
 import { drawTable } from './table.ts';
 import { idText, keyOf, keyText, shortKeyText, valueText } from './text.ts';
 
@@ -16,7 +16,7 @@ export class Keys {
   readonly #gateway: Gateway;
   /** Maps the URL fragment of each page of keys to that of the previous page. */
   readonly #before = new Map<string, string>();
-  #showings = 0;
+  #latestRequestId = 0;
 
   constructor(gateway: Gateway) {
     this.#gateway = gateway;
@@ -34,8 +34,8 @@ export class Keys {
 
   /** Shows the keys that the URL fragment selects. */
   async show(): Promise<void> {
-    const showing = ++this.#showings;
-    const place = placeOf(location.hash);
+    const requestId = ++this.#latestRequestId;
+    const place = parseSelection(location.hash);
     const { prefix, from, key } = place;
     element('#browser').ariaBusy = 'true';
     const [list, history] = await Promise.allSettled([
@@ -45,7 +45,7 @@ export class Keys {
       }),
       key === '' ? null : this.#gateway.call<HistoryResponse>('browse/history', { key: btoa(key) }),
     ]);
-    if (showing !== this.#showings) return; // The user has navigated away.
+    if (requestId !== this.#latestRequestId) return; // The user has navigated away.
     element('#browser').ariaBusy = 'false';
     const failed = [list, history].find((result) => result.status === 'rejected');
     element('#refusal').textContent = failed === undefined ? '' : reasonOf(failed.reason);
@@ -67,7 +67,7 @@ export class Keys {
     draw(element('#pages-below'), links);
   }
 
-  #pageLinks({ prefix, from }: Place, next: string): Shape[] {
+  #pageLinks({ prefix, from }: KeySelection, next: string): Shape[] {
     const here = addressOf({ prefix, from });
     const after = addressOf({ prefix, from: next });
     if (next !== '') this.#before.set(after, here);
@@ -95,7 +95,7 @@ function drawPath(prefix: string): void {
   element<HTMLInputElement>('#prefix').value = keyText(prefix);
 }
 
-function keyRow({ name: encoded = '', newest, keys }: ListRow, place: Place): Shape {
+function keyRow({ name: encoded = '', newest, keys }: ListRow, place: KeySelection): Shape {
   const name = atob(encoded);
   const text = shortKeyText(name.slice(place.prefix.lastIndexOf('/') + 1)) || '(the folder itself)';
   const href = addressOf(newest === undefined ? { prefix: name } : { ...place, key: name });

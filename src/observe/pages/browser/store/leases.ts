@@ -11,7 +11,7 @@ const shownLeases = 20;
 const shownKeys = 3;
 
 /** The LeaseLeases RPC has no pagination, so the page does not call it if there are more leases than this. */
-const mostLeases = 10_000;
+const maxLeases = 10_000;
 
 interface Lease {
   readonly ID: string;
@@ -27,7 +27,7 @@ interface Lease {
  */
 export async function showLeases(gateway: Gateway, all: number): Promise<void> {
   if (all === 0) return drawLeases([], 'No leases.');
-  if (all > mostLeases) return drawLeases([], `${count(all)} leases are too many to list.`);
+  if (all > maxLeases) return drawLeases([], `${count(all)} leases are too many to list.`);
   try {
     const { leases = [] } = await gateway.call<{ leases?: readonly Lease[] }>('lease/leases');
     const first = await Promise.all(

@@ -3,7 +3,7 @@
 import { utf8Of } from './text.ts';
 
 /** The selected prefix, page and key, as byte strings. */
-export interface Place {
+export interface KeySelection {
   readonly prefix: string;
   /** The first key of the page; empty for the first page. */
   readonly from: string;
@@ -11,12 +11,12 @@ export interface Place {
   readonly key: string;
 }
 
-export function addressOf(place: Partial<Place>): string {
+export function addressOf(place: Partial<KeySelection>): string {
   const given = Object.entries(place).filter(([name, bytes]) => bytes !== '' || name === 'prefix');
   return `#${new URLSearchParams(given)}`;
 }
 
-export function placeOf(address: string): Place {
+export function parseSelection(address: string): KeySelection {
   const parameters = new URLSearchParams(address.slice(1));
   // A typed URL may contain characters above U+00FF. Encode them as UTF-8.
   const read = (name: string): string | undefined =>

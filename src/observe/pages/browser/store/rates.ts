@@ -2,12 +2,12 @@
 
 import type { HistogramName, Moment, Recent, ValueName } from '../../store-recent.ts';
 import { amount, count } from '../../words.ts';
-import { latency, type PlotOf, Plots, rate, second, value } from '../live/plots.ts';
+import { latency, type PlotSpec, Plots, rate, second, value } from '../live/plots.ts';
 import type { Sample, Scrape } from '../live/prometheus-text.ts';
 import { element } from '../parts/data.ts';
 import { draw, shape } from '../parts/shapes.ts';
 
-const plots: readonly PlotOf[] = [
+const plots: readonly PlotSpec[] = [
   {
     title: 'Requests',
     unit: 'perSecond',
@@ -29,14 +29,14 @@ const plots: readonly PlotOf[] = [
 ];
 
 /** The request timeout. A paused member accepts the connection, but never responds. */
-const patienceMs = 4000;
+const timeoutMs = 4000;
 
 /** A plot shows a gap between samples that are further apart than this. */
 const gapMs = 5000;
 
 export class Rates {
   readonly #plots = new Plots(plots.map((plot) => ({ isAlwaysShown: true, ...plot })));
-  #life = '';
+  #incarnation = '';
   #latest: Moment | null = null;
   /** The page's clock minus the member's. */
   #aheadMs = 0;
@@ -50,7 +50,7 @@ export class Rates {
 
   /** Fetches new metrics and redraws the plots. Resolves to whether the member responded. */
   async refresh(): Promise<boolean> {
-    const recent = await this.#ask().catch(() => null);
+    const recent = await this.#fetchRecent().catch(() => null);
     if (recent === null) this.#breakLines();
     else this.#add(recent);
     drawTiles(this.values);
@@ -60,10 +60,10 @@ export class Rates {
     return recent !== null;
   }
 
-  async #ask(): Promise<Recent | null> {
-    const path = `recent?life=${this.#life}&after=${this.#latest?.atMs ?? 0}`;
+  async #fetchRecent(): Promise<Recent | null> {
+    const path = `recent?life=${this.#incarnation}&after=${this.#latest?.atMs ?? 0}`;
     const response = await fetch(path, {
-      signal: AbortSignal.timeout(patienceMs),
+      signal: AbortSignal.timeout(timeoutMs),
       cache: 'no-store',
     });
     return response.ok ? ((await response.json()) as Recent) : null;
@@ -73,12 +73,12 @@ export class Rates {
     const aheadMs = Date.now() - nowMs;
     // Leave a gap in the plots if the member restarted, or if the clock offset jumped because the browser's or the
     // member's host was suspended or had its clock set.
-    if (life !== this.#life || Math.abs(aheadMs - this.#aheadMs) > gapMs) {
+    if (life !== this.#incarnation || Math.abs(aheadMs - this.#aheadMs) > gapMs) {
       this.#breakLines();
       this.#aheadMs = aheadMs;
     }
-    if (life !== this.#life) this.#latest = null;
-    this.#life = life;
+    if (life !== this.#incarnation) this.#latest = null;
+    this.#incarnation = life;
     for (const moment of moments) {
       const atMs = moment.atMs + this.#aheadMs;
       if (atMs - (this.#drawnMs ?? atMs) > gapMs) this.#breakLines();

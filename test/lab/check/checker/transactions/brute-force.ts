@@ -19,21 +19,21 @@ export function hasStrictOrder(
   const isBefore = (a: Transaction<unknown>, b: Transaction<unknown>): boolean =>
     endOf(a) < b.invoked.rank;
 
-  const goOn = (rest: readonly Transaction<unknown>[], state: State): boolean => {
+  const search = (rest: readonly Transaction<unknown>[], state: State): boolean => {
     if (rest.every((it) => it.outcome === 'info')) return true;
     return rest.some((next) => {
       if (rest.some((it) => isBefore(it, next))) return false;
       const after = execute(kind, next, state);
       return (
         after !== undefined &&
-        goOn(
+        search(
           rest.filter((it) => it !== next),
           after,
         )
       );
     });
   };
-  return goOn(mayHappen, new Map());
+  return search(mayHappen, new Map());
 }
 
 function execute(

@@ -112,7 +112,7 @@ export function simulated(
   let begun = 0;
   let nextProcess = processes;
 
-  const carryOut = (it: Running): void => {
+  const execute = (it: Running): void => {
     it.done =
       random() < fail
         ? 'failed'
@@ -139,7 +139,7 @@ export function simulated(
       const process = free.splice(below(free.length), 1)[0] ?? 0;
       running.push({ process, begin: rank++, asked: ask(), done: undefined });
       begun++;
-    } else if (it !== undefined && it.done === undefined && random() < 0.98) carryOut(it);
+    } else if (it !== undefined && it.done === undefined && random() < 0.98) execute(it);
     else if (it !== undefined && (it.done !== undefined || random() < info)) end(it);
   }
   ended.sort((a, b) => a.begin - b.begin);

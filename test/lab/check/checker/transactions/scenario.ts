@@ -28,11 +28,12 @@ export function testScenarios(
   for (const { shows, history, finds, says = [], models, is } of scenarios) {
     test(`${subject} ${shows}`, () => {
       const result = check(history, models);
-      const told = describeTransactions(result);
+      const description = describeTransactions(result);
       const names = [...new Set(result.found.map(({ anomaly }) => anomaly.name))];
-      assert.deepEqual(names, finds, told);
-      assert.equal(result.verdict, is ?? (finds.length > 0 ? 'invalid' : 'valid'), told);
-      for (const line of says) assert.ok(told.includes(`\n  ${line}`), `${line}\n${told}`);
+      assert.deepEqual(names, finds, description);
+      assert.equal(result.verdict, is ?? (finds.length > 0 ? 'invalid' : 'valid'), description);
+      for (const line of says)
+        assert.ok(description.includes(`\n  ${line}`), `${line}\n${description}`);
     });
   }
 }

@@ -31,7 +31,10 @@ export function harmless(solution: Solution): string[] {
 }
 
 /** Returns the names in `listed` that match no mutant or appear more than once. */
-export function misfits(listed: readonly string[], mutants: readonly Mutant[]): string[] {
+export function unknownOrDuplicate(
+  listed: readonly string[],
+  mutants: readonly Mutant[],
+): string[] {
   const unused = new Set(mutants.map(({ name }) => name));
   return listed.filter((name) => !unused.delete(name));
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { integrationTest } from '../../../../support/tiers.ts';
-import { harmless, misfits } from './harmless.ts';
+import { harmless, unknownOrDuplicate } from './harmless.ts';
 import { python } from './python.ts';
 import { type Solution, sourceOf } from './solution.ts';
 import { typescript } from './typescript.ts';
@@ -14,7 +14,10 @@ function changes(solution: Solution, source: string): string[] {
 }
 
 function assertListFits(solution: Solution): void {
-  assert.deepEqual(misfits(harmless(solution), solution.mutants(sourceOf(solution))), []);
+  assert.deepEqual(
+    unknownOrDuplicate(harmless(solution), solution.mutants(sourceOf(solution))),
+    [],
+  );
 }
 
 test('the TypeScript mutator changes conditions, operands, operators, constants and statements', () => {

@@ -4,8 +4,8 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Mistake } from '../../../../../src/lab/check/wire/mistake.ts';
-import { WireCheck } from '../../../../../src/lab/check/wire/wire.ts';
+import { RuleViolation } from '../../../../../src/lab/check/wire/mistake.ts';
+import { WireValidator } from '../../../../../src/lab/check/wire/wire.ts';
 import { keepRunning } from '../../../../../src/lab/check/wire/wire-rules.ts';
 import type { NodeProcess } from '../../../../../src/lab/teach/course/program.ts';
 import type { Failure, Stage } from '../../../../../src/lab/teach/course/stage.ts';
@@ -70,13 +70,17 @@ class PythonHost implements Host {
 
   #start(): NodeProcess {
     const node = ++this.#lastNode;
-    const check = new WireCheck();
+    const check = new WireValidator();
     return {
       deliver: async (messages) => {
-        for (const message of messages) check.told(message);
+        for (const message of messages) check.recordInput(message);
         const output = await this.#deliver(node, JSON.stringify(messages));
         if (typeof output === 'string') {
-          throw new Mistake(keepRunning, 'the node keeps reading its input', `it raised ${output}`);
+          throw new RuleViolation(
+            keepRunning,
+            'the node keeps reading its input',
+            `it raised ${output}`,
+          );
         }
         return output.map((lines) => lines.map((line) => check.read(line)));
       },

@@ -11,7 +11,7 @@ import { Worker } from 'node:worker_threads';
 import { choiceFlag, integerFlag } from '../../../../../src/cli/flags.ts';
 import { repositoryFile } from '../../../../support/process.ts';
 import type { Verdict } from './grader-thread.ts';
-import { harmless, listOf, misfits } from './harmless.ts';
+import { harmless, listOf, unknownOrDuplicate } from './harmless.ts';
 import type { Mutant } from './mutants.ts';
 import { python } from './python.ts';
 import { type Solution, sourceOf } from './solution.ts';
@@ -67,7 +67,7 @@ async function search(solution: Solution): Promise<void> {
     console.log(`${what}\n  ${name}`);
     process.exitCode = 1;
   };
-  for (const name of misfits(listed, all)) {
+  for (const name of unknownOrDuplicate(listed, all)) {
     complain(`${listOf(solution)} lists a duplicate or unknown mutant:`, name);
   }
 

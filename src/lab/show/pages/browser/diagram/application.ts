@@ -8,17 +8,17 @@ import { chainOf, coneOf } from './causes.ts';
 import { Controls, makeJumps } from './controls.ts';
 import { Detail } from './detail.ts';
 import { EventsTable } from './events-table.ts';
-import { type Place, readFragment, writeFragment } from './fragment.ts';
+import { type FragmentTarget, readFragment, writeFragment } from './fragment.ts';
 import { listenToCanvas, listenToOverview } from './gestures.ts';
 import { hitAt } from './hit.ts';
 import { type Jump, jumpsOf, nextStop } from './jumps.ts';
 import { listenToKeys } from './keys.ts';
 import type { Model } from './model.ts';
 import { msAt, type Related, type Scene, type Selection } from './scene.ts';
-import { moment, stretch } from './times.ts';
+import { formatRange, formatTimestamp } from './times.ts';
 
 /** The maximum visible time span after jumping to an event, in milliseconds. */
-const closeMs = 400;
+const jumpSpanMs = 400;
 
 export class Application {
   readonly canvases: Canvases;
@@ -28,7 +28,7 @@ export class Application {
   readonly #table: EventsTable;
   readonly #tip = new Tip();
   readonly #jumps: readonly Jump[];
-  #settling = 0;
+  #debounceTimer = 0;
   /** The URL fragment that this page last wrote or navigated to. */
   #fragment = location.hash;
 
@@ -41,13 +41,13 @@ export class Application {
     this.#table = new EventsTable(element('#events'), this.#scene, show);
     this.#jumps = jumpsOf(model);
     makeJumps(this.#jumps);
-    foldTools();
+    collapseToolsOnSmallScreens();
     this.#listen();
     this.#detail.show(null);
     this.#open(readFragment(location.hash));
-    this.#scene.view.arrive();
-    this.canvases.onChange = () => this.#settle();
-    this.#settle();
+    this.#scene.view.finishAnimation();
+    this.canvases.onChange = () => this.#onViewChange();
+    this.#onViewChange();
   }
 
   /** Sets the selection, or clears it with null. The view does not move. */
@@ -55,26 +55,27 @@ export class Application {
     this.#scene.selection = selection;
     this.#scene.related = this.#relatedTo(selection);
     this.#detail.show(selection);
-    const said = element('#detail').querySelector('h2')?.textContent ?? 'nothing selected';
-    element('#status').textContent = said;
+    const heading = element('#detail').querySelector('h2')?.textContent ?? 'nothing selected';
+    element('#status').textContent = heading;
     this.#writeFragment();
     this.canvases.change();
   }
 
   /** Selects an item, centres the view on it, and zooms in far enough to see it. */
   show(selection: Selection, spanMs: number | null = null): void {
-    if (selection.kind === 'message' && !this.#passes(selection.message)) this.#controls.reveal();
+    if (selection.kind === 'message' && !this.#passesFilter(selection.message))
+      this.#controls.reveal();
     this.select(selection);
     const { view } = this.#scene;
-    const atMs = momentOf(selection, this.#scene);
+    const atMs = startTimeOf(selection, this.#scene);
     if (atMs === null) return;
-    const lengthMs = lengthOf(selection, this.#scene);
-    const closeEnoughMs = Math.min(view.goalSpanMs, closeMs);
-    const seenMs = spanMs ?? Math.max(closeEnoughMs, lengthMs * 1.5);
-    view.centre(lengthMs < seenMs ? atMs + lengthMs / 2 : atMs, seenMs);
+    const lengthMs = durationOf(selection, this.#scene);
+    const closeEnoughMs = Math.min(view.goalSpanMs, jumpSpanMs);
+    const visibleMs = spanMs ?? Math.max(closeEnoughMs, lengthMs * 1.5);
+    view.centre(lengthMs < visibleMs ? atMs + lengthMs / 2 : atMs, visibleMs);
   }
 
-  #passes(message: number): boolean {
+  #passesFilter(message: number): boolean {
     const { shown, model } = this.#scene;
     const index = shown[model.messages.group[message] ?? 0];
     const members = index?.members ?? new Int32Array();
@@ -145,7 +146,7 @@ export class Application {
     addEventListener('hashchange', () => {
       if (location.hash === this.#fragment) return;
       this.#fragment = location.hash;
-      this.#follow(readFragment(location.hash));
+      this.#navigateTo(readFragment(location.hash));
     });
   }
 
@@ -164,11 +165,12 @@ export class Application {
     const jump = this.#jumps.find((one) => one.name === name);
     if (jump === undefined) return;
     const { selection, view } = this.#scene;
-    const nowMs = (selection === null ? null : momentOf(selection, this.#scene)) ?? view.centreMs;
+    const nowMs =
+      (selection === null ? null : startTimeOf(selection, this.#scene)) ?? view.centreMs;
     const stop = by === 'first' ? (jump.stops[0] ?? null) : nextStop(jump, nowMs, by);
     if (stop === null) {
       const where = by === 1 ? 'after' : 'before';
-      this.#say(`no ${jump.label} ${where} ${moment(nowMs)}`);
+      this.#showStatus(`no ${jump.label} ${where} ${formatTimestamp(nowMs)}`);
       return;
     }
     this.show(stop.selection);
@@ -179,11 +181,11 @@ export class Application {
     const kind = element<HTMLSelectElement>('#go-kind').value;
     const value = Number(input.value.replace(',', '.'));
     if (input.value.trim() === '' || !Number.isFinite(value)) {
-      this.#say(`not a number: ${input.value}`);
+      this.#showStatus(`not a number: ${input.value}`);
       return;
     }
     if (kind === 'index' && (value < 1 || !Number.isInteger(value))) {
-      this.#say(`log index must be a positive integer: ${input.value}`);
+      this.#showStatus(`log index must be a positive integer: ${input.value}`);
       return;
     }
     if (kind === 'ms') this.show({ kind: 'moment', atMs: value, node: null });
@@ -194,7 +196,7 @@ export class Application {
 
   #showOperation(id: number, spanMs: number | null): void {
     const operation = this.#scene.model.operations.find((one) => one.id === id);
-    if (operation === undefined) this.#say(`operation ${id} is not in this page`);
+    if (operation === undefined) this.#showStatus(`operation ${id} is not in this page`);
     else this.show({ kind: 'operation', operation }, spanMs);
   }
 
@@ -202,27 +204,27 @@ export class Application {
   #showTerm(term: number): void {
     const spans = this.#scene.model.spans.flat().filter((span) => span.term >= term);
     const first = spans.sort((a, b) => a.fromMs - b.fromMs)[0];
-    if (first === undefined) this.#say(`no node reached term ${term}`);
+    if (first === undefined) this.#showStatus(`no node reached term ${term}`);
     else this.show({ kind: 'span', span: first });
   }
 
-  #say(text: string): void {
+  #showStatus(text: string): void {
     element('#found').textContent = text;
     element('#status').textContent = text;
   }
 
   /** Sets the initial view from the URL fragment. If the URL has no fragment, zooms in on the first election. */
-  #open(place: Place): void {
+  #open(place: FragmentTarget): void {
     const { model, view } = this.#scene;
     const election = firstElection(model);
     const isChosen = Object.values(place).some((part) => part !== null);
-    if (isChosen || election === null) return this.#follow(place);
+    if (isChosen || election === null) return this.#navigateTo(place);
     const { fromMs, toMs } = election;
-    view.centre((fromMs + toMs) / 2, Math.max(closeMs, 1.4 * (toMs - fromMs)));
+    view.centre((fromMs + toMs) / 2, Math.max(jumpSpanMs, 1.4 * (toMs - fromMs)));
   }
 
   /** Navigates to the target of a URL fragment. */
-  #follow(place: Place): void {
+  #navigateTo(place: FragmentTarget): void {
     const { model, view } = this.#scene;
     const { ms, operation, message, index, node, span } = place;
     if (message !== null && message < model.messages.count) {
@@ -233,26 +235,26 @@ export class Application {
       this.show({ kind: 'index', index }, span);
     } else if (ms !== null) {
       const lane = node === null ? -1 : model.nodes.indexOf(node);
-      const its = lane < 0 ? null : model.spanAt(lane, ms);
+      const roleSpan = lane < 0 ? null : model.spanAt(lane, ms);
       // If one of the node's role spans starts exactly at the linked time, select that span: this page writes such
       // links. Links from other pages refer only to a time.
-      const isIts = its !== null && Math.abs(its.fromMs - ms) < 0.001;
-      if (isIts) this.show({ kind: 'span', span: its }, span);
+      const startsSpan = roleSpan !== null && Math.abs(roleSpan.fromMs - ms) < 0.001;
+      if (startsSpan) this.show({ kind: 'span', span: roleSpan }, span);
       else this.show({ kind: 'moment', atMs: ms, node: lane < 0 ? null : lane }, span);
     }
     const { selection } = this.#scene;
-    const beginMs = selection === null ? null : momentOf(selection, this.#scene);
-    const lengthMs = selection === null ? 0 : lengthOf(selection, this.#scene);
+    const beginMs = selection === null ? null : startTimeOf(selection, this.#scene);
+    const lengthMs = selection === null ? 0 : durationOf(selection, this.#scene);
     const isIn = (atMs: number, fromMs: number) =>
       atMs >= fromMs - 1 && atMs <= fromMs + lengthMs + 1;
-    const isSeen = ms === null || (beginMs !== null && isIn(ms, beginMs));
-    if (!isSeen) view.centre(ms, span ?? Math.min(view.goalSpanMs, closeMs));
+    const isVisible = ms === null || (beginMs !== null && isIn(ms, beginMs));
+    if (!isVisible) view.centre(ms, span ?? Math.min(view.goalSpanMs, jumpSpanMs));
   }
 
   #writeFragment(): void {
     const { selection, view, model } = this.#scene;
-    const place: { -readonly [Field in keyof Place]?: Place[Field] } = {};
-    if (selection !== null) place.ms = momentOf(selection, this.#scene) ?? view.centreMs;
+    const place: { -readonly [Field in keyof FragmentTarget]?: FragmentTarget[Field] } = {};
+    if (selection !== null) place.ms = startTimeOf(selection, this.#scene) ?? view.centreMs;
     if (selection?.kind === 'message') place.message = selection.message;
     if (selection?.kind === 'operation') place.operation = selection.operation.id;
     if (selection?.kind === 'index') place.index = selection.index;
@@ -271,15 +273,15 @@ export class Application {
   }
 
   /** Updates the time range label after the view changes. Updates of the event table and the URL are debounced. */
-  #settle(): void {
+  #onViewChange(): void {
     const { view } = this.#scene;
-    element('#seen').textContent = stretch(view.fromMs, view.toMs);
-    clearTimeout(this.#settling);
-    this.#settling = setTimeout(() => {
+    element('#seen').textContent = formatRange(view.fromMs, view.toMs);
+    clearTimeout(this.#debounceTimer);
+    this.#debounceTimer = setTimeout(() => {
       const { selection } = this.#scene;
-      const selectedMs = selection === null ? null : momentOf(selection, this.#scene);
-      const isSeen = selectedMs !== null && selectedMs >= view.fromMs && selectedMs <= view.toMs;
-      this.#table.show(isSeen ? selectedMs : view.centreMs);
+      const selectedMs = selection === null ? null : startTimeOf(selection, this.#scene);
+      const isVisible = selectedMs !== null && selectedMs >= view.fromMs && selectedMs <= view.toMs;
+      this.#table.show(isVisible ? selectedMs : view.centreMs);
       this.#writeFragment();
     }, 120);
   }
@@ -291,7 +293,7 @@ export class Application {
 }
 
 /** Collapses the controls on small screens, to make room for the diagram. */
-function foldTools(): void {
+function collapseToolsOnSmallScreens(): void {
   const isSmall = matchMedia('(max-width: 600px)');
   const tools = element<HTMLDetailsElement>('#tools');
   const fold = (): void => {
@@ -302,7 +304,7 @@ function foldTools(): void {
 }
 
 /** The start time of the selected item; null if it never occurred. */
-export function momentOf(selection: Selection, { model }: Pick<Scene, 'model'>): number | null {
+export function startTimeOf(selection: Selection, { model }: Pick<Scene, 'model'>): number | null {
   switch (selection.kind) {
     case 'message':
       return model.messages.sentMs[selection.message] ?? null;
@@ -327,7 +329,7 @@ export function momentOf(selection: Selection, { model }: Pick<Scene, 'model'>):
 }
 
 /** The duration of the selected item, in milliseconds. */
-function lengthOf(selection: Selection, { model }: Pick<Scene, 'model'>): number {
+function durationOf(selection: Selection, { model }: Pick<Scene, 'model'>): number {
   if (selection.kind === 'operation') {
     return selection.operation.completedMs - selection.operation.invokedMs;
   }

@@ -24,7 +24,7 @@ export function lineOf(scene: Scene, message: number): Line {
   switch (model.fateOf(message)) {
     case 'received':
     case 'receivedAgain':
-      return cut(layout, [x1, y1, x2, y2]);
+      return clip(layout, [x1, y1, x2, y2]);
     case 'sentUnseen':
       return [x2 - stubWidth, y2 - down * stubHeight, x2, y2];
     case 'inFlight':
@@ -32,7 +32,7 @@ export function lineOf(scene: Scene, message: number): Line {
     case 'lost': {
       if (x2 - x1 < 3) return [x1, y1, x1 + 9, y1 + down * 14];
       const part = Math.max(0.55, 1 - 14 / Math.hypot(x2 - x1, y2 - y1));
-      return cut(layout, [x1, y1, x1 + (x2 - x1) * part, y1 + (y2 - y1) * part]);
+      return clip(layout, [x1, y1, x1 + (x2 - x1) * part, y1 + (y2 - y1) * part]);
     }
   }
 }
@@ -52,7 +52,7 @@ function ends({ lanes }: Layout, from: number, to: number): readonly [number, nu
 }
 
 /** Clips a line far outside the view and keeps its slope, because canvas coordinates are limited. */
-function cut({ width }: Layout, [x1, y1, x2, y2]: Line): Line {
+function clip({ width }: Layout, [x1, y1, x2, y2]: Line): Line {
   const slope = x2 === x1 ? 0 : (y2 - y1) / (x2 - x1);
   const begin = Math.max(x1, Math.min(-200, x2));
   const end = Math.min(x2, Math.max(width + 200, x1));

@@ -2,7 +2,7 @@
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
 import { chooseArrows, drawArrows, emptyDrawn } from './draw-arrows.ts';
-import { drawDensity, drawLeftOut } from './draw-density.ts';
+import { drawDensity, drawOmittedRanges } from './draw-density.ts';
 import { drawAxis, drawFaults, drawLanes, drawNames } from './draw-lanes.ts';
 import { drawCone, drawIndex, drawMarks, drawMoment } from './draw-marks.ts';
 import { layOut, operationLanes, rowsOf } from './layout.ts';
@@ -10,7 +10,7 @@ import type { Model } from './model.ts';
 import { Overview } from './overview.ts';
 import { Palette } from './palette.ts';
 import type { Scene } from './scene.ts';
-import { applyFilter, type Filter, firstFilter } from './shown.ts';
+import { applyFilter, defaultFilter, type Filter } from './shown.ts';
 import { sizeCanvas } from './size-canvas.ts';
 import { View } from './view.ts';
 
@@ -35,7 +35,7 @@ export class Canvases {
       operations: operationLanes(model),
       faultRows: rowsOf(model.faults, maxFaultRows),
       layout: layOut(model, 800, 800, { faults: 0, operations: 0 }),
-      shown: applyFilter(model, firstFilter()),
+      shown: applyFilter(model, defaultFilter()),
       selection: null,
       related: null,
       isConeShown: true,
@@ -64,9 +64,9 @@ export class Canvases {
     const width = this.canvas.clientWidth;
     if (width === 0) return;
     const rows = {
-      faults: faultRows.reduce((most, row) => Math.max(most, row + 1), 0),
+      faults: faultRows.reduce((max, row) => Math.max(max, row + 1), 0),
       operations: operations.reduce(
-        (most, lane) => lane.rows.reduce((rows, row) => Math.max(rows, row + 1), most),
+        (max, lane) => lane.rows.reduce((rows, row) => Math.max(rows, row + 1), max),
         0,
       ),
     };
@@ -103,7 +103,7 @@ export class Canvases {
     context.fillStyle = scene.palette.of('--paper');
     context.fillRect(0, 0, width, height);
     chooseArrows(scene);
-    drawLeftOut(context, scene);
+    drawOmittedRanges(context, scene);
     drawAxis(context, scene);
     drawFaults(context, scene);
     drawCone(context, scene);

@@ -10,11 +10,11 @@ import type { Model } from './model.ts';
 const reactionMs = 1;
 
 /** The maximum number of messages to scan for a request, response or cause. */
-const maxLooked = 50_000;
+const maxScanned = 50_000;
 const maxChain = 24;
 
 /** For each request type: its response type, and the fields that the response echoes. */
-const answers: {
+const responseTypes: {
   readonly [type: string]: { readonly type: string; readonly echo: readonly string[] };
 } = {
   preVoteRequest: { type: 'preVoteResponse', echo: ['round'] },
@@ -26,49 +26,49 @@ const answers: {
   forwardRequest: { type: 'forwardResponse', echo: ['id', 'attempt'] },
 };
 
-const questions = new Map(
-  Object.entries(answers).map(([type, { type: answer, echo }]) => [answer, { type, echo }]),
+const requestTypes = new Map(
+  Object.entries(responseTypes).map(([type, { type: answer, echo }]) => [answer, { type, echo }]),
 );
 
 /** The first response to `message`; null if `message` was not delivered or not answered. */
-export function answerOf(model: Model, message: number): number | null {
+export function responseOf(model: Model, message: number): number | null {
   const { messages } = model;
-  const answer = answers[model.typeOf(message)];
+  const answer = responseTypes[model.typeOf(message)];
   if (answer === undefined || !model.wasReceived(message)) return null;
   const receivedMs = messages.endMs[message] ?? 0;
   const begin = firstAbove(messages.count, (at) => (messages.sentMs[at] ?? 0) >= receivedMs);
-  const end = Math.min(messages.count, begin + maxLooked);
+  const end = Math.min(messages.count, begin + maxScanned);
   for (let later = begin; later < end; later++) {
-    const isBack =
+    const isReverse =
       messages.from[later] === messages.to[message] &&
       messages.to[later] === messages.from[message] &&
       model.typeOf(later) === answer.type;
-    if (isBack && repeats(model, later, message, answer.echo)) return later;
+    if (isReverse && echoes(model, later, message, answer.echo)) return later;
   }
   return null;
 }
 
 /** The request that a message answers; null when the diagram has none. */
-export function questionOf(model: Model, message: number): number | null {
+export function requestOf(model: Model, message: number): number | null {
   const { messages } = model;
-  const question = questions.get(model.typeOf(message));
-  if (question === undefined) return null;
+  const request = requestTypes.get(model.typeOf(message));
+  if (request === undefined) return null;
   const sentMs = messages.sentMs[message] ?? 0;
-  const end = Math.max(0, message - maxLooked);
+  const end = Math.max(0, message - maxScanned);
   for (let earlier = message - 1; earlier >= end; earlier--) {
-    const isBack =
+    const isReverse =
       messages.from[earlier] === messages.to[message] &&
       messages.to[earlier] === messages.from[message] &&
       (messages.endMs[earlier] ?? 0) <= sentMs &&
-      model.typeOf(earlier) === question.type;
-    const isIt = isBack && model.wasReceived(earlier);
-    if (isIt && repeats(model, message, earlier, question.echo)) return earlier;
+      model.typeOf(earlier) === request.type;
+    const isCandidate = isReverse && model.wasReceived(earlier);
+    if (isCandidate && echoes(model, message, earlier, request.echo)) return earlier;
   }
   return null;
 }
 
-function repeats(model: Model, answer: number, asked: number, echo: readonly string[]): boolean {
-  return echo.every((field) => model.field(answer, field) === model.field(asked, field));
+function echoes(model: Model, answer: number, request: number, echo: readonly string[]): boolean {
+  return echo.every((field) => model.field(answer, field) === model.field(request, field));
 }
 
 /**
@@ -76,15 +76,15 @@ function repeats(model: Model, answer: number, asked: number, echo: readonly str
  * before.
  */
 export function causeOf(model: Model, message: number): number | null {
-  const question = questionOf(model, message);
-  if (question !== null) return question;
+  const request = requestOf(model, message);
+  if (request !== null) return request;
   const { messages } = model;
   const sender = messages.from[message];
   const sentMs = messages.sentMs[message] ?? 0;
   const isRelayed = messages.origin[message] !== sender;
   let cause: number | null = null;
   let latestMs = sentMs - reactionMs;
-  const end = Math.max(0, message - maxLooked);
+  const end = Math.max(0, message - maxScanned);
   for (let earlier = message - 1; earlier >= end; earlier--) {
     const endMs = messages.endMs[earlier] ?? 0;
     if (messages.to[earlier] !== sender || endMs > sentMs || endMs < latestMs) continue;
@@ -105,7 +105,7 @@ export function chainOf(model: Model, message: number): ReadonlySet<number> {
     chain.add(cause);
     cause = causeOf(model, cause);
   }
-  const answer = answerOf(model, message);
+  const answer = responseOf(model, message);
   if (answer !== null) chain.add(answer);
   const { packet } = model.messages;
   for (const step of [-1, 1]) {
@@ -132,23 +132,23 @@ export function coneOf(
   const pastMs = new Float64Array(nodes.length).fill(Number.NEGATIVE_INFINITY);
   const futureMs = new Float64Array(nodes.length).fill(Number.POSITIVE_INFINITY);
   pastMs[past.node] = past.atMs;
-  const isSentFrom = (atMs: number) =>
+  const firstSentAt = (atMs: number) =>
     firstAbove(messages.count, (at) => (messages.sentMs[at] ?? 0) >= atMs);
-  for (let at = isSentFrom(past.atMs) - 1; at >= 0; at--) {
+  for (let at = firstSentAt(past.atMs) - 1; at >= 0; at--) {
     const from = messages.from[at] ?? 0;
     const known = pastMs[messages.to[at] ?? 0] ?? Number.NEGATIVE_INFINITY;
     const sentMs = messages.sentMs[at] ?? 0;
-    const isNews = (messages.endMs[at] ?? 0) <= known && sentMs > (pastMs[from] ?? 0);
-    if (isNews && model.wasReceived(at)) pastMs[from] = sentMs;
+    const extendsCone = (messages.endMs[at] ?? 0) <= known && sentMs > (pastMs[from] ?? 0);
+    if (extendsCone && model.wasReceived(at)) pastMs[from] = sentMs;
   }
   if (future === null) return { pastMs, futureMs };
   futureMs[future.node] = future.atMs;
-  for (let at = isSentFrom(future.atMs); at < messages.count; at++) {
+  for (let at = firstSentAt(future.atMs); at < messages.count; at++) {
     const to = messages.to[at] ?? 0;
     const reachedMs = futureMs[messages.from[at] ?? 0] ?? Number.POSITIVE_INFINITY;
     const endMs = messages.endMs[at] ?? 0;
-    const isNews = (messages.sentMs[at] ?? 0) >= reachedMs && endMs < (futureMs[to] ?? 0);
-    if (isNews && model.wasReceived(at)) futureMs[to] = endMs;
+    const extendsCone = (messages.sentMs[at] ?? 0) >= reachedMs && endMs < (futureMs[to] ?? 0);
+    if (extendsCone && model.wasReceived(at)) futureMs[to] = endMs;
   }
   return { pastMs, futureMs };
 }

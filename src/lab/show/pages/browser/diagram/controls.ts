@@ -5,7 +5,7 @@ import { type Group, groups } from './groups.ts';
 import type { Jump } from './jumps.ts';
 import type { Model } from './model.ts';
 import { Search } from './search.ts';
-import { type Filter, firstFilter, noFilter } from './shown.ts';
+import { defaultFilter, type Filter, noFilter } from './shown.ts';
 
 /** The maximum number of Raft terms in the term filter's menu. If the run has more, the latest terms are listed. */
 const maxTerms = 2000;
@@ -13,7 +13,7 @@ const maxTerms = 2000;
 export class Controls {
   readonly #model: Model;
   readonly #onFilter: (filter: Filter) => void;
-  #filter: Filter = firstFilter();
+  #filter: Filter = defaultFilter();
 
   constructor(model: Model, onFilter: (filter: Filter) => void) {
     this.#model = model;

@@ -1,14 +1,20 @@
 /** The panel with the details of the selected item. */
 
 import { firstAbove } from '../../../../ground/collections.ts';
-import { answerOf, causeOf, questionOf } from './causes.ts';
-import { sayFault } from './draw-lanes.ts';
+import { causeOf, requestOf, responseOf } from './causes.ts';
+import { describeFault } from './draw-lanes.ts';
 import { indexMoments } from './draw-marks.ts';
-import { tellFate, tellProgress } from './hit.ts';
+import { describeDelivery, describeProgress } from './hit.ts';
 import type { Operation, Span } from './model.ts';
 import type { Scene, Selection } from './scene.ts';
-import { duration, moment } from './times.ts';
-import { outcomeWords, sayMessage, sayOperation, saySpan, sayValue } from './words.ts';
+import { formatDuration, formatTimestamp } from './times.ts';
+import {
+  describeMessage,
+  describeOperation,
+  describeSpan,
+  formatValue,
+  outcomeDescriptions,
+} from './words.ts';
 
 export class Detail {
   readonly #box: HTMLElement;
@@ -43,7 +49,7 @@ export class Detail {
         const where = mark.node < 0 ? '' : `${this.#scene.model.nameOf(mark.node)}: `;
         this.#text('h2', `${where}${mark.kind}`);
         this.#facts([
-          ['when', moment(mark.atMs)],
+          ['when', formatTimestamp(mark.atMs)],
           ['what', mark.text],
         ]);
         return;
@@ -51,10 +57,10 @@ export class Detail {
       case 'fault': {
         const { fault } = selection;
         const length = fault.toMs - fault.fromMs;
-        this.#text('h2', sayFault(fault));
+        this.#text('h2', describeFault(fault));
         this.#facts([
-          ['from', moment(fault.fromMs)],
-          ['for', length > 0 ? duration(length) : 'a moment'],
+          ['from', formatTimestamp(fault.fromMs)],
+          ['for', length > 0 ? formatDuration(length) : 'a moment'],
           ['affects', fault.nodes.map((node) => this.#scene.model.nameOf(node)).join(' ')],
         ]);
         return;
@@ -70,34 +76,34 @@ export class Detail {
     const { model } = this.#scene;
     const { from, to, origin, sentMs, endMs, packet } = model.messages;
     const [sender, receiver] = [from[message] ?? 0, to[message] ?? 0];
-    this.#text('h2', `${model.typeOf(message)}: ${sayMessage(model, message)}`);
+    this.#text('h2', `${model.typeOf(message)}: ${describeMessage(model, message)}`);
     const by = origin[message] ?? sender;
     const relayed = by === sender ? '' : `, relaying for ${model.nameOf(by)}`;
     this.#facts([
       ['from', `${model.nameOf(sender)}${relayed}`],
       ['to', model.nameOf(receiver)],
-      ['sent', moment(sentMs[message] ?? 0)],
-      ['delivery', tellFate(this.#scene, message)],
+      ['sent', formatTimestamp(sentMs[message] ?? 0)],
+      ['delivery', describeDelivery(this.#scene, message)],
     ]);
     if (model.wasReceived(message)) this.#effect(message, receiver);
-    this.#step('response to', questionOf(model, message));
+    this.#messageLink('response to', requestOf(model, message));
     const cause = causeOf(model, message);
-    if (questionOf(model, message) === null) this.#step('likely cause', cause);
+    if (requestOf(model, message) === null) this.#messageLink('likely cause', cause);
     if (cause === null)
       this.#text(
         'p',
         'The sender received no message just before this one, so a timer, a client or a disk write triggered it.',
         'soft',
       );
-    const answer = answerOf(model, message);
-    this.#step('answered by', answer);
+    const answer = responseOf(model, message);
+    this.#messageLink('answered by', answer);
     if (answer !== null && model.wasReceived(answer)) {
       const trip = (endMs[answer] ?? 0) - (sentMs[message] ?? 0);
-      this.#facts([['round trip', duration(trip)]]);
+      this.#facts([['round trip', formatDuration(trip)]]);
     }
     for (const step of [-1, 1]) {
       for (let near = message + step; packet[near] === packet[message]; near += step) {
-        this.#step('bundled with', near);
+        this.#messageLink('bundled with', near);
       }
     }
     const contents = document.createElement('pre');
@@ -113,11 +119,11 @@ export class Detail {
     const after = model.spanAt(receiver, atMs + 0.0005);
     const name = model.nameOf(receiver);
     const facts: [string, string][] = [];
-    if (after !== null && after !== before) facts.push([`then ${name} is`, saySpan(after)]);
-    else if (after !== null) facts.push([`${name} was`, saySpan(after)]);
+    if (after !== null && after !== before) facts.push([`then ${name} is`, describeSpan(after)]);
+    else if (after !== null) facts.push([`${name} was`, describeSpan(after)]);
     const [was, is] = [
-      tellProgress(this.#scene, receiver, atMs - 0.0005),
-      tellProgress(this.#scene, receiver, atMs + 0.0005),
+      describeProgress(this.#scene, receiver, atMs - 0.0005),
+      describeProgress(this.#scene, receiver, atMs + 0.0005),
     ];
     if (is !== '') facts.push([was === is ? 'log (unchanged)' : 'log afterwards', is]);
     this.#facts(facts);
@@ -126,27 +132,27 @@ export class Detail {
   #operation(operation: Operation): void {
     const { id, invokedMs, completedMs, outcome, node, result, error } = operation;
     const { model } = this.#scene;
-    this.#text('h2', `operation ${id}: ${sayOperation(operation)}`);
+    this.#text('h2', `operation ${id}: ${describeOperation(operation)}`);
     this.#facts([
       ['sent to', model.nameOf(node)],
-      ['invoked', moment(invokedMs)],
-      [outcome === 'open' ? 'waited' : 'took', duration(completedMs - invokedMs)],
-      ['outcome', `${outcome}: ${outcomeWords[outcome] ?? ''}`],
-      ...(result === null || outcome !== 'ok' ? [] : [['result', sayValue(result)] as const]),
-      ...(error === null ? [] : [['error', sayValue(error)] as const]),
+      ['invoked', formatTimestamp(invokedMs)],
+      [outcome === 'open' ? 'waited' : 'took', formatDuration(completedMs - invokedMs)],
+      ['outcome', `${outcome}: ${outcomeDescriptions[outcome] ?? ''}`],
+      ...(result === null || outcome !== 'ok' ? [] : [['result', formatValue(result)] as const]),
+      ...(error === null ? [] : [['error', formatValue(error)] as const]),
     ]);
     const span = model.spanAt(node, invokedMs);
-    if (span !== null) this.#facts([[`${model.nameOf(node)} was`, saySpan(span)]]);
+    if (span !== null) this.#facts([[`${model.nameOf(node)} was`, describeSpan(span)]]);
   }
 
   #span(span: Span): void {
     const { model } = this.#scene;
-    this.#text('h2', `${model.nameOf(span.node)}: ${saySpan(span)}`);
+    this.#text('h2', `${model.nameOf(span.node)}: ${describeSpan(span)}`);
     this.#facts([
-      ['from', moment(span.fromMs)],
-      ['for', duration(span.toMs - span.fromMs)],
-      ['log at the start', tellProgress(this.#scene, span.node, span.fromMs)],
-      ['log at the end', tellProgress(this.#scene, span.node, span.toMs - 0.0005)],
+      ['from', formatTimestamp(span.fromMs)],
+      ['for', formatDuration(span.toMs - span.fromMs)],
+      ['log at the start', describeProgress(this.#scene, span.node, span.fromMs)],
+      ['log at the end', describeProgress(this.#scene, span.node, span.toMs - 0.0005)],
     ]);
     const spans = model.spans[span.node] ?? [];
     const at = spans.indexOf(span);
@@ -155,7 +161,7 @@ export class Detail {
       ['then', at + 1],
     ] as const) {
       const other = spans[near];
-      if (other !== undefined) this.#link(name, saySpan(other), { kind: 'span', span: other });
+      if (other !== undefined) this.#link(name, describeSpan(other), { kind: 'span', span: other });
     }
   }
 
@@ -164,7 +170,7 @@ export class Detail {
     const { model } = this.#scene;
     this.#text('h2', `entry ${index} of the log`);
     const lanes = indexMoments(this.#scene, index);
-    if (lanes.every((its) => its.every(({ atMs }) => atMs === null))) {
+    if (lanes.every((milestones) => milestones.every(({ atMs }) => atMs === null))) {
       this.#text(
         'p',
         'The trace shows this entry on no node. Either the log is shorter, or the trace was not recorded at level "full".',
@@ -172,35 +178,35 @@ export class Detail {
       );
       return;
     }
-    lanes.forEach((its, node) => {
+    lanes.forEach((milestones, node) => {
       this.#text('h3', model.nameOf(node));
-      for (const { name, atMs } of its) {
+      for (const { name, atMs } of milestones) {
         if (atMs === null) this.#facts([[name, 'never']]);
-        else this.#link(name, moment(atMs), { kind: 'moment', atMs, node });
+        else this.#link(name, formatTimestamp(atMs), { kind: 'moment', atMs, node });
       }
     });
   }
 
   #moment(atMs: number): void {
     const { model } = this.#scene;
-    this.#text('h2', `at ${moment(atMs)}`);
+    this.#text('h2', `at ${formatTimestamp(atMs)}`);
     model.nodes.forEach((name, node) => {
       const span = model.spanAt(node, atMs);
-      if (span !== null) this.#link(name, saySpan(span), { kind: 'span', span });
-      const progress = tellProgress(this.#scene, node, atMs);
+      if (span !== null) this.#link(name, describeSpan(span), { kind: 'span', span });
+      const progress = describeProgress(this.#scene, node, atMs);
       if (progress !== '') this.#text('p', progress, 'soft');
     });
     const { messages } = model;
     const next = firstAbove(messages.count, (at) => (messages.sentMs[at] ?? 0) >= atMs);
-    this.#step('next message', next < messages.count ? next : null);
+    this.#messageLink('next message', next < messages.count ? next : null);
   }
 
-  #step(name: string, message: number | null): void {
+  #messageLink(name: string, message: number | null): void {
     if (message === null) return;
     const { model } = this.#scene;
     const { from, to, sentMs } = model.messages;
     const ends = `${model.nameOf(from[message] ?? 0)} → ${model.nameOf(to[message] ?? 0)}`;
-    const text = `${sayMessage(model, message)}, ${ends}, ${moment(sentMs[message] ?? 0)}`;
+    const text = `${describeMessage(model, message)}, ${ends}, ${formatTimestamp(sentMs[message] ?? 0)}`;
     this.#link(name, text, { kind: 'message', message });
   }
 

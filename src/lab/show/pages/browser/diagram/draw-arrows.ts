@@ -4,7 +4,7 @@ import { lineAt, lineOf } from './arrow-lines.ts';
 import { type Group, groups } from './groups.ts';
 import type { Drawn, Scene } from './scene.ts';
 import { inFlightFate, lostFate } from './shown.ts';
-import { sayMessage } from './words.ts';
+import { describeMessage } from './words.ts';
 
 /** The maximum number of arrows per frame. */
 export const maxArrows = 2600;
@@ -16,10 +16,10 @@ const arrowsPerPixel = 0.7;
 const routineWeight = 1.5;
 
 /** The maximum number of messages from one packet that are drawn side by side. Further messages overlap. */
-const maxBeside = 6;
+const maxSideBySide = 6;
 
 /** When labels of arrows would overlap, these groups have priority, in this order. */
-const namedFirst = ['vote', 'order', 'snapshot', 'append', 'preVote'];
+const labelPriority = ['vote', 'order', 'snapshot', 'append', 'preVote'];
 
 /** Dashes and labels are slow to draw, so they are omitted above these numbers of arrows. */
 const maxDashed = 400;
@@ -73,7 +73,7 @@ export function chooseArrows(scene: Scene): void {
     const [x1, y1, x2, y2] = lineOf(scene, message);
     // Messages of one packet are drawn side by side.
     let part = 0;
-    while (part < maxBeside && packet[message - part - 1] === packet[message]) part++;
+    while (part < maxSideBySide && packet[message - part - 1] === packet[message]) part++;
     drawn.lines.set([x1 + part * 3, y1, x2 + part * 3, y2], at * 4);
   });
 }
@@ -88,14 +88,14 @@ export function drawArrows(context: CanvasRenderingContext2D, scene: Scene): voi
   context.clip();
   groups.forEach((style, position) => {
     for (const answers of [0, 1]) {
-      const of: number[] = [];
+      const arrowIndexes: number[] = [];
       for (let at = 0; at < drawn.count; at++) {
         const message = drawn.messages[at] ?? 0;
-        if (group[message] === position && isAnswer[message] === answers) of.push(at);
+        if (group[message] === position && isAnswer[message] === answers) arrowIndexes.push(at);
       }
-      if (of.length === 0) continue;
+      if (arrowIndexes.length === 0) continue;
       context.globalAlpha = isFaint ? 0.16 : drawn.count > maxDashed ? 0.7 : 0.95;
-      drawAlike(context, scene, style, of, answers === 1);
+      drawBatch(context, scene, style, arrowIndexes, answers === 1);
     }
   });
   context.globalAlpha = 1;
@@ -105,11 +105,11 @@ export function drawArrows(context: CanvasRenderingContext2D, scene: Scene): voi
 }
 
 /** Draws a batch of arrows that share a style. */
-function drawAlike(
+function drawBatch(
   context: CanvasRenderingContext2D,
   scene: Scene,
   style: Group,
-  of: readonly number[],
+  arrowIndexes: readonly number[],
   isAnswer: boolean,
 ): void {
   const { drawn, model, palette } = scene;
@@ -119,7 +119,7 @@ function drawAlike(
   context.setLineDash(drawn.count > maxDashed ? [] : [...style.dash]);
   context.beginPath();
   const crosses: number[] = [];
-  for (const at of of) {
+  for (const at of arrowIndexes) {
     const message = drawn.messages[at] ?? 0;
     const [x1, y1, x2, y2] = lineAt(drawn, at);
     context.moveTo(x1, y1);
@@ -128,8 +128,8 @@ function drawAlike(
   }
   context.stroke();
   context.setLineDash([]);
-  drawOpenEnds(context, scene, of);
-  drawHeads(context, scene, style, of, isAnswer);
+  drawOpenEnds(context, scene, arrowIndexes);
+  drawHeads(context, scene, style, arrowIndexes, isAnswer);
   if (crosses.length > 0) drawCrosses(context, scene, crosses);
 }
 
@@ -137,13 +137,13 @@ function drawHeads(
   context: CanvasRenderingContext2D,
   scene: Scene,
   { head, colour }: Group,
-  of: readonly number[],
+  arrowIndexes: readonly number[],
   isOpen: boolean,
 ): void {
   const { drawn, palette, model, layout } = scene;
   const size = drawn.count > maxDashed ? 4 : head === 'barb' ? 5 : 7;
   context.beginPath();
-  for (const at of of) {
+  for (const at of arrowIndexes) {
     const message = drawn.messages[at] ?? 0;
     const fate = model.messages.fate[message];
     if (fate === lostFate || fate === inFlightFate) continue;
@@ -176,11 +176,11 @@ function drawHeads(
 function drawOpenEnds(
   context: CanvasRenderingContext2D,
   { drawn, model }: Scene,
-  of: readonly number[],
+  arrowIndexes: readonly number[],
 ): void {
   context.lineWidth = 1;
   context.beginPath();
-  for (const at of of) {
+  for (const at of arrowIndexes) {
     if (model.messages.fate[drawn.messages[at] ?? 0] !== inFlightFate) continue;
     const [, , x, y] = lineAt(drawn, at);
     context.moveTo(x + 2.5, y);
@@ -216,8 +216,8 @@ function drawRelated(context: CanvasRenderingContext2D, scene: Scene): void {
     if (related?.chain.has(message) !== true) continue;
     const style = groups[group[message] ?? 0];
     if (style === undefined) continue;
-    const isIt = selection?.kind === 'message' && selection.message === message;
-    if (isIt) {
+    const isSelected = selection?.kind === 'message' && selection.message === message;
+    if (isSelected) {
       const [x1, y1, x2, y2] = lineAt(drawn, at);
       context.strokeStyle = palette.of('--mark');
       context.lineWidth = 9;
@@ -226,8 +226,8 @@ function drawRelated(context: CanvasRenderingContext2D, scene: Scene): void {
       context.lineTo(x2, y2);
       context.stroke();
     }
-    const thick = { ...style, width: isIt ? style.width + 1.5 : style.width + 0.5 };
-    drawAlike(context, scene, thick, [at], isAnswer[message] === 1);
+    const thick = { ...style, width: isSelected ? style.width + 1.5 : style.width + 0.5 };
+    drawBatch(context, scene, thick, [at], isAnswer[message] === 1);
   }
 }
 
@@ -240,8 +240,8 @@ function drawLabels(context: CanvasRenderingContext2D, scene: Scene): void {
   const taken: { readonly x: number; readonly y: number; readonly half: number }[] = [];
   const order = Array.from({ length: drawn.count }, (_, at) => at);
   const ranks = groups.map(({ name }) => {
-    const rank = namedFirst.indexOf(name);
-    return rank < 0 ? namedFirst.length : rank;
+    const rank = labelPriority.indexOf(name);
+    return rank < 0 ? labelPriority.length : rank;
   });
   const rank = (at: number) => ranks[model.messages.group[drawn.messages[at] ?? 0] ?? 0] ?? 0;
   order.sort((a, b) => rank(a) - rank(b));
@@ -249,7 +249,7 @@ function drawLabels(context: CanvasRenderingContext2D, scene: Scene): void {
     const message = drawn.messages[at] ?? 0;
     if (related !== null && related.chain.size > 0 && !related.chain.has(message)) continue;
     const [x1, y1, x2, y2] = lineAt(drawn, at);
-    const text = sayMessage(model, message);
+    const text = describeMessage(model, message);
     const half = context.measureText(text).width / 2;
     // A label on a steep arrow would be unreadable, and would overlap its neighbours.
     const [dx, dy] = [x2 - x1, y2 - y1];

@@ -19,7 +19,7 @@ export interface Density {
   /** The numbers of sent messages, indexed by: `[(node * columns + column) * kinds + kind]`. */
   readonly counts: Uint32Array;
   /** The maximum number of messages that one node sent within one column. */
-  readonly most: number;
+  readonly maxCount: number;
 }
 
 let buffer = new Uint32Array();
@@ -52,13 +52,13 @@ export function countDensity(scene: Scene): Density {
     for (let kind = 0; kind < kinds; kind++) sum += counts[place + kind] ?? 0;
     if (sum > most) most = sum;
   }
-  return { columns, counts, most };
+  return { columns, counts, maxCount: most };
 }
 
 export function drawDensity(context: CanvasRenderingContext2D, scene: Scene): void {
   if (scene.drawn.dense.length === 0) return;
   const { layout, palette } = scene;
-  const { columns, counts, most } = countDensity(scene);
+  const { columns, counts, maxCount: most } = countDensity(scene);
   if (most === 0) return;
   const height = Math.min(layout.gap - 10, 90);
   // A square-root scale keeps the followers' bars visible beside a busy leader's.
@@ -114,7 +114,7 @@ export function densityAt(scene: Scene, x: number, node: number): string | null 
 }
 
 /** Shades the time ranges whose messages were omitted from the page. */
-export function drawLeftOut(context: CanvasRenderingContext2D, scene: Scene): void {
+export function drawOmittedRanges(context: CanvasRenderingContext2D, scene: Scene): void {
   const { model, layout, palette } = scene;
   context.fillStyle = palette.of('--line');
   for (const { fromUs, toUs } of model.leftOut.spans) {

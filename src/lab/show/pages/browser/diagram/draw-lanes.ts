@@ -7,7 +7,7 @@ import { bandHeight, faultRowHeight, type Lane } from './layout.ts';
 import type { Span } from './model.ts';
 import { type Scene, xOf } from './scene.ts';
 import { ticks } from './times.ts';
-import { sayRole } from './words.ts';
+import { describeRole } from './words.ts';
 
 const font = '11px system-ui, sans-serif';
 const boldFont = '600 11px system-ui, sans-serif';
@@ -15,8 +15,8 @@ const boldFont = '600 11px system-ui, sans-serif';
 export function drawAxis(context: CanvasRenderingContext2D, scene: Scene): void {
   const { layout, view, palette } = scene;
   const { width, left, axisBottom, height } = layout;
-  const leastMs = (view.spanMs / (width - left)) * (width < 600 ? 70 : 90);
-  const { stepMs, label } = ticks(view.fromMs, view.toMs, leastMs);
+  const minStepMs = (view.spanMs / (width - left)) * (width < 600 ? 70 : 90);
+  const { stepMs, label } = ticks(view.fromMs, view.toMs, minStepMs);
   context.font = font;
   context.textAlign = 'center';
   context.textBaseline = 'middle';
@@ -51,7 +51,7 @@ export function drawFaults(context: CanvasRenderingContext2D, scene: Scene): voi
     if (begin > width || end < left || end - (lastX[row] ?? 0) < 0.7) return;
     lastX[row] = end;
     const x = Math.max(left, begin);
-    const wide = Math.min(width, end) - x;
+    const widthPx = Math.min(width, end) - x;
     const y = axisBottom + 2 + row * faultRowHeight;
     const colour = palette.fault(fault.kind);
     context.fillStyle = colour;
@@ -59,32 +59,38 @@ export function drawFaults(context: CanvasRenderingContext2D, scene: Scene): voi
       // Shade all lanes during a partition. Faults that affect a single node are shown in that node's lane instead.
       if (fault.kind === 'partition') {
         context.globalAlpha = 0.13;
-        context.fillRect(x, axisBottom, wide, height - axisBottom);
+        context.fillRect(x, axisBottom, widthPx, height - axisBottom);
       }
       // Draw the fault's bar translucent to keep its label readable, and underline the bar in the full colour.
       context.globalAlpha = 0.35;
-      context.fillRect(x, y, Math.max(2, wide), faultRowHeight - 3);
+      context.fillRect(x, y, Math.max(2, widthPx), faultRowHeight - 3);
       context.globalAlpha = 1;
-      context.fillRect(x, y + faultRowHeight - 5, Math.max(2, wide), 2);
+      context.fillRect(x, y + faultRowHeight - 5, Math.max(2, widthPx), 2);
     } else {
       context.globalAlpha = 0.9;
       context.fillRect(begin - 1, y, 3, faultRowHeight - 3);
     }
     context.globalAlpha = 1;
     const isMoment = fault.toMs === fault.fromMs;
-    const room = (isMoment ? roomAfter(scene, at) : wide) - 8;
-    const text = fitted(context, sayFault(fault), room);
+    const maxWidth = (isMoment ? widthUntilNextFault(scene, at) : widthPx) - 8;
+    const text = truncateToWidth(context, describeFault(fault), maxWidth);
     context.fillStyle = palette.of('--ink');
     context.fillText(text, x + 4, y + faultRowHeight / 2 - 1);
   });
 }
 
-export function sayFault({ kind, text }: { readonly kind: string; readonly text: string }): string {
+export function describeFault({
+  kind,
+  text,
+}: {
+  readonly kind: string;
+  readonly text: string;
+}): string {
   return text.startsWith(kind) || text === '' ? text || kind : `${kind}: ${text}`;
 }
 
 /** The width available for an instantaneous fault's label, up to the next fault in its row. */
-function roomAfter(scene: Scene, at: number): number {
+function widthUntilNextFault(scene: Scene, at: number): number {
   const { faults } = scene.model;
   const row = scene.faultRows[at];
   const x = xOf(scene, faults[at]?.fromMs ?? 0);
@@ -95,16 +101,20 @@ function roomAfter(scene: Scene, at: number): number {
 }
 
 /** Truncates a label to the available width. Returns an empty string if too little would remain. */
-function fitted(context: CanvasRenderingContext2D, text: string, room: number): string {
-  if (room < 14) return '';
-  if (context.measureText(text).width <= room) return text;
+function truncateToWidth(
+  context: CanvasRenderingContext2D,
+  text: string,
+  maxWidth: number,
+): string {
+  if (maxWidth < 14) return '';
+  if (context.measureText(text).width <= maxWidth) return text;
   let length = text.length;
-  while (length > 0 && context.measureText(`${text.slice(0, length)}…`).width > room) length--;
+  while (length > 0 && context.measureText(`${text.slice(0, length)}…`).width > maxWidth) length--;
   return length < 3 ? '' : `${text.slice(0, length)}…`;
 }
 
 /** A horizontal range of a lane, in pixels. */
-export interface Stretch {
+export interface PixelRange {
   readonly x: number;
   readonly endX: number;
 }
@@ -113,14 +123,14 @@ export interface Stretch {
 export function drawLanes(
   context: CanvasRenderingContext2D,
   scene: Scene,
-): readonly (readonly Stretch[])[] {
+): readonly (readonly PixelRange[])[] {
   const { layout, palette } = scene;
   const { left, width } = layout;
   context.textBaseline = 'middle';
   return layout.lanes.map((lane, node) => {
     context.fillStyle = palette.of('--panel');
     context.fillRect(left, lane.top, width - left, lane.bandBottom - lane.top);
-    const spans = spansSeen(scene, node);
+    const spans = visibleSpans(scene, node);
     for (const span of spans) drawSpan(context, scene, lane, span);
     const pauses = drawPauses(context, scene, lane, node);
     const names = spans.flatMap((span) => drawSpanName(context, scene, lane, span, pauses) ?? []);
@@ -130,7 +140,7 @@ export function drawLanes(
 }
 
 /** The node's role spans in the visible time range, reduced to at most one span per role and pixel. */
-function spansSeen(scene: Scene, node: number): readonly Span[] {
+function visibleSpans(scene: Scene, node: number): readonly Span[] {
   const { model, view } = scene;
   const spans = model.spans[node] ?? [];
   const begin = firstAbove(spans.length, (at) => (spans[at]?.toMs ?? 0) >= view.fromMs);
@@ -154,22 +164,22 @@ function drawSpan(context: CanvasRenderingContext2D, scene: Scene, lane: Lane, s
   const begin = xOf(scene, span.fromMs);
   const x = Math.max(layout.left, begin);
   const end = Math.min(layout.width, xOf(scene, span.toMs));
-  const wide = Math.max(span.role === 'follower' ? 0.5 : 1.5, end - x);
-  const high = lane.bandBottom - lane.top;
+  const widthPx = Math.max(span.role === 'follower' ? 0.5 : 1.5, end - x);
+  const heightPx = lane.bandBottom - lane.top;
   const colour = palette.role(span.role);
   if (x > layout.width || end < layout.left) return;
   if (span.role === 'down') {
     context.fillStyle = hatch(context, colour, palette.of('--panel'));
-    context.fillRect(x, lane.top, wide, high);
+    context.fillRect(x, lane.top, widthPx, heightPx);
   } else {
     context.fillStyle = colour;
     context.globalAlpha = isPale(span.role) ? 0.33 : 1;
-    context.fillRect(x, lane.top, wide, high);
+    context.fillRect(x, lane.top, widthPx, heightPx);
     context.globalAlpha = 1;
   }
-  if (begin < layout.left || wide <= 2) return;
+  if (begin < layout.left || widthPx <= 2) return;
   context.fillStyle = palette.of('--paper');
-  context.fillRect(begin - 0.5, lane.top, 1, high);
+  context.fillRect(begin - 0.5, lane.top, 1, heightPx);
 }
 
 /** Labels a role span with its role and term. If the span is hatched, the label gets a solid background. */
@@ -178,17 +188,17 @@ function drawSpanName(
   scene: Scene,
   lane: Lane,
   span: Span,
-  pauses: readonly Stretch[],
-): Stretch | null {
+  pauses: readonly PixelRange[],
+): PixelRange | null {
   const { layout, palette } = scene;
   const x = Math.max(layout.left, xOf(scene, span.fromMs));
-  const wide = Math.min(layout.width, xOf(scene, span.toMs)) - x;
-  if (wide < 18) return null;
+  const widthPx = Math.min(layout.width, xOf(scene, span.toMs)) - x;
+  if (widthPx < 18) return null;
   context.font = isPale(span.role) ? font : boldFont;
   context.textAlign = 'left';
   // Leave room for the cross that marks a crash.
-  const indent = span.role === 'down' ? 10 : wide < 70 ? 3 : 5;
-  const text = widestFitting(context, namesOf(span), wide - 2 * indent);
+  const indent = span.role === 'down' ? 10 : widthPx < 70 ? 3 : 5;
+  const text = widestFitting(context, labelsOf(span), widthPx - 2 * indent);
   if (text === '') return null;
   const textEnd = x + indent + context.measureText(text).width;
   const isPaused = pauses.some((pause) => pause.x < textEnd && pause.endX > x);
@@ -206,18 +216,18 @@ function drawSpanName(
 }
 
 /** The alternative labels for a role span, longest first. The first label that fits is drawn. */
-function namesOf({ role, term }: Span): readonly string[] {
+function labelsOf({ role, term }: Span): readonly string[] {
   if (role === 'unknown') return ['up'];
   if (role === 'down') return ['down'];
-  return [`${sayRole(role)} · term ${term}`, `term ${term}`, `t${term}`];
+  return [`${describeRole(role)} · term ${term}`, `term ${term}`, `t${term}`];
 }
 
 function widestFitting(
   context: CanvasRenderingContext2D,
   texts: readonly string[],
-  room: number,
+  maxWidth: number,
 ): string {
-  return texts.find((text) => context.measureText(text).width <= room) ?? '';
+  return texts.find((text) => context.measureText(text).width <= maxWidth) ?? '';
 }
 
 /** Hatches the intervals in which a node was paused, and returns their pixel ranges. */
@@ -226,9 +236,9 @@ function drawPauses(
   scene: Scene,
   lane: Lane,
   node: number,
-): readonly Stretch[] {
+): readonly PixelRange[] {
   const { model, layout, palette } = scene;
-  const seen: Stretch[] = [];
+  const seen: PixelRange[] = [];
   for (const { fromMs, toMs } of model.pausesOf(node)) {
     const x = Math.max(layout.left, xOf(scene, fromMs));
     const endX = Math.min(layout.width, xOf(scene, toMs));

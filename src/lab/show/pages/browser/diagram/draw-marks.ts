@@ -2,7 +2,7 @@
 
 import { firstAbove } from '../../../../ground/collections.ts';
 import { noNode } from '../../diagram/format.ts';
-import type { Stretch } from './draw-lanes.ts';
+import type { PixelRange } from './draw-lanes.ts';
 import { type Scene, xOf } from './scene.ts';
 
 /** Commit index changes and snapshots are marked only while the view contains at most this many events. */
@@ -16,7 +16,7 @@ const maxSteps = 160;
 export function drawMarks(
   context: CanvasRenderingContext2D,
   scene: Scene,
-  names: readonly (readonly Stretch[])[],
+  names: readonly (readonly PixelRange[])[],
 ): void {
   const { model, layout, palette, view } = scene;
   context.font = '600 11px system-ui, sans-serif';
@@ -41,19 +41,20 @@ export function drawMarks(
       context.lineTo(x + 1.5, lane.top);
       context.fill();
       const text = `t${term}`;
-      const wide = context.measureText(text).width;
-      const isAtEdge = x + 11 + wide > layout.width;
-      if (!isAtEdge) outlined(context, scene, text, x + 11, lane.top - 4);
-      else if (x - wide - 3 > freeFrom) outlined(context, scene, text, x - wide - 3, lane.top - 4);
-      freeFrom = x + 14 + wide;
+      const widthPx = context.measureText(text).width;
+      const isAtEdge = x + 11 + widthPx > layout.width;
+      if (!isAtEdge) drawOutlinedText(context, scene, text, x + 11, lane.top - 4);
+      else if (x - widthPx - 3 > freeFrom)
+        drawOutlinedText(context, scene, text, x - widthPx - 3, lane.top - 4);
+      freeFrom = x + 14 + widthPx;
     }
-    drawSteps(context, scene, node, names[node] ?? []);
+    drawCommitMarks(context, scene, node, names[node] ?? []);
   });
-  drawSingle(context, scene);
+  drawPointEvents(context, scene);
 }
 
 /** Draws point events. Snapshots are skipped when marks are dense, because some clusters take one every few entries. */
-function drawSingle(context: CanvasRenderingContext2D, scene: Scene): void {
+function drawPointEvents(context: CanvasRenderingContext2D, scene: Scene): void {
   const { model, view } = scene;
   const { marks } = model;
   const begin = firstAbove(marks.length, (at) => (marks[at]?.atMs ?? 0) >= view.fromMs);
@@ -106,11 +107,11 @@ function drawMark(
 }
 
 /** Marks each advance of the commit index with its new value. */
-function drawSteps(
+function drawCommitMarks(
   context: CanvasRenderingContext2D,
   scene: Scene,
   node: number,
-  names: readonly Stretch[],
+  names: readonly PixelRange[],
 ): void {
   const { model, layout, palette, view } = scene;
   const lane = layout.lanes[node];
@@ -136,12 +137,12 @@ function drawSteps(
     const text = `c${commit}`;
     const endX = x + 7 + context.measureText(text).width;
     if (x < freeFrom || names.some((name) => name.x < endX && name.endX > x)) continue;
-    outlined(context, scene, text, x + 5, lane.bandBottom - 2);
+    drawOutlinedText(context, scene, text, x + 5, lane.bandBottom - 2);
     freeFrom = endX + 2;
   }
 }
 
-function outlined(
+function drawOutlinedText(
   context: CanvasRenderingContext2D,
   { palette }: Scene,
   text: string,
@@ -161,16 +162,16 @@ export function drawIndex(context: CanvasRenderingContext2D, scene: Scene, index
   const moments = indexMoments(scene, index);
   context.font = '600 10px system-ui, sans-serif';
   context.textAlign = 'left';
-  moments.forEach((its, node) => {
+  moments.forEach((milestones, node) => {
     const lane = layout.lanes[node];
     if (lane === undefined) return;
-    its.forEach(({ atMs, name }, row) => {
+    milestones.forEach(({ atMs, name }, row) => {
       if (atMs === null) return;
       const x = xOf(scene, atMs);
       if (x < layout.left || x > layout.width) return;
       context.fillStyle = palette.of('--missed');
       context.fillRect(x - 1, lane.top - 4, 2.5, lane.bandBottom - lane.top + 8);
-      outlined(context, scene, name, x + 4, lane.top - 6 - (row % 2) * 11);
+      drawOutlinedText(context, scene, name, x + 4, lane.top - 6 - (row % 2) * 11);
     });
   });
 }
@@ -238,13 +239,13 @@ export function drawCone(context: CanvasRenderingContext2D, scene: Scene): void 
   const { left, width, gap } = layout;
   context.globalAlpha = 0.1;
   layout.lanes.forEach(({ top, bottom }, node) => {
-    const high = bottom - top + gap;
+    const heightPx = bottom - top + gap;
     const past = Math.min(width, xOf(scene, cone.pastMs[node] ?? 0));
     context.fillStyle = palette.of('--learner');
-    if (past > left) context.fillRect(left, top - gap / 2, past - left, high);
+    if (past > left) context.fillRect(left, top - gap / 2, past - left, heightPx);
     const future = Math.max(left, xOf(scene, cone.futureMs[node] ?? 0));
     context.fillStyle = palette.of('--accent');
-    if (future < width) context.fillRect(future, top - gap / 2, width - future, high);
+    if (future < width) context.fillRect(future, top - gap / 2, width - future, heightPx);
   });
   context.globalAlpha = 1;
 }

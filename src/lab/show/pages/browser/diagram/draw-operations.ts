@@ -15,7 +15,7 @@ const maxSingle = 300;
 const cell = 2;
 
 /** Outcomes in ascending priority: later ones are drawn over earlier ones. */
-const byWeight = ['ok', 'no', 'fail', 'open', 'info'];
+const outcomesByPriority = ['ok', 'no', 'fail', 'open', 'info'];
 
 /** Draws the client operations of a node. */
 export function drawOperations(
@@ -25,9 +25,9 @@ export function drawOperations(
 ): void {
   const { layout, palette, view } = scene;
   const lane = layout.lanes[node];
-  const its = scene.operations[node];
-  if (lane === undefined || its === undefined) return;
-  const { operations, rows, latestEndMs } = its;
+  const operationLane = scene.operations[node];
+  if (lane === undefined || operationLane === undefined) return;
+  const { operations, rows, latestEndMs } = operationLane;
   const begin = firstAbove(operations.length, (at) => (latestEndMs[at] ?? 0) >= view.fromMs);
   const end = firstAbove(operations.length, (at) => (operations[at]?.invokedMs ?? 0) > view.toMs);
   const isSingle = end - begin <= maxSingle;
@@ -50,7 +50,7 @@ export function drawOperations(
     if (isSingle) {
       bar(operation.outcome, row, x, Math.max(x + 1, endX - 0.5));
     } else {
-      const weight = byWeight.indexOf(operation.outcome) + 1;
+      const weight = outcomesByPriority.indexOf(operation.outcome) + 1;
       const last = row * columns + Math.floor(endX / cell);
       for (let place = row * columns + Math.floor(x / cell); place <= last; place++) {
         if ((painted[place] ?? 0) < weight) painted[place] = weight;
@@ -60,7 +60,7 @@ export function drawOperations(
   if (!isSingle) {
     for (let row = 0; row < maxOperationRows; row++) {
       drawRuns(painted.subarray(row * columns, (row + 1) * columns), (weight, x, endX) =>
-        bar(byWeight[weight - 1] ?? 'ok', row, x * cell, endX * cell),
+        bar(outcomesByPriority[weight - 1] ?? 'ok', row, x * cell, endX * cell),
       );
     }
   }

@@ -1,11 +1,11 @@
 /** Shows the diagram as text: the events around a moment, one per row. */
 
 import { firstAbove } from '../../../../ground/collections.ts';
-import { sayFault } from './draw-lanes.ts';
-import { tellFate } from './hit.ts';
+import { describeFault } from './draw-lanes.ts';
+import { describeDelivery } from './hit.ts';
 import type { Scene, Selection } from './scene.ts';
-import { moment } from './times.ts';
-import { sayMessage, sayOperation, saySpan } from './words.ts';
+import { formatTimestamp } from './times.ts';
+import { describeMessage, describeOperation, describeSpan } from './words.ts';
 
 interface Row {
   readonly atMs: number;
@@ -15,7 +15,7 @@ interface Row {
 }
 
 /** The number of table rows to show on each side of the selected time. */
-const reach = 25;
+const contextRows = 25;
 
 export class EventsTable {
   readonly #body: HTMLElement;
@@ -35,7 +35,7 @@ export class EventsTable {
         const row = document.createElement('tr');
         if (isSame(selection, this.#scene.selection)) row.setAttribute('aria-current', 'true');
         const time = document.createElement('td');
-        time.textContent = moment(rowMs);
+        time.textContent = formatTimestamp(rowMs);
         const place = document.createElement('td');
         place.textContent = where;
         const what = document.createElement('td');
@@ -81,37 +81,37 @@ export function isSame(a: Selection | null, b: Selection | null): boolean {
 export function rowsAround(scene: Scene, atMs: number): readonly Row[] {
   const rows: Row[] = [];
   const { model } = scene;
-  const take = <T>(
-    things: ArrayLike<T>,
-    msOf: (thing: T) => number,
-    rowOf: (thing: T) => Omit<Row, 'atMs'>,
+  const addRows = <T>(
+    items: ArrayLike<T>,
+    msOf: (item: T) => number,
+    rowOf: (item: T) => Omit<Row, 'atMs'>,
   ): void => {
-    const middle = firstAbove(things.length, (at) => msOf(things[at] as T) >= atMs);
-    const end = Math.min(things.length, middle + reach);
-    for (let at = Math.max(0, middle - reach); at < end; at++) {
-      const thing = things[at] as T;
-      rows.push({ atMs: msOf(thing), ...rowOf(thing) });
+    const middle = firstAbove(items.length, (at) => msOf(items[at] as T) >= atMs);
+    const end = Math.min(items.length, middle + contextRows);
+    for (let at = Math.max(0, middle - contextRows); at < end; at++) {
+      const item = items[at] as T;
+      rows.push({ atMs: msOf(item), ...rowOf(item) });
     }
   };
   for (const { members } of scene.shown) {
-    take(
+    addRows(
       members,
       (message) => model.messages.sentMs[message] ?? 0,
       (message) => messageRow(scene, message),
     );
   }
   model.spans.forEach((spans, node) => {
-    take(
+    addRows(
       spans,
       ({ fromMs }) => fromMs,
       (span) => ({
         where: model.nameOf(node),
-        text: saySpan(span),
+        text: describeSpan(span),
         selection: { kind: 'span', span },
       }),
     );
   });
-  take(
+  addRows(
     model.marks,
     (mark) => mark.atMs,
     (mark) => ({
@@ -120,23 +120,23 @@ export function rowsAround(scene: Scene, atMs: number): readonly Row[] {
       selection: { kind: 'mark', mark },
     }),
   );
-  take(
+  addRows(
     model.operations,
     ({ invokedMs }) => invokedMs,
     (operation) => ({
       where: model.nameOf(operation.node),
-      text: `operation ${operation.id}: ${sayOperation(operation)}, ${operation.outcome === 'no' ? 'negative reply' : operation.outcome}`,
+      text: `operation ${operation.id}: ${describeOperation(operation)}, ${operation.outcome === 'no' ? 'negative reply' : operation.outcome}`,
       selection: { kind: 'operation', operation },
     }),
   );
-  take(
+  addRows(
     model.faults,
     ({ fromMs }) => fromMs,
-    (fault) => ({ where: '', text: sayFault(fault), selection: { kind: 'fault', fault } }),
+    (fault) => ({ where: '', text: describeFault(fault), selection: { kind: 'fault', fault } }),
   );
   rows.sort((a, b) => a.atMs - b.atMs);
   const middle = firstAbove(rows.length, (at) => (rows[at]?.atMs ?? 0) >= atMs);
-  return rows.slice(Math.max(0, middle - reach), middle + reach);
+  return rows.slice(Math.max(0, middle - contextRows), middle + contextRows);
 }
 
 function messageRow(scene: Scene, message: number): Omit<Row, 'atMs'> {
@@ -144,7 +144,7 @@ function messageRow(scene: Scene, message: number): Omit<Row, 'atMs'> {
   const { from, to } = model.messages;
   return {
     where: `${model.nameOf(from[message] ?? 0)} → ${model.nameOf(to[message] ?? 0)}`,
-    text: `${model.typeOf(message)}: ${sayMessage(model, message)}, ${tellFate(scene, message)}`,
+    text: `${model.typeOf(message)}: ${describeMessage(model, message)}, ${describeDelivery(scene, message)}`,
     selection: { kind: 'message', message },
   };
 }

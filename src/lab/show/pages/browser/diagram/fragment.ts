@@ -1,6 +1,6 @@
 /** Stores the selection in the URL fragment, so that it can be shared as a link. */
 
-export interface Place {
+export interface FragmentTarget {
   /** Milliseconds since the run began. */
   readonly ms: number | null;
   readonly operation: number | null;
@@ -11,7 +11,7 @@ export interface Place {
   readonly span: number | null;
 }
 
-export function readFragment(fragment: string): Place {
+export function readFragment(fragment: string): FragmentTarget {
   const fields = new URLSearchParams(fragment.replace(/^#/, ''));
   const number = (name: string): number | null => {
     const text = fields.get(name);
@@ -33,7 +33,7 @@ export function readFragment(fragment: string): Place {
   };
 }
 
-export function writeFragment(place: Partial<Place>): string {
+export function writeFragment(place: Partial<FragmentTarget>): string {
   const parts: string[] = [];
   const { ms, operation, message, index, node, span } = place;
   if (ms !== null && ms !== undefined) parts.push(`ms=${rounded(ms)}`);

@@ -11,7 +11,7 @@ export interface GestureListener {
 }
 
 /** A movement of fewer pixels than this counts as a click. */
-const clickReach = 4;
+const clickTolerancePx = 4;
 
 export function listenToCanvas(
   canvas: HTMLCanvasElement,
@@ -41,7 +41,7 @@ export function listenToCanvas(
     const wasAt = [...pointers.values()].map(({ x }) => x);
     moved += Math.hypot(now.x - before.x, now.y - before.y);
     pointers.set(event.pointerId, now);
-    if (moved < clickReach) return;
+    if (moved < clickTolerancePx) return;
     if (pointers.size === 2)
       pinch(
         scene,
@@ -54,7 +54,7 @@ export function listenToCanvas(
     const wasDown = pointers.delete(event.pointerId);
     if (!wasDown || pointers.size > 0 || event.type === 'pointercancel') return;
     const { x, y } = place(event);
-    if (moved < clickReach) onClick(x, y);
+    if (moved < clickTolerancePx) onClick(x, y);
   };
   canvas.addEventListener('pointerup', lift);
   canvas.addEventListener('pointercancel', lift);
@@ -95,7 +95,7 @@ function wheel(event: WheelEvent, scene: Scene, x: number): void {
 /** Lets the user drag the viewport frame in the overview strip, or move the frame with a click. */
 export function listenToOverview(overview: Overview, scene: Scene): void {
   const { canvas } = overview;
-  let held: { readonly pointer: number; readonly offsetMs: number } | null = null;
+  let drag: { readonly pointer: number; readonly offsetMs: number } | null = null;
   const msOf = (event: PointerEvent) =>
     overview.msAt(event.clientX - canvas.getBoundingClientRect().left);
   const moveTo = (fromMs: number): void => {
@@ -105,16 +105,16 @@ export function listenToOverview(overview: Overview, scene: Scene): void {
     const atMs = msOf(event);
     const { fromMs, toMs, spanMs } = scene.view;
     const isInside = atMs >= fromMs && atMs <= toMs;
-    held = { pointer: event.pointerId, offsetMs: isInside ? atMs - fromMs : spanMs / 2 };
+    drag = { pointer: event.pointerId, offsetMs: isInside ? atMs - fromMs : spanMs / 2 };
     canvas.setPointerCapture(event.pointerId);
-    moveTo(atMs - held.offsetMs);
+    moveTo(atMs - drag.offsetMs);
   });
   canvas.addEventListener('pointermove', (event) => {
-    if (held?.pointer === event.pointerId) moveTo(msOf(event) - held.offsetMs);
+    if (drag?.pointer === event.pointerId) moveTo(msOf(event) - drag.offsetMs);
   });
   for (const type of ['pointerup', 'pointercancel'] as const) {
     canvas.addEventListener(type, () => {
-      held = null;
+      drag = null;
     });
   }
   canvas.addEventListener(

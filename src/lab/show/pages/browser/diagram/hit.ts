@@ -1,14 +1,20 @@
 /** Finds the item under the pointer. */
 
 import { densityAt } from './draw-density.ts';
-import { sayFault } from './draw-lanes.ts';
+import { describeFault } from './draw-lanes.ts';
 import { faultRowHeight, operationRowHeight } from './layout.ts';
 import type { Operation } from './model.ts';
 import { laneAt, msAt, type Scene, type Selection, xOf } from './scene.ts';
-import { duration, moment } from './times.ts';
-import { outcomeWords, sayMessage, sayOperation, saySpan, sayValue } from './words.ts';
+import { formatDuration, formatTimestamp } from './times.ts';
+import {
+  describeMessage,
+  describeOperation,
+  describeSpan,
+  formatValue,
+  outcomeDescriptions,
+} from './words.ts';
 
-const reachPixels = 7;
+const hitRadiusPx = 7;
 
 /** The object at a position on the canvas, and its description. */
 export interface Hit {
@@ -29,27 +35,27 @@ export function hitAt(scene: Scene, x: number, y: number): Hit | null {
   }
   const message = arrowAt(scene, x, y);
   if (message !== null) {
-    return { selection: { kind: 'message', message }, text: tellMessage(scene, message) };
+    return { selection: { kind: 'message', message }, text: messageTooltip(scene, message) };
   }
   const above = layout.lanes.findLastIndex(({ bottom }) => bottom < y);
   const text = above < 0 ? null : densityAt(scene, x, above);
   if (text === null) return null;
-  return { selection: null, text: `${moment(msAt(scene, x))}\n${text}` };
+  return { selection: null, text: `${formatTimestamp(msAt(scene, x))}\n${text}` };
 }
 
 /** The nearest arrow within the hit radius. Among overlapping arrows, the one drawn last wins. */
 function arrowAt(scene: Scene, x: number, y: number): number | null {
   const { drawn, related } = scene;
   let nearest: number | null = null;
-  let least = reachPixels;
+  let minDistance = hitRadiusPx;
   for (let at = 0; at < drawn.count; at++) {
     const message = drawn.messages[at] ?? 0;
     const away = distance(drawn.lines, at * 4, x, y);
     // Prefer the arrows of the highlighted causal chain.
-    const isLit = related?.chain.has(message) === true;
-    const weighed = isLit ? away * 0.5 : away;
-    if (away > reachPixels || weighed > least) continue;
-    least = weighed;
+    const isHighlighted = related?.chain.has(message) === true;
+    const weighed = isHighlighted ? away * 0.5 : away;
+    if (away > hitRadiusPx || weighed > minDistance) continue;
+    minDistance = weighed;
     nearest = message;
   }
   return nearest;
@@ -75,8 +81,8 @@ function faultAt(scene: Scene, x: number, y: number): Hit | null {
     const from = xOf(scene, fault.fromMs) - 3;
     if (!isThere || x < from || x > Math.max(xOf(scene, fault.toMs), from + 8)) continue;
     const length = fault.toMs - fault.fromMs;
-    const how = length > 0 ? `, for ${duration(length)}` : '';
-    const text = `${sayFault(fault)}\nfrom ${moment(fault.fromMs)}${how}`;
+    const how = length > 0 ? `, for ${formatDuration(length)}` : '';
+    const text = `${describeFault(fault)}\nfrom ${formatTimestamp(fault.fromMs)}${how}`;
     return { selection: { kind: 'fault', fault }, text };
   }
   return null;
@@ -89,21 +95,25 @@ function bandAt(scene: Scene, x: number, node: number): Hit | null {
       mark.node === node && mark.kind !== 'start' && Math.abs(xOf(scene, mark.atMs) - x) < 6,
   );
   if (near !== undefined) {
-    const text = `${model.nameOf(node)} ${near.kind}: ${near.text}\n${moment(near.atMs)}`;
+    const text = `${model.nameOf(node)} ${near.kind}: ${near.text}\n${formatTimestamp(near.atMs)}`;
     return { selection: { kind: 'mark', mark: near }, text };
   }
   const atMs = msAt(scene, x);
   const span = model.spanAt(node, atMs);
   if (span === null) return null;
-  const progress = tellProgress(scene, node, atMs);
-  const text = `${model.nameOf(node)}: ${saySpan(span)}\nfrom ${moment(span.fromMs)}, for ${duration(
+  const progress = describeProgress(scene, node, atMs);
+  const text = `${model.nameOf(node)}: ${describeSpan(span)}\nfrom ${formatTimestamp(span.fromMs)}, for ${formatDuration(
     span.toMs - span.fromMs,
-  )}${progress === '' ? '' : `\nat ${moment(atMs)}: ${progress}`}`;
+  )}${progress === '' ? '' : `\nat ${formatTimestamp(atMs)}: ${progress}`}`;
   return { selection: { kind: 'span', span }, text };
 }
 
 /** Describes a node's last, durable, commit and applied indexes at a given time. */
-export function tellProgress({ model }: Pick<Scene, 'model'>, node: number, atMs: number): string {
+export function describeProgress(
+  { model }: Pick<Scene, 'model'>,
+  node: number,
+  atMs: number,
+): string {
   const row = model.progressAt(node, atMs);
   const progress = model.progress[node];
   if (row < 0 || progress === undefined) return '';
@@ -116,13 +126,13 @@ export function tellProgress({ model }: Pick<Scene, 'model'>, node: number, atMs
 
 function operationAt(scene: Scene, x: number, y: number, node: number): Hit | null {
   const { layout } = scene;
-  const its = scene.operations[node];
+  const operationLane = scene.operations[node];
   const lane = layout.lanes[node];
-  if (its === undefined || lane === undefined) return null;
+  if (operationLane === undefined || lane === undefined) return null;
   const row = Math.floor((y - lane.bandBottom - 2) / operationRowHeight);
   let found: Operation | null = null;
-  its.operations.forEach((operation, at) => {
-    if ((its.rows[at] ?? 0) !== row) return;
+  operationLane.operations.forEach((operation, at) => {
+    if ((operationLane.rows[at] ?? 0) !== row) return;
     const from = xOf(scene, operation.invokedMs) - 2;
     if (x < from || x > Math.max(xOf(scene, operation.completedMs) + 1, from + 5)) return;
     // Among overlapping operations, prefer a failed one, because failed operations are drawn on top.
@@ -130,32 +140,32 @@ function operationAt(scene: Scene, x: number, y: number, node: number): Hit | nu
   });
   if (found === null) return null;
   const operation: Operation = found;
-  return { selection: { kind: 'operation', operation }, text: tellOperation(scene, operation) };
+  return { selection: { kind: 'operation', operation }, text: operationTooltip(scene, operation) };
 }
 
-export function tellOperation({ model }: Pick<Scene, 'model'>, operation: Operation): string {
+export function operationTooltip({ model }: Pick<Scene, 'model'>, operation: Operation): string {
   const { id, outcome, invokedMs, completedMs, node, result, error } = operation;
-  const said = [outcome === 'ok' ? result : null, error]
+  const details = [outcome === 'ok' ? result : null, error]
     .filter((value) => value !== null)
-    .map(sayValue);
+    .map(formatValue);
   return [
-    `operation ${id}: ${sayOperation(operation)}, sent to ${model.nameOf(node)}`,
-    `${moment(invokedMs)}, ${duration(completedMs - invokedMs)}`,
-    `${outcome}: ${outcomeWords[outcome] ?? ''}`,
-    ...said,
+    `operation ${id}: ${describeOperation(operation)}, sent to ${model.nameOf(node)}`,
+    `${formatTimestamp(invokedMs)}, ${formatDuration(completedMs - invokedMs)}`,
+    `${outcome}: ${outcomeDescriptions[outcome] ?? ''}`,
+    ...details,
   ].join('\n');
 }
 
 /** Describes whether and when a message was delivered. */
-export function tellFate({ model }: Pick<Scene, 'model'>, message: number): string {
+export function describeDelivery({ model }: Pick<Scene, 'model'>, message: number): string {
   const took = (model.messages.endMs[message] ?? 0) - (model.messages.sentMs[message] ?? 0);
   switch (model.fateOf(message)) {
     case 'received':
-      return `received after ${duration(took)}`;
+      return `received after ${formatDuration(took)}`;
     case 'receivedAgain':
-      return `duplicate received ${duration(took)} after it was sent`;
+      return `duplicate received ${formatDuration(took)} after it was sent`;
     case 'lost':
-      return took === 0 ? 'lost at once' : `lost, ${duration(took)} after it was sent`;
+      return took === 0 ? 'lost at once' : `lost, ${formatDuration(took)} after it was sent`;
     case 'inFlight':
       return 'the trace records neither its delivery nor its loss';
     case 'sentUnseen':
@@ -163,7 +173,7 @@ export function tellFate({ model }: Pick<Scene, 'model'>, message: number): stri
   }
 }
 
-export function tellMessage(scene: Scene, message: number): string {
+export function messageTooltip(scene: Scene, message: number): string {
   const { model } = scene;
   const { messages } = model;
   const from = messages.from[message] ?? 0;
@@ -172,8 +182,8 @@ export function tellMessage(scene: Scene, message: number): string {
   const by = origin === from ? '' : ` (for ${model.nameOf(origin)})`;
   const lines = [
     `${model.typeOf(message)}  ${model.nameOf(from)} → ${model.nameOf(messages.to[message] ?? 0)}${by}`,
-    sayMessage(model, message),
-    `sent ${moment(messages.sentMs[message] ?? 0)}, ${tellFate(scene, message)}`,
+    describeMessage(model, message),
+    `sent ${formatTimestamp(messages.sentMs[message] ?? 0)}, ${describeDelivery(scene, message)}`,
   ];
   const facts: string[] = [];
   if ((messages.term[message] ?? -1) >= 0) facts.push(`term ${messages.term[message]}`);

@@ -1,7 +1,7 @@
 /** Keyboard commands while the canvas has the focus. */
 
 import { firstAbove } from '../../../../ground/collections.ts';
-import { answerOf, causeOf } from './causes.ts';
+import { causeOf, responseOf } from './causes.ts';
 import type { Scene, Selection } from './scene.ts';
 
 export interface KeyListener {
@@ -13,15 +13,15 @@ export interface KeyListener {
 export function listenToKeys(canvas: HTMLElement, scene: Scene, listener: KeyListener): void {
   canvas.addEventListener('keydown', (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    if (act(event.key, event.shiftKey, scene, listener)) event.preventDefault();
+    if (handleKey(event.key, event.shiftKey, scene, listener)) event.preventDefault();
   });
 }
 
 /** Runs the keyboard command for `key`. Returns false if the key has no command. */
-function act(key: string, isShift: boolean, scene: Scene, listener: KeyListener): boolean {
+function handleKey(key: string, isShift: boolean, scene: Scene, listener: KeyListener): boolean {
   const { view, model, selection } = scene;
   const part = isShift ? 0.6 : 0.12;
-  const linked = (find: typeof answerOf): void => {
+  const linked = (find: typeof responseOf): void => {
     const other = selection?.kind === 'message' ? find(model, selection.message) : null;
     if (other !== null) listener.show({ kind: 'message', message: other });
   };
@@ -38,7 +38,7 @@ function act(key: string, isShift: boolean, scene: Scene, listener: KeyListener)
     n: () => listener.step(1),
     N: () => listener.step('first'),
     p: () => listener.step(-1),
-    a: () => linked(answerOf),
+    a: () => linked(responseOf),
     c: () => linked(causeOf),
     Enter: () => selectMiddle(scene, listener),
     Escape: () => listener.select(null),
@@ -60,15 +60,15 @@ function selectMiddle({ shown, view, model, selection }: Scene, listener: KeyLis
     return;
   }
   let nearest: number | null = null;
-  let leastMs = Number.POSITIVE_INFINITY;
+  let minDistanceMs = Number.POSITIVE_INFINITY;
   for (const index of shown) {
     const at = index.firstSent(view.centreMs);
     for (const near of [at - 1, at]) {
       const message = index.members[near];
       if (message === undefined) continue;
       const awayMs = Math.abs((sentMs[message] ?? 0) - view.centreMs);
-      if (awayMs >= leastMs) continue;
-      leastMs = awayMs;
+      if (awayMs >= minDistanceMs) continue;
+      minDistanceMs = awayMs;
       nearest = message;
     }
   }

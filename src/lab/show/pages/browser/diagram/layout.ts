@@ -47,7 +47,7 @@ export function layOut(
     const top = lanesTop + at * (block + gap);
     return { top, bandBottom: top + bandHeight, bottom: top + block };
   });
-  const longest = model.nodes.reduce((most, name) => Math.max(most, name.length), 2);
+  const longest = model.nodes.reduce((max, name) => Math.max(max, name.length), 2);
   const height = (lanes.at(-1)?.bottom ?? lanesTop) + gap;
   return {
     width,
@@ -62,11 +62,11 @@ export function layOut(
 
 /** Assigns each interval the first row that is free at its start, or the last row if none is. */
 export function rowsOf(
-  things: readonly { readonly fromMs: number; readonly toMs: number }[],
+  intervals: readonly { readonly fromMs: number; readonly toMs: number }[],
   maxRows: number,
 ): Uint8Array {
   const freeMs: number[] = [];
-  return Uint8Array.from(things, ({ fromMs, toMs }) => {
+  return Uint8Array.from(intervals, ({ fromMs, toMs }) => {
     let row = freeMs.findIndex((free) => free <= fromMs);
     if (row < 0) row = Math.min(freeMs.length, maxRows - 1);
     freeMs[row] = Math.max(freeMs[row] ?? Number.NEGATIVE_INFINITY, toMs);

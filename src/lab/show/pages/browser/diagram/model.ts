@@ -78,7 +78,7 @@ export interface Fault extends Omit<FaultBand, 'fromUs' | 'toUs'> {
   readonly toMs: number;
 }
 
-interface OpenShape {
+interface DecodedShape {
   readonly type: string;
   readonly fields: readonly (readonly string[])[];
   readonly areNumbers: readonly boolean[];
@@ -104,7 +104,7 @@ export class Model {
   readonly progress: readonly Progress[];
   readonly faults: readonly Fault[];
   readonly leftOut: LeftOut;
-  readonly #shapes: readonly OpenShape[];
+  readonly #shapes: readonly DecodedShape[];
   readonly #values: readonly unknown[];
 
   constructor(data: DiagramData) {
@@ -119,18 +119,18 @@ export class Model {
       ...shape,
       columns: shape.columns.map((column) => decodeColumn(column, countColumn(column))),
     }));
-    this.messages = this.#openMessages(data);
-    this.spans = this.#openSpans(data);
-    this.marks = this.#openMarks(data);
-    this.operations = this.#openOperations(data);
+    this.messages = this.#decodeMessages(data);
+    this.spans = this.#decodeSpans(data);
+    this.marks = this.#decodeMarks(data);
+    this.operations = this.#decodeOperations(data);
     this.progress = data.progress.map(({ atUs, ...columns }) => {
-      const open = (column: string) => decodeColumn(column, countColumn(column));
+      const decode = (column: string) => decodeColumn(column, countColumn(column));
       return {
-        atMs: open(atUs).map((us) => us / 1000),
-        lastIndex: open(columns.lastIndex),
-        durableIndex: open(columns.durableIndex),
-        commitIndex: open(columns.commitIndex),
-        appliedIndex: open(columns.appliedIndex),
+        atMs: decode(atUs).map((us) => us / 1000),
+        lastIndex: decode(columns.lastIndex),
+        durableIndex: decode(columns.durableIndex),
+        commitIndex: decode(columns.commitIndex),
+        appliedIndex: decode(columns.appliedIndex),
       };
     });
     this.faults = data.faults.map(({ fromUs, toUs, ...fault }) => ({
@@ -151,7 +151,7 @@ export class Model {
     });
   }
 
-  #openMessages({ messages, shapes }: DiagramData): Messages {
+  #decodeMessages({ messages, shapes }: DiagramData): Messages {
     const { count } = messages;
     const sentUs = decodeColumn(messages.sentUs, count);
     const durationUs = decodeColumn(messages.durationUs, count);
@@ -169,13 +169,13 @@ export class Model {
     const group = new Uint8Array(count);
     const answers = new Uint8Array(count);
     for (let message = 0; message < count; message++) {
-      const its = shape[message] ?? 0;
-      const at = rows[its] ?? 0;
-      rows[its] = at + 1;
+      const shapeIndex = shape[message] ?? 0;
+      const at = rows[shapeIndex] ?? 0;
+      rows[shapeIndex] = at + 1;
       row[message] = at;
-      term[message] = termColumns[its]?.[at] ?? -1;
-      group[message] = shapeGroups[its] ?? 0;
-      answers[message] = shapeAnswers[its] ?? 0;
+      term[message] = termColumns[shapeIndex]?.[at] ?? -1;
+      group[message] = shapeGroups[shapeIndex] ?? 0;
+      answers[message] = shapeAnswers[shapeIndex] ?? 0;
     }
     return {
       count,
@@ -196,17 +196,17 @@ export class Model {
     };
   }
 
-  #openSpans({ spans, endUs }: DiagramData): readonly (readonly Span[])[] {
+  #decodeSpans({ spans, endUs }: DiagramData): readonly (readonly Span[])[] {
     const count = countColumn(spans.node);
-    const open = (column: string) => decodeColumn(column, count);
-    const node = open(spans.node);
-    const fromUs = open(spans.fromUs);
-    const term = open(spans.term);
+    const decode = (column: string) => decodeColumn(column, count);
+    const node = decode(spans.node);
+    const fromUs = decode(spans.fromUs);
+    const term = decode(spans.term);
     const [role, reason, leader, votedFor] = [
-      open(spans.role),
-      open(spans.reason),
-      open(spans.leader),
-      open(spans.votedFor),
+      decode(spans.role),
+      decode(spans.reason),
+      decode(spans.leader),
+      decode(spans.votedFor),
     ];
     const lanes: Span[][] = this.nodes.map(() => []);
     const nextMs = this.nodes.map(() => endUs / 1000);
@@ -228,11 +228,11 @@ export class Model {
     return lanes.map((lane) => lane.reverse());
   }
 
-  #openMarks({ marks }: DiagramData): readonly Mark[] {
+  #decodeMarks({ marks }: DiagramData): readonly Mark[] {
     const count = countColumn(marks.node);
-    const open = (column: string) => decodeColumn(column, count);
-    const [node, kind, text] = [open(marks.node), open(marks.kind), open(marks.text)];
-    return Array.from(open(marks.atUs), (atUs, at) => ({
+    const decode = (column: string) => decodeColumn(column, count);
+    const [node, kind, text] = [decode(marks.node), decode(marks.kind), decode(marks.text)];
+    return Array.from(decode(marks.atUs), (atUs, at) => ({
       atMs: atUs / 1000,
       node: node[at] ?? 0,
       kind: String(this.#value(kind, at)),
@@ -240,16 +240,20 @@ export class Model {
     }));
   }
 
-  #openOperations({ operations }: DiagramData): readonly Operation[] {
-    const open = (column: string) => decodeColumn(column, operations.count);
-    const invokedUs = open(operations.invokedUs);
-    const durationUs = open(operations.durationUs);
-    const node = open(operations.node);
-    const outcome = open(operations.outcome);
-    const [client, f, key] = [open(operations.client), open(operations.f), open(operations.key)];
-    const value = open(operations.value);
-    const [result, error] = [open(operations.result), open(operations.error)];
-    return Array.from(open(operations.id), (id, at) => ({
+  #decodeOperations({ operations }: DiagramData): readonly Operation[] {
+    const decode = (column: string) => decodeColumn(column, operations.count);
+    const invokedUs = decode(operations.invokedUs);
+    const durationUs = decode(operations.durationUs);
+    const node = decode(operations.node);
+    const outcome = decode(operations.outcome);
+    const [client, f, key] = [
+      decode(operations.client),
+      decode(operations.f),
+      decode(operations.key),
+    ];
+    const value = decode(operations.value);
+    const [result, error] = [decode(operations.result), decode(operations.error)];
+    return Array.from(decode(operations.id), (id, at) => ({
       id,
       invokedMs: (invokedUs[at] ?? 0) / 1000,
       completedMs: ((invokedUs[at] ?? 0) + (durationUs[at] ?? 0)) / 1000,
@@ -301,7 +305,7 @@ export class Model {
     );
   }
 
-  #leaf(shape: OpenShape, field: number, row: number): unknown {
+  #leaf(shape: DecodedShape, field: number, row: number): unknown {
     const number = shape.columns[field]?.[row] ?? 0;
     return shape.areNumbers[field] === true ? number : (this.#values[number] ?? null);
   }

@@ -9,17 +9,17 @@ const trackHeight = 22;
 
 /** The maximum heights of all lanes together, and of one lane. */
 const lanesHeight = 60;
-const mostLaneHeight = 6;
+const maxLaneHeight = 6;
 
 function overviewHeight(nodes: number): number {
-  return trackHeight + Math.min(nodes * mostLaneHeight, lanesHeight) + 6;
+  return trackHeight + Math.min(nodes * maxLaneHeight, lanesHeight) + 6;
 }
 
 export class Overview {
   readonly canvas: HTMLCanvasElement;
   readonly #scene: Scene;
   /** Caches the static background: everything except the moving viewport frame. */
-  readonly #still = document.createElement('canvas');
+  readonly #background = document.createElement('canvas');
 
   constructor(canvas: HTMLCanvasElement, scene: Scene) {
     this.canvas = canvas;
@@ -44,11 +44,11 @@ export class Overview {
   renew(): void {
     const height = overviewHeight(this.#scene.model.nodes.length);
     sizeCanvas(this.canvas, this.#width, height);
-    const pen = sizeCanvas(this.#still, this.#width, height);
+    const pen = sizeCanvas(this.#background, this.#width, height);
     if (pen === null) return;
     pen.clearRect(0, 0, this.#width, height);
     this.#drawFaults(pen, height);
-    this.#drawAmounts(pen);
+    this.#drawMessageRates(pen);
     this.#drawRoles(pen);
     this.#drawMoments(pen, height);
     this.draw();
@@ -57,12 +57,12 @@ export class Overview {
   draw(): void {
     const { view, palette } = this.#scene;
     const context = this.canvas.getContext('2d');
-    if (context === null || this.#still.width === 0) return;
+    if (context === null || this.#background.width === 0) return;
     const { width, height } = this.canvas;
     const ratio = width / Math.max(1, this.#width);
     context.setTransform(1, 0, 0, 1, 0, 0);
     context.clearRect(0, 0, width, height);
-    context.drawImage(this.#still, 0, 0);
+    context.drawImage(this.#background, 0, 0);
     context.setTransform(ratio, 0, 0, ratio, 0, 0);
     const from = Math.max(0, this.xOf(view.fromMs));
     const to = Math.min(this.#width, this.xOf(view.toMs));
@@ -91,7 +91,7 @@ export class Overview {
     pen.globalAlpha = 1;
   }
 
-  #drawAmounts(pen: CanvasRenderingContext2D): void {
+  #drawMessageRates(pen: CanvasRenderingContext2D): void {
     const { shown, model, palette } = this.#scene;
     const columns = Math.max(1, Math.ceil(this.#width));
     const counts = new Uint32Array(columns);
@@ -104,11 +104,11 @@ export class Overview {
         counts[column] = (counts[column] ?? 0) + 1;
       }
     }
-    const most = counts.reduce((a, b) => Math.max(a, b), 1);
+    const maxCount = counts.reduce((a, b) => Math.max(a, b), 1);
     pen.fillStyle = palette.of('--soft');
     pen.globalAlpha = 0.75;
     counts.forEach((count, x) => {
-      const high = Math.sqrt(count / most) * (trackHeight - 3);
+      const high = Math.sqrt(count / maxCount) * (trackHeight - 3);
       pen.fillRect(x, trackHeight - high, 1, high);
     });
     pen.globalAlpha = 1;
@@ -116,7 +116,7 @@ export class Overview {
 
   #drawRoles(pen: CanvasRenderingContext2D): void {
     const { model, palette } = this.#scene;
-    const laneHeight = Math.min(mostLaneHeight, lanesHeight / model.nodes.length);
+    const laneHeight = Math.min(maxLaneHeight, lanesHeight / model.nodes.length);
     model.spans.forEach((spans, node) => {
       const y = trackHeight + 3 + node * laneHeight;
       for (const { role, fromMs, toMs } of spans) {

@@ -1,7 +1,7 @@
 /** Searches the contents of messages in small steps, so that the page stays responsive. */
 
 import type { Model } from './model.ts';
-import { sayMessage } from './words.ts';
+import { describeMessage } from './words.ts';
 
 /** The approximate time to search before yielding to the event loop. */
 const sliceMs = 8;
@@ -47,8 +47,8 @@ export class Search {
 export function textOf(model: Model, message: number): string {
   const { from, to } = model.messages;
   const ends = `${model.nameOf(from[message] ?? 0)}→${model.nameOf(to[message] ?? 0)}`;
-  const said = sayMessage(model, message);
-  return `${ends} ${said} ${JSON.stringify(model.contents(message))}`.toLowerCase();
+  const label = describeMessage(model, message);
+  return `${ends} ${label} ${JSON.stringify(model.contents(message))}`.toLowerCase();
 }
 
 function matchesAll(text: string, words: readonly string[]): boolean {

@@ -18,7 +18,7 @@ export interface Filter {
 export const lostFate: number = fates.indexOf('lost');
 export const inFlightFate: number = fates.indexOf('inFlight');
 
-export const firstFilter = (): Filter => ({
+export const defaultFilter = (): Filter => ({
   ...noFilter,
   hiddenGroups: new Set(
     groups.flatMap(({ isHiddenAtFirst }, group) => (isHiddenAtFirst === true ? [group] : [])),

@@ -1,7 +1,7 @@
 /** Formats times. */
 
 /** Formats a duration with about three significant digits: `1.23 s`, `12.3 ms`, `250 µs`. */
-export function duration(ms: number): string {
+export function formatDuration(ms: number): string {
   if (ms >= 10_000) return `${(ms / 1000).toFixed(1)} s`;
   if (ms >= 1000) return `${(ms / 1000).toFixed(2)} s`;
   if (ms >= 10) return `${ms.toFixed(1)} ms`;
@@ -10,16 +10,16 @@ export function duration(ms: number): string {
 }
 
 /** Formats a timestamp to the microsecond, `12.345678 s`, or as `12.345 s` if that is exact. */
-export function moment(ms: number): string {
+export function formatTimestamp(ms: number): string {
   return signed((ms / 1000).toFixed(6).replace(/000$/, ''));
 }
 
 /** Formats the visible range, with a precision that suits its length: `2.49 s – 2.89 s (400.0 ms)`. */
-export function stretch(fromMs: number, toMs: number): string {
+export function formatRange(fromMs: number, toMs: number): string {
   const spanMs = toMs - fromMs;
   const digits = Math.min(6, Math.max(0, 2 - Math.floor(Math.log10(spanMs / 1000))));
   const [from, to] = [fromMs, toMs].map((ms) => signed((ms / 1000).toFixed(digits)));
-  return `${from} – ${to} (${duration(spanMs)})`;
+  return `${from} – ${to} (${formatDuration(spanMs)})`;
 }
 
 /** Uses a minus sign rather than a hyphen for negative times, and avoids negative zero. */
@@ -31,10 +31,10 @@ function signed(seconds: string): string {
 export function ticks(
   fromMs: number,
   toMs: number,
-  leastMs: number,
+  minStepMs: number,
 ): { readonly stepMs: number; readonly label: (ms: number) => string } {
-  const magnitude = 10 ** Math.floor(Math.log10(leastMs));
-  const stepMs = [1, 2, 5, 10].map((times) => times * magnitude).find((step) => step >= leastMs);
+  const magnitude = 10 ** Math.floor(Math.log10(minStepMs));
+  const stepMs = [1, 2, 5, 10].map((times) => times * magnitude).find((step) => step >= minStepMs);
   const step = stepMs ?? magnitude * 10;
   const isInMs = toMs - fromMs < 200;
   const unit = isInMs ? 1 : 1000;

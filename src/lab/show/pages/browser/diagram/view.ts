@@ -43,19 +43,19 @@ export class View {
   }
 
   #put(fromMs: number, toMs: number): void {
-    const span = this.#within(toMs - fromMs);
-    const wished = (fromMs + toMs) / 2 - span / 2;
-    this.fromMs = Math.min(Math.max(wished, this.#startMs), this.#endMs - span);
+    const span = this.#clampSpan(toMs - fromMs);
+    const requestedFromMs = (fromMs + toMs) / 2 - span / 2;
+    this.fromMs = Math.min(Math.max(requestedFromMs, this.#startMs), this.#endMs - span);
     this.toMs = this.fromMs + span;
     this.#onChange();
   }
 
-  #within(spanMs: number): number {
+  #clampSpan(spanMs: number): number {
     return Math.min(this.#endMs - this.#startMs, Math.max(minSpanMs, spanMs));
   }
 
   all(): void {
-    this.glide(this.#startMs, this.#endMs);
+    this.animateTo(this.#startMs, this.#endMs);
   }
 
   pan(byMs: number): void {
@@ -64,25 +64,25 @@ export class View {
 
   /** Scales the visible time span by `factor` (below 1 zooms in). The time `aroundMs` keeps its screen position. */
   zoom(factor: number, aroundMs: number): void {
-    const span = this.#within(this.spanMs * factor);
+    const span = this.#clampSpan(this.spanMs * factor);
     const from = aroundMs - ((aroundMs - this.fromMs) / this.spanMs) * span;
     this.set(from, from + span);
   }
 
   /** Animates the view until `atMs` is at its centre. */
   centre(atMs: number, spanMs: number = this.goalSpanMs): void {
-    this.glide(atMs - spanMs / 2, atMs + spanMs / 2);
+    this.animateTo(atMs - spanMs / 2, atMs + spanMs / 2);
   }
 
   /** Ends a running animation at its target. */
-  arrive(): void {
+  finishAnimation(): void {
     this.set(this.#goal.fromMs, this.#goal.toMs);
   }
 
   /** Animates to a time range, or jumps there if the user prefers reduced motion. */
-  glide(fromMs: number, toMs: number): void {
+  animateTo(fromMs: number, toMs: number): void {
     cancelAnimationFrame(this.#animation);
-    const halfMs = this.#within(toMs - fromMs) / 2;
+    const halfMs = this.#clampSpan(toMs - fromMs) / 2;
     const middleMs = (fromMs + toMs) / 2;
     this.#goal = { fromMs: middleMs - halfMs, toMs: middleMs + halfMs };
     if (matchMedia('(prefers-reduced-motion: reduce)').matches) return this.#put(fromMs, toMs);

@@ -3,7 +3,7 @@
 import type { Model, Operation, Span } from './model.ts';
 
 /** A summary of a message, short enough to label its arrow. */
-export function sayMessage(model: Model, message: number): string {
+export function describeMessage(model: Model, message: number): string {
   const type = model.typeOf(message);
   const field = (...path: string[]): unknown => model.field(message, ...path);
   switch (type) {
@@ -18,7 +18,7 @@ export function sayMessage(model: Model, message: number): string {
     case 'voteResponse':
       return field('granted') === true ? 'vote: yes' : 'vote: no';
     case 'appendRequest':
-      return sayAppend(field('prevIndex'), field('entries'));
+      return describeAppend(field('prevIndex'), field('entries'));
     case 'appendResponse':
       return field('result', 'kind') === 'accepted'
         ? `ok ≤ ${field('result', 'matchIndex')}`
@@ -48,12 +48,12 @@ export function sayMessage(model: Model, message: number): string {
     case 'forwardResponse':
       return 'forward reply';
     default:
-      return sayOfCourse(type, field);
+      return describeCourseMessage(type, field);
   }
 }
 
 /** Labels the remaining message types of the Raft course's wire format (docs/learn/course/wire.md). */
-function sayOfCourse(type: string, field: (name: string) => unknown): string {
+function describeCourseMessage(type: string, field: (name: string) => unknown): string {
   const yesOrNo = (name: string): string => (field(name) === true ? 'yes' : 'no');
   switch (type) {
     case 'RequestVoteResult':
@@ -62,7 +62,7 @@ function sayOfCourse(type: string, field: (name: string) => unknown): string {
     case 'AppendEntries': {
       const entries = field('entries');
       const isEmpty = Array.isArray(entries) && entries.length === 0;
-      const what = isEmpty ? 'heartbeat' : sayAppend(field('prevLogIndex'), entries);
+      const what = isEmpty ? 'heartbeat' : describeAppend(field('prevLogIndex'), entries);
       return `${what}, t${field('term')}, commit ${field('leaderCommit')}`;
     }
     case 'AppendEntriesResult':
@@ -72,7 +72,7 @@ function sayOfCourse(type: string, field: (name: string) => unknown): string {
   }
 }
 
-function sayAppend(prevIndex: unknown, entries: unknown): string {
+function describeAppend(prevIndex: unknown, entries: unknown): string {
   const first = Number(prevIndex) + 1;
   if (!Array.isArray(entries)) return `append from ${first}`;
   if (entries.length === 0) return `append after ${first - 1}?`;
@@ -82,7 +82,7 @@ function sayAppend(prevIndex: unknown, entries: unknown): string {
 
 const roles: { readonly [role: string]: string } = { preCandidate: 'pre-candidate' };
 
-export const sayRole = (role: string): string => roles[role] ?? role;
+export const describeRole = (role: string): string => roles[role] ?? role;
 
 const reasons: { readonly [reason: string]: string } = {
   electionTimeout: 'its election timeout expired',
@@ -96,8 +96,8 @@ const reasons: { readonly [reason: string]: string } = {
   quorumLost: 'it did not hear from a quorum',
 };
 
-export function saySpan({ role, term, leader, votedFor, reason }: Span): string {
-  const parts = [role === 'unknown' ? 'up, role unknown' : `${sayRole(role)}, term ${term}`];
+export function describeSpan({ role, term, leader, votedFor, reason }: Span): string {
+  const parts = [role === 'unknown' ? 'up, role unknown' : `${describeRole(role)}, term ${term}`];
   if (role === 'follower' && leader !== null) parts.push(`follows ${leader}`);
   if (votedFor !== null && role !== 'leader') parts.push(`has voted for ${votedFor}`);
   const why = reason === null ? undefined : reasons[reason];
@@ -106,16 +106,16 @@ export function saySpan({ role, term, leader, votedFor, reason }: Span): string 
   return parts.join('; ');
 }
 
-export function sayOperation({ f, key, value, client }: Operation): string {
-  const what = [key, value].filter((it) => it !== null).map((it) => ` ${sayValue(it)}`);
+export function describeOperation({ f, key, value, client }: Operation): string {
+  const what = [key, value].filter((it) => it !== null).map((it) => ` ${formatValue(it)}`);
   return `${f}${what.join('')} by ${client}`;
 }
 
-export function sayValue(value: unknown): string {
+export function formatValue(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-export const outcomeWords: { readonly [outcome: string]: string } = {
+export const outcomeDescriptions: { readonly [outcome: string]: string } = {
   ok: 'took effect',
   no: 'negative reply (cas mismatch or missing key)',
   fail: 'definitely did not take effect',

@@ -2,27 +2,27 @@
 
 import { BinsPlot } from '../../../../../observe/pages/browser/plots/bins-plot.ts';
 import type { Span } from '../../../../../observe/pages/timeline.ts';
-import { type Bins, stretchAt } from '../../report/bins.ts';
+import { type Bins, binRange } from '../../report/bins.ts';
 import type { ReportData } from '../../report/data.ts';
 
 /** Completed operations per second. */
 export function ratePlot({ bins, faults }: ReportData): BinsPlot {
-  const aSecond = (counts: readonly number[]): number[] =>
+  const perSecond = (counts: readonly number[]): number[] =>
     counts.map((count, at) => {
-      const { fromMs, toMs } = stretchAt(bins, at);
+      const { fromMs, toMs } = binRange(bins, at);
       return (count * 1000) / (toMs - fromMs);
     });
   return new BinsPlot({
     heightPx: 170,
-    stretches: stretchesOf(bins),
+    stretches: binRanges(bins),
     faults,
     curves: [
-      { name: 'info', colour: 'info', values: aSecond(bins.info) },
-      { name: 'fail', colour: 'fail', values: aSecond(bins.fail) },
+      { name: 'info', colour: 'info', values: perSecond(bins.info) },
+      { name: 'fail', colour: 'fail', values: perSecond(bins.fail) },
       ...(bins.no.some((count) => count > 0)
-        ? [{ name: 'negative reply', colour: 'ok', isDashed: true, values: aSecond(bins.no) }]
+        ? [{ name: 'negative reply', colour: 'ok', isDashed: true, values: perSecond(bins.no) }]
         : []),
-      { name: 'ok', colour: 'ok', values: aSecond(bins.ok) },
+      { name: 'ok', colour: 'ok', values: perSecond(bins.ok) },
     ],
     label: (value) => `${Number(value.toPrecision(3))}/s`,
   });
@@ -42,7 +42,7 @@ export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
         ];
   return new BinsPlot({
     heightPx: 170,
-    stretches: stretchesOf(bins),
+    stretches: binRanges(bins),
     faults,
     curves: [{ name: 'served', colour: 'accent', values: shares(bins.answered, bins) }],
     areas,
@@ -64,7 +64,7 @@ export function messagesPlot({ bins, faults }: ReportData): BinsPlot {
   const sent = bins.sent ?? [];
   return new BinsPlot({
     heightPx: 150,
-    stretches: stretchesOf(bins),
+    stretches: binRanges(bins),
     faults,
     curves: [{ name: 'messages per operation', colour: 'accent', values: shares(sent, bins) }],
     label: (value) => String(Number(value.toPrecision(3))),
@@ -84,6 +84,6 @@ function zeros({ invoked }: Bins): number[] {
   return invoked.map(() => 0);
 }
 
-function stretchesOf(bins: Bins): Span[] {
-  return bins.ok.map((_, at) => stretchAt(bins, at));
+function binRanges(bins: Bins): Span[] {
+  return bins.ok.map((_, at) => binRange(bins, at));
 }

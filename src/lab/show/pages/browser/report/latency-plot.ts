@@ -9,7 +9,7 @@ import type { Outcome } from '../../report/input.ts';
 import type { Operations } from './operations.ts';
 
 /** The maximum distance in pixels at which the pointer still selects a dot. */
-const reachPx = 14;
+const hitRadiusPx = 14;
 
 /**
  * The marker of each outcome, distinguishable without colour: a dot, a ring, a cross, a diamond. `covers` returns
@@ -52,14 +52,14 @@ export class LatencyPlot implements Plot {
     this.heightPx = heightPx;
     this.#operations = operations;
     this.#faults = faults;
-    let [least, most] = [Number.POSITIVE_INFINITY, 1];
+    let [minMs, maxMs] = [Number.POSITIVE_INFINITY, 1];
     for (const ms of operations.durationMs) {
-      if (ms > 0 && ms < least) least = ms;
-      if (ms > most) most = ms;
+      if (ms > 0 && ms < minMs) minMs = ms;
+      if (ms > maxMs) maxMs = ms;
     }
     // Pad the range so that no dot is clipped, and make it span at least a factor of ten.
-    this.#low = Math.max(-2, Math.min(Math.log10(least), Math.log10(most) - 0.8) - 0.1);
-    this.#high = Math.log10(most) + 0.12;
+    this.#low = Math.max(-2, Math.min(Math.log10(minMs), Math.log10(maxMs) - 0.8) - 0.1);
+    this.#high = Math.log10(maxMs) + 0.12;
     this.#shares = operations.durationMs.map((ms) => this.#share(ms));
     const where = (is: (at: number) => boolean): Int32Array =>
       Int32Array.from(operations.startMs.keys()).filter(is);
@@ -90,10 +90,10 @@ export class LatencyPlot implements Plot {
     const image = new ImageData(Math.ceil(plotWidth * scale), Math.ceil(plotHeight * scale));
     const pixels = new Uint32Array(image.data.buffer);
     // Failures are drawn on top.
-    for (const [outcome, those] of this.#byOutcome) {
+    for (const [outcome, indexes] of this.#byOutcome) {
       const colour = pixelOf(brush.colour(marks[outcome].colour));
       const { size, inked } = stampOf(marks[outcome], scale);
-      this.#places(brush, those, (x, y) => {
+      this.#places(brush, indexes, (x, y) => {
         const fromX = Math.round((x - left) * scale - size / 2);
         const fromY = Math.round((y - brush.top) * scale - size / 2);
         for (const [column, row] of inked) {
@@ -122,16 +122,16 @@ export class LatencyPlot implements Plot {
   }
 
   /** Calls `put` once for each pixel that holds at least one of the given operations. */
-  #places(brush: Brush, those: Int32Array, put: (x: number, y: number) => void): void {
+  #places(brush: Brush, indexes: Int32Array, put: (x: number, y: number) => void): void {
     const { startMs } = this.#operations;
     const columns = Math.ceil(brush.width) + 1;
     const taken = new Uint8Array(columns * (Math.ceil(brush.height) + 1));
     const [fromMs, toMs] = [brush.timeAt(left), brush.timeAt(brush.width)];
     const scale = brush.x(fromMs + 1) - left;
     const [top, height] = [brush.y(1), brush.plotHeight];
-    const first = firstAbove(those.length, (nth) => (startMs[those[nth] ?? 0] ?? 0) >= fromMs);
-    for (let nth = first; nth < those.length; nth++) {
-      const at = those[nth] ?? 0;
+    const first = firstAbove(indexes.length, (nth) => (startMs[indexes[nth] ?? 0] ?? 0) >= fromMs);
+    for (let nth = first; nth < indexes.length; nth++) {
+      const at = indexes[nth] ?? 0;
       const timeMs = startMs[at] ?? 0;
       if (timeMs > toMs) return;
       const x = Math.round(left + (timeMs - fromMs) * scale);
@@ -171,10 +171,14 @@ export class LatencyPlot implements Plot {
     if (brush === null) return null;
     const operations = this.#operations;
     let found: Dot | null = null;
-    let nearest = reachPx ** 2;
-    for (let at = operations.firstFrom(brush.timeAt(x - reachPx)); at < operations.count; at++) {
+    let nearest = hitRadiusPx ** 2;
+    for (
+      let at = operations.firstFrom(brush.timeAt(x - hitRadiusPx));
+      at < operations.count;
+      at++
+    ) {
       const dotX = brush.x(operations.startMs[at] ?? 0);
-      if (dotX > x + reachPx) break;
+      if (dotX > x + hitRadiusPx) break;
       const dotY = this.#y(brush, at);
       const distance = (dotX - x) ** 2 + (dotY - y) ** 2;
       if (distance > nearest) continue;

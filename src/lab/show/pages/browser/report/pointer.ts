@@ -7,20 +7,20 @@ import type { LatencyPlot } from './latency-plot.ts';
 import type { Operations } from './operations.ts';
 import type { View } from './view.ts';
 
-export interface Shown {
+export interface PlotCanvas {
   readonly canvas: HTMLCanvasElement;
   readonly plot: Plot;
 }
 
 /** A drag of fewer pixels than this counts as a click. */
-const leastDragPx = 5;
+const minDragPx = 5;
 
 export class Pointer {
   readonly #plots: HTMLElement;
   readonly #view: View;
   readonly #tip: Tip;
-  readonly #shown: readonly Shown[];
-  readonly #latency: Shown | undefined;
+  readonly #shown: readonly PlotCanvas[];
+  readonly #latency: PlotCanvas | undefined;
   readonly #operations: Operations;
   readonly #crosshair: HTMLElement;
   readonly #selection: HTMLElement;
@@ -31,7 +31,7 @@ export class Pointer {
     plots: HTMLElement,
     view: View,
     tip: Tip,
-    shown: readonly Shown[],
+    shown: readonly PlotCanvas[],
     latency: LatencyPlot | null,
     operations: Operations,
   ) {
@@ -79,7 +79,7 @@ export class Pointer {
     this.#point(over, event, x, box.top);
   }
 
-  #point(over: Shown | undefined, event: PointerEvent, x: number, top: number): void {
+  #point(over: PlotCanvas | undefined, event: PointerEvent, x: number, top: number): void {
     this.#halo.hidden = true;
     this.#plots.style.cursor = '';
     if (over === undefined) return this.#tip.hide();
@@ -87,8 +87,8 @@ export class Pointer {
     const y = event.clientY - canvasTop;
     const timeMs = this.#timeAt(x);
     const time = `${(timeMs / 1000).toFixed(3)} s`;
-    const said = over.plot.describe(timeMs, y);
-    this.#tip.show(said === '' ? time : said, event.clientX, event.clientY);
+    const description = over.plot.describe(timeMs, y);
+    this.#tip.show(description === '' ? time : description, event.clientX, event.clientY);
     if (over !== this.#latency) return;
     const dot = this.#dotAt(x, y);
     if (dot === null) return;
@@ -114,7 +114,7 @@ export class Pointer {
 
   #drag(fromX: number, toX: number): void {
     const [start, end] = [Math.min(fromX, toX), Math.max(fromX, toX)];
-    this.#selection.hidden = end - start < leastDragPx;
+    this.#selection.hidden = end - start < minDragPx;
     this.#selection.style.transform = `translateX(${Math.max(left, start)}px)`;
     this.#selection.style.width = `${Math.max(0, end - Math.max(left, start))}px`;
   }
@@ -125,7 +125,7 @@ export class Pointer {
     if (fromX === null) return;
     const box = this.#plots.getBoundingClientRect();
     const x = event.clientX - box.left;
-    if (Math.abs(x - fromX) >= leastDragPx) {
+    if (Math.abs(x - fromX) >= minDragPx) {
       const [start, end] = [Math.min(fromX, x), Math.max(fromX, x)];
       return this.#view.show(this.#timeAt(start), this.#timeAt(end));
     }

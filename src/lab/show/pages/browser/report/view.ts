@@ -1,7 +1,7 @@
 /** The time range that the report's plots currently show. */
 
 /** The visible time span at maximum zoom. The report's data has no finer detail. */
-const leastMs = 1;
+const minSpanMs = 1;
 
 export class View {
   readonly wholeMs: number;
@@ -10,7 +10,7 @@ export class View {
   #toMs: number;
 
   constructor(wholeMs: number, onChange: () => void) {
-    this.wholeMs = Math.max(leastMs, wholeMs);
+    this.wholeMs = Math.max(minSpanMs, wholeMs);
     this.#toMs = this.wholeMs;
     this.#onChange = onChange;
   }
@@ -29,7 +29,7 @@ export class View {
 
   /** Shows a time range, clamped to the run. */
   show(fromMs: number, toMs: number): void {
-    const length = Math.min(this.wholeMs, Math.max(leastMs, toMs - fromMs));
+    const length = Math.min(this.wholeMs, Math.max(minSpanMs, toMs - fromMs));
     this.#fromMs = Math.min(Math.max(0, fromMs), this.wholeMs - length);
     this.#toMs = Math.min(this.wholeMs, this.#fromMs + length);
     this.#onChange();

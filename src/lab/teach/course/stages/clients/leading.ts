@@ -5,12 +5,12 @@ import type { Call } from '../scene/client-watcher.ts';
 import { elect, rivalCampaigns } from '../scene/elections.ts';
 import { cut, expectResult, expectResults, heal, settle } from '../scene/followers.ts';
 import { serve } from '../scene/forwarding.ts';
-import { commit, crown, giveLog, keepLeading } from '../scene/leaders.ts';
+import { commit, keepLeading, makeLeader, replicateLog } from '../scene/leaders.ts';
 import type { Body, Entry } from '../scene/messages.ts';
 import type { Peer } from '../scene/peer.ts';
 import type { Scene } from '../scene/scene.ts';
 import { cas, indexOf, show, write } from '../scene/store.ts';
-import { dueMs, patienceMs } from '../scene/timing.ts';
+import { maxDelayMs, timeoutForSteps } from '../scene/timing.ts';
 
 export async function commitsAfterLongWait(scene: Scene): Promise<void> {
   scene.situation(
@@ -18,13 +18,13 @@ export async function commitsAfterLongWait(scene: Scene): Promise<void> {
   );
   const n2 = scene.peer(2);
   const [call] = await appendAlone(scene, write(1, 1), [n2]);
-  scene.judge.suspect(rules.submitOnce, rules.describeOwnLog);
+  scene.checker.suspect(rules.submitOnce, rules.describeOwnLog);
   await scene.passLongWait();
   const next = await scene.call(write(1, 2), 'c2');
-  await scene.pass(dueMs);
-  crown(scene, n2, n2.log).add(write(2, 1));
+  await scene.advance(maxDelayMs);
+  makeLeader(scene, n2, n2.log).add(write(2, 1));
   commit(scene, n2);
-  await keepLeading(scene, n2, 2 * dueMs);
+  await keepLeading(scene, n2, 2 * maxDelayMs);
   for (const waiting of [call, next]) serve(scene, n2, waiting);
 }
 
@@ -52,7 +52,7 @@ async function appendAlone(
   const call = await scene.call(command);
   const isSent = (): boolean =>
     [scene.log.entries, ...peers.map(({ log }) => log)].every((log) => indexOf(command, log) > 0);
-  await scene.until(isSent, 2 * dueMs);
+  await scene.until(isSent, 2 * maxDelayMs);
   for (const peer of scene.peers) peer.link = 'down';
   return [call, log];
 }
@@ -63,14 +63,14 @@ export async function losesItsEntry(scene: Scene): Promise<void> {
       `n1 is deposed while a client waits. The new leader commits ${other === null ? 'a no-op' : 'another command'} at the client's index.`,
     );
     const [call, log] = await appendAlone(scene, write(1, value + 1), []);
-    const n3 = crown(scene, scene.peer(3), log);
+    const n3 = makeLeader(scene, scene.peer(3), log);
     n3.add(other);
     n3.add(write(2, value));
     commit(scene, n3);
-    scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
-    await keepLeading(scene, n3, 2 * dueMs);
+    scene.checker.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+    await keepLeading(scene, n3, 2 * maxDelayMs);
     await scene.deliver(...serve(scene, n3, call));
-    await keepLeading(scene, n3, dueMs);
+    await keepLeading(scene, n3, maxDelayMs);
     heal(scene);
   }
 }
@@ -85,11 +85,11 @@ export async function losesToOlderEntry(scene: Scene): Promise<void> {
   for (const peer of scene.peers) peer.link = 'only votes';
   await elect(scene, [scene.peer(2)]);
   const call = await scene.call(write(1, 1));
-  await scene.pass(dueMs);
-  crown(scene, n3, log).add(null);
+  await scene.advance(maxDelayMs);
+  makeLeader(scene, n3, log).add(null);
   commit(scene, n3);
-  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
-  await keepLeading(scene, n3, 2 * dueMs);
+  scene.checker.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  await keepLeading(scene, n3, 2 * maxDelayMs);
   serve(scene, n3, call);
 }
 
@@ -99,14 +99,14 @@ export async function entryComesBack(scene: Scene): Promise<void> {
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const [call, log] = await appendAlone(scene, write(1, 3), [n2]);
-  crown(scene, n3, log).add(write(1, 4));
-  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
-  await keepLeading(scene, n3, 2 * dueMs);
-  scene.say('n3 crashes. Only n1 has received its entry.');
-  crown(scene, n2, n2.log).add(write(2, 5));
-  scene.say(`n2 commits an entry of its own, and with it ${show(call.request.body)}.`);
+  makeLeader(scene, n3, log).add(write(1, 4));
+  scene.checker.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  await keepLeading(scene, n3, 2 * maxDelayMs);
+  scene.note('n3 crashes. Only n1 has received its entry.');
+  makeLeader(scene, n2, n2.log).add(write(2, 5));
+  scene.note(`n2 commits an entry of its own, and with it ${show(call.request.body)}.`);
   commit(scene, n2);
-  await keepLeading(scene, n2, 2 * dueMs);
+  await keepLeading(scene, n2, 2 * maxDelayMs);
   serve(scene, n2, call);
 }
 
@@ -116,15 +116,18 @@ export async function leadsAgain(scene: Scene): Promise<void> {
   );
   const [, log] = await appendAlone(scene, write(1, 1), []);
   for (const value of [2, 3]) await scene.call(write(1, value), `c${value}`);
-  await scene.pass(dueMs);
-  await giveLog(scene, scene.peer(3), [...log, { term: scene.term + 1, command: write(2, 1) }]);
+  await scene.advance(maxDelayMs);
+  await replicateLog(scene, scene.peer(3), [
+    ...log,
+    { term: scene.term + 1, command: write(2, 1) },
+  ]);
   heal(scene);
   await elect(scene);
-  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  scene.checker.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
   for (const value of [2, 3]) await expectResult(scene, write(2, value), rules.advanceCommit, 'c4');
 }
 
-export async function losesToItsTwin(scene: Scene): Promise<void> {
+export async function losesToIdenticalCommand(scene: Scene): Promise<void> {
   scene.situation(
     'n1 is deposed while a cas waits. At its index, the new leader commits an equal cas of another client.',
   );
@@ -135,13 +138,13 @@ export async function losesToItsTwin(scene: Scene): Promise<void> {
   // Bypass `scene.call`, which tracks requests by their command and cannot tell identical commands apart.
   const body = { ...cas(2, 3, 4), msg_id: 1 };
   scene.log.commands.set(show(body), 1);
-  await scene.deliver({ src: n2.name, dest: scene.judge.id, body });
-  await scene.until(() => indexOf(body, scene.log.entries) > 0, dueMs);
-  crown(scene, n3, log).add(body);
+  await scene.deliver({ src: n2.name, dest: scene.checker.id, body });
+  await scene.until(() => indexOf(body, scene.log.entries) > 0, maxDelayMs);
+  makeLeader(scene, n3, log).add(body);
   commit(scene, n3);
-  if (!(await keepLeading(scene, n3, 2 * dueMs, () => n2.last.has('cas_ok')))) return;
+  if (!(await keepLeading(scene, n3, 2 * maxDelayMs, () => n2.last.has('cas_ok')))) return;
   const expected = `no cas_ok for n2, because only the ${show(body)} of the other client has succeeded`;
-  scene.judge.fail(rules.answerOwnEntry, expected, 'n2 got cas_ok');
+  scene.checker.fail(rules.answerOwnEntry, expected, 'n2 got cas_ok');
 }
 
 export async function appendsEqualCommands(scene: Scene): Promise<void> {
@@ -157,8 +160,12 @@ export async function appendsEqualCommands(scene: Scene): Promise<void> {
     if (dest === n2.name && /^(cas_ok|error)$/.test(body.type)) answers.push(show(body));
   };
   for (let count = 0; count < 2; count++) await scene.send(n2, command);
-  await scene.until(() => answers.length === 2, patienceMs(4));
+  await scene.until(() => answers.length === 2, timeoutForSteps(4));
   if (answers.toSorted().join() === 'cas_ok,error 22') return;
   const expected = `cas_ok for one ${show(command)}, and error 22 for the other`;
-  scene.judge.fail(rules.serveForwarded, expected, `n2 got ${answers.join(' and ') || 'nothing'}`);
+  scene.checker.fail(
+    rules.serveForwarded,
+    expected,
+    `n2 got ${answers.join(' and ') || 'nothing'}`,
+  );
 }

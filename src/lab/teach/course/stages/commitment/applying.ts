@@ -5,18 +5,25 @@ import * as rules from '../rules/index.ts';
 import type { Call } from '../scene/client-watcher.ts';
 import { elect } from '../scene/elections.ts';
 import { cut, expectResult, expectResults, propose } from '../scene/followers.ts';
-import { append, appendEntries, commit, crown, giveLog, probe } from '../scene/leaders.ts';
+import {
+  append,
+  appendEntries,
+  commit,
+  makeLeader,
+  probe,
+  replicateLog,
+} from '../scene/leaders.ts';
 import type { Peer } from '../scene/peer.ts';
 import type { Scene } from '../scene/scene.ts';
 import { cas, indexOf, show, write } from '../scene/store.ts';
-import { dueMs, patienceMs } from '../scene/timing.ts';
+import { maxDelayMs, timeoutForSteps } from '../scene/timing.ts';
 import { leaderCommitFor } from './counting.ts';
 
 export async function appliesAllAtOnce(scene: Scene): Promise<void> {
   scene.situation(
     'n1 wins with 130 entries, one of them a no-op. n2 has them, too. Its own first entry commits them.',
   );
-  const n2 = await giveLog(
+  const n2 = await replicateLog(
     scene,
     scene.peer(2),
     scene.logOf(Array(130).fill(1)).with(1, { term: 1, command: null }),
@@ -26,10 +33,10 @@ export async function appliesAllAtOnce(scene: Scene): Promise<void> {
   const call = await propose(scene, write(1, 1));
   const index = indexOf(write(1, 1), scene.log.entries);
   const isAnswered = (): boolean => call.answer !== null;
-  await scene.until(() => isAnswered() || leaderCommitFor(n2) >= index, patienceMs(260));
-  if (leaderCommitFor(n2) >= index && !(await scene.until(isAnswered, 2 * dueMs))) {
+  await scene.until(() => isAnswered() || leaderCommitFor(n2) >= index, timeoutForSteps(260));
+  if (leaderCommitFor(n2) >= index && !(await scene.until(isAnswered, 2 * maxDelayMs))) {
     const expected = `the result of ${show(write(1, 1))} within 100 ms, because n1 has sent leaderCommit ${index}`;
-    scene.judge.fail(rules.applyInOrder, expected, 'no answer was sent');
+    scene.checker.fail(rules.applyInOrder, expected, 'no answer was sent');
   }
   await expectResults(scene, [call], rules.advanceCommit);
   await expectResult(scene, cas(230, 130, 0), rules.applyInOrder);
@@ -74,10 +81,10 @@ export async function servesManyClients(scene: Scene): Promise<void> {
   n2.isSlow = false;
   await scene.deliver(...n2.held.splice(0).slice(-1));
   const index = scene.log.committed.length;
-  if (!(await scene.until(() => leaderCommitFor(n2) >= index, 4 * dueMs))) {
+  if (!(await scene.until(() => leaderCommitFor(n2) >= index, 4 * maxDelayMs))) {
     const expected = `leaderCommit ${index} at once, because n2 has acknowledged that entry`;
-    const came = `it is ${leaderCommitFor(n2)} after ${4 * dueMs} ms`;
-    scene.judge.fail(rules.advanceCommit, expected, came, n2.name);
+    const actual = `it is ${leaderCommitFor(n2)} after ${4 * maxDelayMs} ms`;
+    scene.checker.fail(rules.advanceCommit, expected, actual, n2.name);
   }
   await expectResults(scene, calls, rules.advanceCommit);
 }
@@ -86,11 +93,11 @@ export async function commitsOlderEntries(scene: Scene): Promise<void> {
   scene.situation(
     'n1 is the leader, and its followers have to refuse its new entry: they lack older ones.',
   );
-  await giveLog(scene, scene.peer(2), scene.logOf([1, 1, 1]));
+  await replicateLog(scene, scene.peer(2), scene.logOf([1, 1, 1]));
   cut(scene, [scene.peer(2)]);
   await elect(scene, [scene.peer(3)]);
   await expectResult(scene, write(1, 1), rules.advanceCommit);
-  scene.say('The older entries are committed with it, so a cas must find their values.');
+  scene.note('The older entries are committed with it, so a cas must find their values.');
   await expectResult(scene, cas(101, 1, 0), rules.advanceCommit);
   await expectResult(scene, cas(103, 3, 0), rules.advanceCommit);
 }
@@ -100,15 +107,15 @@ export async function followerWaits(scene: Scene): Promise<void> {
     'n1 has entries from a deposed leader, at indexes that the new leader n3 has committed.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  await giveLog(scene, n2, scene.logOf([1, 1, 1]));
-  crown(scene, n3, [...scene.logOf([1, 2, 2, 2]), { term: 2, command: null }]);
+  await replicateLog(scene, n2, scene.logOf([1, 1, 1]));
+  makeLeader(scene, n3, [...scene.logOf([1, 2, 2, 2]), { term: 2, command: null }]);
   // These commands detect double application: key 204 ends up as 5 if they are applied once, and as 6 if twice.
   n3.add(cas(204, 5, 6));
   n3.add(cas(204, 4, 5));
   n3.add(cas(203, 0, 9));
   n2.log = [...n3.log];
   commit(scene, n3);
-  scene.judge.suspect(
+  scene.checker.suspect(
     rules.followerCommit,
     rules.applyInOrder,
     rules.answerAfterCommit,
@@ -123,14 +130,14 @@ export async function followerWaits(scene: Scene): Promise<void> {
   await append(scene, n3, scene.at(0), scene.at(1));
   for (const _ of [1, 2]) {
     await probe(scene, n3, scene.at(1));
-    await scene.pass(20);
+    await scene.advance(20);
   }
   await append(scene, n3, scene.at(1), scene.at(3));
   await append(scene, n3, scene.at(3));
-  scene.say('A heartbeat and a request from n3 arrive late.');
+  scene.note('A heartbeat and a request from n3 arrive late.');
   await probe(scene, n3, scene.at(4));
   await append(scene, n3, scene.at(4));
-  scene.say('To see the map of n1, the grader makes it the leader, and tries a cas on each key.');
+  scene.note('To see the map of n1, the grader makes it the leader, and tries a cas on each key.');
   await elect(scene);
   for (const command of [
     cas(102, 2, 0),
@@ -156,18 +163,18 @@ async function followerCommits(
   scene.situation(
     'n2 tells n1 that its entries are committed. Then n1 leads, and reaches only n2.',
   );
-  const n2 = crown(scene, scene.peer(2), scene.logOf([2, 2, 2, 2]));
+  const n2 = makeLeader(scene, scene.peer(2), scene.logOf([2, 2, 2, 2]));
   await append(scene, n2, scene.at(0), scene.at(3));
   const early = appendEntries(n2, scene.at(1), scene.at(1));
   commit(scene, n2, scene.at(3));
   await tell(n2);
-  scene.say('Two heartbeats for an earlier index arrive.');
+  scene.note('Two heartbeats for an earlier index arrive.');
   await scene.ask(n2, early);
   commit(scene, n2);
   await probe(scene, n2, scene.at(2));
   for (const peer of scene.peers.slice(1)) peer.link = 'only votes';
   await expectCommitIndex(scene, scene.at(3), rules.followerCommit);
-  scene.say('A response from n2 deposes n1, which then wins again.');
+  scene.note('A response from n2 deposes n1, which then wins again.');
   n2.term = scene.term + 1;
   await expectCommitIndex(scene, scene.at(3), rules.commitNeverFalls);
 }
@@ -180,13 +187,13 @@ async function expectCommitIndex(scene: Scene, index: number, rule: Rule): Promi
   const n2 = scene.peer(2);
   await elect(scene);
   // A leader may cap the commit index that it sends at the follower's match index.
-  await scene.until(() => scene.log.storedOn(2) >= index, 2 * dueMs);
+  await scene.until(() => scene.log.storedOn(2) >= index, 2 * maxDelayMs);
   if (scene.log.storedOn(2) < index) return;
-  const askedMs = scene.nowMs + dueMs;
-  await scene.pass(2 * dueMs);
+  const askedMs = scene.nowMs + maxDelayMs;
+  await scene.advance(2 * maxDelayMs);
   const sent = leaderCommitFor(n2);
   if (sent >= index || (n2.last.get('AppendEntries')?.atMs ?? 0) < askedMs) return;
-  scene.judge.fail(
+  scene.checker.fail(
     sent === index - 1 ? rules.commitNeverFalls : rule,
     `a leaderCommit of at least ${index}, which n2 has told n1`,
     `it is ${sent}`,

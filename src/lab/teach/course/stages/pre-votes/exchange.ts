@@ -1,6 +1,6 @@
 import type { Message, Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
-import { candidacy, noAnswer } from '../scene/elections.ts';
+import { failNoResponse, voteRequest } from '../scene/elections.ts';
 import { type Body, type BodyOf, is } from '../scene/messages.ts';
 import type { Peer } from '../scene/peer.ts';
 import { answerTo, type Scene } from '../scene/scene.ts';
@@ -17,7 +17,7 @@ export async function expectNoElection(
   scene.onSent = () => {
     const campaign = scene.terms.campaigns[count];
     if (campaign === undefined) return;
-    scene.judge.fail(
+    scene.checker.fail(
       rule,
       `no election, because ${reason}`,
       `n1 sent RequestVote in term ${campaign.term}`,
@@ -33,7 +33,7 @@ export async function expectNoElection(
  * @returns the term that the PreVote proposes
  */
 export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Promise<number> {
-  const { nowMs, peers, log, judge } = scene;
+  const { nowMs, peers, log, checker } = scene;
   const [lastIndex, lastTerm] = [log.entries.length, log.entries.at(-1)?.term ?? 0];
   const got = ({ last }: Peer): BodyOf<'PreVote'> | null => {
     const { message, atMs = 0 } = last.get('PreVote') ?? {};
@@ -52,23 +52,23 @@ export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Pr
   const request = got(peer);
   if (request === null || !fits(request)) {
     const expected = `PreVote with a term after ${term}, lastLogIndex ${lastIndex} and lastLogTerm ${lastTerm}`;
-    const came =
+    const actual =
       request === null
         ? 'none'
         : `term ${request.term}, lastLogIndex ${request.lastLogIndex} and lastLogTerm ${request.lastLogTerm}`;
-    return judge.fail(rule, expected, `${peer.name} got ${came}`, peer.name);
+    return checker.fail(rule, expected, `${peer.name} got ${actual}`, peer.name);
   }
   // If the PreVote proposes more than term + 1, query the node's term. Skipping terms is allowed, but raising the
   // current term during a pre-vote is not.
   const shown = request.term === term + 1 ? term : await askForTerm(scene);
   if (shown === term) return request.term;
-  return judge.fail(rule, `that n1 is in term ${term}`, `it answered with term ${shown}`);
+  return checker.fail(rule, `that n1 is in term ${term}`, `it answered with term ${shown}`);
 }
 
 export async function askForTerm(scene: Scene): Promise<number> {
   const n2 = scene.peer(2);
-  scene.say('To see the term of n1, the grader sends a PreVote that n1 has to refuse.');
-  const answer = (await askForPreVote(scene, n2, 0)) ?? noAnswer(scene, n2, 'PreVote');
+  scene.note('To see the term of n1, the grader sends a PreVote that n1 has to refuse.');
+  const answer = (await askForPreVote(scene, n2, 0)) ?? failNoResponse(scene, n2, 'PreVote');
   return Number(answer['term']);
 }
 
@@ -78,18 +78,18 @@ export function silence({ peers }: Scene): void {
 }
 
 export function answerAsUsual({ peers }: Scene): void {
-  for (const peer of peers) peer.answer = (request) => peer.usualAnswer(request);
+  for (const peer of peers) peer.answer = (request) => peer.defaultResponse(request);
 }
 
 export function refusePreVotes(peer: Peer, term: number): void {
   peer.answer = (request) =>
     is(request, 'PreVote')
       ? { type: 'PreVoteResult', term, voteGranted: false }
-      : peer.usualAnswer(request);
+      : peer.defaultResponse(request);
 }
 
 export function askForPreVote(scene: Scene, peer: Peer, term: number): Promise<Body | null> {
-  return scene.ask(peer, candidacy('PreVote', peer, term));
+  return scene.ask(peer, voteRequest('PreVote', peer, term));
 }
 
 /** Sends a PreVote from `peer`, and asserts that the node grants it, or rejects it if `reasonToRefuse` is given. */
@@ -101,19 +101,19 @@ export async function expectAnswer(
   reasonToRefuse?: string,
 ): Promise<void> {
   const grants = reasonToRefuse === undefined;
-  const ownTerm = scene.terms.shown;
+  const ownTerm = scene.terms.maxSent;
   const answer = await askForPreVote(scene, peer, term);
-  if (answer === null) scene.judge.fail(rule, `PreVoteResult for ${peer.name}`, 'none was sent');
+  if (answer === null) scene.checker.fail(rule, `PreVoteResult for ${peer.name}`, 'none was sent');
   if (answer['voteGranted'] !== grants) {
     const expected = grants
       ? `a pre-vote for ${peer.name}`
       : `a refusal, because ${reasonToRefuse}`;
-    scene.judge.fail(rule, expected, `n1 ${grants ? 'refused' : 'granted'} it`);
+    scene.checker.fail(rule, expected, `n1 ${grants ? 'refused' : 'granted'} it`);
   }
   const expected = grants ? term : ownTerm;
   if (answer['term'] === expected) return;
   const broken = grants ? rules.grantPreVote : rules.preVoteChangesNothing;
-  scene.judge.fail(broken, `term ${expected} in the result`, `it has term ${answer['term']}`);
+  scene.checker.fail(broken, `term ${expected} in the result`, `it has term ${answer['term']}`);
 }
 
 /** Builds, but does not deliver, a response in which `peer` grants the node's last PreVote. */

@@ -15,13 +15,14 @@ export interface Comparison {
  * with `scene.initialLog`, which may be fully compacted, and each extends the previous one.
  */
 export function comparisonsOf(scene: Scene): Comparison[] {
-  const { past } = scene;
+  const { initialLog } = scene;
   const logsOf = (...logs: number[][]): Entry[][] => logs.map((terms) => scene.logOf(terms));
-  const shorter = past.length === 0 ? [] : [past.slice(0, -1), past.slice(0, 1), []];
+  const shorter =
+    initialLog.length === 0 ? [] : [initialLog.slice(0, -1), initialLog.slice(0, 1), []];
   const long = [1, 1, 3, 3];
   const noOp = { term: 3, command: null };
   return [
-    { own: past, worse: shorter, better: logsOf([], [1]) },
+    { own: initialLog, worse: shorter, better: logsOf([], [1]) },
     { own: scene.logOf([1]), worse: logsOf([]), better: logsOf([1], [2]) },
     {
       own: [...scene.logOf([1, 1]), noOp, noOp],

@@ -2,7 +2,7 @@
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
-import type { Judge } from './judge.ts';
+import type { Checker } from './judge.ts';
 import type { LogWatcher } from './log-watcher.ts';
 import type { Body } from './messages.ts';
 import { indexOf, isCommand, meaningOf, resultOf, show } from './store.ts';
@@ -25,11 +25,11 @@ export class ClientWatcher {
   /** The highest log index that any node has acknowledged to a client. */
   acknowledged = 0;
   #calls: Call[] = [];
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   readonly #log: LogWatcher;
 
-  constructor(judge: Judge, log: LogWatcher) {
-    this.#judge = judge;
+  constructor(checker: Checker, log: LogWatcher) {
+    this.#checker = checker;
     this.#log = log;
   }
 
@@ -57,7 +57,11 @@ export class ClientWatcher {
     if (isCommand(body)) {
       const calls = this.#calls.filter(({ request }) => show(request.body) === show(body));
       if (calls.length === 0) {
-        this.#judge.object(rules.forwardToLeader, "a client's request", `${show(body)} came`);
+        this.#checker.failIfEnforced(
+          rules.forwardToLeader,
+          "a client's request",
+          `${show(body)} came`,
+        );
       }
       calls.at(-1)?.forwards.push(message);
     } else if (/^(read_ok|write_ok|cas_ok|error)$/.test(body.type)) {
@@ -66,7 +70,7 @@ export class ClientWatcher {
       );
       if (call !== undefined) this.#answered(call, body);
       else if (dest.startsWith('c')) {
-        this.#judge.object(
+        this.#checker.failIfEnforced(
           rules.answerClients,
           `the msg_id of a request of ${dest} as in_reply_to`,
           `${show(body)} came with in_reply_to ${JSON.stringify(body['in_reply_to'])}`,
@@ -76,11 +80,11 @@ export class ClientWatcher {
   }
 
   /** Fails the test if a command was committed although the node rejected it with a definite error. */
-  review(): void {
+  checkRefusedCalls(): void {
     for (const { request, answer } of this.#calls.filter(isRefused)) {
       const index = request.body.type === 'read' ? 0 : indexOf(request.body, this.#log.committed);
       if (index === 0) continue;
-      this.#judge.object(
+      this.#checker.failIfEnforced(
         rules.definiteMeansNever,
         `the result of ${show(request.body)}, error 13, or no answer`,
         `${request.src} got ${show(answer)}, and the command is committed as entry ${index}`,
@@ -91,7 +95,7 @@ export class ClientWatcher {
   #answered(call: Call, answer: Body): void {
     const { src, body: command } = call.request;
     if (call.answer !== null) {
-      this.#judge.object(
+      this.#checker.failIfEnforced(
         rules.answerOnce,
         `one answer to ${show(command)}`,
         `${src} got ${show(call.answer)}, and then ${show(answer)}`,
@@ -100,28 +104,32 @@ export class ClientWatcher {
     call.answer = answer;
     // A single-node cluster sends no AppendEntries, so its log is unknown here. The test case checks the result
     // instead.
-    if (meaningOf(answer) !== 'result' || this.#judge.size === 1) return;
+    if (meaningOf(answer) !== 'result' || this.#checker.size === 1) return;
     const { committed } = this.#log;
-    const came = `${src} got ${show(answer)}`;
+    const actual = `${src} got ${show(answer)}`;
     const index = command.type === 'read' ? 0 : indexOf(command, committed);
     if (index > 0) {
       this.acknowledged = Math.max(this.acknowledged, index);
       const result = show(resultOf(command, committed.slice(0, index - 1)));
       if (result === show(answer)) return;
       const rule = call.forwards.length > 0 ? rules.relayAnswers : rules.applyInOrder;
-      this.#judge.object(rule, `${result}, the result of ${show(command)} as entry ${index}`, came);
+      this.#checker.failIfEnforced(
+        rule,
+        `${result}, the result of ${show(command)} as entry ${index}`,
+        actual,
+      );
     } else if (command.type === 'read' || answer.type === 'error') {
-      this.#observed(call, answer, came);
+      this.#observed(call, answer, actual);
     } else {
-      const expected = `no ${answer.type} for ${show(command)} before ${this.#judge.majority} of the ${this.#judge.size} nodes are known to have it`;
-      this.#judge.object(rules.answerAfterCommit, expected, came);
+      const expected = `no ${answer.type} for ${show(command)} before ${this.#checker.majority} of the ${this.#checker.size} nodes are known to have it`;
+      this.#checker.failIfEnforced(rules.answerAfterCommit, expected, actual);
     }
   }
 
   /**
    * Checks a read or a failed cas. It needs no log entry, but its result must be valid at some point during the call.
    */
-  #observed({ request: { body: command }, after }: Call, answer: Body, came: string): void {
+  #observed({ request: { body: command }, after }: Call, answer: Body, actual: string): void {
     const { committed } = this.#log;
     const results = Array.from({ length: committed.length + 1 }, (_, count) =>
       show(resultOf(command, committed.slice(0, count))),
@@ -135,10 +143,10 @@ export class ClientWatcher {
     const expected = `${allowed} for ${show(command)}, or no result`;
     const isStale = results.includes(show(answer));
     const readRule = isStale ? rules.confirmLeadership : rules.readCommittedOnly;
-    this.#judge.object(
+    this.#checker.failIfEnforced(
       command.type === 'read' ? readRule : rules.answerAfterCommit,
       expected,
-      `${came}, which ${isStale ? 'was out of date before the request came' : 'no committed entry explains'}`,
+      `${actual}, which ${isStale ? 'was out of date before the request came' : 'no committed entry explains'}`,
     );
   }
 }

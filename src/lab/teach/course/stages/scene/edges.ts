@@ -4,24 +4,24 @@
  */
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
-import { candidacy } from './elections.ts';
-import { giveLog, letApply } from './leaders.ts';
-import { type Entry, showLog } from './messages.ts';
+import { voteRequest } from './elections.ts';
+import { letApply, replicateLog } from './leaders.ts';
+import { type Entry, formatLog } from './messages.ts';
 import type { Scene } from './scene.ts';
 import type { Case, Check } from './stage-of.ts';
 import { cas, write } from './store.ts';
 import { heartbeatMs } from './timing.ts';
 
 /** Returns copies of the checks that run the given setup steps before their own test cases. */
-export function atEdge(edges: readonly Case[], checks: readonly Check[]): Check[] {
-  return checks.map((check) => ({ ...check, cases: [...edges, ...check.cases] }));
+export function withSetups(setups: readonly Case[], checks: readonly Check[]): Check[] {
+  return checks.map((check) => ({ ...check, cases: [...setups, ...check.cases] }));
 }
 
 /**
  * An initial log with keys that collide, and values that are lost, under naive serialization. No case writes these
  * keys.
  */
-export const pastLog: readonly Entry[] = [
+export const edgeCaseLog: readonly Entry[] = [
   write('name', 'Ada'),
   write(7, { a: [] }),
   null,
@@ -32,7 +32,7 @@ export const pastLog: readonly Entry[] = [
   cas('name', 'Ada', 'Bob'),
 ].map((command) => ({ term: 1, command }));
 
-function tell(scene: Scene, circumstance: string): void {
+function describeSetup(scene: Scene, circumstance: string): void {
   scene.circumstances = [...scene.circumstances, circumstance];
 }
 
@@ -42,26 +42,29 @@ function tell(scene: Scene, circumstance: string): void {
  */
 export async function longLog(scene: Scene): Promise<void> {
   scene.situation('n2 leads, and gives n1 its first entries.');
-  await letApply(scene, await giveLog(scene, scene.peer(2), pastLog));
-  scene.past = pastLog;
+  await letApply(scene, await replicateLog(scene, scene.peer(2), edgeCaseLog));
+  scene.initialLog = edgeCaseLog;
   for (const peer of scene.peers) {
-    peer.log = [...pastLog];
+    peer.log = [...edgeCaseLog];
     peer.term = 1;
   }
-  tell(scene, `Its log begins with ${pastLog.length} committed entries of term 1.`);
+  describeSetup(scene, `Its log begins with ${edgeCaseLog.length} committed entries of term 1.`);
 }
 
 /** Runs the cases in a cluster where some node IDs share a prefix or suffix. */
-export function withAlikeNames(...cases: Case[]): Check {
+export function withSimilarIds(...cases: Case[]): Check {
   const tellNames: Case = async (scene) =>
-    tell(scene, 'The nodes are n1 to n21, so some names are alike: n1 and n10, or n2 and n20.');
+    describeSetup(
+      scene,
+      'The nodes are n1 to n21, so some names are alike: n1 and n10, or n2 and n20.',
+    );
   return { nodes: 21, cases: [tellNames, ...cases] };
 }
 
 /** Restarts the node, so that later cases run on state that was loaded from disk. */
 export async function restarted(scene: Scene): Promise<void> {
   await scene.restart();
-  tell(scene, 'Then it has been restarted.');
+  describeSetup(scene, 'Then it has been restarted.');
 }
 
 /** Registers `act` to run before each message delivery at which `state()` has a new value. */
@@ -81,14 +84,14 @@ export async function restarts(scene: Scene): Promise<void> {
   const { entries } = scene.log;
   whenever(
     scene,
-    () => `${showLog(entries)} ${entries.at(-1)?.term}`,
+    () => `${formatLog(entries)} ${entries.at(-1)?.term}`,
     () => scene.restart(),
   );
-  tell(scene, 'It is restarted after each change of its log.');
+  describeSetup(scene, 'It is restarted after each change of its log.');
 }
 
 export async function compact(scene: Scene): Promise<void> {
-  await scene.deliver({ src: 'disk', dest: scene.judge.id, body: { type: 'compact' } });
+  await scene.deliver({ src: 'disk', dest: scene.checker.id, body: { type: 'compact' } });
 }
 
 /** Setup that asks the node to compact its log now, and again whenever it may have applied more entries. */
@@ -97,24 +100,24 @@ export async function compactions(scene: Scene): Promise<void> {
   await compact(scene);
   whenever(
     scene,
-    () => `${log.told} ${log.committed.length} ${terms.shown}`,
+    () => `${log.announcedCommitIndex} ${log.committed.length} ${terms.maxSent}`,
     () => compact(scene),
   );
-  tell(scene, 'It is told to compact its log after each commit, and in each term.');
+  describeSetup(scene, 'It is told to compact its log after each commit, and in each term.');
 }
 
 /** Setup in which the last peer sends a PreVote every 50 ms, claiming a log that is more up to date than any other. */
 export async function preVotes(scene: Scene): Promise<void> {
-  const peer = scene.peer(scene.judge.size);
+  const peer = scene.peer(scene.checker.size);
   whenever(
     scene,
-    () => `${Math.floor(scene.nowMs / heartbeatMs)} ${scene.terms.shown}`,
+    () => `${Math.floor(scene.nowMs / heartbeatMs)} ${scene.terms.maxSent}`,
     () => {
-      const request = candidacy('PreVote', peer, scene.term + 10);
+      const request = voteRequest('PreVote', peer, scene.term + 10);
       return scene.send(peer, { ...request, lastLogIndex: 1000, lastLogTerm: scene.term + 9 });
     },
   );
-  tell(scene, `All the while, ${peer.name} asks for pre-votes, and never campaigns.`);
+  describeSetup(scene, `All the while, ${peer.name} asks for pre-votes, and never campaigns.`);
 }
 
 /**
@@ -124,7 +127,7 @@ export async function preVotes(scene: Scene): Promise<void> {
  * @param causes each lists the rule to report, followed by the rules that it replaces. The first match wins.
  */
 export function blaming(...causes: (readonly [cause: Rule, ...symptoms: Rule[]])[]): Case {
-  return async ({ judge }) => {
-    judge.causeOf = (symptom) => causes.find((it) => it.includes(symptom))?.[0] ?? symptom;
+  return async ({ checker }) => {
+    checker.causeOf = (symptom) => causes.find((it) => it.includes(symptom))?.[0] ?? symptom;
   };
 }

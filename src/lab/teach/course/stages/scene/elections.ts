@@ -2,16 +2,22 @@
 
 import type { Message, Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
-import { type Body, type BodyOf, is, showLog } from './messages.ts';
+import { type Body, type BodyOf, formatLog, is } from './messages.ts';
 import type { Peer } from './peer.ts';
 import { answerTo, type Scene } from './scene.ts';
 import type { Campaign } from './term-watcher.ts';
-import { dueMs, heartbeatMs, longestTimeoutMs, maxLeaseMs, shortestTimeoutMs } from './timing.ts';
+import {
+  heartbeatMs,
+  longestTimeoutMs,
+  maxDelayMs,
+  maxLeaseMs,
+  shortestTimeoutMs,
+} from './timing.ts';
 
 type Vote = BodyOf<'RequestVoteResult'>;
 
 /** Builds a RequestVote or PreVote from the peer's log. */
-export function candidacy(type: 'RequestVote' | 'PreVote', peer: Peer, term: number): Body {
+export function voteRequest(type: 'RequestVote' | 'PreVote', peer: Peer, term: number): Body {
   return {
     type,
     term,
@@ -23,19 +29,19 @@ export function candidacy(type: 'RequestVote' | 'PreVote', peer: Peer, term: num
 
 /** Sends a RequestVote from the peer. `TermWatcher` checks whether a granted vote is legal. */
 export async function askForVote(scene: Scene, peer: Peer, term: number): Promise<Vote | null> {
-  const answer = await scene.ask(peer, candidacy('RequestVote', peer, term));
+  const answer = await scene.ask(peer, voteRequest('RequestVote', peer, term));
   return answer !== null && is(answer, 'RequestVoteResult') ? answer : null;
 }
 
 /** Requests the node's vote twice, one lease duration apart, because a node may ignore candidates during a lease. */
-export async function tempt(scene: Scene, peer: Peer, term: number): Promise<void> {
+export async function askForVoteTwice(scene: Scene, peer: Peer, term: number): Promise<void> {
   await askForVote(scene, peer, term);
-  await scene.pass(maxLeaseMs);
+  await scene.advance(maxLeaseMs);
   await askForVote(scene, peer, term);
 }
 
-export function noAnswer(scene: Scene, peer: Peer, type: string): never {
-  scene.judge.fail(
+export function failNoResponse(scene: Scene, peer: Peer, type: string): never {
+  scene.checker.fail(
     rules.answerRequests,
     `${type}Result for ${peer.name}, with the msg_id of its request as in_reply_to`,
     'none was sent within 100 ms',
@@ -50,21 +56,25 @@ export function noAnswer(scene: Scene, peer: Peer, type: string): never {
  * @returns the term of the election
  */
 export async function rivalCampaigns(scene: Scene, peer: Peer, mustGrant?: Rule): Promise<number> {
-  const { judge, story, terms } = scene;
-  const start = story.length;
-  for (const endMs = scene.nowMs + longestTimeoutMs; ; await scene.pass(dueMs)) {
-    story.rewind(start);
+  const { checker, trace, terms } = scene;
+  const start = trace.length;
+  for (const endMs = scene.nowMs + longestTimeoutMs; ; await scene.advance(maxDelayMs)) {
+    trace.rewind(start);
     // Skip one term, because the node may be about to start its own election in the next term.
     const term = scene.term + 2;
     const answer = await askForVote(scene, peer, term);
     if (answer?.term === term) {
       if (answer.voteGranted || mustGrant === undefined) return term;
-      if (terms.isLoyal) continue;
-      judge.fail(mustGrant, `a vote for ${peer.name} in term ${term}`, `${judge.id} refused it`);
+      if (terms.mayBeSticky) continue;
+      checker.fail(
+        mustGrant,
+        `a vote for ${peer.name} in term ${term}`,
+        `${checker.id} refused it`,
+      );
     }
     if (scene.nowMs < endMs) continue;
-    if (answer === null) noAnswer(scene, peer, 'RequestVote');
-    judge.fail(rules.adoptHigherTerm, `term ${term} in the answer`, `it has term ${answer.term}`);
+    if (answer === null) failNoResponse(scene, peer, 'RequestVote');
+    checker.fail(rules.adoptHigherTerm, `term ${term} in the answer`, `it has term ${answer.term}`);
   }
 }
 
@@ -75,9 +85,14 @@ export async function expectVote(
   term: number,
   rule: Rule,
 ): Promise<void> {
-  const answer = (await askForVote(scene, peer, term)) ?? noAnswer(scene, peer, 'RequestVote');
+  const answer =
+    (await askForVote(scene, peer, term)) ?? failNoResponse(scene, peer, 'RequestVote');
   if (answer.voteGranted || hasMovedOn(scene, term)) return;
-  scene.judge.fail(rule, `a vote for ${peer.name} in term ${term}`, `${scene.judge.id} refused it`);
+  scene.checker.fail(
+    rule,
+    `a vote for ${peer.name} in term ${term}`,
+    `${scene.checker.id} refused it`,
+  );
 }
 
 /** Whether the node has started an election in a term after `term`. A slow node may time out at any point in a test. */
@@ -87,27 +102,27 @@ export function hasMovedOn(scene: Scene, term: number): boolean {
 
 /** Waits until the node starts an election, and has sent RequestVote to every peer. */
 export async function nodeCampaigns(scene: Scene): Promise<Campaign> {
-  const { judge, terms, peers } = scene;
+  const { checker, terms, peers } = scene;
   const count = terms.campaigns.length;
   const startMs = scene.nowMs;
   await scene.until(() => terms.campaigns.length > count, longestTimeoutMs);
   const campaign = terms.campaigns[count];
   if (campaign === undefined) {
     const repeats = peers.some(
-      ({ last }) => (last.get('RequestVote')?.atMs ?? 0) > startMs + dueMs,
+      ({ last }) => (last.get('RequestVote')?.atMs ?? 0) > startMs + maxDelayMs,
     );
-    return judge.fail(
+    return checker.fail(
       repeats ? rules.campaignInNewTerm : rules.electionTimeout,
       `RequestVote in a new term, after at most 2,000 ms without a leader`,
-      repeats ? `${judge.id} stayed in term ${terms.shown}` : 'none was sent',
+      repeats ? `${checker.id} stayed in term ${terms.maxSent}` : 'none was sent',
     );
   }
   const notAsked = (): Peer | undefined =>
     peers.find(
       ({ last }) => Number(last.get('RequestVote')?.message.body['term'] ?? 0) < campaign.term,
     );
-  if (!(await scene.until(() => notAsked() === undefined, dueMs))) {
-    judge.fail(rules.askEveryone, 'RequestVote for every peer', `${notAsked()?.name} got none`);
+  if (!(await scene.until(() => notAsked() === undefined, maxDelayMs))) {
+    checker.fail(rules.askEveryone, 'RequestVote for every peer', `${notAsked()?.name} got none`);
   }
   return campaign;
 }
@@ -125,25 +140,26 @@ export async function elect(
   scene: Scene,
   voters: readonly Peer[] = scene.peers,
 ): Promise<Campaign> {
-  const { judge, story, terms } = scene;
-  const start = story.length;
+  const { checker, trace, terms } = scene;
+  const start = trace.length;
   // Grant votes only in new terms, so that a resent RequestVote cannot win an election left over from an earlier test.
-  for (const voter of voters) voter.votesAfterTerm = terms.shown;
+  for (const voter of voters) voter.votesAfterTerm = terms.maxSent;
   // A slow node may time out before it has counted the votes, so it gets several elections.
   for (let tries = 1; ; tries++) {
-    story.rewind(start);
+    trace.rewind(start);
     const campaign = await nodeCampaigns(scene);
-    await scene.until(() => campaign.ledMs !== null, 2 * dueMs);
+    await scene.until(() => campaign.ledMs !== null, 2 * maxDelayMs);
     if (campaign.ledMs !== null) {
       for (const voter of voters) voter.votesAfterTerm = Number.POSITIVE_INFINITY;
-      story.rewind(start);
-      const log = scene.log.entries.length > 0 ? ` Its log is ${showLog(scene.log.entries)}.` : '';
-      scene.say(
-        `${judge.id} has won the election of term ${campaign.term}, and sends AppendEntries.${log}`,
+      trace.rewind(start);
+      const log =
+        scene.log.entries.length > 0 ? ` Its log is ${formatLog(scene.log.entries)}.` : '';
+      scene.note(
+        `${checker.id} has won the election of term ${campaign.term}, and sends AppendEntries.${log}`,
       );
       return campaign;
     }
-    if (terms.campaigns.at(-1) === campaign || tries === 20) noVictory(scene, campaign);
+    if (terms.campaigns.at(-1) === campaign || tries === 20) failNotElected(scene, campaign);
   }
 }
 
@@ -172,7 +188,7 @@ export async function campaignsDespite(
   const hasTried = (): boolean =>
     ['RequestVote', 'PreVote'].some((type) => (last.get(type)?.atMs ?? 0) > startMs);
   if (await repeat(scene, ask, hasTried)) return;
-  scene.judge.fail(
+  scene.checker.fail(
     rule,
     'an election after at most 2,000 ms, in which no leader sent a heartbeat and no vote was granted',
     'none began, while a request came every 50 ms',
@@ -183,9 +199,9 @@ export async function campaignsDespite(
 export async function campaignsBeyond(scene: Scene, term: number, rule: Rule): Promise<Campaign> {
   const campaign = await nodeCampaigns(scene);
   if (campaign.term > term) return campaign;
-  return scene.judge.fail(
+  return scene.checker.fail(
     rule,
-    `an election in a term after ${term}, which ${scene.judge.id} has learned of`,
+    `an election in a term after ${term}, which ${scene.checker.id} has learned of`,
     `it asked for votes in term ${campaign.term}`,
   );
 }
@@ -193,39 +209,39 @@ export async function campaignsBeyond(scene: Scene, term: number, rule: Rule): P
 /** Elects the node, and lets it lead for longer than any election timeout. The failure trace omits the heartbeats. */
 export async function leadForLong(scene: Scene): Promise<void> {
   await elect(scene);
-  const start = scene.story.length;
-  await scene.pass(longestTimeoutMs);
+  const start = scene.trace.length;
+  await scene.advance(longestTimeoutMs);
   await scene.drain();
-  scene.story.rewind(start);
-  scene.say(`${scene.judge.id} has led for more than 2 s.`);
+  scene.trace.rewind(start);
+  scene.note(`${scene.checker.id} has led for more than 2 s.`);
 }
 
 /** Expects the node to wait a full election timeout after `deposedMs` before it campaigns. */
 export async function waitsWhenDeposed(scene: Scene, deposedMs: number): Promise<void> {
-  const { campaigns, offered } = scene.terms;
+  const { campaigns, maxReceived } = scene.terms;
   const { atMs } =
-    campaigns.find(({ term }) => term > offered) ??
-    (await campaignsBeyond(scene, offered, rules.leaderStepsDown));
+    campaigns.find(({ term }) => term > maxReceived) ??
+    (await campaignsBeyond(scene, maxReceived, rules.leaderStepsDown));
   if (atMs - deposedMs >= shortestTimeoutMs) return;
-  scene.judge.fail(
+  scene.checker.fail(
     rules.leaderStepsDown,
-    `no election for at least 150 ms after ${scene.judge.id} has stepped down`,
+    `no election for at least 150 ms after ${scene.checker.id} has stepped down`,
     `it began one after ${atMs - deposedMs} ms`,
   );
 }
 
 /** Expects the node to become leader after receiving a majority of votes, unless it has already timed out. */
 export async function expectVictory(scene: Scene, campaign: Campaign): Promise<void> {
-  await scene.until(() => campaign.ledMs !== null, dueMs);
+  await scene.until(() => campaign.ledMs !== null, maxDelayMs);
   if (campaign.ledMs === null && scene.terms.campaigns.at(-1) === campaign) {
-    noVictory(scene, campaign);
+    failNotElected(scene, campaign);
   }
 }
 
-function noVictory({ judge }: Scene, campaign: Campaign): never {
-  return judge.fail(
+function failNotElected({ checker }: Scene, campaign: Campaign): never {
+  return checker.fail(
     rules.announceVictory,
-    `AppendEntries, because ${judge.id} has ${campaign.voters.size} of the ${judge.size} votes, including its own`,
+    `AppendEntries, because ${checker.id} has ${campaign.voters.size} of the ${checker.size} votes, including its own`,
     'none was sent',
   );
 }
@@ -237,10 +253,10 @@ function noVictory({ judge }: Scene, campaign: Campaign): never {
 export async function expectNoOldVote(scene: Scene, term: number, rule: Rule): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   for (const waitMs of [0, maxLeaseMs]) {
-    await scene.pass(waitMs);
-    await scene.send(n3, candidacy('RequestVote', n3, term));
+    await scene.advance(waitMs);
+    await scene.send(n3, voteRequest('RequestVote', n3, term));
     if ((await askForVote(scene, n2, term))?.voteGranted !== true) continue;
-    scene.judge.fail(
+    scene.checker.fail(
       rule,
       `no vote for n2 in term ${term}, because n3 has asked first`,
       'n1 refused n3 and granted n2: it kept its old vote in the new term',

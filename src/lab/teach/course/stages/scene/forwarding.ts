@@ -3,19 +3,19 @@
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from './client-watcher.ts';
-import { commit, giveLog, keepLeading, probe } from './leaders.ts';
+import { commit, keepLeading, probe, replicateLog } from './leaders.ts';
 import type { Body } from './messages.ts';
 import type { Peer } from './peer.ts';
 import { answerTo, type Scene } from './scene.ts';
 import { indexOf, resultOf, show, write } from './store.ts';
-import { dueMs, longestTimeoutMs } from './timing.ts';
+import { longestTimeoutMs, maxDelayMs } from './timing.ts';
 
 export async function expectForward(scene: Scene, leader: Peer, call: Call): Promise<void> {
-  await scene.until(() => call.forwards.length > 0 || call.answer !== null, dueMs);
+  await scene.until(() => call.forwards.length > 0 || call.answer !== null, maxDelayMs);
   const dest = call.forwards[0]?.dest;
   if (dest === leader.name) return;
   const answer = call.answer === null ? 'nothing was sent' : `the client got ${show(call.answer)}`;
-  scene.judge.fail(
+  scene.checker.fail(
     rules.forwardToLeader,
     `${show(call.request.body)} for the leader ${leader.name}`,
     dest === undefined ? answer : `it went to ${dest}`,
@@ -33,16 +33,16 @@ export function serve(scene: Scene, leader: Peer, call: Call): Message[] {
   for (const copy of call.forwards.slice(call.served)) {
     call.served += 1;
     if (command.type !== 'read' && indexOf(command, leader.log) > 0) {
-      const came = `${scene.judge.id} forwarded it to ${copy.dest}, whose log already has it`;
-      scene.judge.fail(rules.submitOnce, `${show(command)} once in the log`, came);
+      const actual = `${scene.checker.id} forwarded it to ${copy.dest}, whose log already has it`;
+      scene.checker.fail(rules.submitOnce, `${show(command)} once in the log`, actual);
     }
     const result = resultOf(command, leader.log);
     call.result = result;
     leader.add(copy.body);
     commit(scene, leader);
-    scene.say(`${leader.name} commits ${show(command)}, with the result ${show(result)}.`);
+    scene.note(`${leader.name} commits ${show(command)}, with the result ${show(result)}.`);
     // If the forwarded request kept the client as its `src`, the leader replies directly to the client.
-    if (copy.src === scene.judge.id) answers.push(answerTo(copy, result));
+    if (copy.src === scene.checker.id) answers.push(answerTo(copy, result));
     else call.answer = result;
   }
   return answers;
@@ -50,10 +50,10 @@ export function serve(scene: Scene, leader: Peer, call: Call): Message[] {
 
 /** Asserts that the node relays the leader's response to the client. */
 export async function expectRelay(scene: Scene, leader: Peer, call: Call): Promise<void> {
-  await keepLeading(scene, leader, dueMs, () => call.answer !== null);
+  await keepLeading(scene, leader, maxDelayMs, () => call.answer !== null);
   if (call.answer !== null && show(call.answer) === show(call.result)) return;
   const { src, body } = call.request;
-  scene.judge.fail(
+  scene.checker.fail(
     rules.relayAnswers,
     `${show(call.result)} for ${src}, the answer of ${leader.name} to ${show(body)}`,
     call.answer === null ? 'none was sent' : `it got ${show(call.answer)}`,
@@ -75,27 +75,27 @@ export async function expectRelayed(scene: Scene, leader: Peer, command: Body): 
  * with error 11, or queue it and forward it to n2.
  */
 export async function expectNoLeader(scene: Scene, key: number): Promise<void> {
-  const { judge, terms } = scene;
-  judge.suspect(rules.answerWithoutLeader, rules.answerAfterCommit);
+  const { checker, terms } = scene;
+  checker.suspect(rules.answerWithoutLeader, rules.answerAfterCommit);
   const calls = [await scene.call(write(key, 1)), await scene.call(write(key, 2), 'c2')];
-  await scene.until(() => calls.every(({ answer }) => answer !== null), dueMs);
+  await scene.until(() => calls.every(({ answer }) => answer !== null), maxDelayMs);
   for (const { request, forwards, answer } of calls) {
-    const expected = `error 11 for ${show(request.body)}, or a wait, because n1 knows no leader of term ${terms.shown}`;
+    const expected = `error 11 for ${show(request.body)}, or a wait, because n1 knows no leader of term ${terms.maxSent}`;
     const dest = forwards[0]?.dest;
-    if (dest !== undefined) judge.fail(rules.forwardToLeader, expected, `it went to ${dest}`);
+    if (dest !== undefined) checker.fail(rules.forwardToLeader, expected, `it went to ${dest}`);
     if (answer !== null && answer['code'] !== 11) {
-      judge.fail(rules.answerWithoutLeader, expected, `${request.src} got ${show(answer)}`);
+      checker.fail(rules.answerWithoutLeader, expected, `${request.src} got ${show(answer)}`);
     }
   }
-  const n2 = await giveLog(scene, scene.peer(2), scene.peer(2).log);
+  const n2 = await replicateLog(scene, scene.peer(2), scene.peer(2).log);
   const ignored = (): Call | undefined =>
     calls.find(({ answer, forwards }) => answer === null && forwards.length === 0);
   await keepLeading(scene, n2, longestTimeoutMs, () => ignored() === undefined);
   const command = ignored()?.request.body;
   if (command !== undefined) {
     const expected = `error 11 for ${show(command)}, or that the request is forwarded to n2`;
-    judge.fail(rules.answerWithoutLeader, expected, 'neither was sent');
+    checker.fail(rules.answerWithoutLeader, expected, 'neither was sent');
   }
-  await keepLeading(scene, n2, dueMs);
+  await keepLeading(scene, n2, maxDelayMs);
   await scene.deliver(...calls.flatMap((call) => serve(scene, n2, call)));
 }

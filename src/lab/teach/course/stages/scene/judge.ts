@@ -1,12 +1,12 @@
 /** Reports rule violations during a test, and holds the cluster size and virtual time that the safety checks share. */
 
-import { Mistake, type Rule } from '../../../../check/wire/mistake.ts';
+import { type Rule, RuleViolation } from '../../../../check/wire/mistake.ts';
 import type { StageRule } from '../rules/rule.ts';
 
-export class Judge {
+export class Checker {
   nowMs = 0;
   /** The peer involved in the violation, if there is only one. The trace omits messages of the others. */
-  about: string | null = null;
+  involvedPeer: string | null = null;
   /** The ID of the node under test. */
   readonly id: string;
   readonly size: number;
@@ -27,14 +27,19 @@ export class Judge {
   }
 
   /** Fails the check by throwing a violation. */
-  fail(rule: Rule, expected: string, came: string, about: string | null = null): never {
-    this.about = about;
-    throw new Mistake(this.causeOf(this.#suspects.get(rule) ?? rule), expected, came);
+  fail(rule: Rule, expected: string, actual: string, involvedPeer: string | null = null): never {
+    this.involvedPeer = involvedPeer;
+    throw new RuleViolation(this.causeOf(this.#suspects.get(rule) ?? rule), expected, actual);
   }
 
   /** Fails the check, unless the rule is introduced only in a later stage. */
-  object(rule: StageRule, expected: string, came: string, about: string | null = null): void {
-    if (rule.stage <= this.#stage) this.fail(rule, expected, came, about);
+  failIfEnforced(
+    rule: StageRule,
+    expected: string,
+    actual: string,
+    involvedPeer: string | null = null,
+  ): void {
+    if (rule.stage <= this.#stage) this.fail(rule, expected, actual, involvedPeer);
   }
 
   /**

@@ -4,14 +4,14 @@ import type { Message } from '../../../../check/wire/mistake.ts';
 import { indexFromOne, keepRunning } from '../../../../check/wire/wire-rules.ts';
 import * as rules from '../rules/index.ts';
 import { elect, expectVictory, nodeCampaigns, voteOf } from './elections.ts';
-import { expectCopies, propose } from './followers.ts';
-import { append, crown, giveLog } from './leaders.ts';
+import { expectReplicated, propose } from './followers.ts';
+import { append, makeLeader, replicateLog } from './leaders.ts';
 import { type Body, is } from './messages.ts';
 import { answerTo, type Scene } from './scene.ts';
 import type { Check } from './stage-of.ts';
 import { write } from './store.ts';
-import { before } from './symptoms.ts';
-import { dueMs, patienceMs } from './timing.ts';
+import { rulesBefore } from './symptoms.ts';
+import { maxDelayMs, timeoutForSteps } from './timing.ts';
 
 type RequestType = 'RequestVote' | 'AppendEntries' | 'InstallSnapshot' | 'PreVote';
 
@@ -50,36 +50,36 @@ async function unansweredRequests(
   scene: Scene,
   type: RequestType,
 ): Promise<(Message | undefined)[]> {
-  const { peers, story } = scene;
-  const start = story.length;
+  const { peers, trace } = scene;
+  const start = trace.length;
   for (const peer of peers) {
     peer.votesAfterTerm = 0;
-    peer.answer = (request) => (request.type === type ? null : peer.usualAnswer(request));
+    peer.answer = (request) => (request.type === type ? null : peer.defaultResponse(request));
   }
   // Do not wait for a request to n2: it already has the node's log, so it would never be sent an InstallSnapshot.
-  await scene.until(() => peers.slice(1).every(({ last }) => last.has(type)), patienceMs(30));
+  await scene.until(() => peers.slice(1).every(({ last }) => last.has(type)), timeoutForSteps(30));
   for (const peer of peers) {
     peer.votesAfterTerm = Number.POSITIVE_INFINITY;
-    peer.answer = (request) => peer.usualAnswer(request);
+    peer.answer = (request) => peer.defaultResponse(request);
   }
   await scene.drain();
-  story.rewind(start);
+  trace.rewind(start);
   return peers.map(({ last }) => last.get(type)?.message);
 }
 
 async function getsLateResults(scene: Scene, type: RequestType, role: Role): Promise<void> {
-  const { peers, judge } = scene;
+  const { peers, checker } = scene;
   const n2 = scene.peer(2);
   scene.situation(
     `n1 sends ${type} to its 6 peers. The responses arrive only in a later term, when n1 ${role}.`,
   );
   for (const peer of peers) peer.log = [];
-  await giveLog(scene, n2, scene.logOf([1, 1, 1, 1, 1, 1]));
+  await replicateLog(scene, n2, scene.logOf([1, 1, 1, 1, 1, 1]));
   const requests = await unansweredRequests(scene, type);
   n2.term = Number(requests.at(-1)?.body['term'] ?? n2.term);
-  scene.say(`n1 has sent ${type} with term ${n2.term}, and has received no response.`);
-  crown(scene, n2, scene.logOf([1])).add(null);
-  scene.say('n2 appends a no-op, which replaces the last entries of n1.');
+  scene.note(`n1 has sent ${type} with term ${n2.term}, and has received no response.`);
+  makeLeader(scene, n2, scene.logOf([1])).add(null);
+  scene.note('n2 appends a no-op, which replaces the last entries of n1.');
   await append(scene, n2, scene.at(1));
 
   if (role === 'has been restarted and leads') await scene.restart();
@@ -90,8 +90,8 @@ async function getsLateResults(scene: Scene, type: RequestType, role: Role): Pro
     const request = requests[at];
     return request === undefined ? [] : [answerTo(request, resultOf(request.body, form, term))];
   });
-  judge.suspect(rules.ignoreOldResults, keepRunning, indexFromOne, ...before(7));
-  scene.say(
+  checker.suspect(rules.ignoreOldResults, keepRunning, indexFromOne, ...rulesBefore(7));
+  scene.note(
     `The responses arrive. n6 and n7 have received the request only in term ${term}, and refuse it.`,
   );
   // Deliver the responses one at a time, so that if one crashes the node, the failure trace ends with that response.
@@ -102,10 +102,10 @@ async function getsLateResults(scene: Scene, type: RequestType, role: Role): Pro
     await scene.deliver(...peers.slice(-3).map((peer) => voteOf(peer)));
     await expectVictory(scene, campaign);
   }
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
   if (scene.terms.leading === null) return;
   await propose(scene, write(1, 1));
-  await expectCopies(scene, write(1, 1), rules.ignoreOldResults);
+  await expectReplicated(scene, write(1, 1), rules.ignoreOldResults);
 }
 
 /** Returns one check per role, in which the node receives responses to its `type` requests from an earlier term. */

@@ -2,21 +2,21 @@
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
-import { hasMovedOn, noAnswer } from './elections.ts';
-import { type BodyOf, type Entry, hasEntry, is, showLog } from './messages.ts';
+import { failNoResponse, hasMovedOn } from './elections.ts';
+import { type BodyOf, type Entry, formatLog, hasEntry, is } from './messages.ts';
 import type { Peer } from './peer.ts';
 import type { Scene } from './scene.ts';
-import { dueMs, heartbeatMs } from './timing.ts';
+import { heartbeatMs, maxDelayMs } from './timing.ts';
 
 /** Makes `peer` the leader of a new term with the given log, without sending anything to the node under test. */
-export function crown(scene: Scene, peer: Peer, log: readonly Entry[]): Peer {
+export function makeLeader(scene: Scene, peer: Peer, log: readonly Entry[]): Peer {
   const latest = Math.max(scene.term, ...scene.peers.map(({ term }) => term));
   peer.term = Math.max(latest + 1, log.at(-1)?.term ?? 0);
   peer.log = [...log];
-  peer.commitIndex = scene.past.length;
+  peer.commitIndex = scene.initialLog.length;
   peer.link = 'up';
-  const has = log.length > 0 ? `, with the log ${showLog(log)}` : '';
-  scene.say(`${peer.name} leads term ${peer.term}${has}.`);
+  const has = log.length > 0 ? `, with the log ${formatLog(log)}` : '';
+  scene.note(`${peer.name} leads term ${peer.term}${has}.`);
   return peer;
 }
 
@@ -25,7 +25,7 @@ export function commit(scene: Scene, leader: Peer, index: number = leader.log.le
   leader.commitIndex = index;
   if (index > scene.log.committed.length) scene.log.committed = leader.log.slice(0, index);
   scene.clients.acknowledged = Math.max(scene.clients.acknowledged, index);
-  scene.clients.review();
+  scene.clients.checkRefusedCalls();
 }
 
 /** Builds the simulated leader's AppendEntries request for the index range (`after`, `upTo`]. */
@@ -53,18 +53,18 @@ export async function append(
   after: number,
   upTo: number = leader.log.length,
 ): Promise<boolean> {
-  const { judge, log } = scene;
+  const { checker, log } = scene;
   const request = appendEntries(leader, after, upTo);
-  const isStale = leader.term < scene.terms.shown;
+  const isStale = leader.term < scene.terms.maxSent;
   const matches = hasEntry(log.entries, after, request.prevLogTerm);
-  const facts = `the log of ${judge.id} should be ${showLog(log.entries)}`;
+  const facts = `the log of ${checker.id} should be ${formatLog(log.entries)}`;
   const entry = `entry ${after} of term ${request.prevLogTerm}`;
   const result = await scene.ask(leader, request);
   if (result === null || !is(result, 'AppendEntriesResult'))
-    noAnswer(scene, leader, 'AppendEntries');
+    failNoResponse(scene, leader, 'AppendEntries');
   if (result.success && !matches) {
     const expected = `a refusal, because ${facts}, without an ${entry}`;
-    judge.fail(rules.consistencyCheck, expected, 'it reported success');
+    checker.fail(rules.consistencyCheck, expected, 'it reported success');
   }
   if (!result.success && matches && !isStale && !hasMovedOn(scene, leader.term)) {
     // A node may reject a request whose prevLogIndex it has compacted, so retry from its snapshot index.
@@ -78,11 +78,11 @@ export async function append(
             `${leader.name} leads term ${leader.term}, and every log matches at index 0`,
           ]
         : [rules.storeEntries, `${facts}, with an ${entry}`];
-    judge.fail(rule, `success, because ${reason}`, `${judge.id} refused`);
+    checker.fail(rule, `success, because ${reason}`, `${checker.id} refused`);
   }
   const agreed = log.agreesUpTo(leader.log);
   if (result.success && (result.matchIndex ?? 0) > agreed) {
-    judge.object(
+    checker.failIfEnforced(
       rules.honestMatchIndex,
       `a matchIndex of at most ${agreed}, because the logs agree only up to there`,
       `it is ${result.matchIndex}`,
@@ -91,7 +91,7 @@ export async function append(
   const rest = log.restAfter(request, result);
   const last = after + request.entries.length;
   if (result.success && rest === null && (result.matchIndex ?? last) < last) {
-    judge.object(
+    checker.failIfEnforced(
       rules.honestMatchIndex,
       `the matchIndex ${last}, where the request ends`,
       `it is ${result.matchIndex}`,
@@ -112,12 +112,15 @@ export function probe(
 /**
  * Makes the peer the leader of a new term, and replicates this log to the node. The trace summarizes this in one line.
  */
-export async function giveLog(scene: Scene, peer: Peer, log: readonly Entry[]): Promise<Peer> {
-  const start = scene.story.length;
-  await append(scene, crown(scene, peer, log), scene.at(0));
-  scene.story.rewind(start);
-  const gift = log.length > 0 ? `has sent it the log ${showLog(log)}` : 'has sent it a heartbeat';
-  scene.say(`${scene.judge.id} follows ${peer.name}, which leads term ${peer.term} and ${gift}.`);
+export async function replicateLog(scene: Scene, peer: Peer, log: readonly Entry[]): Promise<Peer> {
+  const start = scene.trace.length;
+  await append(scene, makeLeader(scene, peer, log), scene.at(0));
+  scene.trace.rewind(start);
+  const summary =
+    log.length > 0 ? `has sent it the log ${formatLog(log)}` : 'has sent it a heartbeat';
+  scene.note(
+    `${scene.checker.id} follows ${peer.name}, which leads term ${peer.term} and ${summary}.`,
+  );
   return peer;
 }
 
@@ -138,13 +141,13 @@ export async function keepLeading(
 
 /** Sends heartbeats from the simulated leader for a minute. The failure trace shows this as a single line. */
 export async function keepLeadingForLong(scene: Scene, leader: Peer): Promise<void> {
-  const start = scene.story.length;
+  const start = scene.trace.length;
   await scene.passLongWait(async () => {
     await scene.send(leader, appendEntries(leader, scene.at(0), scene.at(0)));
     return true;
   });
-  scene.story.rewind(start);
-  scene.say(`${leader.name} has sent heartbeats for a minute.`);
+  scene.trace.rewind(start);
+  scene.note(`${leader.name} has sent heartbeats for a minute.`);
 }
 
 /**
@@ -152,11 +155,11 @@ export async function keepLeadingForLong(scene: Scene, leader: Peer): Promise<vo
  * single line.
  */
 export async function letApply(scene: Scene, leader: Peer): Promise<void> {
-  const start = scene.story.length;
+  const start = scene.trace.length;
   commit(scene, leader);
-  await keepLeading(scene, leader, 2 * dueMs);
-  scene.story.rewind(start);
-  scene.say(
+  await keepLeading(scene, leader, 2 * maxDelayMs);
+  scene.trace.rewind(start);
+  scene.note(
     `${leader.name} has told n1 that the log is committed up to index ${leader.log.length}.`,
   );
 }

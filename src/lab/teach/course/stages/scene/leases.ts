@@ -3,27 +3,27 @@
  */
 
 import * as rules from '../rules/index.ts';
-import { candidacy, elect } from './elections.ts';
+import { elect, voteRequest } from './elections.ts';
 import { cut, expectResult, holdResults, releaseResults, settle } from './followers.ts';
-import { commit, crown, giveLog } from './leaders.ts';
+import { commit, makeLeader, replicateLog } from './leaders.ts';
 import type { Scene } from './scene.ts';
 import { read, write } from './store.ts';
-import { dueMs, maxLeaseMs, tickMs } from './timing.ts';
+import { maxDelayMs, maxLeaseMs, tickMs } from './timing.ts';
 
 /** Measures how long after a heartbeat the node refuses votes, up to the longest lease. */
-async function loyaltyMs(scene: Scene, isRestarted: boolean): Promise<number> {
+async function measureStickinessMs(scene: Scene, isRestarted: boolean): Promise<number> {
   const n3 = scene.peer(3);
   const heardMs = scene.nowMs;
-  await giveLog(scene, scene.peer(2), scene.log.known);
+  await replicateLog(scene, scene.peer(2), scene.log.known);
   if (isRestarted) await scene.restart();
   n3.log = scene.log.known;
-  const request = candidacy('RequestVote', n3, scene.term + 1);
+  const request = voteRequest('RequestVote', n3, scene.term + 1);
   const hasVoted = (): boolean =>
     n3.last.get('RequestVoteResult')?.message.body['voteGranted'] === true;
   while (scene.nowMs - heardMs < maxLeaseMs) {
     await scene.send(n3, request);
     if (hasVoted()) break;
-    await scene.pass(tickMs);
+    await scene.advance(tickMs);
   }
   return scene.nowMs - heardMs;
 }
@@ -36,7 +36,7 @@ async function loyaltyMs(scene: Scene, isRestarted: boolean): Promise<number> {
  */
 export async function leaseEndsInTime(scene: Scene, isRestarted = false): Promise<void> {
   scene.situation('n1 hears from a leader, and then n3 asks for its vote.');
-  const waitMs = await loyaltyMs(scene, isRestarted);
+  const waitMs = await measureStickinessMs(scene, isRestarted);
   const when = waitMs === 0 ? 'right' : `${waitMs} ms`;
   const restarted = isRestarted ? ' and was restarted' : '';
   scene.situation(
@@ -48,17 +48,17 @@ export async function leaseEndsInTime(scene: Scene, isRestarted = false): Promis
   await expectResult(scene, write(1, 1), rules.advanceCommit);
   await settle(scene);
   cut(scene, [n3]);
-  await scene.pass(maxLeaseMs);
-  scene.story.rewind(0);
-  scene.say('In the map of n1, key 1 has the value 1. n3 is cut off, and its timer expires.');
+  await scene.advance(maxLeaseMs);
+  scene.trace.rewind(0);
+  scene.note('In the map of n1, key 1 has the value 1. n3 is cut off, and its timer expires.');
   await holdResults(scene, voters);
-  if (waitMs > 0) await scene.pass(waitMs + tickMs);
+  if (waitMs > 0) await scene.advance(waitMs + tickMs);
   await releaseResults(scene, voters);
-  crown(scene, n3, n3.log).add(write(1, 2));
+  makeLeader(scene, n3, n3.log).add(write(1, 2));
   n3.link = 'down';
   commit(scene, n3);
-  scene.say('n3 commits write(1, 2), and its client gets write_ok.');
-  scene.judge.suspect(rules.protectTheLease, rules.confirmLeadership);
+  scene.note('n3 commits write(1, 2), and its client gets write_ok.');
+  scene.checker.suspect(rules.protectTheLease, rules.confirmLeadership);
   await scene.call(read(1));
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
 }

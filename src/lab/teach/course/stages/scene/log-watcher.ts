@@ -2,18 +2,18 @@
 
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
-import type { Judge } from './judge.ts';
+import type { Checker } from './judge.ts';
 import {
   type BodyOf,
   type Command,
   type Entry,
+  formatLog,
   hasEntry,
   is,
-  showLog,
   storeEntries,
 } from './messages.ts';
 import { indexOf, show } from './store.ts';
-import type { Asked, TermWatcher } from './term-watcher.ts';
+import type { ReceivedRequest, TermWatcher } from './term-watcher.ts';
 
 /** The maximum number of entries that a leader may append to its log without sending any of them. */
 const maxUnseenEntries = 1000;
@@ -32,18 +32,18 @@ export class LogWatcher {
   /** The cluster's committed entries, including those that the node does not yet know to be committed. */
   committed: readonly Entry[] = [];
   /** The highest commit index that the node has learned from a leader. */
-  told = 0;
+  announcedCommitIndex = 0;
   /** An upper bound on the last index of the node's snapshot. */
   compacted = 0;
   /** How many clients have sent each command, keyed by `show(command)`. */
   readonly commands: Map<string, number> = new Map();
   /** The highest index that each peer has acknowledged to the node as the leader of `term`. */
   #acknowledged = { term: 0, by: new Map<string, number>() };
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   readonly #terms: TermWatcher;
 
-  constructor(judge: Judge, terms: TermWatcher) {
-    this.#judge = judge;
+  constructor(checker: Checker, terms: TermWatcher) {
+    this.#checker = checker;
     this.#terms = terms;
   }
 
@@ -65,7 +65,7 @@ export class LogWatcher {
 
   /** The last index that `count` nodes are known to have, the leader included. */
   storedOn(count: number): number {
-    if (this.#acknowledged.term !== this.#terms.shown) return 0;
+    if (this.#acknowledged.term !== this.#terms.maxSent) return 0;
     return [...this.#acknowledged.by.values()].sort((a, b) => b - a)[count - 2] ?? 0;
   }
 
@@ -84,22 +84,22 @@ export class LogWatcher {
 
   received({ src, body }: Message): void {
     if (body.type === 'compact') this.compacted = this.agreesUpTo(this.committed);
-    if (is(body, 'InstallSnapshot') && body.term >= this.#terms.shown) {
+    if (is(body, 'InstallSnapshot') && body.term >= this.#terms.maxSent) {
       this.compacted = Math.max(this.compacted, body.lastIncludedIndex);
     }
     if (!is(body, 'AppendEntriesResult') || !body.success) return;
     const { term } = body;
-    if (term !== this.#terms.shown || !this.#terms.hasLed(term)) return;
+    if (term !== this.#terms.maxSent || !this.#terms.hasLed(term)) return;
     if (this.#acknowledged.term !== term) this.#acknowledged = { term, by: new Map() };
     const { by } = this.#acknowledged;
     by.set(src, Math.max(by.get(src) ?? 0, body.matchIndex ?? 0));
-    const index = this.storedOn(this.#judge.majority);
+    const index = this.storedOn(this.#checker.majority);
     // An entry of any term is safe once all nodes have it (§5.4.2).
-    const safe = hasEntry(this.entries, index, term) ? index : this.storedOn(this.#judge.size);
+    const safe = hasEntry(this.entries, index, term) ? index : this.storedOn(this.#checker.size);
     if (safe > this.committed.length) this.committed = this.known.slice(0, safe);
   }
 
-  sent({ dest, body }: Message, asked: Asked | undefined): void {
+  sent({ dest, body }: Message, asked: ReceivedRequest | undefined): void {
     const request = asked?.body;
     if (is(body, 'AppendEntriesResult') && body.success && is(request, 'AppendEntries')) {
       const { prevLogIndex, prevLogTerm } = request;
@@ -107,15 +107,18 @@ export class LogWatcher {
       const taken = { ...request, entries: request.entries.slice(0, end - prevLogIndex) };
       if (hasEntry(this.entries, prevLogIndex, prevLogTerm)) storeEntries(this.entries, taken);
       const checked = prevLogIndex + taken.entries.length;
-      this.told = Math.max(this.told, Math.min(request.leaderCommit, checked));
+      this.announcedCommitIndex = Math.max(
+        this.announcedCommitIndex,
+        Math.min(request.leaderCommit, checked),
+      );
     }
     if (is(body, 'RequestVoteResult') && body.voteGranted && is(request, 'RequestVote')) {
       this.#voted(request);
     }
     if (is(request, 'InstallSnapshot') && request.term === body['term']) this.#installed(request);
     if (is(body, 'RequestVote')) this.#campaigned(body, dest);
-    if (is(body, 'AppendEntries')) this.#led(body, dest);
-    if (is(body, 'InstallSnapshot')) this.#offered(body, dest);
+    if (is(body, 'AppendEntries')) this.#checkAppendEntries(body, dest);
+    if (is(body, 'InstallSnapshot')) this.#checkSnapshot(body, dest);
   }
 
   #installed({ lastIncludedIndex, lastIncludedTerm, done }: BodyOf<'InstallSnapshot'>): void {
@@ -123,16 +126,19 @@ export class LogWatcher {
     this.entries.splice(0, this.entries.length, ...this.committed.slice(0, lastIncludedIndex));
   }
 
-  #offered({ lastIncludedIndex, lastIncludedTerm }: BodyOf<'InstallSnapshot'>, peer: string): void {
-    const judge = this.#judge;
-    const came = `the snapshot ends at index ${lastIncludedIndex} with term ${lastIncludedTerm}`;
+  #checkSnapshot(
+    { lastIncludedIndex, lastIncludedTerm }: BodyOf<'InstallSnapshot'>,
+    peer: string,
+  ): void {
+    const checker = this.#checker;
+    const actual = `the snapshot ends at index ${lastIncludedIndex} with term ${lastIncludedTerm}`;
     if (!hasEntry(this.committed, lastIncludedIndex, lastIncludedTerm)) {
-      const expected = `the index and term of an entry of the committed log ${showLog(this.committed)}`;
-      judge.fail(rules.takeSnapshot, expected, came, peer);
+      const expected = `the index and term of an entry of the committed log ${formatLog(this.committed)}`;
+      checker.fail(rules.takeSnapshot, expected, actual, peer);
     }
     if (this.compacted === 0) {
       const expected = 'entries, because no `compact` has told the node to take a snapshot';
-      judge.fail(rules.takeSnapshot, expected, came, peer);
+      checker.fail(rules.takeSnapshot, expected, actual, peer);
     }
   }
 
@@ -141,19 +147,19 @@ export class LogWatcher {
     if ((lastLogTerm - lastTerm || lastLogIndex - this.entries.length) >= 0) return;
     const reason =
       lastLogTerm < lastTerm ? 'in an earlier term' : 'in the same term, and is shorter';
-    this.#judge.object(
+    this.#checker.failIfEnforced(
       rules.electionRestriction,
       `a refusal, because the log of ${candidateId} ends ${reason}`,
-      `${this.#judge.id} granted its vote`,
+      `${this.#checker.id} granted its vote`,
     );
   }
 
   #campaigned({ lastLogIndex, lastLogTerm }: BodyOf<'RequestVote'>, peer: string): void {
     if (lastLogIndex >= this.entries.length && this.#fits(lastLogIndex, lastLogTerm)) return;
-    this.#judge.object(
+    this.#checker.failIfEnforced(
       rules.advertiseLastEntry,
-      `lastLogIndex ${this.entries.length} and lastLogTerm ${this.entries.at(-1)?.term ?? 0}, for the log ${showLog(this.entries)}`,
-      `${this.#judge.id} sent lastLogIndex ${lastLogIndex} and lastLogTerm ${lastLogTerm}`,
+      `lastLogIndex ${this.entries.length} and lastLogTerm ${this.entries.at(-1)?.term ?? 0}, for the log ${formatLog(this.entries)}`,
+      `${this.#checker.id} sent lastLogIndex ${lastLogIndex} and lastLogTerm ${lastLogTerm}`,
       peer,
     );
   }
@@ -171,68 +177,75 @@ export class LogWatcher {
     return true;
   }
 
-  #led(request: BodyOf<'AppendEntries'>, peer: string): void {
+  #checkAppendEntries(request: BodyOf<'AppendEntries'>, peer: string): void {
     const { prevLogIndex, prevLogTerm, leaderCommit } = request;
     if (!this.#fits(prevLogIndex, prevLogTerm)) {
       const { term, by } = this.#acknowledged;
       const hasMoved = term === request.term && Number(by.get(peer)) > 0;
-      this.#judge.object(
+      this.#checker.failIfEnforced(
         hasMoved && prevLogIndex > this.entries.length
           ? rules.moveBehindRequest
           : rules.describeOwnLog,
-        `the index and term of an entry of the log ${showLog(this.entries)}, or 0 and 0`,
-        `${this.#judge.id} sent prevLogIndex ${prevLogIndex} and prevLogTerm ${prevLogTerm}`,
+        `the index and term of an entry of the log ${formatLog(this.entries)}, or 0 and 0`,
+        `${this.#checker.id} sent prevLogIndex ${prevLogIndex} and prevLogTerm ${prevLogTerm}`,
         peer,
       );
       return;
     }
     for (const [offset, entry] of request.entries.entries()) {
-      this.#showed(prevLogIndex + 1 + offset, { ...entry, command: entry.command ?? null }, peer);
+      this.#checkEntry(
+        prevLogIndex + 1 + offset,
+        { ...entry, command: entry.command ?? null },
+        peer,
+      );
     }
     if (leaderCommit > this.agreesUpTo(this.committed)) this.#committedEarly(leaderCommit);
   }
 
-  #showed(index: number, entry: Entry, peer: string): void {
-    const judge = this.#judge;
+  #checkEntry(index: number, entry: Entry, peer: string): void {
+    const checker = this.#checker;
     const { term, command } = entry;
-    const came = `${judge.id} sent ${show(command)} of term ${term} as entry ${index}`;
+    const actual = `${checker.id} sent ${show(command)} of term ${term} as entry ${index}`;
     const slot = this.entries[index - 1];
     const mayRepeat =
       command === null || command.type === 'read' || Number(this.commands.get(show(command))) > 1;
     const other = mayRepeat ? 0 : indexOf(command, this.entries);
     if (other !== 0 && other !== index) {
-      judge.object(
+      checker.failIfEnforced(
         rules.describeOwnLog,
         `${show(command)} once, as entry ${other}. The first of \`entries\` has the index prevLogIndex + 1`,
-        came,
+        actual,
         peer,
       );
     } else if (slot?.command !== undefined) {
       if (slot.term === term && show(slot.command) === show(command)) return;
       const expected = `entry ${index} as it was: ${show(slot.command)} of term ${slot.term}`;
-      judge.object(rules.leaderAppendOnly, expected, came, peer);
+      checker.failIfEnforced(rules.leaderAppendOnly, expected, actual, peer);
     } else if (this.#fits(index, term) && (command === null || this.commands.has(show(command)))) {
       this.entries[index - 1] = entry;
     } else {
-      const expected = `a client's command or a no-op, of term ${this.#terms.shown}, as entry ${index}`;
-      judge.object(rules.replicateCommands, expected, came, peer);
+      const expected = `a client's command or a no-op, of term ${this.#terms.maxSent}, as entry ${index}`;
+      checker.failIfEnforced(rules.replicateCommands, expected, actual, peer);
     }
   }
 
   #committedEarly(index: number): void {
-    const judge = this.#judge;
+    const checker = this.#checker;
     const expected = `a leaderCommit of at most ${this.agreesUpTo(this.committed)}`;
-    const came = `${judge.id} sent leaderCommit ${index}`;
-    const { shown } = this.#terms;
-    if (this.#acknowledged.term !== shown && (this.entries[index - 1]?.term ?? shown) < shown) {
-      const reason = `no leader has told ${judge.id} that its entry ${index} is committed`;
-      judge.object(rules.followerCommit, `${expected}, because ${reason}`, came);
-    } else if (this.storedOn(judge.majority) >= index) {
-      const reason = `no entry of term ${shown} is on a majority`;
-      judge.object(rules.commitOwnTerm, `${expected}, because ${reason}`, came);
+    const actual = `${checker.id} sent leaderCommit ${index}`;
+    const { maxSent } = this.#terms;
+    if (
+      this.#acknowledged.term !== maxSent &&
+      (this.entries[index - 1]?.term ?? maxSent) < maxSent
+    ) {
+      const reason = `no leader has told ${checker.id} that its entry ${index} is committed`;
+      checker.failIfEnforced(rules.followerCommit, `${expected}, because ${reason}`, actual);
+    } else if (this.storedOn(checker.majority) >= index) {
+      const reason = `no entry of term ${maxSent} is on a majority`;
+      checker.failIfEnforced(rules.commitOwnTerm, `${expected}, because ${reason}`, actual);
     } else {
-      const reason = `fewer than ${judge.majority} of the ${judge.size} nodes are known to have entry ${index}`;
-      judge.object(rules.commitByMajority, `${expected}, because ${reason}`, came);
+      const reason = `fewer than ${checker.majority} of the ${checker.size} nodes are known to have entry ${index}`;
+      checker.failIfEnforced(rules.commitByMajority, `${expected}, because ${reason}`, actual);
     }
   }
 }

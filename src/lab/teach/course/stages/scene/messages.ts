@@ -9,7 +9,7 @@ export type Command = Body | null;
 
 export type Entry = { readonly term: number; readonly command: Command };
 
-type Candidacy = {
+type VoteRequest = {
   readonly term: number;
   readonly candidateId: string;
   readonly lastLogIndex: number;
@@ -19,9 +19,9 @@ type Candidacy = {
 type Vote = { readonly term: number; readonly voteGranted: boolean };
 
 type Fields = {
-  RequestVote: Candidacy;
+  RequestVote: VoteRequest;
   RequestVoteResult: Vote;
-  PreVote: Candidacy;
+  PreVote: VoteRequest;
   PreVoteResult: Vote;
   AppendEntries: {
     readonly term: number;
@@ -62,7 +62,7 @@ export function termOf(body: Body): number | null {
 }
 
 /** Whether this is a request that only a leader sends. */
-export function isOfLeader(
+export function isLeaderRequest(
   body: Body,
 ): body is Body & (BodyOf<'AppendEntries'> | BodyOf<'InstallSnapshot'>) {
   return is(body, 'AppendEntries') || is(body, 'InstallSnapshot');
@@ -82,7 +82,7 @@ export function logOf(terms: readonly number[]): Entry[] {
 }
 
 /** Formats a log as the list of its entries' terms, such as `[1 1 2]`. */
-export function showLog(log: readonly { readonly term: number | null }[]): string {
+export function formatLog(log: readonly { readonly term: number | null }[]): string {
   const terms = log.map(({ term }) => term ?? '?');
   if (terms.length <= 16) return `[${terms.join(' ')}]`;
   return `[${terms.slice(0, 3).join(' ')} … ${terms.slice(-3).join(' ')}] (${terms.length} entries)`;

@@ -9,7 +9,7 @@ import {
   hasEntries,
   hasEntry,
   is,
-  isOfLeader,
+  isLeaderRequest,
   storeEntries,
 } from './messages.ts';
 
@@ -31,7 +31,7 @@ export class Peer {
   /** The last message of each type that the node sent to this peer, including messages that were dropped. */
   readonly last: Map<string, { readonly message: Message; readonly atMs: number }> = new Map();
   /** Returns the peer's response to a request, or null for no response. Tests may replace this function. */
-  answer: (request: Body) => Body | null = (request) => this.usualAnswer(request);
+  answer: (request: Body) => Body | null = (request) => this.defaultResponse(request);
   readonly #committed: () => readonly Entry[];
 
   /** @param committed returns the cluster's committed log, which the peer copies when it installs a snapshot */
@@ -41,7 +41,7 @@ export class Peer {
   }
 
   hears(message: Message): boolean {
-    if (this.link === 'only votes') return !isOfLeader(message.body);
+    if (this.link === 'only votes') return !isLeaderRequest(message.body);
     return this.link === 'up' || (this.link === 'only heartbeats' && !hasEntries(message));
   }
 
@@ -50,7 +50,7 @@ export class Peer {
     this.log.push({ term: this.term, command });
   }
 
-  usualAnswer(request: Body): Body | null {
+  defaultResponse(request: Body): Body | null {
     if (is(request, 'AppendEntries')) return this.#append(request);
     if (is(request, 'InstallSnapshot')) return this.#install(request);
     if (is(request, 'PreVote')) {
@@ -77,8 +77,8 @@ export class Peer {
 
   #install({ term, lastIncludedIndex, lastIncludedTerm, done }: BodyOf<'InstallSnapshot'>): Body {
     this.term = Math.max(this.term, term);
-    const isNews = !hasEntry(this.log, lastIncludedIndex, lastIncludedTerm);
-    if (term === this.term && done && isNews) {
+    const isNew = !hasEntry(this.log, lastIncludedIndex, lastIncludedTerm);
+    if (term === this.term && done && isNew) {
       this.log = this.#committed().slice(0, lastIncludedIndex);
     }
     return { type: 'InstallSnapshotResult', term: this.term };

@@ -2,17 +2,17 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Message } from '../../../../check/wire/mistake.ts';
-import { Mistake } from '../../../../check/wire/mistake.ts';
+import { RuleViolation } from '../../../../check/wire/mistake.ts';
 import type { NodeProcess, Program } from '../../program.ts';
 import type { Failure } from '../../stage.ts';
 import { type Call, ClientWatcher } from './client-watcher.ts';
-import { Judge } from './judge.ts';
+import { Checker } from './judge.ts';
 import { LogWatcher } from './log-watcher.ts';
 import { type Body, type Entry, logOf } from './messages.ts';
 import { Peer } from './peer.ts';
-import { Story } from './story.ts';
-import { type Asked, TermWatcher } from './term-watcher.ts';
-import { dueMs, heartbeatMs, longWaitMs, tickMs } from './timing.ts';
+import { Trace } from './story.ts';
+import { type ReceivedRequest, TermWatcher } from './term-watcher.ts';
+import { heartbeatMs, longWaitMs, maxDelayMs, tickMs } from './timing.ts';
 
 /** Messages to one peer beyond this limit per tick are dropped, to bound the grader's work. */
 const maxMessagesPerTick = 24;
@@ -23,7 +23,7 @@ const maxChunksPerTick = 1000;
 /** Failure traces include `save` messages from this stage on. */
 const stageOfDisk = 11;
 
-export interface Setting {
+export interface SceneOptions {
   /** The current stage. Rules of later stages are not enforced. */
   readonly stage: number;
   /** The size of the cluster. The peers are n2, n3 and so on. */
@@ -33,11 +33,11 @@ export interface Setting {
 }
 
 export class Scene {
-  readonly judge: Judge;
+  readonly checker: Checker;
   readonly terms: TermWatcher;
   readonly log: LogWatcher;
   readonly clients: ClientWatcher;
-  readonly story: Story = new Story();
+  readonly trace: Trace = new Trace();
   readonly peers: readonly Peer[];
   readonly program: Program;
   /** Whether the node under test is running. */
@@ -51,28 +51,28 @@ export class Scene {
   /** A hook that runs before each delivery except `init`, to inject restarts, compactions or PreVotes. */
   beforeDelivery: () => Promise<void> = async () => {};
   /** The committed entries with which every log of this scene begins. */
-  past: readonly Entry[] = [];
+  initialLog: readonly Entry[] = [];
   /** Sentences that describe the test setup, which are included in every failure report. */
   circumstances: readonly string[] = [];
-  readonly #setting: Setting;
+  readonly #setting: SceneOptions;
   #situation = 'The node has just started.';
   #process: NodeProcess | null = null;
-  #lives = 0;
+  #incarnations = 0;
   #startMs = 0;
   #lastId = 0;
   #crashesAfter: ((message: Message) => boolean) | null = null;
   /** Messages to deliver before the next tick. */
-  readonly #underWay: Message[] = [];
+  readonly #inFlight: Message[] = [];
   readonly #sentInTick = new Map<string, number>();
-  readonly #asked = new Map<unknown, Asked & { readonly src: string; answer?: Body }>();
+  readonly #asked = new Map<unknown, ReceivedRequest & { readonly src: string; answer?: Body }>();
 
-  constructor(program: Program, setting: Setting) {
+  constructor(program: Program, setting: SceneOptions) {
     this.program = program;
     this.#setting = setting;
-    this.judge = new Judge(setting.stage, setting.id ?? 'n1', setting.nodes);
-    this.terms = new TermWatcher(this.judge);
-    this.log = new LogWatcher(this.judge, this.terms);
-    this.clients = new ClientWatcher(this.judge, this.log);
+    this.checker = new Checker(setting.stage, setting.id ?? 'n1', setting.nodes);
+    this.terms = new TermWatcher(this.checker);
+    this.log = new LogWatcher(this.checker, this.terms);
+    this.clients = new ClientWatcher(this.checker, this.log);
     this.peers = Array.from(
       { length: setting.nodes - 1 },
       (_, at) => new Peer(`n${at + 2}`, () => this.log.committed),
@@ -80,12 +80,12 @@ export class Scene {
   }
 
   get nowMs(): number {
-    return this.judge.nowMs;
+    return this.checker.nowMs;
   }
 
   /** The highest term in any message to or from the node. */
   get term(): number {
-    return Math.max(this.terms.shown, this.terms.offered);
+    return Math.max(this.terms.maxSent, this.terms.maxReceived);
   }
 
   /** The peer with this number: 2 for n2. */
@@ -97,12 +97,12 @@ export class Scene {
 
   /** Returns the log index of the `number`-th entry after the initial log. */
   at(number: number): number {
-    return this.past.length + number;
+    return this.initialLog.length + number;
   }
 
   /** A log of `initialLog`, followed by entries with these terms. */
   logOf(terms: readonly number[]): Entry[] {
-    return [...this.past, ...logOf(terms)];
+    return [...this.initialLog, ...logOf(terms)];
   }
 
   /** Starts the node and runs a check. Returns the failure, or null if it passes. */
@@ -112,12 +112,16 @@ export class Scene {
       await check(this);
       return null;
     } catch (mistake) {
-      if (!(mistake instanceof Mistake)) throw mistake;
-      const { about } = this.judge;
+      if (!(mistake instanceof RuleViolation)) throw mistake;
+      const { involvedPeer: about } = this.checker;
       const others = this.peers.map(({ name }) => name).filter((name) => name !== (about ?? name));
-      const situation = [`Your node is ${this.judge.id}.`, ...this.circumstances, this.#situation];
-      const story = this.story.tell(others, `${mistake.expected} ${mistake.came}`);
-      return { situation: situation.join(' '), mistake, story };
+      const situation = [
+        `Your node is ${this.checker.id}.`,
+        ...this.circumstances,
+        this.#situation,
+      ];
+      const trace = this.trace.summarize(others, `${mistake.expected} ${mistake.actual}`);
+      return { situation: situation.join(' '), mistake, story: trace };
     } finally {
       await this.#process?.stop();
     }
@@ -126,13 +130,13 @@ export class Scene {
   /** Starts a test case with this description. Clears the trace and the suspected causes. */
   situation(text: string): void {
     this.#situation = text;
-    this.story.rewind(0);
-    this.judge.forgetSuspects();
+    this.trace.rewind(0);
+    this.checker.forgetSuspects();
   }
 
   /** Adds an explanatory note to the failure trace. */
-  say(text: string): void {
-    this.story.add({ kind: 'remark', atMs: this.nowMs, text });
+  note(text: string): void {
+    this.trace.add({ kind: 'remark', atMs: this.nowMs, text });
   }
 
   /** Advances virtual time until `holds` returns true, for at most `limitMs`. Returns false on timeout. */
@@ -144,7 +148,7 @@ export class Scene {
     return true;
   }
 
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     await this.until(() => false, ms);
   }
 
@@ -153,8 +157,8 @@ export class Scene {
    *
    * @param goesOn runs before each step, and ends the wait by returning false
    */
-  async passLongWait(goesOn: () => boolean | Promise<boolean> = () => true): Promise<void> {
-    for (const endMs = this.nowMs + longWaitMs; this.nowMs < endMs && (await goesOn()); ) {
+  async passLongWait(shouldContinue: () => boolean | Promise<boolean> = () => true): Promise<void> {
+    for (const endMs = this.nowMs + longWaitMs; this.nowMs < endMs && (await shouldContinue()); ) {
       await this.#tick(heartbeatMs / tickMs);
     }
   }
@@ -163,30 +167,30 @@ export class Scene {
     if (this.isUp) await this.beforeDelivery();
     const ticks = Array.from({ length: count }, (_, at) => ({
       src: 'clock',
-      dest: this.judge.id,
+      dest: this.checker.id,
       body: { type: 'tick', now: this.nowMs + tickMs * (at + 1) - this.#startMs },
     }));
     this.#sentInTick.clear();
-    await this.deliver(...this.#underWay.splice(0), ...ticks);
+    await this.deliver(...this.#inFlight.splice(0), ...ticks);
   }
 
   /** Sends a request as a peer, and does not wait for the answer. Returns its `msg_id`. */
   async send(peer: Peer, request: Body): Promise<number> {
     const body = { ...request, msg_id: ++this.#lastId };
-    await this.deliver({ src: peer.name, dest: this.judge.id, body });
+    await this.deliver({ src: peer.name, dest: this.checker.id, body });
     return body.msg_id;
   }
 
   /** Sends a request as a peer, and returns the answer, or null if none comes in time. */
   async ask(peer: Peer, request: Body): Promise<Body | null> {
     const asked = this.#asked.get(await this.send(peer, request));
-    await this.until(() => asked?.answer !== undefined, dueMs);
+    await this.until(() => asked?.answer !== undefined, maxDelayMs);
     return asked?.answer ?? null;
   }
 
   /** Sends a client's request, and does not wait for the answer. */
   async call(command: Body, client = 'c1', id: number = ++this.#lastId): Promise<Call> {
-    const request = { src: client, dest: this.judge.id, body: { ...command, msg_id: id } };
+    const request = { src: client, dest: this.checker.id, body: { ...command, msg_id: id } };
     const call = this.clients.begin(request);
     await this.deliver(request);
     return call;
@@ -195,21 +199,21 @@ export class Scene {
   /** Delivers messages to the node immediately, and checks its output. */
   async deliver(...messages: readonly Message[]): Promise<void> {
     if (this.isUp) await this.beforeDelivery();
-    await this.#hand(messages);
+    await this.#deliverNow(messages);
   }
 
-  async #hand(messages: readonly Message[]): Promise<void> {
+  async #deliverNow(messages: readonly Message[]): Promise<void> {
     const outputs = await this.#outputsOf(messages);
     for (const [at, message] of messages.entries()) {
       this.#received(message);
       for (const line of outputs[at] ?? []) this.#sent(line);
-      this.clients.review();
+      this.clients.checkRefusedCalls();
     }
   }
 
   /** Delivers all in-flight messages to the node, so that they cannot interfere with the next test step. */
   async drain(): Promise<void> {
-    await this.deliver(...this.#underWay.splice(0));
+    await this.deliver(...this.#inFlight.splice(0));
   }
 
   /** Arranges for the node to crash right after it sends a message that matches `fits`. Later output is discarded. */
@@ -221,20 +225,20 @@ export class Scene {
   async restart(): Promise<void> {
     if (this.isUp) this.#crash();
     await this.#process?.stop();
-    this.story.add({ kind: 'restart', atMs: this.nowMs, node: this.judge.id });
+    this.trace.add({ kind: 'restart', atMs: this.nowMs, node: this.checker.id });
     this.terms.restarted();
     await this.#start();
   }
 
   async #start(): Promise<void> {
-    const { id } = this.judge;
+    const { id } = this.checker;
     const { stage, nodes } = this.#setting;
     this.#process = this.program.start();
     this.isUp = true;
     this.#startMs = this.nowMs;
-    this.#underWay.length = 0;
+    this.#inFlight.length = 0;
     const peers = this.peers.map(({ name }) => name);
-    const number = ((stage * 10 + nodes) * 100 + ++this.#lives) * 10 + Number(id.slice(1));
+    const number = ((stage * 10 + nodes) * 100 + ++this.#incarnations) * 10 + Number(id.slice(1));
     const body = {
       type: 'init',
       msg_id: ++this.#lastId,
@@ -245,14 +249,14 @@ export class Scene {
       seed: Math.imul(number, 0x9e3779b1) >>> 1,
       saved: this.saved,
     };
-    await this.#hand([{ src: 'c0', dest: id, body }]);
+    await this.#deliverNow([{ src: 'c0', dest: id, body }]);
   }
 
   #crash(): void {
     this.isUp = false;
     this.#crashesAfter = null;
     this.savedTooLate = false;
-    this.story.add({ kind: 'crash', atMs: this.nowMs, node: this.judge.id });
+    this.trace.add({ kind: 'crash', atMs: this.nowMs, node: this.checker.id });
   }
 
   async #outputsOf(messages: readonly Message[]): Promise<Message[][]> {
@@ -260,28 +264,29 @@ export class Scene {
     try {
       return await this.#process.deliver(messages);
     } catch (error) {
-      for (const message of messages) this.#tell(message, true);
-      if (error instanceof Mistake) this.judge.fail(error.rule, error.expected, error.came);
+      for (const message of messages) this.#record(message, true);
+      if (error instanceof RuleViolation)
+        this.checker.fail(error.rule, error.expected, error.actual);
       throw error;
     }
   }
 
-  #tell(message: Message, arrives: boolean): void {
+  #record(message: Message, arrives: boolean): void {
     const { type } = message.body;
     const isShown =
       type === 'save' ? this.#setting.stage >= stageOfDisk : !/^(tick|init)/.test(type);
     const atMs = this.nowMs;
     if (isShown)
-      this.story.add({ kind: 'message', atMs, message, arrivesMs: arrives ? atMs : null });
+      this.trace.add({ kind: 'message', atMs, message, arrivesMs: arrives ? atMs : null });
   }
 
   #received(message: Message): void {
     const { src, body } = message;
-    if (src === 'clock') this.judge.nowMs += tickMs;
-    if (!this.isUp || src === 'clock' || src === this.judge.id) return;
-    this.#tell(message, true);
+    if (src === 'clock') this.checker.nowMs += tickMs;
+    if (!this.isUp || src === 'clock' || src === this.checker.id) return;
+    this.#record(message, true);
     if (body['msg_id'] !== undefined && !src.startsWith('c')) {
-      this.#asked.set(body['msg_id'], { src, body, atMs: this.nowMs, term: this.terms.shown });
+      this.#asked.set(body['msg_id'], { src, body, atMs: this.nowMs, term: this.terms.maxSent });
     }
     this.terms.received(message);
     this.log.received(message);
@@ -301,9 +306,9 @@ export class Scene {
     const hasRoom =
       count <= (body.type === 'InstallSnapshot' ? maxChunksPerTick : maxMessagesPerTick);
     const arrives = peer === undefined || (hasRoom && peer.hears(message));
-    this.#tell(message, arrives);
-    if (dest !== this.judge.id) this.#watch(message);
-    else if (hasRoom) this.#underWay.push(message);
+    this.#record(message, arrives);
+    if (dest !== this.checker.id) this.#watch(message);
+    else if (hasRoom) this.#inFlight.push(message);
     peer?.last.set(body.type, { message, atMs: this.nowMs });
     if (peer !== undefined && arrives) this.#answer(peer, message);
     this.onSent(message);
@@ -326,7 +331,7 @@ export class Scene {
     if (body === null) return;
     const answer = answerTo(request, body);
     if (peer.isSlow) peer.held.push(answer);
-    else for (let copy = 0; copy < peer.copies; copy++) this.#underWay.push(answer);
+    else for (let copy = 0; copy < peer.copies; copy++) this.#inFlight.push(answer);
   }
 }
 

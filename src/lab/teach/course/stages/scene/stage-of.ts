@@ -2,17 +2,17 @@
 
 import type { Program } from '../../program.ts';
 import type { Failure, Stage } from '../../stage.ts';
-import { Scene, type Setting } from './scene.ts';
+import { Scene, type SceneOptions } from './scene.ts';
 
 export type Case = (scene: Scene) => Promise<void>;
 
-export interface Check extends Omit<Setting, 'stage'> {
+export interface Check extends Omit<SceneOptions, 'stage'> {
   /** Test cases that run in order against the same node process. Each starts by calling `scene.situation`. */
   readonly cases: readonly Case[];
 }
 
 /** Runs the checks, and returns the first failure or null. Rules introduced after `stage` are not enforced. */
-export async function playChecks(
+export async function runChecks(
   program: Program,
   stage: number,
   checks: readonly Check[],
@@ -27,5 +27,5 @@ export async function playChecks(
 }
 
 export function stageOf(heading: Omit<Stage, 'check'>, checks: readonly Check[]): Stage {
-  return { ...heading, check: (program) => playChecks(program, heading.number, checks) };
+  return { ...heading, check: (program) => runChecks(program, heading.number, checks) };
 }

@@ -1,6 +1,6 @@
 /** Records the events of a check, and selects the few that explain a violation. */
 
-import type { Happening, Message } from '../../../../check/wire/mistake.ts';
+import type { Message, TraceEvent } from '../../../../check/wire/mistake.ts';
 import { isCommand, show } from './store.ts';
 
 /** A long trace keeps this many messages from its beginning and its end. */
@@ -11,15 +11,15 @@ const maxLines = 4000;
 const maxAlike = 3;
 
 interface Line {
-  readonly happening: Happening;
+  readonly happening: TraceEvent;
   /** Whether this event merely repeats the previous request or response between the same two nodes. */
   readonly isRoutine: boolean;
 }
 
-export class Story {
+export class Trace {
   readonly #lines: Line[] = [];
   /** All client requests and their forwarded copies, including those already removed from the trace. */
-  readonly #requests: { readonly happening: Happening; readonly text: string }[] = [];
+  readonly #requests: { readonly happening: TraceEvent; readonly text: string }[] = [];
   readonly #lastOnLink = new Map<string, { readonly text: string; readonly isRepeated: boolean }>();
 
   /** The current position, for use with `rewind`. */
@@ -33,7 +33,7 @@ export class Story {
     this.#lastOnLink.clear();
   }
 
-  add(happening: Happening): void {
+  add(happening: TraceEvent): void {
     const isRoutine = happening.kind === 'message' && this.#repeats(happening.message);
     this.#lines.push({ happening, isRoutine });
     if (happening.kind === 'message' && isCommand(happening.message.body)) {
@@ -62,7 +62,7 @@ export class Story {
    * @param others peers whose messages are omitted
    * @param verdict the error message; client requests that it mentions are always included
    */
-  tell(others: readonly string[], verdict: string): Happening[] {
+  summarize(others: readonly string[], verdict: string): TraceEvent[] {
     const matters = ({ src, dest }: Message): boolean =>
       !others.includes(src) && !others.includes(dest);
     // Always keep the final request and its response, even if they are repeats.
@@ -70,13 +70,13 @@ export class Story {
     const isResult =
       beforeLast?.kind === 'message' && beforeLast.message.body.type.endsWith('Result');
     const end = this.#lines.length - (isResult ? 1 : 2);
-    const told = this.#lines
+    const relevant = this.#lines
       .filter(({ isRoutine }, at) => !isRoutine || at >= end)
       .map(({ happening }) => happening)
       .filter((happening) => happening.kind !== 'message' || matters(happening.message));
     const named = this.#requestsNamedIn(verdict);
-    const kept = [...told];
-    for (const request of named.filter((it) => !told.includes(it))) {
+    const kept = [...relevant];
+    for (const request of named.filter((it) => !relevant.includes(it))) {
       const later = kept.findIndex(({ atMs }) => atMs >= request.atMs);
       kept.splice(later < 0 ? kept.length : later, 0, request);
     }
@@ -86,7 +86,7 @@ export class Story {
         ? messages.slice(firstMessages, -lastMessages)
         : [];
     let atMs = 0;
-    return kept.flatMap((happening): Happening[] => {
+    return kept.flatMap((happening): TraceEvent[] => {
       const startMs = Math.max(atMs, happening.atMs);
       if (happening === cut[0]) {
         return [{ kind: 'remark', atMs: startMs, text: `${cut.length} messages are left out.` }];
@@ -102,7 +102,7 @@ export class Story {
   }
 
   /** Returns the client requests that an error message mentions, latest first, preferring the current test case's. */
-  #requestsNamedIn(verdict: string): Happening[] {
+  #requestsNamedIn(verdict: string): TraceEvent[] {
     const present = new Set(this.#lines.map(({ happening }) => happening));
     const named = this.#requests.filter(({ text }) => verdict.includes(text)).reverse();
     return [...new Set(named.map(({ text }) => text))].flatMap((text) => {

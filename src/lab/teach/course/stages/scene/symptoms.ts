@@ -3,16 +3,16 @@
 import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 
-export const ofTerm: readonly Rule[] = [
+export const termSymptoms: readonly Rule[] = [
   rules.termsNeverDecrease,
   rules.refuseStaleTerm,
   rules.refuseStaleLeader,
   rules.campaignInNewTerm,
 ];
 
-export const ofVote: readonly Rule[] = [rules.oneVotePerTerm, rules.voteForYourself];
+export const voteSymptoms: readonly Rule[] = [rules.oneVotePerTerm, rules.voteForYourself];
 
-export const ofLog: readonly Rule[] = [
+export const logSymptoms: readonly Rule[] = [
   rules.storeEntries,
   rules.consistencyCheck,
   rules.advertiseLastEntry,
@@ -20,7 +20,7 @@ export const ofLog: readonly Rule[] = [
   rules.leaderAppendOnly,
 ];
 
-export const ofMap: readonly Rule[] = [
+export const mapSymptoms: readonly Rule[] = [
   rules.applyInOrder,
   rules.answerAfterCommit,
   rules.confirmLeadership,
@@ -28,6 +28,6 @@ export const ofMap: readonly Rule[] = [
 ];
 
 /** Returns all rules that are introduced before `stage`. */
-export function before(stage: number): Rule[] {
+export function rulesBefore(stage: number): Rule[] {
   return Object.values(rules).filter((rule) => rule.stage < stage);
 }

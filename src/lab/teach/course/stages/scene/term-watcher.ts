@@ -3,12 +3,12 @@
 import type { Message } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
 import type { StageRule } from '../rules/rule.ts';
-import type { Judge } from './judge.ts';
-import { type Body, type BodyOf, is, isOfLeader, termOf } from './messages.ts';
-import { dueMs, longestTimeoutMs, shortestTimeoutMs } from './timing.ts';
+import type { Checker } from './judge.ts';
+import { type Body, type BodyOf, is, isLeaderRequest, termOf } from './messages.ts';
+import { longestTimeoutMs, maxDelayMs, shortestTimeoutMs } from './timing.ts';
 
 /** A request that the node has received. */
-export interface Asked {
+export interface ReceivedRequest {
   readonly body: Body;
   readonly atMs: number;
   /** The highest term that the node had sent when the request arrived. */
@@ -31,34 +31,34 @@ export interface Campaign {
 
 export class TermWatcher {
   /** The highest term in any message from the node. */
-  shown = 0;
+  maxSent = 0;
   /** The highest term in any message delivered to the node. */
-  offered = 0;
+  maxReceived = 0;
   readonly campaigns: Campaign[] = [];
   /** When the node last heard from a leader or started, unless it has voted since. */
   #heardLeaderMs: number | null = 0;
   readonly #votes = new Map<number, string>();
   /** The last event that required the node to reset its election timer, and the rule to report if it did not. */
-  #restart: { atMs: number; term: number; rule: StageRule; cause: string } | null = null;
+  #timerReset: { atMs: number; term: number; rule: StageRule; cause: string } | null = null;
   /** The term of the node's last PreVote. */
   #proposed = 0;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
 
-  constructor(judge: Judge) {
-    this.#judge = judge;
+  constructor(checker: Checker) {
+    this.#checker = checker;
   }
 
   /** The term in which the node is currently the leader, or null if it is not the leader. */
   get leading(): number | null {
     const last = this.campaigns.at(-1);
-    const leads = last?.term === this.shown && last.ledMs !== null && last.endedMs === null;
-    return leads ? this.shown : null;
+    const leads = last?.term === this.maxSent && last.ledMs !== null && last.endedMs === null;
+    return leads ? this.maxSent : null;
   }
 
   /** Whether the node may still reject all candidates because it recently started or heard from a leader. */
-  get isLoyal(): boolean {
+  get mayBeSticky(): boolean {
     const heardMs = this.#heardLeaderMs;
-    return heardMs !== null && this.#judge.nowMs < heardMs + longestTimeoutMs;
+    return heardMs !== null && this.#checker.nowMs < heardMs + longestTimeoutMs;
   }
 
   hasLed(term: number): boolean {
@@ -66,65 +66,65 @@ export class TermWatcher {
   }
 
   restarted(): void {
-    const { nowMs } = this.#judge;
+    const { nowMs } = this.#checker;
     const rule = rules.restartAsFollower;
-    this.#restart = { atMs: nowMs, term: this.shown, rule, cause: 'its restart' };
+    this.#timerReset = { atMs: nowMs, term: this.maxSent, rule, cause: 'its restart' };
     this.#heardLeaderMs = nowMs;
     const last = this.campaigns.at(-1);
     if (last !== undefined) last.endedMs ??= nowMs;
   }
 
   received({ src, body }: Message): void {
-    const { nowMs, majority } = this.#judge;
+    const { nowMs, majority } = this.#checker;
     const term = termOf(body);
     if (term === null) return;
-    this.offered = Math.max(this.offered, term);
-    if (isOfLeader(body) && term >= this.shown) this.#heardLeaderMs = nowMs;
+    this.maxReceived = Math.max(this.maxReceived, term);
+    if (isLeaderRequest(body) && term >= this.maxSent) this.#heardLeaderMs = nowMs;
     const last = this.campaigns.at(-1);
     // RequestVote does not end the node's candidacy or leadership, because a node may ignore it while it believes that
     // a leader exists (Raft dissertation, §4.2.3).
     if (last === undefined || last.endedMs !== null || body.type === 'RequestVote') return;
-    if (term > last.term || (term === last.term && isOfLeader(body))) {
+    if (term > last.term || (term === last.term && isLeaderRequest(body))) {
       last.endedMs = nowMs;
     } else if (is(body, 'RequestVoteResult') && body.voteGranted && term === last.term) {
       if (last.voters.add(src).size >= majority) last.wonMs ??= nowMs;
     }
   }
 
-  sent({ dest, body }: Message, asked: Asked | undefined): void {
+  sent({ dest, body }: Message, asked: ReceivedRequest | undefined): void {
     if (is(body, 'PreVote')) this.#proposed = body.term;
     const term = termOf(body);
     if (term === null) return;
     if (asked !== undefined) this.#answered(dest, body, term, asked);
-    if (term < this.shown) {
-      this.#judge.object(
+    if (term < this.maxSent) {
+      this.#checker.failIfEnforced(
         rules.termsNeverDecrease,
-        `term ${this.shown} or later, because ${this.#judge.id} has been in term ${this.shown}`,
+        `term ${this.maxSent} or later, because ${this.#checker.id} has been in term ${this.maxSent}`,
         `it sent ${body.type} with term ${term}`,
       );
     }
     if (is(body, 'RequestVote')) this.#campaigned(body);
-    if (isOfLeader(body)) this.#led(body);
-    this.shown = Math.max(this.shown, term);
+    if (isLeaderRequest(body)) this.#led(body);
+    this.maxSent = Math.max(this.maxSent, term);
   }
 
-  #answered(peer: string, result: Body, term: number, asked: Asked): void {
-    const judge = this.#judge;
+  #answered(peer: string, result: Body, term: number, asked: ReceivedRequest): void {
+    const checker = this.#checker;
     const askedTerm = termOf(asked.body);
     if (askedTerm === null) return;
     const isVote = is(result, 'RequestVoteResult') && result.voteGranted;
     const agrees = isVote || (is(result, 'AppendEntriesResult') && result.success);
     const request = `${asked.body.type} of term ${askedTerm}`;
     if (agrees && askedTerm < asked.term) {
-      judge.object(
+      checker.failIfEnforced(
         isVote ? rules.refuseStaleTerm : rules.refuseStaleLeader,
-        `a refusal, because ${judge.id} has been in term ${asked.term}`,
+        `a refusal, because ${checker.id} has been in term ${asked.term}`,
         `it accepted ${request}`,
       );
     }
-    const isFromLeader = isOfLeader(asked.body);
+    const isFromLeader = isLeaderRequest(asked.body);
     if ((agrees && term !== askedTerm) || (isFromLeader && term < askedTerm)) {
-      judge.object(
+      checker.failIfEnforced(
         rules.adoptHigherTerm,
         `term ${askedTerm} in the answer to ${request}`,
         `the answer has term ${term}`,
@@ -133,21 +133,21 @@ export class TermWatcher {
     if (isVote) this.#voted(term, peer);
     // Do not require this vote to reset the election timer if the node has already timed out and started a pre-vote for
     // a later term.
-    if (isVote && this.#proposed > term) this.#restart = null;
+    if (isVote && this.#proposed > term) this.#timerReset = null;
     else if (isVote || (isFromLeader && term === askedTerm)) {
       const rule = isVote ? rules.voteRestartsTimer : rules.heartbeatRestartsTimer;
       const cause = isVote ? `its vote for ${peer}` : `${asked.body.type} from the leader ${peer}`;
-      this.#restart = { atMs: asked.atMs, term, rule, cause };
+      this.#timerReset = { atMs: asked.atMs, term, rule, cause };
     }
   }
 
   #voted(term: number, candidate: string): void {
-    const { id } = this.#judge;
+    const { id } = this.#checker;
     const first = this.#votes.get(term) ?? candidate;
     this.#votes.set(term, first);
     this.#heardLeaderMs = null;
     if (first === candidate) return;
-    this.#judge.object(
+    this.#checker.failIfEnforced(
       first === id ? rules.voteForYourself : rules.oneVotePerTerm,
       `no second vote in term ${term}, in which ${id} has voted for ${first === id ? 'itself' : first}`,
       `it voted for ${candidate}, too`,
@@ -155,31 +155,39 @@ export class TermWatcher {
   }
 
   #campaigned({ term, candidateId }: BodyOf<'RequestVote'>): void {
-    const judge = this.#judge;
-    if (candidateId !== judge.id) {
-      judge.object(rules.askEveryone, `the candidateId ${judge.id}`, `it is ${candidateId}`);
+    const checker = this.#checker;
+    if (candidateId !== checker.id) {
+      checker.failIfEnforced(
+        rules.askEveryone,
+        `the candidateId ${checker.id}`,
+        `it is ${candidateId}`,
+      );
     }
     if (this.campaigns.at(-1)?.term === term) return;
-    if (term <= Math.min(this.shown, this.offered)) {
-      judge.object(
+    if (term <= Math.min(this.maxSent, this.maxReceived)) {
+      checker.failIfEnforced(
         rules.campaignInNewTerm,
-        `an election in a term after ${this.shown}`,
-        `${judge.id} asked for votes in term ${term}`,
+        `an election in a term after ${this.maxSent}`,
+        `${checker.id} asked for votes in term ${term}`,
       );
     }
-    const restart = this.#restart;
-    if (restart !== null && term > restart.term && judge.nowMs - restart.atMs < shortestTimeoutMs) {
-      judge.object(
+    const restart = this.#timerReset;
+    if (
+      restart !== null &&
+      term > restart.term &&
+      checker.nowMs - restart.atMs < shortestTimeoutMs
+    ) {
+      checker.failIfEnforced(
         restart.rule,
         `no election for at least 150 ms after ${restart.cause}`,
-        `${judge.id} began one after ${judge.nowMs - restart.atMs} ms`,
+        `${checker.id} began one after ${checker.nowMs - restart.atMs} ms`,
       );
     }
-    this.#voted(term, judge.id);
-    const voters = new Set([judge.id]);
+    this.#voted(term, checker.id);
+    const voters = new Set([checker.id]);
     this.campaigns.push({
       term,
-      atMs: judge.nowMs,
+      atMs: checker.nowMs,
       voters,
       wonMs: null,
       ledMs: null,
@@ -188,33 +196,37 @@ export class TermWatcher {
   }
 
   #led({ type, term, leaderId }: BodyOf<'AppendEntries'> | BodyOf<'InstallSnapshot'>): void {
-    const judge = this.#judge;
-    const { id, nowMs } = judge;
-    const came = `${id} sent ${type} in term ${term}`;
+    const checker = this.#checker;
+    const { id, nowMs } = checker;
+    const actual = `${id} sent ${type} in term ${term}`;
     const last = this.campaigns.at(-1);
     const hasLed = (last?.ledMs ?? null) !== null;
     if (last?.term !== term) {
       const cause = hasLed ? rules.leaderStepsDown : rules.countCurrentVotes;
       const rule = last === undefined ? rules.winByMajority : cause;
-      judge.object(rule, `no ${type} in a term in which ${id} was not a candidate`, came);
+      checker.failIfEnforced(
+        rule,
+        `no ${type} in a term in which ${id} was not a candidate`,
+        actual,
+      );
       return;
     }
-    if (last.endedMs !== null && (last.wonMs === null || nowMs - last.endedMs > dueMs)) {
-      judge.object(
+    if (last.endedMs !== null && (last.wonMs === null || nowMs - last.endedMs > maxDelayMs)) {
+      checker.failIfEnforced(
         hasLed ? rules.leaderStepsDown : rules.stepDown,
         `no ${type}, because ${id} has heard of a later term or a leader, or has been restarted`,
-        came,
+        actual,
       );
     }
     if (last.wonMs === null) {
-      judge.object(
+      checker.failIfEnforced(
         rules.winByMajority,
-        `no leader without ${judge.majority} of the ${judge.size} votes of term ${term}`,
-        `${came}, with only the votes of ${[...last.voters].join(' and ')}`,
+        `no leader without ${checker.majority} of the ${checker.size} votes of term ${term}`,
+        `${actual}, with only the votes of ${[...last.voters].join(' and ')}`,
       );
     }
     if (leaderId !== id)
-      judge.object(rules.announceVictory, `the leaderId ${id}`, `it is ${leaderId}`);
+      checker.failIfEnforced(rules.announceVictory, `the leaderId ${id}`, `it is ${leaderId}`);
     last.ledMs ??= nowMs;
   }
 }

@@ -3,7 +3,7 @@
 export const tickMs = 10;
 
 /** The deadline for any required message, including a heartbeat: the course's 100 ms plus two ticks of tolerance. */
-export const dueMs = 120;
+export const maxDelayMs = 120;
 
 /** The shortest accepted election timeout: the course's 150 ms minus two ticks of tolerance. */
 export const shortestTimeoutMs = 130;
@@ -24,8 +24,8 @@ export const maxLeaseMs = 150;
  * Returns a timeout for `steps` replication round trips, allowing for a leader that retries late and sends only at
  * heartbeats.
  */
-export function patienceMs(steps: number): number {
-  return longestTimeoutMs + 2 * dueMs * steps;
+export function timeoutForSteps(steps: number): number {
+  return longestTimeoutMs + 2 * maxDelayMs * steps;
 }
 
 /** A wait that outlasts any request timeout in a student's program, assuming that those are at most a minute. */

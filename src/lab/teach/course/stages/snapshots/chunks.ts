@@ -6,14 +6,14 @@ import type { Failure } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
 import { compact } from '../scene/edges.ts';
 import { elect } from '../scene/elections.ts';
-import { cut, expectCopies, expectResult, heal } from '../scene/followers.ts';
-import { commit, crown, giveLog, letApply } from '../scene/leaders.ts';
+import { cut, expectReplicated, expectResult, heal } from '../scene/followers.ts';
+import { commit, letApply, makeLeader, replicateLog } from '../scene/leaders.ts';
 import { type Body, is } from '../scene/messages.ts';
 import { Scene } from '../scene/scene.ts';
-import { playChecks } from '../scene/stage-of.ts';
+import { runChecks } from '../scene/stage-of.ts';
 import { read, write } from '../scene/store.ts';
-import { ofLog, ofMap } from '../scene/symptoms.ts';
-import { patienceMs } from '../scene/timing.ts';
+import { logSymptoms, mapSymptoms } from '../scene/symptoms.ts';
+import { timeoutForSteps } from '../scene/timing.ts';
 import { chunksFrom, fetchSnapshot, install, type Snapshot } from './transfer.ts';
 
 /** The key counts to try, in order, until the program splits its snapshot into chunks. 128 keys take 66 KB. */
@@ -42,7 +42,7 @@ async function takePair(scene: Scene, keyCount: number): Promise<Pair | null> {
   const allKeys = Array.from({ length: keyCount }, (_, at) => 100 + at);
   const fill = (key: number, letter: string): Body => write(key, letter.repeat(4 * keyCount));
   const log = allKeys.map((key) => ({ term: 1, command: fill(key, 'a') }));
-  await letApply(scene, await giveLog(scene, scene.peer(2), log));
+  await letApply(scene, await replicateLog(scene, scene.peer(2), log));
   await compact(scene);
   for (const voter of voters) voter.log = [...log];
   cut(scene, [n5, n6, n7]);
@@ -53,16 +53,16 @@ async function takePair(scene: Scene, keyCount: number): Promise<Pair | null> {
   const interrupted: Body[] = [];
   n6.answer = (request) => {
     if (is(request, 'InstallSnapshot') && interrupted.push(request) === 1) cut(scene, [n6]);
-    return n6.usualAnswer(request);
+    return n6.defaultResponse(request);
   };
   heal(scene, [n6]);
-  await scene.until(() => interrupted.length > 0, patienceMs(2 * keyCount));
+  await scene.until(() => interrupted.length > 0, timeoutForSteps(2 * keyCount));
   const keys = allKeys.filter((_, at) => at % (keyCount / 8) === 0);
   for (const key of keys) await expectResult(scene, fill(key, 'b'), rules.indexesGoOn);
   await compact(scene);
   heal(scene, [n6]);
   const second = await fetchSnapshot(scene, n7);
-  await expectCopies(scene, write(n7.name, scene.term), rules.sendSnapshot, [n6]);
+  await expectReplicated(scene, write(n7.name, scene.term), rules.sendSnapshot, [n6]);
   const end = interrupted.findIndex(({ done }) => done === true);
   return { first, second, keys, interrupted: interrupted.slice(0, end + 1) };
 }
@@ -99,9 +99,9 @@ async function assembles(
   );
   const isFirst = chunks.at(-1)?.['lastIncludedIndex'] === pair.first.log.length;
   const snapshot = isFirst ? pair.first : pair.second;
-  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   commit(scene, n2);
-  scene.judge.suspect(rules.keepChunksApart, keepRunning, ...ofLog, ...ofMap);
+  scene.checker.suspect(rules.keepChunksApart, keepRunning, ...logSymptoms, ...mapSymptoms);
   // Do not wait for responses. InstallSnapshotResult cannot report a missing chunk, so a follower may stay silent to
   // trigger a retransmission.
   for (const chunk of chunksFrom(n2, { ...snapshot, chunks })) await scene.send(n2, chunk);
@@ -128,5 +128,5 @@ export async function checkChunks(program: Program): Promise<Failure | null> {
       cases: [(scene: Scene) => assembles(scene, pair, text, chunks)],
     })),
   );
-  return playChecks(program, 13, checks);
+  return runChecks(program, 13, checks);
 }

@@ -4,21 +4,23 @@ import * as rules from '../rules/index.ts';
 import { compact } from '../scene/edges.ts';
 import { elect } from '../scene/elections.ts';
 import { cut, expectResult } from '../scene/followers.ts';
-import { commit, crown, letApply } from '../scene/leaders.ts';
+import { commit, letApply, makeLeader } from '../scene/leaders.ts';
 import type { Entry } from '../scene/messages.ts';
 import type { Scene } from '../scene/scene.ts';
 import type { Check } from '../scene/stage-of.ts';
 import { cas, read, write } from '../scene/store.ts';
-import { ofLog, ofMap } from '../scene/symptoms.ts';
+import { logSymptoms, mapSymptoms } from '../scene/symptoms.ts';
 import { expectEnd, fetchSnapshot, install, type Snapshot } from './transfer.ts';
 
 /**
  * A log that detects double application: key 1 ends up as 2 if the two cas entries are applied once, and as 3 if twice.
  */
-const notTwice: readonly Entry[] = [write(1, 1), cas(1, 2, 3), cas(1, 1, 2)].map((command) => ({
-  term: 1,
-  command,
-}));
+const nonIdempotentLog: readonly Entry[] = [write(1, 1), cas(1, 2, 3), cas(1, 1, 2)].map(
+  (command) => ({
+    term: 1,
+    command,
+  }),
+);
 
 const origins = ['taken', 'restarted with', 'installed'] as const;
 type Origin = (typeof origins)[number];
@@ -32,7 +34,7 @@ async function expectAppliedOnce(scene: Scene): Promise<void> {
   for (const voter of voters) voter.log = scene.log.known;
   cut(scene, scene.peers.slice(2));
   await elect(scene, voters);
-  scene.judge.suspect(rules.copyTheMap, ...ofMap);
+  scene.checker.suspect(rules.copyTheMap, ...mapSymptoms);
   await expectResult(scene, read(1), rules.copyTheMap);
 }
 
@@ -40,17 +42,17 @@ async function agesSnapshot(scene: Scene, aged: Aged): Promise<void> {
   scene.situation(
     'n1 takes a snapshot after write(1, 1), and applies cas(1, 2, 3), which fails, and cas(1, 1, 2). Then it leads, crashes, and leads again.',
   );
-  scene.judge.suspect(rules.indexesGoOn, ...ofLog);
-  const n2 = crown(scene, scene.peer(2), notTwice.slice(0, 1));
+  scene.checker.suspect(rules.indexesGoOn, ...logSymptoms);
+  const n2 = makeLeader(scene, scene.peer(2), nonIdempotentLog.slice(0, 1));
   await letApply(scene, n2);
   await compact(scene);
-  n2.log = [...notTwice];
+  n2.log = [...nonIdempotentLog];
   await letApply(scene, n2);
-  const start = scene.story.length;
+  const start = scene.trace.length;
   await expectAppliedOnce(scene);
   aged.set('taken', await fetchSnapshot(scene, scene.peer(4)));
-  scene.story.rewind(start);
-  scene.say('n1 has led, and saved further entries.');
+  scene.trace.rewind(start);
+  scene.note('n1 has led, and saved further entries.');
   await scene.restart();
   await expectAppliedOnce(scene);
   const restored = await fetchSnapshot(scene, scene.peer(5));
@@ -64,8 +66,11 @@ async function installsAged(scene: Scene, aged: Aged, origin: Origin): Promise<v
   scene.situation(
     `Another process of your program has ${origin} a snapshot of write(1, 1), and applied cas(1, 2, 3), which fails, and cas(1, 1, 2). Only then has it sent the snapshot. n1 gets it, and the entries after it. Then n1 becomes leader.`,
   );
-  scene.judge.suspect(rules.installSnapshot, ...ofLog);
-  const n2 = crown(scene, scene.peer(2), [...snapshot.log, ...notTwice.slice(snapshot.log.length)]);
+  scene.checker.suspect(rules.installSnapshot, ...logSymptoms);
+  const n2 = makeLeader(scene, scene.peer(2), [
+    ...snapshot.log,
+    ...nonIdempotentLog.slice(snapshot.log.length),
+  ]);
   commit(scene, n2);
   await install(scene, n2, snapshot);
   await letApply(scene, n2);

@@ -5,7 +5,7 @@
 
 import type { Rule } from '../../../../check/wire/mistake.ts';
 import * as rules from '../rules/index.ts';
-import { compact, pastLog } from '../scene/edges.ts';
+import { compact, edgeCaseLog } from '../scene/edges.ts';
 import {
   askForVote,
   campaignsDespite,
@@ -22,17 +22,17 @@ import {
   append,
   appendEntries,
   commit,
-  crown,
-  giveLog,
   keepLeading,
   letApply,
+  makeLeader,
   probe,
+  replicateLog,
 } from '../scene/leaders.ts';
-import { type Entry, logOf, showLog } from '../scene/messages.ts';
+import { type Entry, formatLog, logOf } from '../scene/messages.ts';
 import type { Scene } from '../scene/scene.ts';
 import { indexOf, read, write } from '../scene/store.ts';
-import { ofLog, ofMap, ofTerm, ofVote } from '../scene/symptoms.ts';
-import { dueMs, maxLeaseMs } from '../scene/timing.ts';
+import { logSymptoms, mapSymptoms, termSymptoms, voteSymptoms } from '../scene/symptoms.ts';
+import { maxDelayMs, maxLeaseMs } from '../scene/timing.ts';
 import {
   chunksFrom,
   expectEnd,
@@ -43,21 +43,26 @@ import {
   snapshotOf,
 } from './transfer.ts';
 
-export type Installing = (scene: Scene, snapshot: Snapshot) => Promise<void>;
+export type InstallCase = (scene: Scene, snapshot: Snapshot) => Promise<void>;
 
 /** Returns a log of `length` entries that starts with `edgeCaseLog`, and then conflicts with the leader's snapshot. */
 function conflicting(length: number): Entry[] {
-  return [...pastLog, ...logOf(Array(length - pastLog.length).fill(1))];
+  return [...edgeCaseLog, ...logOf(Array(length - edgeCaseLog.length).fill(1))];
 }
 
 async function replacesItsLog(scene: Scene, snapshot: Snapshot): Promise<void> {
-  const { judge } = scene;
+  const { checker } = scene;
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.situation('A deposed leader sends a snapshot.');
-  judge.suspect(rules.installSnapshot, rules.answerRequests);
-  judge.suspect(rules.refuseStaleSnapshot, ...ofLog, ...ofTerm, rules.refusalKeepsTimer);
-  crown(scene, n2, snapshot.log);
-  await giveLog(scene, n3, conflicting(snapshot.log.length + 2));
+  checker.suspect(rules.installSnapshot, rules.answerRequests);
+  checker.suspect(
+    rules.refuseStaleSnapshot,
+    ...logSymptoms,
+    ...termSymptoms,
+    rules.refusalKeepsTimer,
+  );
+  makeLeader(scene, n2, snapshot.log);
+  await replicateLog(scene, n3, conflicting(snapshot.log.length + 2));
   await install(scene, n2, snapshot);
   await probe(scene, n3);
   await campaignsDespite(scene, () => install(scene, n2, snapshot));
@@ -65,18 +70,18 @@ async function replacesItsLog(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation(
     "The leader's snapshot conflicts with the longer log of n1. Then n1 becomes leader.",
   );
-  judge.suspect(rules.installSnapshot, rules.answerRequests, ...ofLog);
-  judge.suspect(rules.snapshotHasTerm, rules.adoptHigherTerm);
-  commit(scene, crown(scene, n2, snapshot.log));
+  checker.suspect(rules.installSnapshot, rules.answerRequests, ...logSymptoms);
+  checker.suspect(rules.snapshotHasTerm, rules.adoptHigherTerm);
+  commit(scene, makeLeader(scene, n2, snapshot.log));
   await install(scene, n2, snapshot);
   await probe(scene, n2);
-  judge.suspect(rules.deleteConflictingLog, rules.advertiseLastEntry);
+  checker.suspect(rules.deleteConflictingLog, rules.advertiseLastEntry);
   await expectMap(scene, rules.installSnapshot);
 }
 
 async function savesSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation('n1 crashes after it has acknowledged a snapshot. Then it becomes leader.');
-  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   commit(scene, n2);
   let results = 0;
   scene.crashAfter(
@@ -84,7 +89,7 @@ async function savesSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   );
   await install(scene, n2, snapshot);
   await scene.restart();
-  scene.judge.suspect(rules.saveSnapshot, ...ofLog, ...ofTerm);
+  scene.checker.suspect(rules.saveSnapshot, ...logSymptoms, ...termSymptoms);
   await probe(scene, n2);
   await expectMap(scene, rules.saveSnapshot);
 }
@@ -93,10 +98,10 @@ async function ignoresLateSnapshot(scene: Scene, snapshot: Snapshot): Promise<vo
   scene.situation(
     'n1 has applied more than a late snapshot covers. It is told to compact its log, and then leads.',
   );
-  scene.judge.suspect(rules.ignoreLateSnapshot, ...ofLog, ...ofMap);
-  const [n2, n3] = [crown(scene, scene.peer(2), snapshot.log), scene.peer(3)];
+  scene.checker.suspect(rules.ignoreLateSnapshot, ...logSymptoms, ...mapSymptoms);
+  const [n2, n3] = [makeLeader(scene, scene.peer(2), snapshot.log), scene.peer(3)];
   n2.add(write(1, 5));
-  scene.say('n2 appends write(1, 5).');
+  scene.note('n2 appends write(1, 5).');
   await letApply(scene, n2);
   await install(scene, n2, snapshot);
   await compact(scene);
@@ -104,20 +109,20 @@ async function ignoresLateSnapshot(scene: Scene, snapshot: Snapshot): Promise<vo
   cut(scene, [n3]);
   await elect(scene, [n2]);
   await expectResult(scene, read(1), rules.ignoreLateSnapshot);
-  const start = scene.story.length;
+  const start = scene.trace.length;
   const taken = await fetchSnapshot(scene, n3);
-  scene.story.rewind(start);
+  scene.trace.rewind(start);
   expectEnd(scene, taken, applied, rules.ignoreLateSnapshot);
 }
 
 async function keepsLaterEntries(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation('n1 gets a snapshot of the beginning of its log, twice.');
-  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   n2.add(write(1, 5));
   n2.add(write(2, 6));
   await append(scene, n2, 0);
   commit(scene, n2, snapshot.log.length);
-  scene.judge.suspect(rules.keepLaterEntries, ...ofLog);
+  scene.checker.suspect(rules.keepLaterEntries, ...logSymptoms);
   for (let count = 0; count < 2; count++) {
     await install(scene, n2, snapshot);
     await probe(scene, n2);
@@ -126,15 +131,15 @@ async function keepsLaterEntries(scene: Scene, snapshot: Snapshot): Promise<void
   scene.situation(
     'n1 compacts its log. An older snapshot and old entries arrive late, before and after a restart. Then n1 becomes leader.',
   );
-  scene.judge.suspect(rules.keepLaterEntries, ...ofLog);
+  scene.checker.suspect(rules.keepLaterEntries, ...logSymptoms);
   await letApply(scene, n2);
   await compact(scene);
   for (const isRestarted of [false, true]) {
     if (isRestarted) await scene.restart();
-    scene.judge.suspect(rules.ignoreLateSnapshot, ...ofLog);
+    scene.checker.suspect(rules.ignoreLateSnapshot, ...logSymptoms);
     await install(scene, n2, snapshot);
     await probe(scene, n2);
-    scene.judge.suspect(rules.keepLaterEntries, ...ofLog);
+    scene.checker.suspect(rules.keepLaterEntries, ...logSymptoms);
     await scene.ask(n2, appendEntries(n2, 1, 3));
     await probe(scene, n2);
   }
@@ -146,15 +151,15 @@ async function appendsAcrossSnapshot(scene: Scene, snapshot: Snapshot): Promise<
   scene.situation(
     `n1 has a snapshot up to index ${end}, and two entries from a deposed leader. The requests of the new leader begin inside the snapshot. Then n1 becomes leader.`,
   );
-  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   commit(scene, n2);
   await install(scene, n2, snapshot);
   for (const key of [101, 102]) n2.add(write(key, 1));
   await append(scene, n2, end);
-  const n3 = crown(scene, scene.peer(3), snapshot.log);
+  const n3 = makeLeader(scene, scene.peer(3), snapshot.log);
   for (const value of [5, 6, 7]) n3.add(write(2, value));
   commit(scene, n3);
-  scene.judge.suspect(rules.keepLaterEntries, rules.honestMatchIndex, ...ofLog);
+  scene.checker.suspect(rules.keepLaterEntries, rules.honestMatchIndex, ...logSymptoms);
   for (const [after, upTo] of [
     [2, 2],
     [0, 3],
@@ -169,7 +174,7 @@ async function appendsAcrossSnapshot(scene: Scene, snapshot: Snapshot): Promise<
     [end + 2, end + 3],
   ] as const) {
     await append(scene, n3, after, upTo);
-    await scene.pass(20);
+    await scene.advance(20);
   }
   await repeat(scene, () => scene.ask(n3, appendEntries(n3, 2, 2)));
   await expectMap(scene, rules.keepLaterEntries);
@@ -183,25 +188,25 @@ function installsOver(
   text: string,
   rule: Rule,
   logOfNode: (leaderLog: Entry[], end: number) => Entry[],
-): Installing {
+): InstallCase {
   return async (scene, snapshot) => {
     const end = snapshot.log.length;
     scene.situation(
       `n1 has compacted 3 entries, and gets a snapshot up to index ${end}. Its log ${text}. It is restarted, and leads.`,
     );
-    scene.judge.suspect(rule, ...ofLog);
-    const n2 = crown(scene, scene.peer(2), snapshot.log);
+    scene.checker.suspect(rule, ...logSymptoms);
+    const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
     for (const value of [5, 6]) n2.add(write(1, value));
-    const n3 = await giveLog(scene, scene.peer(3), logOfNode(n2.log, end));
+    const n3 = await replicateLog(scene, scene.peer(3), logOfNode(n2.log, end));
     commit(scene, n3, 3);
-    await keepLeading(scene, n3, 2 * dueMs);
+    await keepLeading(scene, n3, 2 * maxDelayMs);
     await compact(scene);
-    commit(scene, crown(scene, n2, n2.log), end);
+    commit(scene, makeLeader(scene, n2, n2.log), end);
     await install(scene, n2, snapshot);
     await nodeCampaigns(scene);
     await scene.restart();
     await nodeCampaigns(scene);
-    await letApply(scene, crown(scene, n2, n2.log));
+    await letApply(scene, makeLeader(scene, n2, n2.log));
     await expectMap(scene, rules.installSnapshot);
   };
 }
@@ -212,16 +217,16 @@ async function installsTwice(scene: Scene): Promise<void> {
   );
   const commands = [null, null, write(1, 1), write(1, 2), write(2, 1)];
   const log = commands.map((command) => ({ term: 1, command }));
-  const n2 = crown(scene, scene.peer(2), log);
-  scene.judge.suspect(rules.installSnapshot, ...ofLog);
+  const n2 = makeLeader(scene, scene.peer(2), log);
+  scene.checker.suspect(rules.installSnapshot, ...logSymptoms);
   commit(scene, n2, 2);
   await install(scene, n2, await takeSnapshotOf(scene, log.slice(0, 2)));
   commit(scene, n2, 3);
-  await keepLeading(scene, n2, 2 * dueMs);
+  await keepLeading(scene, n2, 2 * maxDelayMs);
   commit(scene, n2, 4);
   await install(scene, n2, await takeSnapshotOf(scene, log.slice(0, 4)));
-  await scene.pass(20);
-  const n3 = crown(scene, scene.peer(3), log.slice(0, 4));
+  await scene.advance(20);
+  const n3 = makeLeader(scene, scene.peer(3), log.slice(0, 4));
   n3.add(null);
   await append(scene, n3, 4);
   await expectMap(scene, rules.installSnapshot);
@@ -231,14 +236,14 @@ async function installsOverItsMap(scene: Scene, snapshot: Snapshot): Promise<voi
   scene.situation(
     'n1 installs a snapshot of its first entry, and then a later one. Then it becomes leader.',
   );
-  const n2 = crown(scene, scene.peer(2), snapshot.log);
-  scene.judge.suspect(rules.installSnapshot, ...ofLog);
+  const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
+  scene.checker.suspect(rules.installSnapshot, ...logSymptoms);
   commit(scene, n2, 1);
   const first = await takeSnapshotOf(scene, snapshot.log.slice(0, 1));
   await install(scene, n2, first);
   commit(scene, n2);
   await install(scene, n2, snapshot);
-  scene.say('The first snapshot arrives again.');
+  scene.note('The first snapshot arrives again.');
   await install(scene, n2, first);
   await probe(scene, n2);
   await expectMap(scene, rules.installSnapshot);
@@ -247,64 +252,64 @@ async function installsOverItsMap(scene: Scene, snapshot: Snapshot): Promise<voi
 async function takeSnapshotOf(scene: Scene, log: readonly Entry[]): Promise<Snapshot> {
   const snapshot = await snapshotOf(scene.program, log);
   if (!('mistake' in snapshot)) return snapshot;
-  scene.say(
-    `Another process of your program was asked to take a snapshot of ${showLog(log)}, and to send it.`,
+  scene.note(
+    `Another process of your program was asked to take a snapshot of ${formatLog(log)}, and to send it.`,
   );
   throw snapshot.mistake;
 }
 
 async function savesInstalledWithLog(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation('n1 gets a snapshot of the beginning of its log, and crashes at its first save.');
-  const n2 = crown(scene, scene.peer(2), snapshot.log);
+  const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   for (const key of [1, 2]) n2.add(write(key, 5));
   await append(scene, n2, 0);
   commit(scene, n2, snapshot.log.length);
   scene.crashAfter(({ dest }) => dest === 'disk');
   for (const chunk of chunksFrom(n2, snapshot)) await scene.send(n2, chunk);
-  await scene.until(() => !scene.isUp, dueMs);
+  await scene.until(() => !scene.isUp, maxDelayMs);
   await scene.restart();
-  scene.judge.suspect(rules.saveSnapshot, ...ofLog);
+  scene.checker.suspect(rules.saveSnapshot, ...logSymptoms);
   await probe(scene, n2);
   await expectMap(scene, rules.saveSnapshot);
 }
 
 async function followsSnapshots(scene: Scene, snapshot: Snapshot): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  const ofRoles = [rules.heartbeatRestartsTimer, rules.stepDown, rules.leaderStepsDown];
+  const roleSymptoms = [rules.heartbeatRestartsTimer, rules.stepDown, rules.leaderStepsDown];
   scene.situation(
     'The responses from n1 get lost, so the leader n2 sends nothing but its snapshot.',
   );
-  scene.judge.suspect(rules.snapshotHasTerm, ...ofRoles);
-  commit(scene, crown(scene, n2, snapshot.log));
+  scene.checker.suspect(rules.snapshotHasTerm, ...roleSymptoms);
+  commit(scene, makeLeader(scene, n2, snapshot.log));
   await repeat(scene, () => install(scene, n2, snapshot));
 
   scene.situation(
     'n1 campaigns. n2 wins that term, and sends a snapshot. Then a vote for n1 arrives.',
   );
-  scene.judge.suspect(rules.snapshotHasTerm, ...ofRoles);
+  scene.checker.suspect(rules.snapshotHasTerm, ...roleSymptoms);
   n2.term = (await nodeCampaigns(scene)).term;
   const vote = voteOf(n3);
   await install(scene, n2, snapshot);
   await scene.deliver(vote);
-  await scene.pass(dueMs);
+  await scene.advance(maxDelayMs);
 
   scene.situation('n1 votes for n2, and gets its snapshot. n3 asks in the same term.');
-  scene.judge.suspect(rules.snapshotHasTerm, ...ofVote);
+  scene.checker.suspect(rules.snapshotHasTerm, ...voteSymptoms);
   n3.log = [...n2.log];
   n2.term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
   await install(scene, n2, snapshot);
-  await scene.pass(maxLeaseMs);
+  await scene.advance(maxLeaseMs);
   await askForVote(scene, n3, n2.term);
 
   scene.situation('n1 has voted for n2. It gets a snapshot from n3 in a later term, and crashes.');
-  scene.judge.suspect(rules.snapshotHasTerm, rules.adoptHigherTerm, ...ofTerm);
-  await install(scene, crown(scene, n3, n3.log), snapshot);
+  scene.checker.suspect(rules.snapshotHasTerm, rules.adoptHigherTerm, ...termSymptoms);
+  await install(scene, makeLeader(scene, n3, n3.log), snapshot);
   await scene.restart();
   await probe(scene, n2);
   await expectNoOldVote(scene, n3.term, rules.snapshotHasTerm);
 }
 
-async function keepsClientsInDoubt(scene: Scene): Promise<void> {
+async function installsWithPendingClients(scene: Scene): Promise<void> {
   scene.situation(
     'n1 is deposed while two clients wait. The snapshot from the new leader n2 has the first write, and not the second.',
   );
@@ -314,15 +319,15 @@ async function keepsClientsInDoubt(scene: Scene): Promise<void> {
   n2.isSlow = true;
   cut(scene, [scene.peer(3)]);
   const calls = [await propose(scene, write(1, 1))];
-  await scene.until(() => indexOf(write(1, 1), n2.log) > 0, dueMs);
+  await scene.until(() => indexOf(write(1, 1), n2.log) > 0, maxDelayMs);
   await holdResults(scene, [n2]);
   calls.push(await scene.call(write(1, 2), 'c2'));
-  await scene.pass(dueMs);
-  crown(scene, n2, n2.log);
+  await scene.advance(maxDelayMs);
+  makeLeader(scene, n2, n2.log);
   for (const value of [1, 2]) n2.add(write(2, value));
   commit(scene, n2);
   const snapshot = await takeSnapshotOf(scene, n2.log);
-  scene.judge.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
+  scene.checker.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
   await install(scene, n2, snapshot);
   for (const value of [3, 4]) n2.add(write(2, value));
   await letApply(scene, n2);
@@ -330,7 +335,7 @@ async function keepsClientsInDoubt(scene: Scene): Promise<void> {
 }
 
 /** The test cases for snapshot installation. Each runs in a new process. */
-export const installings: readonly Installing[] = [
+export const installCases: readonly InstallCase[] = [
   replacesItsLog,
   savesSnapshot,
   ignoresLateSnapshot,
@@ -345,5 +350,5 @@ export const installings: readonly Installing[] = [
   installsTwice,
   savesInstalledWithLog,
   followsSnapshots,
-  keepsClientsInDoubt,
+  installsWithPendingClients,
 ];

@@ -7,15 +7,15 @@ import type { Rule } from '../../../../check/wire/mistake.ts';
 import type { Program } from '../../program.ts';
 import type { Failure } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
-import { compact, pastLog } from '../scene/edges.ts';
-import { elect, noAnswer } from '../scene/elections.ts';
-import { cut, expectCopies, expectResult, heal } from '../scene/followers.ts';
-import { giveLog, letApply } from '../scene/leaders.ts';
+import { compact, edgeCaseLog } from '../scene/edges.ts';
+import { elect, failNoResponse } from '../scene/elections.ts';
+import { cut, expectReplicated, expectResult, heal } from '../scene/followers.ts';
+import { letApply, replicateLog } from '../scene/leaders.ts';
 import { type Body, type Entry, is } from '../scene/messages.ts';
 import type { Peer } from '../scene/peer.ts';
 import { Scene } from '../scene/scene.ts';
 import { keysOf, read, write } from '../scene/store.ts';
-import { ofMap } from '../scene/symptoms.ts';
+import { mapSymptoms } from '../scene/symptoms.ts';
 
 /** A snapshot captured from the node: its InstallSnapshot requests, and the entries that it covers. */
 export interface Snapshot {
@@ -33,14 +33,14 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lo
   let firstMs: number | null = null;
   let isLost = true;
   peer.answer = (request) => {
-    if (!is(request, 'InstallSnapshot')) return peer.usualAnswer(request);
+    if (!is(request, 'InstallSnapshot')) return peer.defaultResponse(request);
     const { offset } = request;
     if (firstMs === null) {
       if (offset !== 0) {
-        scene.judge.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
+        scene.checker.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
       }
       firstMs = scene.nowMs;
-      scene.say(
+      scene.note(
         `This snapshot gets lost${lossMs > 0 ? `, and so do all retries for ${lossMs} ms` : ''}.`,
       );
     } else if (offset === 0 && scene.nowMs >= firstMs + lossMs) isLost = false;
@@ -50,7 +50,7 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lo
       snapshot.chunks = [...chunks].sort(([a], [b]) => a - b).map(([, chunk]) => chunk);
       snapshot.log = scene.log.committed.slice(0, request.lastIncludedIndex);
     }
-    return peer.usualAnswer(request);
+    return peer.defaultResponse(request);
   };
 }
 
@@ -61,7 +61,7 @@ export async function fetchSnapshot(scene: Scene, peer: Peer, lossMs = 0): Promi
   await expectResult(scene, command, rules.indexesGoOn);
   receiveSnapshot(scene, peer, snapshot, lossMs);
   heal(scene, [peer]);
-  await expectCopies(scene, command, rules.sendSnapshot, [peer]);
+  await expectReplicated(scene, command, rules.sendSnapshot, [peer]);
   return snapshot;
 }
 
@@ -73,7 +73,7 @@ export async function snapshotOf(
   let snapshot: Snapshot = { chunks: [], log: [] };
   const failure = await new Scene(program, { stage: 13, nodes: 3 }).play(async (scene) => {
     const [n2, n3] = [scene.peer(2), scene.peer(3)];
-    await letApply(scene, await giveLog(scene, n2, log));
+    await letApply(scene, await replicateLog(scene, n2, log));
     await compact(scene);
     cut(scene, [n3]);
     await elect(scene, [n2]);
@@ -86,7 +86,7 @@ export async function snapshotOf(
 /** Asserts that the snapshot covers `index`, which the node had applied before its last `compact` request. */
 export function expectEnd(scene: Scene, { log }: Snapshot, index: number, rule: Rule): void {
   if (log.length >= index) return;
-  scene.judge.fail(
+  scene.checker.fail(
     rule,
     `a snapshot up to index ${index}, because n1 had applied that entry before \`compact\``,
     log.length === 0
@@ -102,7 +102,7 @@ export function chunksFrom(leader: Peer, { chunks }: Snapshot): Body[] {
 
 export async function install(scene: Scene, leader: Peer, snapshot: Snapshot): Promise<void> {
   for (const chunk of chunksFrom(leader, snapshot)) {
-    if ((await scene.ask(leader, chunk)) === null) noAnswer(scene, leader, 'InstallSnapshot');
+    if ((await scene.ask(leader, chunk)) === null) failNoResponse(scene, leader, 'InstallSnapshot');
   }
 }
 
@@ -110,8 +110,8 @@ export async function install(scene: Scene, leader: Peer, snapshot: Snapshot): P
 export async function expectMap(scene: Scene, rule: Rule): Promise<void> {
   for (const peer of scene.peers) peer.log = scene.log.known;
   await elect(scene);
-  scene.judge.suspect(rule, ...ofMap);
+  scene.checker.suspect(rule, ...mapSymptoms);
   for (const key of [1, 2, 101, 102, 'name']) await expectResult(scene, read(key), rule);
-  scene.judge.suspect(rules.keepKeysAndValues, ...ofMap);
-  for (const key of keysOf(pastLog)) await expectResult(scene, read(key), rule);
+  scene.checker.suspect(rules.keepKeysAndValues, ...mapSymptoms);
+  for (const key of keysOf(edgeCaseLog)) await expectResult(scene, read(key), rule);
 }

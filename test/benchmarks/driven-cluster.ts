@@ -13,8 +13,8 @@ import { MaelstromNetwork } from '../../src/lab/ground/network/maelstrom-network
 import type { Completion } from '../../src/lab/ground/workload/client-operation.ts';
 import { Load, type Recorder } from '../../src/lab/ground/workload/load.ts';
 import type { Workload } from '../../src/lab/ground/workload/workload.ts';
-import { HarnessTrace } from '../../src/lab/run/bench/bench-trace.ts';
 import { Cluster } from '../../src/lab/run/bench/cluster.ts';
+import { HarnessTrace } from '../../src/lab/run/bench/harness-trace.ts';
 import { RunDirectory } from '../../src/lab/run/bench/run-directory.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { createRandom } from '../../src/raft/index.ts';

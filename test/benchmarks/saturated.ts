@@ -6,10 +6,10 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
-import type { HarnessResult } from '../../src/lab/run/bench/bench-options.ts';
+import type { HarnessResult } from '../../src/lab/run/bench/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
+import { runOnce } from './harness-run.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const rate = 2000;

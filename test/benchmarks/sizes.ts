@@ -3,10 +3,10 @@
 import { broadcast } from '../../src/lab/check/workloads/broadcast.ts';
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
 import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
-import type { HarnessResult } from '../../src/lab/run/bench/bench-options.ts';
+import type { HarnessResult } from '../../src/lab/run/bench/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { type HarnessRun, runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, formatNumber, table } from './benchmark.ts';
+import { type HarnessRun, runOnce } from './harness-run.ts';
 
 const nodeCounts: readonly number[] = [3, 5, 9, 25];
 const timeLimitSeconds = 8;

@@ -3,10 +3,10 @@
 import { workloads as allWorkloads } from '../../src/lab/check/workloads/index.ts';
 import type { WorkloadDefinition } from '../../src/lab/check/workloads/workload-definition.ts';
 import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
-import type { HarnessResult } from '../../src/lab/run/bench/bench-options.ts';
+import type { HarnessResult } from '../../src/lab/run/bench/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { runOnce } from './bench-run.ts';
 import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
+import { runOnce } from './harness-run.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const faults: readonly FaultKind[] = ['partition', 'kill'];

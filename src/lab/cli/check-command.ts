@@ -9,19 +9,19 @@ import { readTextFile, TextFileFault } from '../../common/text-file.ts';
 import { MalformedHistory } from '../check/checker/index.ts';
 import { linKv } from '../check/workloads/lin-kv.ts';
 import type { WorkloadDefinition } from '../check/workloads/workload-definition.ts';
-import { checkRecordedHistory } from '../run/bench/judge-run.ts';
-import { type HarnessResults, readHarnessResults } from '../run/recorded/bench-results.ts';
+import { checkRecordedHistory } from '../run/bench/check-run.ts';
+import { detectWorkload } from '../run/recorded/detect-workload.ts';
 import { RunFiles } from '../run/recorded/files.ts';
+import { type HarnessResults, readHarnessResults } from '../run/recorded/harness-results.ts';
 import {
   type HistoryText,
   historyFromLog,
   parseHistoryText,
   rebuiltHistoryNote,
 } from '../run/recorded/maelstrom-log.ts';
-import { RunFileError } from '../run/recorded/run-fault.ts';
-import { detectWorkload } from '../run/recorded/workload-in.ts';
-import { describeClients } from './about-clients.ts';
+import { RunFileError } from '../run/recorded/run-file-error.ts';
 import { checkRegisters, registerFlagDefinitions } from './check-registers.ts';
+import { describeClients } from './describe-clients.ts';
 import { formatStatistics, parseConsistencyModels, parseWorkload } from './workload-flags.ts';
 
 export const checkHelp = `Usage: raftwright check FILE [flags]

@@ -16,8 +16,8 @@ import {
   showValue,
   type Value,
 } from '../check/checker/index.ts';
-import { noSuccessReason } from '../run/bench/judge-run.ts';
-import { describeClients } from './about-clients.ts';
+import { noSuccessReason } from '../run/bench/check-run.ts';
+import { describeClients } from './describe-clients.ts';
 
 export const registerFlagDefinitions = {
   strict: { type: 'boolean', default: false },

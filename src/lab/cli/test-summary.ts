@@ -10,7 +10,7 @@ import {
   type HarnessOptions,
   type HarnessResult,
   verdictLine,
-} from '../run/bench/bench-options.ts';
+} from '../run/bench/harness-options.ts';
 import { percent, whyAnsweredAnyway } from '../show/pages/report/words.ts';
 import type { InvariantResult } from '../show/runs/traced-cluster.ts';
 import { formatStatistics } from './workload-flags.ts';

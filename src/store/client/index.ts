@@ -38,11 +38,11 @@ export type {
   Operation,
   OperationResult,
 } from './commit.ts';
+export type { LeadingOptions } from './election-loop.ts';
 export type { Entry } from './entries.ts';
 export { StoreError } from './errors.ts';
 export { Watch, type WatchEvent } from './events.ts';
 export type { Keys } from './keys.ts';
-export type { LeadingOptions } from './leading.ts';
 export { Hold, Lease, type PutOptions } from './lease.ts';
 export type { Credentials } from './login.ts';
 export type { Health, Member } from './members.ts';

@@ -43,13 +43,13 @@ import {
   targets,
 } from './commit.ts';
 import { Counters } from './counters.ts';
+import { type LeadingOptions, printerFor, whileLeading } from './election-loop.ts';
 import { type Entry, fromStored, toEntry, toStored } from './entries.ts';
 import { StoreError } from './errors.ts';
 import { toEvent, Watch } from './events.ts';
 import { Expiry, ttlOf } from './expiry.ts';
 import { follow } from './following.ts';
 import { type Keys, keysOf, prefixSpan, type Span } from './keys.ts';
-import { type LeadingOptions, printerFor, whileLeading } from './leading.ts';
 import {
   grantLease,
   type Hold,

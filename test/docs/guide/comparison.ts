@@ -1,7 +1,7 @@
 /** Compares test techniques (detectors) by listing the seeded bugs that only some of the techniques catch. */
 
-import { seededBugs, wellKnownCount } from '../../search/museum/exhibits/index.ts';
-import { detectors } from '../../search/museum/nets/index.ts';
+import { seededBugs, wellKnownCount } from '../../search/museum/bugs/index.ts';
+import { detectors } from '../../search/museum/detectors/index.ts';
 import { isCaught, readRecord } from '../../search/museum/record.ts';
 
 const form = /^(\w+(?: or \w+)*), and (?:no other|not (\w+(?: or \w+)*))$/;

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 import type { ScenarioRun } from '../../../src/lab/simulate/scenario/run.ts';
-import { mutate, type SeededBug } from '../../search/museum/exhibit.ts';
+import { mutate, type SeededBug } from '../../search/museum/seeded-bug.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 export type Runner = new () => ScenarioRun;

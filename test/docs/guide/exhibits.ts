@@ -1,11 +1,11 @@
 /** Renders seeded bugs for the chapters. */
 
 import { readFileSync } from 'node:fs';
-import type { SeededBug } from '../../search/museum/exhibit.ts';
-import { seededBugs } from '../../search/museum/exhibits/index.ts';
-import { reaches } from '../../search/museum/net.ts';
-import { detectors } from '../../search/museum/nets/index.ts';
+import { seededBugs } from '../../search/museum/bugs/index.ts';
+import { reaches } from '../../search/museum/detector.ts';
+import { detectors } from '../../search/museum/detectors/index.ts';
 import { isCaught, readRecord } from '../../search/museum/record.ts';
+import type { SeededBug } from '../../search/museum/seeded-bug.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { wrap } from './wrap.ts';
 

@@ -1,7 +1,7 @@
 /** Checks the structure that all chapters share. */
 
 import { basename } from 'node:path';
-import { seededBugs } from '../../search/museum/exhibits/index.ts';
+import { seededBugs } from '../../search/museum/bugs/index.ts';
 import type { Chapter } from './chapter.ts';
 import { linksOf, type Section, sectionsOf } from './markdown.ts';
 import { widthMax } from './wrap.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededBugs } from '../../search/museum/exhibits/index.ts';
+import { seededBugs } from '../../search/museum/bugs/index.ts';
 import { blocksOf } from './blocks.ts';
 import type { Chapter } from './chapter.ts';
 import { runnerWith } from './defect.ts';

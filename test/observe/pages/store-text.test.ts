@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addressOf, parseSelection } from '../../../src/observe/pages/browser/store/place.ts';
+import {
+  addressOf,
+  parseSelection,
+} from '../../../src/observe/pages/browser/store/key-selection.ts';
 import {
   keyOf,
   keyText,

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { FaultEvent } from '../../../src/lab/ground/faults/nemesis.ts';
-import { HarnessTrace } from '../../../src/lab/run/bench/bench-trace.ts';
+import { HarnessTrace } from '../../../src/lab/run/bench/harness-trace.ts';
 import { RunDirectory } from '../../../src/lab/run/bench/run-directory.ts';
 import {
   eventKinds,

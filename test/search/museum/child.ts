@@ -1,7 +1,7 @@
 /** Runs programs of a build in separate processes. */
 
 import { type ChildProcess, type ExecFileException, execFile } from 'node:child_process';
-import type { Build } from './net.ts';
+import type { Build } from './detector.ts';
 
 export interface ChildResult {
   readonly isSuccess: boolean;

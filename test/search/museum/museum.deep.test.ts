@@ -6,11 +6,11 @@
 import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
 import { after, before, test } from 'node:test';
-import type { SeededBug } from './exhibit.ts';
-import { control, seededBugs } from './exhibits/index.ts';
-import { detectors } from './nets/index.ts';
+import { control, seededBugs } from './bugs/index.ts';
+import { detectors } from './detectors/index.ts';
+import { MutantBuilder } from './mutant-builder.ts';
 import { inParallel } from './parallel.ts';
-import { MutantBuilder } from './workshop.ts';
+import type { SeededBug } from './seeded-bug.ts';
 
 let builder: MutantBuilder | null = null;
 before(async () => {

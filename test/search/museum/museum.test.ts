@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { repositoryFile } from '../../support/process.ts';
-import { mutate, StaleBugError } from './exhibit.ts';
-import { seededBugs, wellKnownCount } from './exhibits/index.ts';
-import { detectors } from './nets/index.ts';
+import { seededBugs, wellKnownCount } from './bugs/index.ts';
+import { detectors } from './detectors/index.ts';
 import { renderPage } from './page.ts';
 import { isCaught, readRecord } from './record.ts';
+import { mutate, StaleBugError } from './seeded-bug.ts';
 
 test('every seeded bug applies to the current source', () => {
   for (const bug of seededBugs) {

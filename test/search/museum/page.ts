@@ -1,7 +1,6 @@
 /** Generates test/search/museum/README.md. */
 
-import type { SeededBug } from './exhibit.ts';
-import { wellKnownCount } from './exhibits/index.ts';
+import { wellKnownCount } from './bugs/index.ts';
 import {
   type Detector,
   isCoreFile,
@@ -9,8 +8,9 @@ import {
   isIdentityFile,
   isServerFile,
   reaches,
-} from './net.ts';
+} from './detector.ts';
 import { type Finding, type Findings, isCaught, seedsOf } from './record.ts';
+import type { SeededBug } from './seeded-bug.ts';
 
 const seedBudgets = [200, 1_000, 20_000];
 

@@ -2,8 +2,8 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { repositoryFile } from '../../support/process.ts';
-import { control } from './exhibits/index.ts';
-import type { Detection } from './net.ts';
+import { control } from './bugs/index.ts';
+import type { Detection } from './detector.ts';
 
 /** The result of one detector on one bug: the detection, or the number of seeds that missed it. */
 export type Finding = Detection | { readonly missedIn: number | null };

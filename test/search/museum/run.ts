@@ -13,14 +13,14 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { repositoryFile } from '../../support/process.ts';
-import type { SeededBug } from './exhibit.ts';
-import { control, seededBugs } from './exhibits/index.ts';
-import { type Detector, reaches } from './net.ts';
-import { detectors } from './nets/index.ts';
+import { control, seededBugs } from './bugs/index.ts';
+import { type Detector, reaches } from './detector.ts';
+import { detectors } from './detectors/index.ts';
+import { MutantBuilder } from './mutant-builder.ts';
 import { renderPage } from './page.ts';
 import { inParallel } from './parallel.ts';
 import { type Finding, isCaught, readRecord, withFinding, writeRecord } from './record.ts';
-import { MutantBuilder } from './workshop.ts';
+import type { SeededBug } from './seeded-bug.ts';
 
 const { values } = parseArgs({
   options: {

@@ -1,7 +1,7 @@
 /** Formats the messages and faults that lead to a violation. */
 
 import { escapeControls } from '../../../common/escape-controls.ts';
-import type { Message, RuleViolation, TraceEvent } from './mistake.ts';
+import type { Message, RuleViolation, TraceEvent } from './violation.ts';
 import { excerpt } from './wire-line.ts';
 
 const maxEntries = 12;

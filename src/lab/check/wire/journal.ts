@@ -1,6 +1,6 @@
 /** Records the events of a run, and selects the few that explain a failure. */
 
-import type { Message, RuleViolation, TraceEvent } from './mistake.ts';
+import type { Message, RuleViolation, TraceEvent } from './violation.ts';
 
 /** A message sent by a node or a client. */
 export interface RecordedMessage {

@@ -1,6 +1,6 @@
 /** Cluster-wide invariants. The earlier stages check the single-node rules that guarantee them. */
 
-import type { Rule } from './mistake.ts';
+import type { Rule } from './violation.ts';
 
 type Name =
   | 'vote'

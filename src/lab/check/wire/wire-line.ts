@@ -1,7 +1,7 @@
 /** Parses a line of a node's stdout as JSON, and diagnoses common formatting errors. */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
-import { type Rule, RuleViolation } from './mistake.ts';
+import { type Rule, RuleViolation } from './violation.ts';
 import { jsonLines } from './wire-rules.ts';
 
 export type JsonObject = { readonly [field: string]: Json };

@@ -8,8 +8,8 @@
 import { InferredNode, type Overwrite } from './inferred-node.ts';
 import { Journal, type RecordedMessage, type ViolationWithEvidence } from './journal.ts';
 import { LogTree } from './log-tree.ts';
-import { type Message, type Rule, RuleViolation, type TraceEvent } from './mistake.ts';
-import { SafetyChecker } from './watch.ts';
+import { SafetyChecker } from './safety-checker.ts';
+import { type Message, type Rule, RuleViolation, type TraceEvent } from './violation.ts';
 import { WireValidator } from './wire.ts';
 
 export interface Violation {

@@ -1,6 +1,6 @@
 /** The rules for a node program's stdin and stdout, which apply in every stage of the course. */
 
-import type { Rule } from './mistake.ts';
+import type { Rule } from './violation.ts';
 
 function rule(name: string, section: string, rest: Pick<Rule, 'text' | 'harm' | 'hints'>): Rule {
   return { name, paper: null, guide: `course/wire.md#${section}`, ...rest };

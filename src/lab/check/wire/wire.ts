@@ -2,7 +2,7 @@
 
 import { nearest } from '../../../common/options.ts';
 import { isJsonObject, type Json } from '../../../machine/json.ts';
-import type { Message, Rule } from './mistake.ts';
+import type { Message, Rule } from './violation.ts';
 import { excerpt, type JsonObject, parseLine, violationInLine } from './wire-line.ts';
 import { addresses, indexFromOne, inReplyTo, messageForm } from './wire-rules.ts';
 

@@ -2,7 +2,7 @@
 
 import { countByName } from '../../ground/collections.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
-import { RunFileError } from '../../run/recorded/run-fault.ts';
+import { RunFileError } from '../../run/recorded/run-file-error.ts';
 import { noResults, type Results, type Verdict } from './outcome.ts';
 
 interface Fields {

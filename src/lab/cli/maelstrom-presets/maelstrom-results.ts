@@ -4,10 +4,10 @@ import { canonicalEdn, type Edn, EdnError, readEdn } from '../../check/checker/e
 import { checkHistory, MalformedHistory, readJepsenHistory } from '../../check/checker/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
 import { countByName } from '../../ground/collections.ts';
+import { detectWorkload } from '../../run/recorded/detect-workload.ts';
 import { at, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
-import { RunFileError } from '../../run/recorded/run-fault.ts';
-import { detectWorkload } from '../../run/recorded/workload-in.ts';
+import { RunFileError } from '../../run/recorded/run-file-error.ts';
 import { abbreviate } from './abbreviate.ts';
 import { extractNodeError, findingsIn, type LogFindings } from './log-warnings.ts';
 import { noResults, type Results, type Verdict } from './outcome.ts';

@@ -27,9 +27,9 @@
  * reads of an old snapshot, the stricter condition applies in each case.
  */
 
+import { faultPeriodsIn } from './fault-periods.ts';
 import type { HistoryEvent } from './history.ts';
 import { RoundTrips } from './round-trips.ts';
-import { faultPeriodsIn } from './situations.ts';
 import { type CompletedOperation, completedOperations } from './statistics.ts';
 
 /**

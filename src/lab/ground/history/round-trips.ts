@@ -1,7 +1,7 @@
 /** Computes which round trips were possible in a cluster during its faults. */
 
 import { distances } from '../network/reach.ts';
-import type { Condition, FaultPeriod } from './situations.ts';
+import type { Condition, FaultPeriod } from './fault-periods.ts';
 
 export interface Request {
   readonly node: string;

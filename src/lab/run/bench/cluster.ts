@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Processes } from '../../ground/faults/nemesis.ts';
-import type { Condition } from '../../ground/history/situations.ts';
+import type { Condition } from '../../ground/history/fault-periods.ts';
 import type { MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
 import { Client } from '../../ground/workload/client.ts';
 import { NodeProcess, type NodeProcessOptions } from './node-process.ts';

@@ -3,7 +3,7 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { readTextFile, TextFileFault } from '../../../common/text-file.ts';
-import { RunFileError } from './run-fault.ts';
+import { RunFileError } from './run-file-error.ts';
 
 export class RunFiles {
   readonly directory: string;

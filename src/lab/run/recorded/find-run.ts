@@ -5,8 +5,8 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isHarnessRun } from './bench-run.ts';
 import { RunFiles } from './files.ts';
+import { isHarnessRun } from './harness-run.ts';
 import { hasLoggedHistory } from './maelstrom-log.ts';
 import { isMaelstromRun } from './maelstrom-run.ts';
 

@@ -9,7 +9,7 @@ import type {
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { at, numberIn, textIn } from './edn-values.ts';
 import type { RunFiles } from './files.ts';
-import { RunFileError } from './run-fault.ts';
+import { RunFileError } from './run-file-error.ts';
 
 /** Reads a run's `results.edn`. Returns null if the file does not exist. */
 export function readResults(files: RunFiles): Edn | null {

@@ -24,7 +24,8 @@ import {
 import { recordOfHistory } from '../../show/runs/history-record.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
-import { checkRecordedHistory } from '../bench/judge-run.ts';
+import { checkRecordedHistory } from '../bench/check-run.ts';
+import { detectWorkload } from './detect-workload.ts';
 import { byNumber, type RunFiles } from './files.ts';
 import type { RecordedHistory } from './history-events.ts';
 import {
@@ -36,8 +37,7 @@ import {
 import { combineVerdicts, factsOf, messagesIn, readResults } from './maelstrom-results.ts';
 import { loggedRoles } from './maelstrom-roles.ts';
 import { type MaelstromTest, readMaelstromTest } from './maelstrom-test.ts';
-import { RunFileError } from './run-fault.ts';
-import { detectWorkload } from './workload-in.ts';
+import { RunFileError } from './run-file-error.ts';
 
 export function isMaelstromRun(files: RunFiles): boolean {
   return ['history.edn', 'results.edn', 'jepsen.log'].some((name) => files.has(name));

@@ -25,7 +25,7 @@ import { changeMember, isLeader } from './gateway.ts';
 import type { StoreMembers } from './members.ts';
 import { sleep } from './sleep.ts';
 import { type Compact, SmallDisks } from './small-disks.ts';
-import { throttleLinks } from './thin-link.ts';
+import { throttleLinks } from './throttled-links.ts';
 import type { TimeLimit } from './time-limit.ts';
 
 const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;

@@ -16,9 +16,9 @@ import {
   noNode,
   type Shape,
 } from './diagram/format.ts';
-import { type Priority, RetentionBuffer } from './diagram/keeper.ts';
 import { NodeStates } from './diagram/nodes.ts';
 import { encodeOperations, type Operation, Operations } from './diagram/operations.ts';
+import { type Priority, RetentionBuffer } from './diagram/retention-buffer.ts';
 import { Values } from './diagram/values.ts';
 import { type FaultSpan, FaultSpans } from './fault-spans.ts';
 

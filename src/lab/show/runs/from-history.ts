@@ -4,12 +4,12 @@ import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
 import { rolesOf } from '../../../observe/pages/cluster/observed.ts';
 import type { ConditionSpan, Fault, NodeLane } from '../../../observe/pages/timeline.ts';
 import { faultBands } from '../../ground/history/fault-bands.ts';
-import type { HistoryEvent } from '../../ground/history/history.ts';
 import {
   type Condition,
   type FaultPeriod,
   faultPeriodsIn,
-} from '../../ground/history/situations.ts';
+} from '../../ground/history/fault-periods.ts';
+import type { HistoryEvent } from '../../ground/history/history.ts';
 import type { Grudge } from '../../ground/network/maelstrom-network.ts';
 import { isolatedBy } from '../../ground/network/reach.ts';
 

@@ -4,8 +4,8 @@ import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:chil
 import { isWindows } from '../../../common/is-windows.ts';
 import { type Line, LineReader } from '../../../maelstrom/lines.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import type { Message } from '../../check/wire/mistake.ts';
-import { RuleViolation } from '../../check/wire/mistake.ts';
+import type { Message } from '../../check/wire/violation.ts';
+import { RuleViolation } from '../../check/wire/violation.ts';
 import { WireValidator } from '../../check/wire/wire.ts';
 import { excerpt, violationInLine } from '../../check/wire/wire-line.ts';
 import * as rules from '../../check/wire/wire-rules.ts';

@@ -1,6 +1,6 @@
 /** Runs the learner's program as child processes. */
 
-import type { Message } from '../../check/wire/mistake.ts';
+import type { Message } from '../../check/wire/violation.ts';
 import { ChildProcess, type ProcessOptions } from './child-process.ts';
 import type { NodeProcess, Program } from './program.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { describe } from '../../check/wire/event-text.ts';
-import type { Message, TraceEvent } from '../../check/wire/mistake.ts';
+import type { Message, TraceEvent } from '../../check/wire/violation.ts';
 import type { Failure } from './stage.ts';
 
 export interface NodeState {

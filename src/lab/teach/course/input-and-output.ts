@@ -1,7 +1,7 @@
 /** Stage 0: the program reads and writes messages. Every skeleton passes it. */
 
-import type { Message } from '../../check/wire/mistake.ts';
-import { type Rule, RuleViolation, type TraceEvent } from '../../check/wire/mistake.ts';
+import type { Message } from '../../check/wire/violation.ts';
+import { type Rule, RuleViolation, type TraceEvent } from '../../check/wire/violation.ts';
 import type { Program } from './program.ts';
 import type { Failure, Stage } from './stage.ts';
 

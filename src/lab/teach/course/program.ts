@@ -1,6 +1,6 @@
 /** The learner's program, as the grader sees it. docs/learn/course/wire.md describes the messages. */
 
-import type { Message } from '../../check/wire/mistake.ts';
+import type { Message } from '../../check/wire/violation.ts';
 /** One running process of the student's program, which acts as one Raft node. */
 export interface NodeProcess {
   /**

@@ -4,8 +4,8 @@
  */
 
 import type { Clock } from '../../../replica/index.ts';
-import type { Message } from '../../check/wire/mistake.ts';
-import { RuleViolation } from '../../check/wire/mistake.ts';
+import type { Message } from '../../check/wire/violation.ts';
+import { RuleViolation } from '../../check/wire/violation.ts';
 import { ticksOnly } from '../../check/wire/wire-rules.ts';
 import type { Program } from './program.ts';
 

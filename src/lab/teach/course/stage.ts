@@ -1,6 +1,6 @@
 /** The types of a course stage and its failure report. */
 
-import type { RuleViolation, TraceEvent } from '../../check/wire/mistake.ts';
+import type { RuleViolation, TraceEvent } from '../../check/wire/violation.ts';
 import type { Replay } from '../../show/pages/replay.ts';
 import type { Program } from './program.ts';
 

@@ -1,7 +1,7 @@
 /** Renders the narration panel, which describes the current scenario, the last step and the next step. */
 
+import type { Guide, ScenarioInfo } from './catalog.ts';
 import { button, type Child, html, replace } from './dom.ts';
-import type { Guide, ScenarioInfo } from './programme.ts';
 import type { Session } from './session.ts';
 import { epilogueOf } from './steps.ts';
 import { explainCommand } from './wording.ts';

@@ -3,8 +3,8 @@
 import { type Child, replace, svg } from './dom.ts';
 import { drawNode } from './draw-node.ts';
 import { arrange, type Geometry, onLane, type Point, placeOf } from './geometry.ts';
+import { envelopeSize, restPlaces } from './message-layout.ts';
 import { emptyPicture, type MessagePicture, type Picture } from './picture.ts';
-import { envelopeSize, restPlaces } from './resting.ts';
 import { describe, shortName } from './wording.ts';
 
 export class ClusterView {

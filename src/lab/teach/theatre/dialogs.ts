@@ -3,10 +3,10 @@
  * a cluster.
  */
 
+import { type Catalog, guides } from './catalog.ts';
 import { partition } from './commands.ts';
 import { button, html, replace } from './dom.ts';
 import type { Picture } from './picture.ts';
-import { type Catalog, guides } from './programme.ts';
 
 /** Opens a dialog that closes by its button, by Escape, and by a click outside. */
 function openDialog(dialog: HTMLDialogElement): void {

@@ -2,7 +2,7 @@
 
 import { element, readData } from '../../../observe/pages/browser/parts/data.ts';
 import { Tip } from '../../../observe/pages/browser/parts/tip.ts';
-import type { ScenarioFile } from './programme.ts';
+import type { ScenarioFile } from './catalog.ts';
 import { Theatre } from './theatre.ts';
 
 const theatre = new Theatre(readData<readonly ScenarioFile[]>());

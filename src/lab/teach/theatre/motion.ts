@@ -4,8 +4,8 @@ import { type ClusterView, drawEnvelope } from './cluster-view.ts';
 import { svg } from './dom.ts';
 import { type Flight, flightsOf } from './flights.ts';
 import { onLane, type Point } from './geometry.ts';
+import { restPlaces } from './message-layout.ts';
 import type { Picture } from './picture.ts';
-import { restPlaces } from './resting.ts';
 import type { Frame } from './session.ts';
 
 /** A step's animation lasts at most this many waves (rounds of simultaneous messages). Longer steps are sped up. */

@@ -3,12 +3,12 @@
 import type { LiveMember, LiveStatus, PastScrape } from '../live-status.ts';
 import { clock, duration, reasonWords, roleWords } from '../words.ts';
 import { clusterHeight, clusterShapes, roleColour } from './live/cluster.ts';
-import { keptMax } from './live/figures.ts';
 import { indexTableShapes, kindsLegend, marksHeight, marksShapes } from './live/marks.ts';
-import { StatusHistory } from './live/memory.ts';
 import { nodePlots } from './live/node-plots.ts';
 import { Plots } from './live/plots.ts';
 import { parseMetrics } from './live/prometheus-text.ts';
+import { StatusHistory } from './live/status-history.ts';
+import { keptMax } from './live/time-series.ts';
 import { timelineHeight, timelineShapes } from './live/timeline.ts';
 import { element } from './parts/data.ts';
 import { draw, drawSvg, legendKey, row, type Shape, shape } from './parts/shapes.ts';

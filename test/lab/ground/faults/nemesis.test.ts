@@ -11,7 +11,7 @@ import {
 } from '../../../../src/lab/ground/faults/nemesis.ts';
 import { drawTarget } from '../../../../src/lab/ground/faults/targets.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
-import { ActiveFaults } from '../../../../src/lab/run/bench/faults-in-force.ts';
+import { ActiveFaults } from '../../../../src/lab/run/bench/active-faults.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 
 const names = (count: number) => Array.from({ length: count }, (_, position) => `n${position}`);

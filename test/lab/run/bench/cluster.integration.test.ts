@@ -17,7 +17,7 @@ import { createRandom } from '../../../../src/raft/index.ts';
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { hangMs } from '../../../support/process.ts';
-import { nodeProgram, store } from './benching.ts';
+import { nodeProgram, store } from './run-harness.ts';
 
 /** A clock that keeps slow nodes from timing out. */
 const patientClock: Clock = {

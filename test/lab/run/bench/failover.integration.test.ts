@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { describeFailover } from '../../../../src/lab/run/bench/failover.ts';
 import { repositoryFile } from '../../../support/process.ts';
-import { linKv, nodeProgram, resultsOf, runHarnessUntil, sound } from './benching.ts';
+import { linKv, nodeProgram, resultsOf, runHarnessUntil, sound } from './run-harness.ts';
 
 const failover =
   /^failover: (n\d), the leader of term (\d+), was isolated at .*; (n\d) took over in term (\d+) at/m;

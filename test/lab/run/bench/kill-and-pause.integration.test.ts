@@ -17,7 +17,7 @@ import {
   runHarnessUntil,
   sound,
   store,
-} from './benching.ts';
+} from './run-harness.ts';
 
 /** Uses ten keys at a time, because a single key may regain its lost value by chance. */
 const kills: readonly string[] = [

@@ -9,7 +9,7 @@ import { Cluster } from '../../../../src/lab/run/bench/cluster.ts';
 import { MessageCost } from '../../../../src/lab/run/bench/message-cost.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
-import { linKv, nodeProgram, resultsOf, runHarnessUntil, store } from './benching.ts';
+import { linKv, nodeProgram, resultsOf, runHarnessUntil, store } from './run-harness.ts';
 
 test('--message-cost delays reading node output until earlier messages are paid for, and loses none if the node is killed', async () => {
   const directory = mkdtempSync(join(store, 'logs-'));

@@ -11,7 +11,7 @@ import type { PlayState } from '../../../../src/lab/show/pages/play/protocol.ts'
 import { Chromium, type Page, withoutChromium as skip } from '../../../support/browser/chromium.ts';
 import { Child, repositoryFile, run } from '../../../support/process.ts';
 import { buildShortRaft } from '../../teach/course/executable.ts';
-import { linKv, nodeProgram, resultsOf, store } from './benching.ts';
+import { linKv, nodeProgram, resultsOf, store } from './run-harness.ts';
 
 const raftwright = repositoryFile('bin/raftwright');
 const shortRaft = repositoryFile('bin/short-raft');

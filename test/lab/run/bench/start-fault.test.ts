@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startFaultOf } from '../../../../src/lab/run/bench/start-fault.ts';
-import { store } from './benching.ts';
+import { store } from './run-harness.ts';
 
 let count = 0;
 

@@ -13,7 +13,7 @@ import {
   type RunPredicate,
   raftwright,
   resultsOf,
-} from './benching.ts';
+} from './run-harness.ts';
 
 const base = ['--node-count', '3', '--concurrency', '4n', '--quiet-time', '0.5'];
 

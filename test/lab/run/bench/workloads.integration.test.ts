@@ -15,7 +15,7 @@ import {
   raftwright,
   resultsOf,
   runHarnessUntil,
-} from './benching.ts';
+} from './run-harness.ts';
 
 /** The workloads that these tests always run. The others run only with `make deep`. */
 const usual: readonly string[] = ['g-set'];

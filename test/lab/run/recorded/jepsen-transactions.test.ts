@@ -7,7 +7,7 @@ import { txnListAppend } from '../../../../src/lab/check/workloads/txn-list-appe
 import { txnRwRegister } from '../../../../src/lab/check/workloads/txn-rw-register.ts';
 import type { WorkloadDefinition } from '../../../../src/lab/check/workloads/workload-definition.ts';
 import type { HistoryEvent } from '../../../../src/lab/ground/history/history.ts';
-import { checkWorkloadHistory } from '../../../../src/lab/run/bench/judge-run.ts';
+import { checkWorkloadHistory } from '../../../../src/lab/run/bench/check-run.ts';
 import { readHistoryEvents } from '../../../../src/lab/run/recorded/history-events.ts';
 
 /** Events in Jepsen's format, with and without a record tag, interleaved with faults. */

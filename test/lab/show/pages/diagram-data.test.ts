@@ -8,6 +8,7 @@ import {
   coneOf,
   responseOf,
 } from '../../../../src/lab/show/pages/browser/diagram/causes.ts';
+import { applyFilter, noFilter } from '../../../../src/lab/show/pages/browser/diagram/filter.ts';
 import {
   readFragment,
   writeFragment,
@@ -15,7 +16,6 @@ import {
 import { groupOf, groups } from '../../../../src/lab/show/pages/browser/diagram/groups.ts';
 import { rowsOf } from '../../../../src/lab/show/pages/browser/diagram/layout.ts';
 import { Model } from '../../../../src/lab/show/pages/browser/diagram/model.ts';
-import { applyFilter, noFilter } from '../../../../src/lab/show/pages/browser/diagram/shown.ts';
 import {
   formatRange,
   formatTimestamp,

@@ -1,6 +1,6 @@
 /** Runs a course solution in virtual time, and passes the events that the test harness would trace to a `TracedCluster`. */
 
-import type { Message } from '../../../../src/lab/check/wire/mistake.ts';
+import type { Message } from '../../../../src/lab/check/wire/violation.ts';
 import { TracedCluster } from '../../../../src/lab/show/runs/traced-cluster.ts';
 import type { NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';
 import type { Happening } from '../../../../src/observe/trace/format.ts';

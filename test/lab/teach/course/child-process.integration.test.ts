@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Message } from '../../../../src/lab/check/wire/mistake.ts';
+import type { Message } from '../../../../src/lab/check/wire/violation.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { ChildProcess } from '../../../../src/lab/teach/course/child-process.ts';
 import { ChildProgram } from '../../../../src/lab/teach/course/child-program.ts';

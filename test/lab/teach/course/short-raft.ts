@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
 import { connect } from '../../../../course/skeletons/typescript/wire.ts';
-import type { Message } from '../../../../src/lab/check/wire/mistake.ts';
-import { RuleViolation } from '../../../../src/lab/check/wire/mistake.ts';
+import type { Message } from '../../../../src/lab/check/wire/violation.ts';
+import { RuleViolation } from '../../../../src/lab/check/wire/violation.ts';
 import { WireValidator } from '../../../../src/lab/check/wire/wire.ts';
 import { keepRunning } from '../../../../src/lab/check/wire/wire-rules.ts';
 import type { NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { RuleViolation } from '../../../../src/lab/check/wire/mistake.ts';
+import { RuleViolation } from '../../../../src/lab/check/wire/violation.ts';
 import { schemas, WireValidator } from '../../../../src/lab/check/wire/wire.ts';
 import * as rules from '../../../../src/lab/check/wire/wire-rules.ts';
 import { anchorOf, sectionsOf } from '../../../docs/guide/markdown.ts';

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
-import { guides } from '../../../../src/lab/teach/theatre/programme.ts';
+import { guides } from '../../../../src/lab/teach/theatre/catalog.ts';
 import { readScenario } from '../../../scenarios/collection.ts';
 import {
   Chromium,

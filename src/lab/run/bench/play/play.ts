@@ -16,7 +16,7 @@ import {
 } from '../../../show/pages/play/protocol.ts';
 import { entriesIn } from '../../../show/runs/manual-requests.ts';
 import type { TracedCluster } from '../../../show/runs/traced-cluster.ts';
-import type { HarnessOptions } from '../bench-options.ts';
+import type { HarnessOptions } from '../harness-options.ts';
 import { parseActions, RejectedAction } from './actions.ts';
 import { LiveCheck } from './live-check.ts';
 import { liveView } from './live-view.ts';

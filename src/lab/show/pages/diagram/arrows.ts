@@ -6,7 +6,7 @@
 
 import type { Body } from './bodies.ts';
 import type { Fate } from './format.ts';
-import type { Retained, RetentionBuffer } from './keeper.ts';
+import type { Retained, RetentionBuffer } from './retention-buffer.ts';
 
 /** One message on its way from one node to the next. Times are in microseconds. */
 export interface Arrow extends Retained {

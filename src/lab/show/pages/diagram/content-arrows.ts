@@ -8,7 +8,7 @@ import type { Effect } from '../../../../raft/index.ts';
 import { addToGroup } from '../../../ground/collections.ts';
 import type { Arrow } from './arrows.ts';
 import type { Body } from './bodies.ts';
-import type { RetentionBuffer } from './keeper.ts';
+import type { RetentionBuffer } from './retention-buffer.ts';
 
 interface NodeMessage {
   readonly kind: string;

@@ -4,7 +4,7 @@ import type { ClientEvent } from '../../../../observe/trace/format.ts';
 import { isAnswerOfRegister } from '../../../ground/workload/observation.ts';
 import { encodeBounded } from './columns.ts';
 import { type OperationColumns, type Outcome, outcomes } from './format.ts';
-import type { Retained, RetentionBuffer } from './keeper.ts';
+import type { Retained, RetentionBuffer } from './retention-buffer.ts';
 import type { Values } from './values.ts';
 
 type Invoke = Extract<ClientEvent, { readonly kind: 'invoke' }>;

@@ -19,9 +19,9 @@ import {
   ViolationWithEvidence,
 } from '../../../check/wire/journal.ts';
 import { formatCommand, isOfType, requestOf } from '../../../check/wire/lines.ts';
-import type { Message } from '../../../check/wire/mistake.ts';
-import { RuleViolation } from '../../../check/wire/mistake.ts';
 import { rules } from '../../../check/wire/rules.ts';
+import type { Message } from '../../../check/wire/violation.ts';
+import { RuleViolation } from '../../../check/wire/violation.ts';
 import { textOf } from '../../../check/workloads/value-text.ts';
 import type { Command } from './plan.ts';
 

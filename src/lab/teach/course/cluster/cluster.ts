@@ -9,10 +9,10 @@ import {
   type RecordedMessage,
   ViolationWithEvidence,
 } from '../../../check/wire/journal.ts';
-import type { Message } from '../../../check/wire/mistake.ts';
-import { RuleViolation, type TraceEvent } from '../../../check/wire/mistake.ts';
 import { rules } from '../../../check/wire/rules.ts';
-import { SafetyChecker } from '../../../check/wire/watch.ts';
+import { SafetyChecker } from '../../../check/wire/safety-checker.ts';
+import type { Message } from '../../../check/wire/violation.ts';
+import { RuleViolation, type TraceEvent } from '../../../check/wire/violation.ts';
 import { excerpt } from '../../../check/wire/wire-line.ts';
 import { answerSync, flushOutput, noFlood } from '../../../check/wire/wire-rules.ts';
 import { describeGrudge } from '../../../ground/faults/nemesis.ts';

@@ -2,7 +2,7 @@
 
 import { createRandom, nextInteger, type Random } from '../../../../raft/index.ts';
 import type { RecordedMessage } from '../../../check/wire/journal.ts';
-import type { Message } from '../../../check/wire/mistake.ts';
+import type { Message } from '../../../check/wire/violation.ts';
 import type { NodeProcess, Program } from '../program.ts';
 
 export const tickMs = 10;

@@ -7,8 +7,8 @@ import { InferredNode } from '../../../check/wire/inferred-node.ts';
 import type { RecordedMessage, ViolationWithEvidence } from '../../../check/wire/journal.ts';
 import { LogTree } from '../../../check/wire/log-tree.ts';
 import type { FaultEvent } from '../../../ground/faults/nemesis.ts';
+import { faultPeriodsIn } from '../../../ground/history/fault-periods.ts';
 import { History } from '../../../ground/history/history.ts';
-import { faultPeriodsIn } from '../../../ground/history/situations.ts';
 import type { Replay } from '../../../show/pages/replay.ts';
 import { conditionsIn, faultsIn, lanesOf } from '../../../show/runs/from-history.ts';
 import {

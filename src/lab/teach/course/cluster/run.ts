@@ -3,8 +3,8 @@
 import type { Json } from '../../../../machine/json.ts';
 import { createRandom } from '../../../../raft/index.ts';
 import { ViolationWithEvidence } from '../../../check/wire/journal.ts';
-import { RuleViolation, type TraceEvent } from '../../../check/wire/mistake.ts';
 import { rules } from '../../../check/wire/rules.ts';
+import { RuleViolation, type TraceEvent } from '../../../check/wire/violation.ts';
 import { drawPartition } from '../../../ground/faults/partitions.ts';
 import { isAnswerOfRegister } from '../../../ground/workload/observation.ts';
 import type { Replay } from '../../../show/pages/replay.ts';

@@ -1,7 +1,7 @@
 /** Stage 12: runs a whole cluster of the student's nodes on virtual time, with seeded random faults. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { RuleViolation } from '../../../check/wire/mistake.ts';
+import { RuleViolation } from '../../../check/wire/violation.ts';
 import type { Program } from '../program.ts';
 import type { Failure, Stage } from '../stage.ts';
 import { generatePlan, type Plan } from './plan.ts';

@@ -2,7 +2,6 @@
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { withSimilarIds } from './scene/edges.ts';
 import {
   askForVote,
   expectVote,
@@ -12,6 +11,7 @@ import {
 } from './scene/elections.ts';
 import type { Peer } from './scene/peer.ts';
 import type { Scene } from './scene/scene.ts';
+import { withSimilarIds } from './scene/setups.ts';
 import { stageOf } from './scene/stage-of.ts';
 
 async function votesOnce(scene: Scene): Promise<void> {

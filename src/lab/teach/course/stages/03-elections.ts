@@ -3,7 +3,6 @@
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { withSimilarIds } from './scene/edges.ts';
 import {
   askForVote,
   campaignsDespite,
@@ -19,6 +18,7 @@ import {
 import { is } from './scene/messages.ts';
 import type { Peer } from './scene/peer.ts';
 import { Scene } from './scene/scene.ts';
+import { withSimilarIds } from './scene/setups.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { maxDelayMs, tickMs } from './scene/timing.ts';
 

@@ -3,7 +3,6 @@
 import { keepRunning } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { longLog, withSetups, withSimilarIds } from './scene/edges.ts';
 import { elect, nodeCampaigns, repeat } from './scene/elections.ts';
 import {
   expectOnlyHeartbeats,
@@ -17,6 +16,7 @@ import {
 import { append, makeLeader, probe, replicateLog } from './scene/leaders.ts';
 import { formatLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
+import { longLog, withSetups, withSimilarIds } from './scene/setups.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, write } from './scene/store.ts';
 import { longestTimeoutMs } from './scene/timing.ts';

@@ -3,7 +3,6 @@
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
-import { longLog, withSetups } from './scene/edges.ts';
 import { askForVote, elect, nodeCampaigns } from './scene/elections.ts';
 import {
   cut,
@@ -17,6 +16,7 @@ import {
 import { lateResultChecks } from './scene/late-results.ts';
 import { append, keepLeadingForLong, makeLeader, probe, replicateLog } from './scene/leaders.ts';
 import type { Scene } from './scene/scene.ts';
+import { longLog, withSetups } from './scene/setups.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { write } from './scene/store.ts';
 import { maxDelayMs } from './scene/timing.ts';

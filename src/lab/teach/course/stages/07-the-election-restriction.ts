@@ -3,7 +3,6 @@
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import { comparisonsOf } from './scene/candidates.ts';
-import { longLog, withSetups } from './scene/edges.ts';
 import {
   askForVote,
   campaignsDespite,
@@ -18,6 +17,7 @@ import { cut, heal, propose } from './scene/followers.ts';
 import { replicateLog } from './scene/leaders.ts';
 import { formatLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
+import { longLog, withSetups } from './scene/setups.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { write } from './scene/store.ts';
 

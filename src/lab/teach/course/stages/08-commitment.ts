@@ -28,7 +28,7 @@ import {
   figure8WithNewEntry,
   figure8WithOneEntry,
 } from './commitment/figure-8.ts';
-import { longLog, withSetups, withSimilarIds } from './scene/edges.ts';
+import { longLog, withSetups, withSimilarIds } from './scene/setups.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 
 export const commitmentChecks: readonly Check[] = [

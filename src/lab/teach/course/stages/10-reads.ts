@@ -1,6 +1,6 @@
 /** Stage 10: reads. The grader checks the returned values, whichever read mechanism the node uses. */
 
-import type { Message } from '../../../check/wire/mistake.ts';
+import type { Message } from '../../../check/wire/violation.ts';
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import { elect, nodeCampaigns } from './scene/elections.ts';

@@ -1,13 +1,12 @@
 /** Stage 11: the node is killed right after it votes or acknowledges, and must have persisted that state. */
 
-import type { Message, Rule } from '../../../check/wire/mistake.ts';
+import type { Message, Rule } from '../../../check/wire/violation.ts';
 import type { Stage } from '../stage.ts';
 import { appendingChecks, storingCheck } from './05-appending.ts';
 import { deletingCheck } from './06-repairing-logs.ts';
 import { restrictionCheck } from './07-the-election-restriction.ts';
 import { readChecks, readsInitialKeys } from './10-reads.ts';
 import * as rules from './rules/index.ts';
-import { blaming, longLog, restarted, restarts, withSetups } from './scene/edges.ts';
 import {
   askForVote,
   askForVoteTwice,
@@ -32,6 +31,7 @@ import {
 import { leaseEndsInTime } from './scene/leases.ts';
 import { type Entry, formatLog } from './scene/messages.ts';
 import type { Scene } from './scene/scene.ts';
+import { blaming, longLog, restarted, restarts, withSetups } from './scene/setups.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 import { cas, read, show, write } from './scene/store.ts';
 import { logSymptoms, mapSymptoms, termSymptoms, voteSymptoms } from './scene/symptoms.ts';

@@ -19,9 +19,16 @@ import {
   stopsAskingInNewTerm,
 } from './pre-votes/asking.ts';
 import * as rules from './rules/index.ts';
-import { blaming, compactions, edgeCaseLog, longLog, preVotes, withSetups } from './scene/edges.ts';
 import { lateResultChecks } from './scene/late-results.ts';
 import type { Scene } from './scene/scene.ts';
+import {
+  blaming,
+  compactions,
+  edgeCaseLog,
+  longLog,
+  preVotes,
+  withSetups,
+} from './scene/setups.ts';
 import { type Check, runChecks } from './scene/stage-of.ts';
 import { rulesBefore } from './scene/symptoms.ts';
 import { longestTimeoutMs } from './scene/timing.ts';

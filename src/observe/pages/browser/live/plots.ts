@@ -6,8 +6,8 @@ import { draw, type Shape, shape } from '../parts/shapes.ts';
 import { Tip } from '../parts/tip.ts';
 import { BinsPlot } from '../plots/bins-plot.ts';
 import { Brush } from '../plots/brush.ts';
-import { Line, type Source } from './figures.ts';
 import type { Sample, Scrape } from './prometheus-text.ts';
+import { Line, type Source } from './time-series.ts';
 
 interface LineSpec {
   readonly name: string;

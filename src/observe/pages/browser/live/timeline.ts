@@ -4,7 +4,7 @@ import type { LiveRoleChange } from '../../live-status.ts';
 import type { Span } from '../../timeline.ts';
 import { clock, duration, reasonWords, roleWords } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
-import type { Silence } from './memory.ts';
+import type { Silence } from './status-history.ts';
 
 export const timelineHeight = 112;
 

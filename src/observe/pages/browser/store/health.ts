@@ -3,8 +3,8 @@
 import { amount, clock, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
-import type { Diagnosis, Finding, Member, Roster, Verdict } from './answers.ts';
 import { type Gateway, GatewayError } from './gateway.ts';
+import type { Diagnosis, Finding, Member, Roster, Verdict } from './responses.ts';
 import { drawTable } from './table.ts';
 import { idText, visible } from './text.ts';
 

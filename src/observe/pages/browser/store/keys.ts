@@ -6,9 +6,9 @@
 import { amount, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
-import type { Excerpt, HistoryResponse, ListResponse, ListRow } from './answers.ts';
 import { type Gateway, reasonOf } from './gateway.ts';
-import { addressOf, type KeySelection, parseSelection } from './place.ts';
+import { addressOf, type KeySelection, parseSelection } from './key-selection.ts';
+import type { Excerpt, HistoryResponse, ListResponse, ListRow } from './responses.ts';
 import { drawTable } from './table.ts';
 import { idText, keyOf, keyText, shortKeyText, valueText } from './text.ts';
 

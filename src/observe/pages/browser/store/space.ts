@@ -3,9 +3,9 @@
 import { amount, count } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { row, type Shape, shape } from '../parts/shapes.ts';
-import type { SpaceResponse, Usage } from './answers.ts';
 import { type Gateway, reasonOf } from './gateway.ts';
-import { addressOf } from './place.ts';
+import { addressOf } from './key-selection.ts';
+import type { SpaceResponse, Usage } from './responses.ts';
 import { drawTable } from './table.ts';
 import { shortKeyText } from './text.ts';
 

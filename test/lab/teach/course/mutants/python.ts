@@ -4,7 +4,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { RuleViolation } from '../../../../../src/lab/check/wire/mistake.ts';
+import { RuleViolation } from '../../../../../src/lab/check/wire/violation.ts';
 import { WireValidator } from '../../../../../src/lab/check/wire/wire.ts';
 import { keepRunning } from '../../../../../src/lab/check/wire/wire-rules.ts';
 import type { NodeProcess } from '../../../../../src/lab/teach/course/program.ts';

@@ -5,12 +5,12 @@ import { chooseArrows, drawArrows, emptyDrawn } from './draw-arrows.ts';
 import { drawDensity, drawOmittedRanges } from './draw-density.ts';
 import { drawAxis, drawFaults, drawLanes, drawNames } from './draw-lanes.ts';
 import { drawCone, drawIndex, drawMarks, drawMoment } from './draw-marks.ts';
+import { applyFilter, defaultFilter, type Filter } from './filter.ts';
 import { layOut, operationLanes, rowsOf } from './layout.ts';
 import type { Model } from './model.ts';
 import { Overview } from './overview.ts';
 import { Palette } from './palette.ts';
 import type { Scene } from './scene.ts';
-import { applyFilter, defaultFilter, type Filter } from './shown.ts';
 import { sizeCanvas } from './size-canvas.ts';
 import { View } from './view.ts';
 

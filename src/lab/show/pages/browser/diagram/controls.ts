@@ -1,11 +1,11 @@
 /** The controls above the diagram, including the legend, which is also the filter. */
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
+import { defaultFilter, type Filter, noFilter } from './filter.ts';
 import { type Group, groups } from './groups.ts';
 import type { Jump } from './jumps.ts';
 import type { Model } from './model.ts';
 import { Search } from './search.ts';
-import { defaultFilter, type Filter, noFilter } from './shown.ts';
 
 /** The maximum number of Raft terms in the term filter's menu. If the run has more, the latest terms are listed. */
 const maxTerms = 2000;

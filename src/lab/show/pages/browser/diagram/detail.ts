@@ -5,16 +5,16 @@ import { causeOf, requestOf, responseOf } from './causes.ts';
 import { describeFault } from './draw-lanes.ts';
 import { indexMoments } from './draw-marks.ts';
 import { describeDelivery, describeProgress } from './hit.ts';
-import type { Operation, Span } from './model.ts';
-import type { Scene, Selection } from './scene.ts';
-import { formatDuration, formatTimestamp } from './times.ts';
 import {
   describeMessage,
   describeOperation,
   describeSpan,
   formatValue,
   outcomeDescriptions,
-} from './words.ts';
+} from './labels.ts';
+import type { Operation, Span } from './model.ts';
+import type { Scene, Selection } from './scene.ts';
+import { formatDuration, formatTimestamp } from './times.ts';
 
 export class Detail {
   readonly #box: HTMLElement;

@@ -1,10 +1,10 @@
 /** Draws messages as arrows from sender to receiver; lost ones end in a cross. */
 
 import { lineAt, lineOf } from './arrow-lines.ts';
+import { inFlightFate, lostFate } from './filter.ts';
 import { type Group, groups } from './groups.ts';
+import { describeMessage } from './labels.ts';
 import type { Drawn, Scene } from './scene.ts';
-import { inFlightFate, lostFate } from './shown.ts';
-import { describeMessage } from './words.ts';
 
 /** The maximum number of arrows per frame. */
 export const maxArrows = 2600;

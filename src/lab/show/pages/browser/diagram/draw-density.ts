@@ -3,9 +3,9 @@
  * messages of each group its node sent.
  */
 
+import { lostFate } from './filter.ts';
 import { groups } from './groups.ts';
 import { type Scene, xOf } from './scene.ts';
-import { lostFate } from './shown.ts';
 
 /** The width of a column, in pixels. */
 const columnWidth = 3;

@@ -3,11 +3,11 @@
 import { firstAbove } from '../../../../ground/collections.ts';
 import { drawOperations } from './draw-operations.ts';
 import { hatch } from './hatch.ts';
+import { describeRole } from './labels.ts';
 import { bandHeight, faultRowHeight, type Lane } from './layout.ts';
 import type { Span } from './model.ts';
 import { type Scene, xOf } from './scene.ts';
 import { ticks } from './times.ts';
-import { describeRole } from './words.ts';
 
 const font = '11px system-ui, sans-serif';
 const boldFont = '600 11px system-ui, sans-serif';

@@ -3,9 +3,9 @@
 import { firstAbove } from '../../../../ground/collections.ts';
 import { describeFault } from './draw-lanes.ts';
 import { describeDelivery } from './hit.ts';
+import { describeMessage, describeOperation, describeSpan } from './labels.ts';
 import type { Scene, Selection } from './scene.ts';
 import { formatTimestamp } from './times.ts';
-import { describeMessage, describeOperation, describeSpan } from './words.ts';
 
 interface Row {
   readonly atMs: number;

@@ -2,17 +2,17 @@
 
 import { densityAt } from './draw-density.ts';
 import { describeFault } from './draw-lanes.ts';
-import { faultRowHeight, operationRowHeight } from './layout.ts';
-import type { Operation } from './model.ts';
-import { laneAt, msAt, type Scene, type Selection, xOf } from './scene.ts';
-import { formatDuration, formatTimestamp } from './times.ts';
 import {
   describeMessage,
   describeOperation,
   describeSpan,
   formatValue,
   outcomeDescriptions,
-} from './words.ts';
+} from './labels.ts';
+import { faultRowHeight, operationRowHeight } from './layout.ts';
+import type { Operation } from './model.ts';
+import { laneAt, msAt, type Scene, type Selection, xOf } from './scene.ts';
+import { formatDuration, formatTimestamp } from './times.ts';
 
 const hitRadiusPx = 7;
 

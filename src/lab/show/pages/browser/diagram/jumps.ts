@@ -2,9 +2,9 @@
 
 import { firstAbove } from '../../../../ground/collections.ts';
 import { outcomes } from '../../diagram/format.ts';
+import { lostFate } from './filter.ts';
 import type { Model } from './model.ts';
 import type { Selection } from './scene.ts';
-import { lostFate } from './shown.ts';
 
 export interface Stop {
   readonly atMs: number;

@@ -1,10 +1,10 @@
 /** The input for drawing: the run, the visible time range, and the reader's settings. */
 
 import type { Cone } from './causes.ts';
+import type { TimeIndex } from './filter.ts';
 import type { Layout, OperationLane } from './layout.ts';
 import type { Fault, Mark, Model, Operation, Span } from './model.ts';
 import type { Palette } from './palette.ts';
-import type { TimeIndex } from './shown.ts';
 import type { View } from './view.ts';
 
 export type Selection =

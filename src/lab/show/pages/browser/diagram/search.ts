@@ -1,7 +1,7 @@
 /** Searches the contents of messages in small steps, so that the page stays responsive. */
 
+import { describeMessage } from './labels.ts';
 import type { Model } from './model.ts';
-import { describeMessage } from './words.ts';
 
 /** The approximate time to search before yielding to the event loop. */
 const sliceMs = 8;

@@ -1,6 +1,6 @@
 /** Test cases for client requests to a follower, or to a node that knows no leader. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import { type Call, isRefused } from '../scene/client-watcher.ts';
 import { campaignsDespite, elect, nodeCampaigns, rivalCampaigns } from '../scene/elections.ts';

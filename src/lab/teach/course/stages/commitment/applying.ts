@@ -1,6 +1,6 @@
 /** Cases in which the node must apply committed entries, as a leader and as a follower. */
 
-import type { Rule } from '../../../../check/wire/mistake.ts';
+import type { Rule } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from '../scene/client-watcher.ts';
 import { elect } from '../scene/elections.ts';

@@ -1,6 +1,6 @@
 /** Test cases in which the node is the leader, and must count replicas correctly to advance its commit index. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from '../scene/client-watcher.ts';
 import { elect } from '../scene/elections.ts';

@@ -1,4 +1,4 @@
-import type { Message, Rule } from '../../../../check/wire/mistake.ts';
+import type { Message, Rule } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import { failNoResponse, voteRequest } from '../scene/elections.ts';
 import { type Body, type BodyOf, is } from '../scene/messages.ts';

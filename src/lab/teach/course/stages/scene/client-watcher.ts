@@ -1,8 +1,8 @@
 /** Verifies every response that the node sends to a client. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
-import type { Checker } from './judge.ts';
+import type { Checker } from './checker.ts';
 import type { LogWatcher } from './log-watcher.ts';
 import type { Body } from './messages.ts';
 import { indexOf, isCommand, meaningOf, resultOf, show } from './store.ts';

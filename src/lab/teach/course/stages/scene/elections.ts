@@ -1,6 +1,6 @@
 /** Test helpers for elections: simulated peers request votes from the node, and vote for it. */
 
-import type { Message, Rule } from '../../../../check/wire/mistake.ts';
+import type { Message, Rule } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import { type Body, type BodyOf, formatLog, is } from './messages.ts';
 import type { Peer } from './peer.ts';

@@ -1,6 +1,6 @@
 /** Test helpers that simulate clients and followers while the node is the leader. */
 
-import type { Rule } from '../../../../check/wire/mistake.ts';
+import type { Rule } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import { type Call, isRefused } from './client-watcher.ts';
 import { type Body, formatLog, hasEntries } from './messages.ts';

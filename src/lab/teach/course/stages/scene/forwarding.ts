@@ -1,6 +1,6 @@
 /** Test helpers for requests that the node forwards to a simulated leader. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import type { Call } from './client-watcher.ts';
 import { commit, keepLeading, probe, replicateLog } from './leaders.ts';

@@ -1,6 +1,6 @@
 /** Tests responses that reach the node only after its term has changed, in every form that the wire format allows. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import { indexFromOne, keepRunning } from '../../../../check/wire/wire-rules.ts';
 import * as rules from '../rules/index.ts';
 import { elect, expectVictory, nodeCampaigns, voteOf } from './elections.ts';

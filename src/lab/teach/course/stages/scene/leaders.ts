@@ -1,6 +1,6 @@
 /** Test helpers that simulate a leader while the node is a follower. */
 
-import type { Rule } from '../../../../check/wire/mistake.ts';
+import type { Rule } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import { failNoResponse, hasMovedOn } from './elections.ts';
 import { type BodyOf, type Entry, formatLog, hasEntry, is } from './messages.ts';

@@ -1,8 +1,8 @@
 /** Infers the node's log from its messages, and checks that later messages are consistent with it. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
-import type { Checker } from './judge.ts';
+import type { Checker } from './checker.ts';
 import {
   type BodyOf,
   type Command,

@@ -1,6 +1,6 @@
 /** Types of the message bodies in docs/learn/course/wire.md. `NodeProcess` has already validated their format. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 
 export type Body = Message['body'];
 

@@ -1,6 +1,6 @@
 /** A peer that the grader simulates. It acts as a follower by default; test cases script any other behaviour. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import {
   type Body,
   type BodyOf,

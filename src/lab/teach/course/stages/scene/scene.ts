@@ -1,18 +1,18 @@
 /** A scene is a test fixture: one node of the learner's program, with simulated peers, network, clock and disk. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Message } from '../../../../check/wire/mistake.ts';
-import { RuleViolation } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
+import { RuleViolation } from '../../../../check/wire/violation.ts';
 import type { NodeProcess, Program } from '../../program.ts';
 import type { Failure } from '../../stage.ts';
+import { Checker } from './checker.ts';
 import { type Call, ClientWatcher } from './client-watcher.ts';
-import { Checker } from './judge.ts';
 import { LogWatcher } from './log-watcher.ts';
 import { type Body, type Entry, logOf } from './messages.ts';
 import { Peer } from './peer.ts';
-import { Trace } from './story.ts';
 import { type ReceivedRequest, TermWatcher } from './term-watcher.ts';
 import { heartbeatMs, longWaitMs, maxDelayMs, tickMs } from './timing.ts';
+import { Trace } from './trace.ts';
 
 /** Messages to one peer beyond this limit per tick are dropped, to bound the grader's work. */
 const maxMessagesPerTick = 24;

@@ -1,6 +1,6 @@
 /** Groups the rules that a node appears to violate after losing its term, vote, log or key-value map. */
 
-import type { Rule } from '../../../../check/wire/mistake.ts';
+import type { Rule } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 
 export const termSymptoms: readonly Rule[] = [

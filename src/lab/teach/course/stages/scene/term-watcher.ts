@@ -1,9 +1,9 @@
 /** Tracks the node's terms, votes and elections from its messages, and reports violations of the election rules. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
 import type { StageRule } from '../rules/rule.ts';
-import type { Checker } from './judge.ts';
+import type { Checker } from './checker.ts';
 import { type Body, type BodyOf, is, isLeaderRequest, termOf } from './messages.ts';
 import { longestTimeoutMs, maxDelayMs, shortestTimeoutMs } from './timing.ts';
 

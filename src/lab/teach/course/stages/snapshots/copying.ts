@@ -1,12 +1,12 @@
 /** A snapshot must not change when the node applies later entries. */
 
 import * as rules from '../rules/index.ts';
-import { compact } from '../scene/edges.ts';
 import { elect } from '../scene/elections.ts';
 import { cut, expectResult } from '../scene/followers.ts';
 import { commit, letApply, makeLeader } from '../scene/leaders.ts';
 import type { Entry } from '../scene/messages.ts';
 import type { Scene } from '../scene/scene.ts';
+import { compact } from '../scene/setups.ts';
 import type { Check } from '../scene/stage-of.ts';
 import { cas, read, write } from '../scene/store.ts';
 import { logSymptoms, mapSymptoms } from '../scene/symptoms.ts';

@@ -3,9 +3,8 @@
  * covers `edgeCaseLog` and two writes from a later term.
  */
 
-import type { Rule } from '../../../../check/wire/mistake.ts';
+import type { Rule } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
-import { compact, edgeCaseLog } from '../scene/edges.ts';
 import {
   askForVote,
   campaignsDespite,
@@ -30,6 +29,7 @@ import {
 } from '../scene/leaders.ts';
 import { type Entry, formatLog, logOf } from '../scene/messages.ts';
 import type { Scene } from '../scene/scene.ts';
+import { compact, edgeCaseLog } from '../scene/setups.ts';
 import { indexOf, read, write } from '../scene/store.ts';
 import { logSymptoms, mapSymptoms, termSymptoms, voteSymptoms } from '../scene/symptoms.ts';
 import { maxDelayMs, maxLeaseMs } from '../scene/timing.ts';

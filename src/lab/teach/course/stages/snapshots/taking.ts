@@ -1,8 +1,7 @@
 /** Cases in which the node takes snapshots, and sends them as a leader. */
 
-import type { Message } from '../../../../check/wire/mistake.ts';
+import type { Message } from '../../../../check/wire/violation.ts';
 import * as rules from '../rules/index.ts';
-import { compact, edgeCaseLog } from '../scene/edges.ts';
 import { campaignsBeyond, elect } from '../scene/elections.ts';
 import {
   cut,
@@ -26,6 +25,7 @@ import {
 import { type Entry, is, logOf } from '../scene/messages.ts';
 import type { Peer } from '../scene/peer.ts';
 import { answerTo, type Scene } from '../scene/scene.ts';
+import { compact, edgeCaseLog } from '../scene/setups.ts';
 import { cas, keysOf, read, resultOf, show, write } from '../scene/store.ts';
 import { logSymptoms, mapSymptoms } from '../scene/symptoms.ts';
 import { longestTimeoutMs, maxDelayMs, maxLeaseMs, timeoutForSteps } from '../scene/timing.ts';

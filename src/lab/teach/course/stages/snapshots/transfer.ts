@@ -3,17 +3,17 @@
  * itself, because each program defines its own format.
  */
 
-import type { Rule } from '../../../../check/wire/mistake.ts';
+import type { Rule } from '../../../../check/wire/violation.ts';
 import type { Program } from '../../program.ts';
 import type { Failure } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
-import { compact, edgeCaseLog } from '../scene/edges.ts';
 import { elect, failNoResponse } from '../scene/elections.ts';
 import { cut, expectReplicated, expectResult, heal } from '../scene/followers.ts';
 import { letApply, replicateLog } from '../scene/leaders.ts';
 import { type Body, type Entry, is } from '../scene/messages.ts';
 import type { Peer } from '../scene/peer.ts';
 import { Scene } from '../scene/scene.ts';
+import { compact, edgeCaseLog } from '../scene/setups.ts';
 import { keysOf, read, write } from '../scene/store.ts';
 import { mapSymptoms } from '../scene/symptoms.ts';
 

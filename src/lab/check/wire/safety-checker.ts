@@ -1,0 +1,370 @@
+/**
+ * Checks the safety properties of Figure 3 on the messages between nodes. A violation appears here long before a client
+ * notices it. Each check holds for every correct Raft, regardless of its internal design.
+ */
+
+import { type Journal, type RecordedMessage, ViolationWithEvidence } from './journal.ts';
+import type { LogPosition } from './lines.ts';
+import { type AppendEntries, formatCommand, isOfType, requestOf, termOf } from './lines.ts';
+import { rules, snapshotRule } from './rules.ts';
+import { type Rule, RuleViolation, type TraceEvent } from './violation.ts';
+
+/** The term of one entry in a leader's log, and the first message that revealed it. */
+interface Slot {
+  readonly term: number;
+  readonly line: RecordedMessage;
+}
+
+/** One node's leadership of one term, as inferred from its requests. */
+interface Leadership {
+  readonly node: string;
+  readonly term: number;
+  readonly first: RecordedMessage;
+  readonly log: Map<number, Slot>;
+  /** The part of `log` that this leader has not declared committed yet. */
+  readonly uncommitted: Map<number, Slot>;
+}
+
+interface Entry extends LogPosition {
+  readonly command: string;
+  readonly line: RecordedMessage;
+  /** The nodes that have sent or received this entry, each with the first message that shows it. */
+  readonly holders: Map<string, RecordedMessage>;
+}
+
+interface Commitment {
+  readonly slot: Slot;
+  readonly by: Leadership;
+  readonly line: RecordedMessage;
+}
+
+export class SafetyChecker {
+  readonly #nodeCount: number;
+  readonly #journal: Journal;
+  readonly #onViolation: (violation: ViolationWithEvidence) => void;
+  readonly #reportedChecks = new Set<string>();
+  /** The leaders of each term. A term has more than one only after a violation. */
+  readonly #leaderships = new Map<number, Leadership[]>();
+  /** Each node's first vote in each term: a granted vote, or its own RequestVote. */
+  readonly #votes = new Map<string, RecordedMessage>();
+  /** The votes that each candidate has received in each term, keyed by voter. */
+  readonly #voters = new Map<string, Map<string, RecordedMessage>>();
+  /** Each node's highest-term response that granted a vote or accepted entries. */
+  readonly #promises = new Map<string, RecordedMessage>();
+  /** For each node, the highest-term vote or append acknowledgement that it sent before its last crash. */
+  readonly #promisesBeforeCrash = new Map<string, RecordedMessage>();
+  /** All entries seen so far, keyed by index and term. */
+  readonly #entries = new Map<string, Entry>();
+  readonly #committed = new Map<number, Commitment>();
+
+  /** @param onViolation is called for the first violation of each check. It may throw to end the run */
+  constructor(
+    nodeCount: number,
+    journal: Journal,
+    onViolation: (violation: ViolationWithEvidence) => void,
+  ) {
+    this.#onViolation = onViolation;
+    this.#nodeCount = nodeCount;
+    this.#journal = journal;
+  }
+
+  /** The leaders so far, in the order of their terms. */
+  get leaders(): readonly string[] {
+    return [...this.#leaderships.values()]
+      .flat()
+      .sort((a, b) => a.term - b.term)
+      .map(({ node }) => node);
+  }
+
+  /** The first entry with this command that a leader has sent. */
+  entryOf(command: unknown): (LogPosition & { readonly line: RecordedMessage }) | undefined {
+    const text = formatCommand(command);
+    return [...this.#entries.values()].find((it) => it.command === text);
+  }
+
+  sent(line: RecordedMessage): void {
+    const { src, dest, body } = line.message;
+    if (!/^(RequestVote|PreVote|AppendEntries|InstallSnapshot)/.test(body.type)) return;
+    this.#checkTerm(line);
+    if (body.type === 'RequestVote') this.#checkVote(line, src);
+    if (body.type === 'RequestVoteResult' && body['voteGranted']) this.#checkVote(line, dest);
+    if (body.type === 'AppendEntries') this.#checkEntries(line);
+    if (body.type === 'InstallSnapshot') this.#checkSnapshot(line);
+  }
+
+  arrived(line: RecordedMessage): void {
+    const { src, dest, body } = line.message;
+    if (body.type === 'RequestVoteResult' && body['voteGranted']) {
+      getOrInsert(this.#voters, `${dest} ${termOf(line)}`, new Map()).set(src, line);
+    }
+    if (body.type !== 'AppendEntries') return;
+    const { prevLogIndex, entries } = requestOf(line);
+    for (const [offset, { term }] of entries.entries()) {
+      getOrInsert(this.#holdersOf(prevLogIndex + 1 + offset, term), dest, line);
+    }
+  }
+
+  crashed(node: string): void {
+    const promise = this.#promises.get(node);
+    if (promise !== undefined) this.#promisesBeforeCrash.set(node, promise);
+    // Figure 2 requires persistence only before responding to an RPC, so a node may forget its own candidacy.
+    for (const [key, { message }] of this.#votes) {
+      if (message.src === node && message.body.type === 'RequestVote') this.#votes.delete(key);
+    }
+  }
+
+  /**
+   * Reports only the first violation of each check. A buggy node repeats a violation with every heartbeat, and
+   * collecting the evidence is expensive.
+   */
+  #report(check: string, describe: () => ViolationWithEvidence): void {
+    if (this.#reportedChecks.has(check)) return;
+    this.#reportedChecks.add(check);
+    this.#onViolation(describe());
+  }
+
+  #checkTerm(line: RecordedMessage): void {
+    const { src, body } = line.message;
+    const term = termOf(line);
+    const before = this.#promisesBeforeCrash.get(src);
+    if (before !== undefined && term < termOf(before)) {
+      const expected = `term ${termOf(before)} or higher from ${src}, which had agreed to a request of that term`;
+      const evidence = [before, line, ...this.#journal.lastCrashOf(src)];
+      const actual = `after its restart it sent term ${term}`;
+      this.#report('term', () => createViolation(rules.term, expected, actual, evidence));
+    }
+    const latest = this.#promises.get(src);
+    const isVote = body.type === 'RequestVoteResult' && body['voteGranted'] === true;
+    const isPromise = isVote || (body.type === 'AppendEntriesResult' && body['success'] === true);
+    if (isPromise && (latest === undefined || term > termOf(latest))) this.#promises.set(src, line);
+  }
+
+  #checkVote(line: RecordedMessage, candidate: string): void {
+    const { src } = line.message;
+    const first = getOrInsert(this.#votes, `${src} ${termOf(line)}`, line);
+    const chosen = first.message.body.type === 'RequestVote' ? src : first.message.dest;
+    if (chosen === candidate) return;
+    const expected = `at most one vote from ${src} in term ${termOf(line)}`;
+    const actual = `it voted for ${chosen}, and then for ${candidate}`;
+    this.#report('vote', () => createViolation(rules.vote, expected, actual, [first, line]));
+  }
+
+  /**
+   * Returns the record for the leader and term of a request. On a leader's first request, also checks that it was
+   * validly elected.
+   */
+  #leadershipOf(line: RecordedMessage): Leadership {
+    const [node, term] = [line.message.src, termOf(line)];
+    const leaders = getOrInsert(this.#leaderships, term, []);
+    const known = leaders.find((it) => it.node === node);
+    if (known !== undefined) return known;
+    const [rival] = leaders;
+    if (rival !== undefined) {
+      const expected = `at most one leader in term ${term}`;
+      const actual = `both ${rival.node} and ${node} acted as its leader`;
+      const evidence = [rival.first, line, ...this.#votesIn(term)];
+      this.#report('two leaders', () => createViolation(rules.leader, expected, actual, evidence));
+    }
+    const leader = { node, term, first: line, log: new Map(), uncommitted: new Map() };
+    leaders.push(leader);
+    this.#journal.election(line.atMs, node, term);
+    this.#checkElection(leader);
+    return leader;
+  }
+
+  /**
+   * Checks that an InstallSnapshot request ends at a committed entry. Only AppendEntries counts towards that entry's
+   * majority, because the entry must be committed before the snapshot is taken.
+   */
+  #checkSnapshot(line: RecordedMessage): void {
+    const leader = this.#leadershipOf(line);
+    const index = Number(line.message.body['lastIncludedIndex']);
+    const slot = { term: Number(line.message.body['lastIncludedTerm']), line };
+    if (index === 0) return;
+    const known = this.#committed.get(index)?.slot ?? leader.log.get(index) ?? slot;
+    const holders = this.#holdersOf(index, slot.term);
+    if (known.term !== slot.term || !this.#isMajority(holders.size)) {
+      const expected = `that the snapshot of ${leader.node} ends with the index and term of a committed entry`;
+      const fact =
+        known.term === slot.term
+          ? 'no majority has such an entry'
+          : `the entry there has term ${known.term}`;
+      const actual = `it ends at index ${index} with term ${slot.term}, but ${fact}`;
+      const evidence = [line, known.line, ...holders.values()];
+      return this.#report('snapshot', () =>
+        createViolation(snapshotRule, expected, actual, evidence),
+      );
+    }
+    rememberSlot(leader, index, slot);
+    this.#checkCommitments(leader, index, line);
+  }
+
+  #checkEntries(line: RecordedMessage): void {
+    const { prevLogIndex, prevLogTerm, entries, leaderCommit } = requestOf(line);
+    const leader = this.#leadershipOf(line);
+    if (prevLogIndex > 0) this.#checkSlot(leader, prevLogIndex, { term: prevLogTerm, line });
+    for (const [offset, entry] of entries.entries()) {
+      const index = prevLogIndex + 1 + offset;
+      this.#checkSlot(leader, index, { term: entry.term, line });
+      this.#checkCommand(index, entry, line);
+    }
+    this.#checkCommitments(leader, leaderCommit, line);
+  }
+
+  #checkCommitments(leader: Leadership, lastIndex: number, line: RecordedMessage): void {
+    for (const [index, slot] of leader.uncommitted) {
+      if (index > lastIndex) continue;
+      leader.uncommitted.delete(index);
+      this.#checkCommitment(index, { slot, by: leader, line });
+    }
+  }
+
+  #checkElection(leader: Leadership): void {
+    const { node, term, first: line } = leader;
+    const votes = this.#voters.get(`${node} ${term}`) ?? new Map<string, RecordedMessage>();
+    const voters = new Set([node, ...votes.keys()]);
+    const candidacy = this.#votes.get(`${node} ${term}`);
+    if (!this.#isMajority(voters.size)) {
+      const expected = `that ${node} leads term ${term} only with the votes of a majority in this term`;
+      const actual = `it sent ${line.message.body.type} with only the votes of ${[...voters].join(' and ')}`;
+      const results = ['RequestVoteResult', 'PreVoteResult'].flatMap((type) =>
+        this.#resultsFor(node, type),
+      );
+      const evidence = [line, candidacy ?? line, ...votes.values(), ...results];
+      this.#report('quorum of votes', () =>
+        createViolation(rules.leader, expected, actual, evidence),
+      );
+    }
+    const lastIndex = Number(candidacy?.message.body['lastLogIndex'] ?? Number.POSITIVE_INFINITY);
+    for (const [index, commitment] of this.#committed) {
+      if (index <= lastIndex || commitment.by.term > term) continue;
+      const actual = `its log ended at index ${lastIndex}`;
+      const proof = [line, candidacy ?? line];
+      return this.#report('missing entry', () =>
+        this.#lostEntryViolation(index, commitment, leader, actual, proof),
+      );
+    }
+  }
+
+  #checkSlot(leader: Leadership, index: number, slot: Slot): void {
+    const known = rememberSlot(leader, index, slot);
+    if (known.term !== slot.term) {
+      const expected = `that ${leader.node} keeps its entries while it leads term ${leader.term}`;
+      const actual = `its entry at index ${index} had term ${known.term}, and then term ${slot.term}`;
+      this.#report('append only', () =>
+        createViolation(rules.matching, expected, actual, [known.line, slot.line]),
+      );
+    }
+    const commitment = this.#committed.get(index);
+    if (commitment === undefined || commitment.slot.term === slot.term) return;
+    // A stale leader from an earlier term may still send entries that a later leader has replaced.
+    if (commitment.by.term > leader.term) return;
+    const actual = `it has one of term ${slot.term} there`;
+    this.#report('other entry', () =>
+      this.#lostEntryViolation(index, commitment, leader, actual, [slot.line]),
+    );
+  }
+
+  #checkCommand(
+    index: number,
+    entry: AppendEntries['entries'][number],
+    line: RecordedMessage,
+  ): void {
+    const command = formatCommand(entry.command);
+    const fresh = { index, term: entry.term, command, line, holders: new Map() };
+    const known = getOrInsert(this.#entries, `${index} ${entry.term}`, fresh);
+    getOrInsert(known.holders, line.message.src, line);
+    if (known.command === command) return;
+    const expected = `the same command in every entry with index ${index} and term ${entry.term}`;
+    const actual = `one holds ${known.command}, and another ${command}`;
+    this.#report('command', () =>
+      createViolation(rules.matching, expected, actual, [known.line, line]),
+    );
+  }
+
+  #checkCommitment(index: number, commitment: Commitment): void {
+    const { slot, by, line } = commitment;
+    const known = getOrInsert(this.#committed, index, commitment);
+    if (known.slot.term !== slot.term) {
+      const actual = `it has committed one of term ${slot.term} there`;
+      this.#report('other entry', () =>
+        this.#lostEntryViolation(index, known, by, actual, [line, slot.line]),
+      );
+    }
+    const holders = this.#holdersOf(index, slot.term);
+    const nodes = new Set([by.node, ...holders.keys()]);
+    if (this.#isMajority(nodes.size)) return;
+    const expected = `that ${by.node} commits index ${index} only when a majority has its entry`;
+    const commitSignal = isOfType(line, 'AppendEntries')
+      ? `leaderCommit ${requestOf(line).leaderCommit}`
+      : 'a snapshot';
+    const actual = `it sent ${commitSignal} when the entry had reached only ${[...nodes].join(' and ')}`;
+    this.#report('quorum of copies', () => {
+      const results = this.#resultsFor(by.node, 'AppendEntriesResult');
+      const evidence = [line, slot.line, ...holders.values(), ...results];
+      return createViolation(rules.majority, expected, actual, evidence);
+    });
+  }
+
+  #holdersOf(index: number, term: number): Entry['holders'] {
+    return this.#entries.get(`${index} ${term}`)?.holders ?? new Map();
+  }
+
+  #isMajority(count: number): boolean {
+    return 2 * count > this.#nodeCount;
+  }
+
+  /** Returns the last n - 1 responses of a given type that a node received, where n is the cluster size. */
+  #resultsFor(node: string, type: string): RecordedMessage[] {
+    return this.#journal.arrivals(node, (it) => isOfType(it, type)).slice(1 - this.#nodeCount);
+  }
+
+  #lostEntryViolation(
+    index: number,
+    known: Commitment,
+    leader: Leadership,
+    actual: string,
+    proof: readonly RecordedMessage[],
+  ): ViolationWithEvidence {
+    const expected =
+      `that ${leader.node}, the leader of term ${leader.term}, has the entry of term ${known.slot.term} ` +
+      `at index ${index}, which ${known.by.node} has committed in term ${known.by.term}`;
+    const votes = this.#votesIn(leader.term);
+    // For each voter, include the request that delivered the entry, and the last request before its vote, which may
+    // have truncated the entry.
+    const logs = votes.flatMap(({ message, atMs }) => {
+      const got = this.#journal.arrivals(
+        message.src,
+        (it) => 'leaderId' in it.message.body && Number(it.arrivesMs) <= atMs,
+      );
+      const first = this.#holdersOf(index, known.slot.term).get(message.src);
+      return first === undefined ? [] : [first, ...got.slice(-1)];
+    });
+    const evidence = [...proof, known.slot.line, known.line, ...votes, ...logs];
+    return createViolation(rules.committed, expected, actual, evidence);
+  }
+
+  #votesIn(term: number): RecordedMessage[] {
+    return [...this.#votes.values()].filter((line) => termOf(line) === term);
+  }
+}
+
+/** Stores the value unless the key is present, and returns the stored value. */
+function getOrInsert<Key, Value>(map: Map<Key, Value>, key: Key, value: NoInfer<Value>): Value {
+  if (!map.has(key)) map.set(key, value);
+  return map.get(key) ?? value;
+}
+
+function rememberSlot(leader: Leadership, index: number, slot: Slot): Slot {
+  if (!leader.log.has(index)) leader.uncommitted.set(index, slot);
+  return getOrInsert(leader.log, index, slot);
+}
+
+function createViolation(
+  rule: Rule,
+  expected: string,
+  actual: string,
+  evidence: readonly TraceEvent[],
+): ViolationWithEvidence {
+  return new ViolationWithEvidence(new RuleViolation(rule, expected, actual), evidence);
+}

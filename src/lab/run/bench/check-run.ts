@@ -1,0 +1,169 @@
+/** Computes the verdict of a run, with its reasons and statistics. */
+
+import type {
+  CheckContext,
+  WorkloadDefinition,
+  WorkloadResult,
+} from '../../check/workloads/workload-definition.ts';
+import {
+  type AvailabilityBound,
+  availabilityBound,
+  type ClassifiedOperation,
+  classifyOperations,
+} from '../../ground/history/availability-bound.ts';
+import { type ClientEvent, type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
+import {
+  computeStatistics,
+  type MessageCounts,
+  type Statistics,
+} from '../../ground/history/statistics.ts';
+import {
+  type Availability,
+  type HarnessOptions,
+  isStrict,
+  timeoutOf,
+  type Verdict,
+} from './harness-options.ts';
+
+export interface FinishedRun {
+  readonly events: readonly HistoryEvent[];
+  readonly messages: MessageCounts;
+  /** Violations of the protocol by nodes. */
+  readonly protocolFaults: readonly string[];
+}
+
+export interface CheckedRun {
+  readonly verdict: Verdict;
+  readonly reasons: readonly string[];
+  readonly claim: string;
+  readonly statistics: Statistics;
+  readonly operations: readonly ClassifiedOperation[];
+  readonly bound: AvailabilityBound;
+  readonly judgement: WorkloadResult;
+}
+
+/** The maximum number of protocol violations listed in the verdict. */
+const maxProtocolFaults = 5;
+
+export function checkRun(options: HarnessOptions, run: FinishedRun): CheckedRun {
+  const { workload, nodes, concurrency, latency, consistencyModels } = options;
+  const { events, messages, protocolFaults } = run;
+  const statistics = computeStatistics(events, messages, workload.functions);
+  const operations = classifyOperations(events, {
+    nodes,
+    concurrency,
+    clientTimeoutMs: timeoutOf(options),
+    latencyMs: latency.meanMs,
+    answersAlone: workload.answersAlone?.(consistencyModels) ?? false,
+  });
+  const context = { nodes, concurrency, strict: isStrict(options), consistencyModels };
+  const judgement = checkWorkloadHistory(workload, events, context);
+  const findings: Finding[] = [
+    ...protocolFaults.slice(0, maxProtocolFaults).map(invalid),
+    ...judgement.reasons.map((reason) => ({ verdict: judgement.verdict, reason })),
+    ...checkSuccesses(statistics),
+    ...checkAvailability(statistics, options.availability),
+  ];
+  const verdicts = [judgement.verdict, ...findings.map(({ verdict }) => verdict)];
+  return {
+    verdict: worstOf(verdicts),
+    reasons: findings.map(({ reason }) => reason),
+    claim: workload.claim(context),
+    statistics,
+    operations,
+    bound: availabilityBound(operations),
+    judgement,
+  };
+}
+
+/**
+ * Applies the checker of a workload to a history that may also contain faults.
+ *
+ * @param places the line of each event; default: one event per line
+ */
+export function checkWorkloadHistory(
+  workload: WorkloadDefinition,
+  events: readonly HistoryEvent[],
+  context: Omit<CheckContext, 'lineOf' | 'silenced'>,
+  places: readonly number[] = [],
+): WorkloadResult {
+  const lines = new Map<HistoryEvent, number>();
+  const clientEvents: ClientEvent[] = [];
+  events.forEach((event, position) => {
+    lines.set(event, places[position] ?? position + 1);
+    if (event.process !== 'nemesis') clientEvents.push(event);
+  });
+  const whole = {
+    ...context,
+    lineOf: (event: ClientEvent) => lines.get(event) ?? 0,
+    silenced: new Set(silencedIn(events).map(({ node }) => node)),
+  };
+  const judgement = workload.check(clientEvents, whole);
+  const { advisoryModels: extraModels = [] } = workload;
+  const wantsAdvisory = judgement.verdict === 'valid' && context.consistencyModels.length === 0;
+  if (!wantsAdvisory || extraModels.length === 0 || clientEvents.length === 0) return judgement;
+  const advisory = workload.check(clientEvents, { ...whole, consistencyModels: extraModels });
+  const [reason = ''] = advisory.reasons[0]?.split('\n') ?? [];
+  const advisoryText = advisory.verdict === 'valid' ? 'valid' : `${advisory.verdict}: ${reason}`;
+  return {
+    ...judgement,
+    figures: { ...judgement.figures, [`if held to ${extraModels.join(', ')}`]: advisoryText },
+  };
+}
+
+/** Checks a standalone history. Like `checkWorkloadHistory`, but the verdict is `unknown` if no operation succeeded. */
+export function checkRecordedHistory(
+  ...asked: Parameters<typeof checkWorkloadHistory>
+): WorkloadResult {
+  const judgement = checkWorkloadHistory(...asked);
+  const [, events] = asked;
+  const count = (type: HistoryEvent['type']): number =>
+    events.filter((event) => event.process !== 'nemesis' && event.type === type).length;
+  const reason = noSuccessReason(count('invoke'), count('ok'));
+  if (reason === null || judgement.verdict === 'invalid') return judgement;
+  return { ...judgement, verdict: 'unknown', reasons: [reason] };
+}
+
+/** If no operation succeeded, returns a message that the history is inconclusive. Otherwise returns null. */
+export function noSuccessReason(invoked: number, ok: number): string | null {
+  if (ok > 0) return null;
+  return invoked === 0
+    ? 'There are no operations, so there is nothing to check.'
+    : `No operation succeeded, out of ${invoked}, so the history is inconclusive.`;
+}
+
+interface Finding {
+  readonly verdict: Verdict;
+  readonly reason: string;
+}
+
+function invalid(reason: string): Finding {
+  return { verdict: 'invalid', reason };
+}
+
+function worstOf(verdicts: readonly Verdict[]): Verdict {
+  if (verdicts.includes('invalid')) return 'invalid';
+  return verdicts.includes('unknown') ? 'unknown' : 'valid';
+}
+
+/** Requires a success for each operation type, because a system that rejects everything is trivially safe. */
+function checkSuccesses({ byFunction }: Statistics): Finding[] {
+  return Object.entries(byFunction)
+    .filter(([, { ok }]) => ok === 0)
+    .map(([f]) => ({
+      verdict: 'unknown',
+      reason: `no ${f} succeeded, so the history is inconclusive`,
+    }));
+}
+
+function checkAvailability({ all }: Statistics, wanted: Availability | null): Finding[] {
+  if (wanted === null || all.invoked === 0) return [];
+  const minShare = wanted === 'total' ? 1 : wanted;
+  if (all.ok >= minShare * all.invoked) return [];
+  // Round down, so that an availability just below the requirement is not printed as meeting it.
+  const percent = Math.floor((1000 * all.ok) / all.invoked) / 10;
+  const asked = wanted === 'total' ? 'all of them (--availability total)' : `${100 * wanted} %`;
+  return [
+    invalid(`${all.ok} of ${all.invoked} operations succeeded, ${percent} %; asked for: ${asked}`),
+  ];
+}

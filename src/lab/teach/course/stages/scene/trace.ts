@@ -1,0 +1,114 @@
+/** Records the events of a check, and selects the few that explain a violation. */
+
+import type { Message, TraceEvent } from '../../../../check/wire/violation.ts';
+import { isCommand, show } from './store.ts';
+
+/** A long trace keeps this many messages from its beginning and its end. */
+const firstMessages = 4;
+const lastMessages = 10;
+const maxLines = 4000;
+/** When an error message names a command such as `read(1)`, the trace retains up to this many matching requests. */
+const maxAlike = 3;
+
+interface Line {
+  readonly happening: TraceEvent;
+  /** Whether this event merely repeats the previous request or response between the same two nodes. */
+  readonly isRoutine: boolean;
+}
+
+export class Trace {
+  readonly #lines: Line[] = [];
+  /** All client requests and their forwarded copies, including those already removed from the trace. */
+  readonly #requests: { readonly happening: TraceEvent; readonly text: string }[] = [];
+  readonly #lastOnLink = new Map<string, { readonly text: string; readonly isRepeated: boolean }>();
+
+  /** The current position, for use with `rewind`. */
+  get length(): number {
+    return this.#lines.length;
+  }
+
+  /** Truncates the trace to its first `length` events. */
+  rewind(length: number): void {
+    this.#lines.splice(length);
+    this.#lastOnLink.clear();
+  }
+
+  add(happening: TraceEvent): void {
+    const isRoutine = happening.kind === 'message' && this.#repeats(happening.message);
+    this.#lines.push({ happening, isRoutine });
+    if (happening.kind === 'message' && isCommand(happening.message.body)) {
+      this.#requests.push({ happening, text: show(happening.message.body) });
+    }
+    // After a note, crash or restart, show the next message on each link even if it is a repeat.
+    if (happening.kind !== 'message') this.#lastOnLink.clear();
+    if (this.#lines.length > maxLines) this.#lines.splice(maxLines / 4, maxLines / 2);
+  }
+
+  #repeats({ src, dest, body }: Message): boolean {
+    if (!/^(AppendEntries|RequestVote|PreVote|InstallSnapshot)/.test(body.type)) return false;
+    const link = `${src} ${dest} ${body.type}`;
+    const text = JSON.stringify({ ...body, msg_id: 0, in_reply_to: 0 });
+    const request = this.#lastOnLink.get(`${dest} ${src} ${body.type.replace('Result', '')}`);
+    const isRepeated =
+      this.#lastOnLink.get(link)?.text === text &&
+      (!body.type.endsWith('Result') || request?.isRepeated === true);
+    this.#lastOnLink.set(link, { text, isRepeated });
+    return isRepeated;
+  }
+
+  /**
+   * Returns the trace without repeated messages. Each message is drawn as taking one millisecond.
+   *
+   * @param others peers whose messages are omitted
+   * @param verdict the error message; client requests that it mentions are always included
+   */
+  summarize(others: readonly string[], verdict: string): TraceEvent[] {
+    const matters = ({ src, dest }: Message): boolean =>
+      !others.includes(src) && !others.includes(dest);
+    // Always keep the final request and its response, even if they are repeats.
+    const beforeLast = this.#lines.at(-2)?.happening;
+    const isResult =
+      beforeLast?.kind === 'message' && beforeLast.message.body.type.endsWith('Result');
+    const end = this.#lines.length - (isResult ? 1 : 2);
+    const relevant = this.#lines
+      .filter(({ isRoutine }, at) => !isRoutine || at >= end)
+      .map(({ happening }) => happening)
+      .filter((happening) => happening.kind !== 'message' || matters(happening.message));
+    const named = this.#requestsNamedIn(verdict);
+    const kept = [...relevant];
+    for (const request of named.filter((it) => !relevant.includes(it))) {
+      const later = kept.findIndex(({ atMs }) => atMs >= request.atMs);
+      kept.splice(later < 0 ? kept.length : later, 0, request);
+    }
+    const messages = kept.filter((it) => it.kind === 'message' && !named.includes(it));
+    const cut =
+      messages.length > firstMessages + lastMessages + 2
+        ? messages.slice(firstMessages, -lastMessages)
+        : [];
+    let atMs = 0;
+    return kept.flatMap((happening): TraceEvent[] => {
+      const startMs = Math.max(atMs, happening.atMs);
+      if (happening === cut[0]) {
+        return [{ kind: 'remark', atMs: startMs, text: `${cut.length} messages are left out.` }];
+      }
+      if (cut.includes(happening)) return [];
+      atMs = startMs;
+      if (happening.kind !== 'message') return [{ ...happening, atMs }];
+      atMs += 1;
+      return [
+        { ...happening, atMs: startMs, arrivesMs: happening.arrivesMs === null ? null : atMs },
+      ];
+    });
+  }
+
+  /** Returns the client requests that an error message mentions, latest first, preferring the current test case's. */
+  #requestsNamedIn(verdict: string): TraceEvent[] {
+    const present = new Set(this.#lines.map(({ happening }) => happening));
+    const named = this.#requests.filter(({ text }) => verdict.includes(text)).reverse();
+    return [...new Set(named.map(({ text }) => text))].flatMap((text) => {
+      const alike = named.filter((it) => it.text === text).map(({ happening }) => happening);
+      const recent = alike.filter((it) => present.has(it));
+      return (recent.length > 0 ? recent : alike).slice(0, maxAlike);
+    });
+  }
+}

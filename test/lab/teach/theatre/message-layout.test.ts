@@ -1,0 +1,49 @@
+/** Tests that in-flight messages do not cover nodes or their labels in a small cluster view. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { arrange, placeOf } from '../../../../src/lab/teach/theatre/geometry.ts';
+import { envelopeSize, restPlaces } from '../../../../src/lab/teach/theatre/message-layout.ts';
+import type { MessagePicture } from '../../../../src/lab/teach/theatre/picture.ts';
+
+const phone = { width: 364, height: 390 };
+
+const kinds = [
+  { kind: 'preVoteRequest', fields: 'term=1' },
+  { kind: 'voteResponse', fields: 'term=1 granted' },
+  { kind: 'appendRequest', fields: 'term=1 entries=1@1:noop' },
+] as const;
+
+for (const count of [3, 4, 5]) {
+  test(`theatre messages cover no node or label with ${count} nodes on a phone screen`, () => {
+    const ids = Array.from({ length: count }, (_, at) => `n${at + 1}`);
+    const geometry = arrange(ids, phone.width, phone.height);
+    for (const [from, to] of ids.flatMap((a) => ids.map((b) => [a, b] as const))) {
+      for (const { kind, fields } of kinds) {
+        if (from === to) continue;
+        const message: MessagePicture = {
+          number: 1,
+          kind,
+          fields,
+          from,
+          to,
+          term: 1,
+          isHeld: false,
+        };
+        const place = restPlaces(geometry, [message]).get(1);
+        assert.ok(place !== undefined);
+        const { width, height } = envelopeSize(geometry, message);
+        for (const id of ids) {
+          const node = placeOf(geometry, id);
+          const aside = Math.max(0, Math.abs(place.x - node.x) - width / 2);
+          const above = Math.max(0, Math.abs(place.y - node.y) - height / 2);
+          const what = `${kind} from ${from} to ${to}, at ${id}`;
+          assert.ok(Math.hypot(aside, above) >= geometry.radius, `${what}: covers the node`);
+          const nameY = node.y + geometry.radius + 18;
+          const isBeside = aside > 32 || Math.abs(place.y - nameY) > height / 2 + 8;
+          assert.ok(isBeside, `${what}: covers its name`);
+        }
+      }
+    }
+  });
+}

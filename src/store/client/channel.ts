@@ -105,11 +105,11 @@ export class Channel {
 
   /** Sends a unary RPC, with retries, and returns the encoded response. @throws StoreError */
   async call(path: string, request: Uint8Array, options: CallOptions): Promise<Buffer> {
-    return (await this.timedCall(path, request, options)).bytes;
+    return (await this.ask(path, request, options)).bytes;
   }
 
   /** Like `call`, but also returns the time at which the request was sent. */
-  timedCall(path: string, request: Uint8Array, options: CallOptions): Promise<TimedResponse> {
+  ask(path: string, request: Uint8Array, options: CallOptions): Promise<TimedResponse> {
     return this.#run(path, request, options, this.#login);
   }
 

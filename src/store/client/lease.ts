@@ -26,15 +26,15 @@ const notRenewed = 'the lease was not renewed in time';
 const leaseTimeMs = (): number => monotonicMs() + suspendedMs();
 
 /**
- * Like `channel.timedCall`, but converts `sentMs` to the `leaseTimeMs` clock. If the host is suspended during the call,
+ * Like `channel.ask`, but converts `sentMs` to the `leaseTimeMs` clock. If the host is suspended during the call,
  * the suspended time counts towards the lease's TTL.
  */
 async function timedCall(
   channel: Channel,
-  ...request: Parameters<Channel['timedCall']>
-): ReturnType<Channel['timedCall']> {
+  ...request: Parameters<Channel['ask']>
+): ReturnType<Channel['ask']> {
   const suspendedBeforeMs = suspendedMs();
-  const response = await channel.timedCall(...request);
+  const response = await channel.ask(...request);
   return { ...response, sentMs: response.sentMs + suspendedBeforeMs };
 }
 

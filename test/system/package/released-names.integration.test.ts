@@ -33,6 +33,25 @@ const falsePositives = [
   // Internal TLS settings, which are never serialized.
   'src/store/client/connecting.ts: options, authorities,',
   'src/store/client/connecting.ts: usable, faults',
+  'src/store/client/connecting.ts: x509, version,',
+  'src/store/client/connecting.ts: own, mappings,',
+  // Internal objects that are passed as an untyped value, but never leave the process.
+  'src/startup/start-replica.ts: relaying, cluster,',
+  'src/store/server/auth/signatures.ts: key, hash, leastBits',
+  'src/store/server/auth/signatures.ts: key, leastBits,',
+  'src/store/server/auth/signatures.ts: options, key, leastBits,',
+  'src/store/server/watches/watch-hub.ts: next, isWanted,',
+  'src/lab/check/workloads/kafka.ts: toRequest,',
+  'src/lab/check/workloads/lin-kv.ts: toRequest,',
+  'src/lab/check/workloads/transactions.ts: toRequest,',
+  'src/lab/cli/maelstrom-presets/child-run.ts: ofNodes,',
+  'src/lab/run/bench/bench.ts: name, functions,',
+  'src/lab/simulate/raft/plan-changes.ts: atLeast,',
+  'src/lab/simulate/scenario/commands/time.ts: usage, does,',
+  'src/lab/simulate/store/workload.ts:',
+  // JSON that is only compared or interned in memory.
+  'src/store/server/tls/certificate-watch.ts: asCaller,',
+  'src/lab/simulate/exploration/automaton.ts: core, disk,',
 ];
 
 const commit = process.env['RELEASE'] || releases['0.5.0'];

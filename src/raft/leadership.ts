@@ -116,7 +116,7 @@ export function tickLeader(state: RaftState<unknown>, leader: Leader, lateTicks:
   tickProgress(state, leader, lateTicks);
   if (!hasRecentQuorum(state, leader)) {
     becomeFollower(state, null, 'quorumLost');
-    // Start a pre-vote at the next tick. Followers that still receive from this node then learn that it stepped down.
+    // Start a pre-vote at the next tick, so that followers learn that this node stepped down.
     expireElectionTimer(state);
     return;
   }

@@ -62,7 +62,7 @@ export type PeerMessage<Command, Result> =
   | ForwardQuestion
   | ForwardResponse<Result>;
 
-/** The measurements of the link with a peer. */
+/** Statistics of the network link to one peer. */
 export interface LinkMeasures {
   /** The typical round-trip time of a small message, in milliseconds. */
   readonly roundTripMs: number;

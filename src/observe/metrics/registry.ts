@@ -242,7 +242,7 @@ export class Registry {
   }
 
   /**
-   * Calls a read callback, and passes its samples through the table, which validates, limits and sorts them.
+   * Calls a read callback, and validates, limits and sorts the samples that it returns.
    */
   #read<Instrument extends Counter | Gauge>(
     family: Family,

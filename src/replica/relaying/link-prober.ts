@@ -49,7 +49,7 @@ const pauseAfterHealthyMs = 500;
  */
 const recheckEveryMs = 500;
 
-/** The maximum value of `#overlaps`, which bounds the exponential backoff between probes under congestion. */
+/** Caps the exponent of the backoff between link probes under congestion. */
 const maxOverlaps = 6;
 
 /** Caps the backoff, so that suspected peers are probed again promptly once an overload ends. */

@@ -59,7 +59,7 @@ function hostFault(leaf: Certificate, host: string | null): VerifyFailure | null
   return { kind: 'host', text: `is not for the host ${host}, but for ${hostsOf(leaf)}` };
 }
 
-/** The maximum length of a certificate's list of hosts in a message. */
+/** Error messages truncate a certificate's host list to this many characters. */
 const maxShown = 200;
 
 export const hostsOf = ({ x509 }: Certificate): string =>

@@ -262,7 +262,7 @@ test('report renders an aborted harness run from its history, or else from its t
     /The run was aborted\. The results are partial\. node n1 has ended/,
   );
   assert.match(pageText(crashed), /appendRequest 1 1\.00/);
-  assert.match(pageText(crashed), /The run clients 2/);
+  assert.match(pageText(crashed), /Run details clients 2/);
   assert.match(pageText(crashed), /killed 0\.00 0\.00 n1 \(one\)/);
   assert.equal(dataOf(crashed).lanes[1].conditions[0].condition, 'down');
   assert.ok(existsSync(join(crashed, 'diagram.html')));

@@ -316,7 +316,7 @@ export class Machine {
       );
   }
 
-  /** Wipes and restarts a member, as an operator must if it is corrupted before it has first joined the cluster. */
+  /** Simulates an operator who wipes and restarts a member whose files were corrupted before it joined the cluster. */
   #restartEmpty(process: MemberProcess): void {
     if (this.process !== process) return;
     this.#options.world.log(`an operator moves the directory of ${this.name} away`);

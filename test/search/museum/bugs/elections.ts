@@ -99,7 +99,7 @@ export const elections: readonly SeededBug[] = [
     file: 'raft/leadership.ts',
     find: `  if (!hasRecentQuorum(state, leader)) {
     becomeFollower(state, null, 'quorumLost');
-    // Start a pre-vote at the next tick. Followers that still receive from this node then learn that it stepped down.
+    // Start a pre-vote at the next tick, so that followers learn that this node stepped down.
     expireElectionTimer(state);
     return;
   }

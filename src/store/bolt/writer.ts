@@ -92,7 +92,7 @@ export class BoltWriter {
 
   finish(): Uint8Array {
     if (JSON.stringify(this.#planner.finish()) !== JSON.stringify(this.#plan)) {
-      throw new Error('the contents of a bbolt file differ from its plan');
+      throw new Error('the contents of a bbolt file differ from its precomputed page layout');
     }
     return this.#takePages();
   }

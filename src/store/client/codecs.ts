@@ -51,7 +51,10 @@ export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (val
 export function json<Value>(): Codec<Value> {
   // biome-ignore lint/complexity/noArguments: detects an extra argument, which the type does not allow
   if (arguments[0] !== undefined) {
-    throw usageError(signatures.json, 'it takes no argument. A custom codec is { encode, decode }');
+    throw usageError(
+      signatures.json,
+      'this function takes no argument. A custom codec is { encode, decode }',
+    );
   }
   return {
     encode: (value) => Buffer.from(toJson(value)),

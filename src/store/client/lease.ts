@@ -134,7 +134,7 @@ export class Lease {
       );
       if (this.signal.aborted) return;
       const { TTL } = leaseKeepAliveResponse.decode(bytes);
-      if (TTL <= 0) this.#end('the store has ended the lease');
+      if (TTL <= 0) this.#end('the lease has expired or was revoked');
       else this.#extend(sentMs, TTL);
     } catch {
       // Ignore the failure, because the next renewal may still be in time.

@@ -83,7 +83,7 @@ export const signatures: { readonly [name in Name]: Signature } = {
       [['credentials', 'ca', 'cacert', 'cert', 'ssl'], 'write tls: { ca, cert, key }', 'tls'],
       [['username', 'password'], 'write auth: { name, password }', 'auth'],
       [['dialTimeout', 'requestTimeout', 'defaultCallOptions'], 'write timeoutMs', 'timeoutMs'],
-      [['namespace', 'keyPrefix'], 'write the prefix in front of your keys'],
+      [['namespace', 'keyPrefix'], 'prepend the prefix to your keys'],
     ],
   },
   auth: {
@@ -137,7 +137,7 @@ export const signatures: { readonly [name in Name]: Signature } = {
       timeout,
       codec,
       filter,
-      [starts, 'from is the first revision to see, such as range.revision + 1', 'from'],
+      [starts, 'from is the first revision to watch, such as range.revision + 1', 'from'],
       [['limit'], 'break out of the loop to stop watching', 'revision'],
     ],
   },

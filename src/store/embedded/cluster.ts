@@ -139,6 +139,6 @@ function namesOf(args: readonly unknown[], all: readonly ClusterMember[]): strin
     isolated.length === given.size && isolated.length > 0 && isolated.length < all.length;
   if (args.length === 1 && isSide) return isolated.map(({ name }) => name);
   throw new TypeError(
-    'partition needs the members of one side, as in partition(await cluster.leader()) or partition(cluster.members.slice(0, 2))',
+    'partition needs the members of one side of the split, as in partition(await cluster.leader()) or partition(cluster.members.slice(0, 2))',
   );
 }

@@ -30,7 +30,8 @@ export function logOf(
 
 /** For each option, the warning text that describes the consequence of accidentally leaving it unset. */
 const risks = {
-  peers: 'this store is a cluster of its own, and each replica has its own keys, locks and leader',
+  peers:
+    'this store is a single-member cluster, so each replica of your application has its own keys, locks and leader',
   directory: 'all data is deleted when this store stops',
   rootPassword: 'authentication is not enabled, and a new store is open to everyone who reaches it',
   tls: 'nothing is encrypted, and everyone who reaches a peer address can change the data',

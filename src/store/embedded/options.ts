@@ -179,9 +179,9 @@ function checkFlag(flag: unknown): void {
     );
   }
   const name = nameOfFlag(flag);
-  if (name === 'local') throw new TypeError('flags cannot have --local: use startCluster');
+  if (name === 'local') throw new TypeError('flags must not contain --local: use startCluster');
   const option = optionsByFlag.get(name);
-  if (option) throw new TypeError(`flags cannot have --${name}: use the option ${option}`);
+  if (option) throw new TypeError(`flags must not contain --${name}: use the option ${option}`);
 }
 
 function tlsFlags(tls: TlsFiles): string[] {

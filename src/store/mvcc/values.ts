@@ -36,7 +36,8 @@ export function findPair(values: Values, version: Version): KeyValue | Promise<K
 }
 
 export function paired(version: Version, value: Bytes | undefined): KeyValue {
-  if (value === undefined) throw new Error(`a value of revision ${version.modRevision} is missing`);
+  if (value === undefined)
+    throw new Error(`a value written at revision ${version.modRevision} is missing`);
   return withValue(version, textOf(value));
 }
 

@@ -53,6 +53,6 @@ export function forProgrammer(text: Text, embedding: Embedding, endpoint: string
   }
   const advice = render(text);
   return hasPlaceholder
-    ? `${advice}. ENDPOINT is in store.endpoints of a member that runs`
+    ? `${advice}. ENDPOINT is an address from store.endpoints of a running member`
     : advice;
 }

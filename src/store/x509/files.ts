@@ -17,7 +17,7 @@ export function certificateOf({ bytes }: Block): Certificate {
   // Trailing bytes are OpenSSL's trust settings, which may mark the certificate as untrusted.
   if (bytes.length > x509.raw.length) {
     throw new Error(
-      `the certificate ${titleOf(x509)} has trust settings of OpenSSL, which "openssl x509" removes`,
+      `the certificate ${titleOf(x509)} has OpenSSL trust settings, which "openssl x509" removes`,
     );
   }
   return readCertificate(x509);

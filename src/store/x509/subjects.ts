@@ -10,7 +10,8 @@ export function commonNamesOf(name: Value | undefined): string[] {
     const [type, value] = partsOf(attribute);
     ensureWellFormed(value !== undefined);
     const text = textOf(value);
-    if (text === null) throw new Error('has a name whose characters do not fit their ASN.1 type');
+    if (text === null)
+      throw new Error('has a name whose characters are not valid for their ASN.1 type');
     if (identifierOf(type) === '2.5.4.3') commonNames.push(text);
   }
   return commonNames;

@@ -99,5 +99,5 @@ test('BoltWriter throws if the written entries do not match the precomputed page
   writer.headerPages();
   writer.bucket('a');
   writer.entry({ key: 'b', value: Buffer.alloc(5000) });
-  assert.throws(() => writer.finish(), /differ from its plan/);
+  assert.throws(() => writer.finish(), /differ from its precomputed page layout/);
 });

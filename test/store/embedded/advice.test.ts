@@ -70,7 +70,10 @@ test('messages of an embedded member adapt to the options and flags that were pa
     `${command} --cacert a --cert c --key k --user root:PASSWORD`,
   );
   assert.equal(render(setting('cert-file'), { flags: ['--cert-file=c'] }), '--cert-file');
-  assert.match(render(etcdctl, {}, null), /--endpoints ENDPOINT\. ENDPOINT is in store.endpoints/);
+  assert.match(
+    render(etcdctl, {}, null),
+    /--endpoints ENDPOINT\. ENDPOINT is an address from store.endpoints/,
+  );
 });
 
 function* remedies(): Iterable<Text> {

@@ -295,7 +295,7 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
     })),
   ],
   'an underscore in printable text': [
-    /characters do not fit/,
+    /characters are not valid for/,
     line({}, { subject: sequence(commonName('a_b', 19)) }),
   ],
   'a malformed URI': [/malformed URI/, ofLeaf(has.names(loopback, uri('https://a b/')))],

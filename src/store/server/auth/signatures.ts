@@ -108,7 +108,7 @@ function check(name: string, { key: needed, minBits = 0 }: Method, key: KeyObjec
   const found = namedCurve ?? key.asymmetricKeyType ?? 'secret';
   if (found !== needed) throw new Error(`${name} needs a key of the type ${needed}, not ${found}`);
   const bits = modulusLength ?? 8 * (key.symmetricKeySize ?? 0);
-  if (bits < minBits) throw new Error(`${name} needs ${minBits} bits, and it has ${bits}`);
+  if (bits < minBits) throw new Error(`${name} needs ${minBits} bits, but the key has ${bits}`);
 }
 
 function withSecret({ hash }: Method, secret: KeyObject): Signer {

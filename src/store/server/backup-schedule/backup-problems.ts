@@ -42,11 +42,13 @@ function remedyOf(error: unknown, directory: string): Text {
 /** Builds the warning for an overdue backup. `ageMs` is the age of the last valid backup, or null if there is none. */
 export function overdue(ageMs: number | null, intervalMs: number, delayReason: string): Problem {
   const last =
-    ageMs === null ? 'there is no good backup' : `the last good one is ${durationText(ageMs)} old`;
+    ageMs === null
+      ? 'there is no good backup'
+      : `the last good backup is ${durationText(ageMs)} old`;
   return {
     what: 'a backup is overdue',
     cause: `${last}, and the interval is ${durationText(intervalMs)}: ${delayReason}`,
-    remedy: phrase`follow the other warnings of this member. If backups take longer than ${setting('backup-interval')}, raise it`,
+    remedy: phrase`resolve the other warnings of this member. If backups take longer than ${setting('backup-interval')}, raise the interval`,
   };
 }
 

@@ -266,7 +266,7 @@ export class Backup {
       if (kv.key === '') continue;
       if (!isDeletion && kv.modRevision !== revision) {
         throw new BoltFault(
-          `a pair of revision ${kv.modRevision} is stored at revision ${revision}`,
+          `a key-value pair with mod revision ${kv.modRevision} is stored at revision ${revision}`,
         );
       }
       this.#lastChange = revision;
@@ -283,7 +283,8 @@ export class Backup {
     for (const [key, value] of this.#reader.entries('lease')) {
       const { ID, TTL } = storedLease.decode(value);
       // Each lease must be stored under its own ID. This rules out duplicate IDs, with which a member could not start.
-      if (key !== number64(ID)) throw new BoltFault(`the lease ${ID} is stored under another id`);
+      if (key !== number64(ID))
+        throw new BoltFault(`the lease ${ID} is stored under a different lease ID`);
       yield { id: ID, ttl: TTL };
     }
   }

@@ -97,7 +97,7 @@ class Backups {
   async #send(call: StreamCall): Promise<void> {
     const pause = sharedPauses(realLoop);
     const pauseOrEnd = (): Promise<void> | null => {
-      if (call.isOver) throw new GrpcError(codes.cancelled, 'the client is gone');
+      if (call.isOver) throw new GrpcError(codes.cancelled, 'the client has disconnected');
       return pause();
     };
     const send: SendBlob = (blob, remainingBytes) => {
@@ -119,13 +119,13 @@ class Backups {
       if (idleMs > limitMs) {
         const cause = `the client has read nothing for ${Math.round(idleMs / 1000)} seconds`;
         problems.note('backup-unread', {
-          what: 'a backup was ended before it was complete',
+          what: 'a backup was aborted before it was complete',
           cause,
           remedy:
             'check the program that takes backups, its disk and its network, and take the backup again',
           details: { user: call.identity?.user },
         });
-        throw new GrpcError(codes.aborted, `the backup was ended: ${cause}`);
+        throw new GrpcError(codes.aborted, `the backup was aborted: ${cause}`);
       }
       await wait(clock, Math.min(100, 1 + idleMs / 4));
     }

@@ -205,7 +205,7 @@ export function damageAmong(
   const damage = (file: string, what: string): FileDamage => ({ where: join(dataDir, file), what });
   if (stored === null) return record === null ? null : damage(membersFile, missingText);
   if (stored.node !== identity.node || stored.cluster !== identity.cluster) {
-    return damage(membersFile, `it names another node or cluster than ${identityFile}`);
+    return damage(membersFile, `it names a different node or cluster than ${identityFile}`);
   }
   // A member publishes its name and URLs only after its cluster has admitted it, so cluster.json must have existed.
   const isLost = record === null && stored.published !== undefined && !stored.published.isInherited;
@@ -259,7 +259,7 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
     joined([
       `${dataDir} belongs to the member at ${owner}, and ${name} is the one at ${here}:`,
       `two processes would vote as one member. Use the directory of ${name}.`,
-      phrase`If that is lost, ${replacement(flags)}`,
+      phrase`If that directory is lost, ${replacement(flags)}`,
     ]),
     { code: 'DIRECTORY_MISMATCH' },
   );

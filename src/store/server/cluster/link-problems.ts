@@ -49,7 +49,7 @@ type Remedies = { readonly [Code in FaultCode]?: (context: RemedyContext) => Tex
 /** Advice for connection failures that also occur normally, while a member starts, stops, joins or leaves. */
 const transientRemedies: Remedies = {
   portClosed: ({ other, readdress }) =>
-    phrase`start ${other}. If it runs, compare the address with its ${bareSetting('listen-peer-urls')}. If the address is wrong, ${readdress}`,
+    phrase`start ${other}. If it is running, compare the address with its ${bareSetting('listen-peer-urls')}. If the address is wrong, ${readdress}`,
   nameNotFound: ({ readdress }) =>
     phrase`add the name to DNS or /etc/hosts. If it is misspelt, ${readdress}`,
   unreachable: ({ other, readdress }) =>
@@ -165,7 +165,7 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
   const update = (to: string): Text =>
     phrase`run "${etcdctl} member update ${id?.toString(16) ?? 'ID'} --peer-urls=${to}"`;
   if (kind === 'oneWay') {
-    const remedy = `read the log of ${name}: it has a wrong address of this member, does not accept its certificate, or a firewall blocks this direction`;
+    const remedy = `read the log of ${name}: it has a wrong address for this member, does not accept its certificate, or a firewall blocks this direction`;
     return { ...problem, remedy };
   }
   if (isSecure(url) && !hasTls) {
@@ -179,7 +179,7 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
     return {
       ...problem,
       cause: `${problem.cause}. It connects to this member, and advertises ${advertisedUrl}`,
-      remedy: phrase`if it has moved, ${update(advertisedUrl)}. If that is a copy, stop it`,
+      remedy: phrase`if the peer has moved, ${update(advertisedUrl)}. If that process is a duplicate, stop it`,
     };
   }
   const readdress = phrase`correct ${setting('initial-cluster')}${id === null ? '' : phrase`, or ${update('URL')}`}`;

@@ -61,7 +61,11 @@ export class PeerDiscovery {
     this.#advertised.set(node, { url, sinceMs: clock.now() });
     const stored = addressBook.peers.get(node);
     if (stored === undefined || dialAddressOf(stored) === dialAddressOf(url)) return;
-    if (this.#mayFollow(node, stored)) log('info', 'a member is at another address', { node, url });
+    if (this.#mayFollow(node, stored))
+      log('info', 'a member advertises an address that differs from its stored address', {
+        node,
+        url,
+      });
   }
 
   /** Records a rejected inbound connection. It may come from a member that was added while this member was offline. */

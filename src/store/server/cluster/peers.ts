@@ -198,7 +198,7 @@ export class Peers {
         what: 'members connect without certificates at an http address',
         cause: `this member has a peer certificate, but anyone can connect at ${plain.join()}`,
         remedy:
-          'when all members have certificates, move this one to https: see docs/store/security.md',
+          "when all members have certificates, change this member's peer URL to https: see docs/store/security.md",
       });
     }
     const poll = (): void => {
@@ -327,7 +327,10 @@ export class Peers {
       case 'admitted':
         return log('info', 'this member is admitted to its cluster', { identity: cluster?.id });
       case 'unidentified':
-        return log('info', 'the cluster gets an identity when all members run 0.3.0 or newer');
+        return log(
+          'info',
+          'the cluster is assigned an identity once all members run 0.3.0 or newer',
+        );
       case 'lost':
         if (!flags.isRejoining || this.guard.leadsAlone) {
           return fail(lostData(admissionStatus.reason, flags));

@@ -83,7 +83,7 @@ export class PreferredLeader {
     if (!this.#isPreferred || this.#intent !== 'lead') return;
     this.#intent = 'moved';
     this.#options.log('info', 'the preferred leader stops asking for leadership', {
-      until: 'it leads again, or restarts',
+      until: 'this member is elected again, or restarts',
     });
   }
 
@@ -94,7 +94,7 @@ export class PreferredLeader {
     const peer = member.machine.roster.get(from)?.name ?? from;
     if (this.#isPreferred && this.#intent !== 'withdrawn') {
       return problems.note('preferred-leaders', {
-        what: 'two members are the preferred leader',
+        what: 'two members are configured as the preferred leader',
         peer,
         cause: phrase`this member and the peer each name themselves in ${setting('preferred-leader')}`,
         remedy: phrase`give all members the same ${bareSetting('preferred-leader')}`,

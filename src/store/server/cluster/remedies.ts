@@ -61,7 +61,7 @@ export const lostData = (cause: string, flags: MemberFlags): Error =>
   new PhrasedError(
     joined([
       `${cause}. It could vote twice. Start it on its current data directory.`,
-      phrase`If that is lost, start it with ${rejoinSetting} while a majority of the members runs.`,
+      phrase`If that directory is lost, start it with ${rejoinSetting} while a majority of the members is running.`,
       phrase`Or ${replacement(flags)}`,
     ]),
     { code: 'DIRECTORY_LOST' },

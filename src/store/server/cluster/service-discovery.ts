@@ -37,7 +37,8 @@ export async function membersAtService(
     for (;;) {
       const found = await register(store, discovery.token, self).catch((error: unknown) => {
         if (!(error instanceof StoreError)) throw error;
-        if (isPermanent(error)) throw new Error(`the discovery service refuses: ${error.message}`);
+        if (isPermanent(error))
+          throw new Error(`the discovery service rejected the request: ${error.message}`);
         return error.message;
       });
       if (typeof found !== 'string') {

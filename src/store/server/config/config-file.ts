@@ -69,7 +69,8 @@ const criticalFlags = /-dir$|-file$|auth|allowed|tls|cipher|^cors$|whitelist/;
 export function readConfigFile(file: string, reader: FlagReader): void {
   try {
     const text = readTextFile(file);
-    if (text.length > maxLength) throw new FlagFault(`${file} is too long for a configuration`);
+    if (text.length > maxLength)
+      throw new FlagFault(`${file} is too long for a configuration file`);
     const root = readYaml(text);
     if (root.entries.length === 0) {
       reader.remarks.push(withoutEffect('--config-file', `${file} has no settings`, 'warn'));
@@ -123,7 +124,7 @@ function readSetting(path: string, node: YamlNode, source: string, reader: FlagR
   const [right] = [...nested].find(([key, flag]) => key !== path && flag === path) ?? [];
   // As in etcd, ignore a TLS setting outside its section. Applying it could lock out clients that etcd accepted.
   if (right?.includes('-transport-security.') && path !== 'peer-skip-client-san-verification') {
-    reader.remarks.push(withoutEffect(source, `etcd reads it only as ${right}`, 'warn'));
+    reader.remarks.push(withoutEffect(source, `etcd reads this setting only as ${right}`, 'warn'));
   } else if (isFlag(name) && name !== 'config-file') {
     reader.take(name, flagValue(name, node, source), source);
   } else {

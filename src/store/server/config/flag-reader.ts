@@ -84,8 +84,8 @@ export class FlagReader {
     const isKept = value !== '' && existsSync(given);
     if (isHalfQuoted && !isKept) throw new FlagFault(`${source} has a stray quote: ${value}`);
     const msg = isKept
-      ? 'spaces, line ends or quotes are part of this path, because it exists'
-      : 'spaces, line ends or quotes around this value are left out';
+      ? 'the surrounding whitespace or quotes are kept as part of this path, because that exact path exists'
+      : 'whitespace or quotes around this value were removed';
     this.remarks.push({ level: 'warn', msg, fields: { setting: source } });
     return isKept ? given : value;
   }
@@ -100,7 +100,7 @@ export class FlagReader {
           if ('flag' in each && !this.settings.has(each.flag)) this.take(each.flag, value, source);
         }
       } else if (gate === undefined) {
-        throw new FlagFault(`${source} has the unknown gate ${name}`);
+        throw new FlagFault(`${source} has the unknown feature gate ${name}`);
       } else if ('flag' in gate) this.take(gate.flag, value, source);
       else this.remarks.push(withoutEffect(`${source} ${name}`, gate.reason));
     }

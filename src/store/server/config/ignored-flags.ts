@@ -8,7 +8,7 @@ const versions = 'the features of a new version turn on when all members run it'
 const tracing = 'the store does not support distributed tracing';
 const v2 = 'the store has no v2 API';
 const discovery = 'the client of the discovery service has fixed timeouts';
-const gateway = 'the gateway needs no connection to its own member';
+const gateway = 'the JSON gateway calls the member in-process, without a connection';
 const retired = 'etcd has no such setting any more';
 
 type Reasons = { readonly [name: string]: string };
@@ -26,7 +26,7 @@ export const ignoredSwitches: Reasons = {
   'enable-pprof': 'for a profile, start Node.js with --inspect or --cpu-prof',
   'enable-distributed-tracing': tracing,
   'enable-v2': v2,
-  'socket-reuse-address': 'a port can always be used again at once after a restart',
+  'socket-reuse-address': 'a port can always be reused immediately after a restart',
   'socket-reuse-port': 'each port belongs to one process',
   force: retired,
   snapshot: retired,
@@ -91,7 +91,7 @@ export const gates: { readonly [name: string]: { flag: string } | { reason: stri
   SetMemberLocalAddr: {
     reason: 'the operating system chooses the source address of peer connections',
   },
-  FastLeaseKeepAlive: { reason: 'the store has one way to renew leases' },
+  FastLeaseKeepAlive: { reason: 'the store has only one lease renewal mechanism' },
   PriorityRequest: { reason: 'lease expiry is never queued behind client requests' },
-  AllBeta: { reason: 'none of these gates has an effect' },
+  AllBeta: { reason: 'none of these feature gates has an effect' },
 };

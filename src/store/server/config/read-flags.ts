@@ -59,7 +59,7 @@ function* flagsIn(args: readonly string[], reader: FlagReader): Generator<RawSet
     const [, asGiven, given] = /^--?([^-=][^=]*?)\r?(?:=(.*))?$/s.exec(arg) ?? [];
     if (at === 0 && (arg === 'gateway' || arg === 'grpc-proxy')) {
       throw new FlagFault(
-        `the store has no ${arg} command: use that of etcd, which works with the store`,
+        `the store has no ${arg} command: use the etcd command of that name, which works with the store`,
       );
     }
     if (asGiven === undefined) throw new FlagFault(`${arg} is not a flag`);

@@ -101,7 +101,7 @@ function retentionOf(given: RawFlags): Retention | null {
   if (/^0*$|^0+[a-z]+$/.test(text)) return null;
   if (mode === 'space')
     throw new FlagFault(
-      phrase`${setting('auto-compaction-mode')} space keeps all history that fits, and takes no ${bareSetting(name)}`,
+      phrase`${setting('auto-compaction-mode')} is "space", which compacts only when space runs low and cannot be combined with ${bareSetting(name)}`,
     );
   const number = /^\d+$/.test(text) ? Number(text) : null;
   // A number without a unit means hours.

@@ -36,7 +36,7 @@ export const trueVersion = (sent: { readonly version: string; readonly level: nu
 export function checkLevel(level: number): void {
   if (level <= ownLevel) return;
   throw new PhrasedError(
-    `this version (${version}, level ${ownLevel}) is too old for the cluster (level ${level}): ` +
+    `this version (${version}, feature level ${ownLevel}) is too old for the cluster (feature level ${level}): ` +
       'start this member with the version of the others',
     { code: 'VERSION_TOO_OLD' },
   );

@@ -13,9 +13,9 @@ export const interruptedMarker = 'restore-was-interrupted.snapshot';
 export function checkNotInterrupted(path: string): void {
   if (!existsSync(join(path, interruptedMarker)) || existsSync(join(path, identityFile))) return;
   const remedy = isEtcdDirectory(path)
-    ? "repeat the takeover of etcd's data"
+    ? "repeat the migration of etcd's data"
     : 'empty the directory, and restore again';
   throw new DataFault(
-    `${path} holds a restore that is not complete. If it is not running any more, ${remedy}`,
+    `${path} holds a restore that is not complete. If the restore is no longer running, ${remedy}`,
   );
 }

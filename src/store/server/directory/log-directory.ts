@@ -188,7 +188,7 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
         joined([
           `${to} has a log that does not belong to ${dataDir}, but to ${owner}.`,
           phrase`A copy of a data directory needs a copy of the log in its own ${bareSetting('wal-dir')}.`,
-          `If it replaces ${owner}, move that away`,
+          `If the copy replaces ${owner}, move the original away`,
         ]),
       );
     }
@@ -208,7 +208,7 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
         joined([
           `${to} has a log that does not belong to ${dataDir}.`,
           phrase`Correct ${setting('data-dir')} or ${setting('wal-dir')}.`,
-          `If the data of that log is lost or replaced, move ${shellWord(to)}/??????????.wal away`,
+          `If the data directory of that log was lost or replaced, move ${shellWord(to)}/??????????.wal away`,
         ]),
       );
     }

@@ -33,7 +33,7 @@ export function backlogReasons(
   const { fullMs, bytesPerSecond } = link;
   const rate = bytesPerSecond === 0 ? '' : `, and carried about ${rateText(bytesPerSecond)}`;
   return {
-    cause: `the link was full for ${Math.ceil(fullMs / 1000)} of the last ${tooSlow.ofMs / 1000} s${rate}`,
+    cause: `the link was saturated for ${Math.ceil(fullMs / 1000)} of the last ${tooSlow.ofMs / 1000} s${rate}`,
     remedy:
       'give the link more bandwidth, or write fewer bytes. If it should carry more, look for lost packets ("ss -ti") ' +
       'and high CPU load. If a member is catching up, wait. See docs/store/networks.md',

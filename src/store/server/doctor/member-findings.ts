@@ -201,7 +201,7 @@ export function progressFindings(cluster: ClusterView, take: TakeProblems): Find
     return {
       what: `${name} has no contact with the leader ${leader.name}`,
       cause: 'the member has just started, or its messages to and from the leader are lost or late',
-      remedy: 'retry. If it persists, check the network between the two',
+      remedy: 'retry. If it persists, check the network between that member and the leader',
       ...logged,
     };
   };

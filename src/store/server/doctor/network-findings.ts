@@ -45,7 +45,7 @@ export function speedFindings({ members }: ClusterView, take: TakeProblems): Fin
     const causes = slow.map(({ name, cause }) => `to ${name}: ${cause}`);
     const isLasting = slow.some((link) => link.isLasting);
     const [noun, is, was] = slow.length === 1 ? ['link', 'is', 'was'] : ['links', 'are', 'were'];
-    const state = isLasting ? `${is} too slow for the load` : `${was} full for a moment`;
+    const state = isLasting ? `${is} too slow for the load` : `${was} briefly saturated`;
     return [
       {
         severity: isLasting ? 'attention' : 'note',

@@ -90,7 +90,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       what: 'this member is out of service, and sends its clients to the others',
       cause: stallCauses[outage],
       remedy:
-        'see its other warnings, and check its disk and network. It serves again when it has caught up',
+        'see the other warnings of this member, and check its disk and network. It serves clients again when it has caught up',
       fails: 'linearizable_read',
       outage,
       // It is normal that a member catches up after its start.
@@ -149,7 +149,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     if (!member.machine.isRestorePending) return null;
     return {
       what: 'the restore is not finished',
-      cause: 'a majority must agree on the first revision',
+      cause: 'a majority must agree on the first revision of the restored cluster',
       remedy: 'start a majority of the members',
       fails: 'serializable_read',
       quietMs: always,
@@ -180,7 +180,9 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       peers.guard.isDamageWidespread && !member.machine.roster.corrupt.has(member.node);
     return {
       ...damaged(files.damaged, flags),
-      ...(serves && { what: 'this member is damaged, and serves because no voter is intact' }),
+      ...(serves && {
+        what: 'this member is damaged, but keeps serving because no voter is intact',
+      }),
       fails: !serves && 'data_corruption',
       alarm: { name: 'CORRUPT', nodes: [member.node] },
     };
@@ -199,7 +201,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     return {
       what: 'another member reports damage',
       cause: nodes.map((node) => `${peers.nameOf(node)}: ${member.damageOf(node)}`).join('; '),
-      remedy: 'read its log',
+      remedy: 'read the log of that member',
       alarm: { name: 'CORRUPT', nodes },
       quietMs: always,
     };
@@ -243,7 +245,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     return {
       what: 'alarm NOSPACE: the quota is used up, and puts are refused',
       cause,
-      remedy: phrase`${remedy}. The alarm then ends by itself`,
+      remedy: phrase`${remedy}. The alarm then clears automatically`,
       alarm: noSpace(member, quota),
       quietMs: whileReplaying(member),
     };

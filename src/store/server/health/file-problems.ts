@@ -19,12 +19,12 @@ const approvalTimeoutMs = 10_000;
 
 export function remedyOf(repairability: Repairability, flags: MemberFlags): Text {
   const { dataDir } = flags;
-  const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" says what can be read`;
+  const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" reports which data is readable`;
   switch (repairability) {
     case 'heals':
-      return 'check its disk ("dmesg"). It heals itself as soon as an intact majority approves';
+      return 'check its disk ("dmesg"). The member heals itself as soon as an intact majority approves';
     case 'noOption':
-      return phrase`start it with ${rejoinSetting}, so that it gets a new copy from the others. Check its disk ("dmesg"). ${verify}`;
+      return phrase`start it with ${rejoinSetting}, so that it gets a new copy of the data from the other members. Check its disk ("dmesg"). ${verify}`;
     case 'tooOften':
       return (
         `replace its disk, because it has healed ${healingsPerDay} times within 24 hours. ` +
@@ -33,12 +33,12 @@ export function remedyOf(repairability: Repairability, flags: MemberFlags): Text
     case 'alone':
       return phrase`keep its directory, because no other member has a copy. While it runs, take a backup. Check its disk ("dmesg"). ${verify}, and what a repair would lose. Only then restore a backup`;
     case 'noMajority':
-      return phrase`${rejoinSetting} needs three voters. If another member is rejoining, wait for it. While this one runs, add a third voter. If it cannot run, the other voter has all acknowledged writes: see "When a majority is lost" in docs/store/backup.md`;
+      return phrase`${rejoinSetting} needs three voters. If another member is rejoining, wait for it. If this member is running, add a third voter. If it cannot run, the other voter has all acknowledged writes: see "When a majority is lost" in docs/store/backup.md`;
     case 'dispensable':
       return `delete ${shellWord(join(dataDir, stateFile))}, and start it again. No writes are lost`;
     case 'unsupported':
     case 'unknown':
-      return phrase`move ${shellWord(dataDir)} away, and start it with ${rejoinSetting}: too little is left to recognise its cluster. ${verify}`;
+      return phrase`move ${shellWord(dataDir)} away, and start it with ${rejoinSetting}: too little data is left to identify its cluster. ${verify}`;
   }
 }
 

@@ -43,7 +43,7 @@ export class Health {
       if (fullMs > 1.5 * repeatMs) this.#transferLeadership('the disk is full', successors);
       else if (logDisk.isBehindMajority) this.#transferLeadership('the disk stalls');
       else if (stalls.isStalled && logDisk.slowness === null)
-        this.#transferLeadership('the log is not applied');
+        this.#transferLeadership('this member has stalled in applying the log');
     });
   }
 

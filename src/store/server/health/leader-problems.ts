@@ -29,14 +29,14 @@ export function leaderless({ id, membership }: RaftStatus, peers: Others): Probl
     case 'waiting':
       return {
         ...outside,
-        cause: `the others have not admitted it: ${count}`,
-        remedy: `a majority of the members must run without this one. ${lastResort}`,
+        cause: `the other members have not admitted this member: ${count}`,
+        remedy: `a majority of the members must be running, not counting this member. ${lastResort}`,
       };
     case 'lost':
       return {
         ...outside,
         cause: admissionStatus.reason,
-        remedy: `to rejoin, a majority of the members must run without this one, and its previous incarnation must be stopped. Run the doctor against a member that has its data. ${lastResort}`,
+        remedy: `to rejoin, a majority of the members must be running, not counting this member, and its previous incarnation must be stopped. Run the doctor against a member that has its data. ${lastResort}`,
       };
   }
   const hasMajority = voters.length - missing.length >= needed;
@@ -57,6 +57,6 @@ export function lostMajority({ membership }: RaftStatus, peers: Others): Problem
   return {
     what: 'too many voters have lost their data',
     cause: `the voters are ${namesOf(voters)}, and the data of ${lost} is gone. The remaining voters lack a quorum, so no member can rejoin. That happens when a member is replaced before the previous one is ready`,
-    remedy: phrase`replace no further member. If the old directory of ${lost} still exists, start on it. Otherwise restart a voter that has its data with ${setting('force-new-cluster')}, and add the others again: ${page}`,
+    remedy: phrase`replace no further member. If the old directory of ${lost} still exists, start the member with that directory. Otherwise restart a voter that has its data with ${setting('force-new-cluster')}, and add the others again: ${page}`,
   };
 }

@@ -34,9 +34,9 @@ export const nearlyFull = (volume: Volume): Problem => ({
 /** @param peer the names of the voters that are short of space */
 export function refusedPuts(volume: Volume, peer: string): Problem {
   const what = 'alarm NOSPACE: a disk is full, and puts are refused';
-  const others = phrase`or ${shrinkState}. The alarm then ends by itself`;
+  const others = phrase`or ${shrinkState}. The alarm then clears automatically`;
   if (volume.availableBytesFor('puts') <= 0) {
-    const cause = `the member ${needOf(volume)}. It keeps the rest for deletions and compactions`;
+    const cause = `the member ${needOf(volume)}. It reserves the remaining space for deletions and compactions`;
     return { what, cause, remedy: phrase`${moreSpaceFor(volume)}, ${others}` };
   }
   return {
@@ -55,7 +55,7 @@ export const stalled = (volume: Volume): Problem => ({
 
 export const compactionBlocked = (volume: Volume): Problem => ({
   what: 'this member lacks disk space to finish a compaction',
-  cause: `the member writes new tables before it deletes old ones, and ${needOf(volume)}`,
+  cause: `the member writes new SSTables before it deletes old ones, and ${needOf(volume)}`,
   remedy: `${moreSpaceFor(volume)}. The member then resumes automatically`,
 });
 
@@ -69,7 +69,7 @@ export function cannotCatchUp(volume: Volume, { kind, bytes }: Shortfall): Probl
   }
   return {
     what: "this member lacks disk space for the leader's tables, and cannot catch up",
-    cause: `the member keeps its own tables until it has all new ones, and ${needOf(volume, bytes)}`,
-    remedy: phrase`${moreSpaceFor(volume)}. If the leader's tables fit without its own, stop it, empty that directory, and start it with ${rejoinSetting}`,
+    cause: `the member keeps its own SSTables until it has received all new ones, and ${needOf(volume, bytes)}`,
+    remedy: phrase`${moreSpaceFor(volume)}. If the leader's SSTables would fit once this member's are deleted, stop this member, empty that directory, and start it with ${rejoinSetting}`,
   };
 }

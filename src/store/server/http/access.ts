@@ -38,7 +38,7 @@ export function checkOrigin(
   const origin = exchange.header('origin');
   if (origin === undefined || origins.has(origin) || isSameOrigin(origin, exchange)) return null;
   problems.note('origin', {
-    what: 'a request of a web page is refused',
+    what: 'a request from a web page is refused',
     cause: phrase`its origin is not in ${setting('cors')}`,
     remedy: phrase`add the origin to ${setting('cors')}, if this page should use the store`,
     details: { origin: origin.slice(0, 200), address: exchange.address },

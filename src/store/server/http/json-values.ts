@@ -61,7 +61,7 @@ export class JsonValues {
       else if (byte === open) this.#depth++;
       // Fail immediately. Otherwise a client that keeps its stream open would never get the error.
       else if (this.#depth === 0 && (byte ?? 0) > space)
-        throw new SyntaxError('this is not a JSON object');
+        throw new SyntaxError('the request is not a JSON object');
       else if (byte === close && --this.#depth === 0) {
         this.#kept.add(part.subarray(start, at + 1));
         start = at + 1;
@@ -78,6 +78,7 @@ export class JsonValues {
   /** @throws SyntaxError if incomplete input remains */
   end(): void {
     const rest = this.#kept.take().toString().trim();
-    if (rest !== '') throw new SyntaxError(`this is not a JSON object: ${rest.slice(0, 100)}`);
+    if (rest !== '')
+      throw new SyntaxError(`the request is not a JSON object: ${rest.slice(0, 100)}`);
   }
 }

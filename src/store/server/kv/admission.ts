@@ -92,7 +92,7 @@ export class Admission {
     if (!quota.isFull) {
       this.#options.problems.note('space:write', {
         what: 'a write is too large for the disk space that is left',
-        cause: `it may need ${sizeText(estimate.bytes + estimate.rangeBytes)} at a majority of the voters`,
+        cause: `the write may need ${sizeText(estimate.bytes + estimate.rangeBytes)} at a majority of the voters`,
         remedy: 'add space, compact the history, or split the write',
       });
     }

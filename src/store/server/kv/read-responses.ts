@@ -154,5 +154,5 @@ const tooLarge = (maxBytes: number): GrpcError =>
   new GrpcError(
     codes.resourceExhausted,
     `the answer needs more than ${maxBytes} bytes of this member's memory: ` +
-      'ask for fewer keys, or for the range by itself, without sorting or filters',
+      'ask for fewer keys, or for the range in a separate request, without sorting or filters',
   );

@@ -91,7 +91,7 @@ export class SpaceCompaction {
       this.#steppedAtBytes = databaseBytes;
       const revision = newest - Math.floor((1 - share) * this.#historyRevisions);
       if (await compact(revision))
-        log('info', 'compacted the oldest history for space', { revision });
+        log('info', 'compacted the oldest history to free space', { revision });
     }
     await garbage.collect();
   }

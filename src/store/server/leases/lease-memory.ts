@@ -17,7 +17,7 @@ export function leaseMemoryCheck(
     if (bytes <= maxBytes) return;
     problems.note('leases', {
       what: 'new leases are refused, because there are too many',
-      cause: `${size} leases and the names of their keys take all ${maxBytes} bytes that the memory budget has for them`,
+      cause: `${size} leases and the names of their keys take all ${maxBytes} bytes that the memory budget allows for leases`,
       remedy:
         'let clients revoke their leases or choose shorter ones, or give all members more memory',
     });

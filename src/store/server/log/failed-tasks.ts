@@ -70,5 +70,5 @@ export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown)
 export function remedyFor(error: unknown): string {
   if (systemCodeOf(error) === null)
     return 'if it happens again, restart the member, and report this line as a bug';
-  return systemRemedy(error) ?? 'check the file or address that the cause names';
+  return systemRemedy(error) ?? 'check the file or address named in the cause';
 }

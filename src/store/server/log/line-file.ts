@@ -206,7 +206,7 @@ export class LineFile {
         'the Node.js thread pool is exhausted, possibly because the data disk hangs',
       );
     return this.#isPipeFull
-      ? new Error('the file does not accept data')
+      ? new Error('the file does not accept writes')
       : this.#file.volume.timeoutError();
   }
 

@@ -150,7 +150,7 @@ function toFile(
     write(line) {
       markLoss();
       if (!file.isFull) return file.add(line);
-      loss ??= { count: 0, cause: fault ?? 'the file is too slow' };
+      loss ??= { count: 0, cause: fault ?? 'writes to the log file are too slow' };
       loss.count++;
     },
     get fault() {

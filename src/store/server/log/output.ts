@@ -64,7 +64,9 @@ export class Output {
         written = write(Buffer.from(first, 'latin1'));
       } catch (error) {
         const isStalled = (error as NodeJS.ErrnoException).code === 'EAGAIN';
-        return this.#retry(isStalled ? 'its reader has stopped reading' : messageOf(error));
+        return this.#retry(
+          isStalled ? 'the consumer of the log output has stopped reading' : messageOf(error),
+        );
       }
       if (written === 0) return this.#retry('the log output does not accept data');
       this.#waitingBytes -= written;

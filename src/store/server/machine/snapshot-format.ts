@@ -186,7 +186,7 @@ export class SnapshotReader {
       case tags.rewritten:
         return this.#keyspace.deferred.noteCreated(text(reader));
       default:
-        throw new Error(`a snapshot has the unknown entry ${tag}`);
+        throw new Error(`a snapshot has the unknown entry tag ${tag}`);
     }
   }
 }

@@ -301,7 +301,7 @@ function registerEtcdFamilies(
   );
   counter(
     'etcd_mvcc_range_total',
-    'Reads at this member, including those in transactions.',
+    'Reads served by this member, including those in transactions.',
     () => counts.ranges,
   );
   counter('etcd_mvcc_txn_total', 'Transactions.', () => counts.transactions);
@@ -417,7 +417,7 @@ function registerCoordination(
 ): void {
   const { hub, leaseClock, leaseTimes } = services;
   const { gauge, counter } = collectorsOf(registry);
-  gauge('raftwright_watches', 'Watches at this member.', () => hub.watchCount);
+  gauge('raftwright_watches', 'Number of active watches on this member.', () => hub.watchCount);
   gauge(
     'raftwright_slow_watches',
     'Watches that read the history, because they are behind.',
@@ -436,7 +436,7 @@ function registerCoordination(
   );
   counter(
     'etcd_debugging_lease_renewed_total',
-    'Renewals of leases at this member as leader.',
+    'Lease renewals handled by this member as leader.',
     () => leaseTimes.renewedCount,
   );
 }

@@ -164,7 +164,7 @@ export class Clients {
     const isFileLimit = limit === descriptors();
     problems.note('connections', {
       what: 'clients have too many connections',
-      cause: `${isFileLimit ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle connections are closed, and new ones only serve probes`,
+      cause: `${isFileLimit ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle connections are closed, and new ones only serve health probes`,
       remedy: `find the client that leaks connections, or raise ${isFileLimit ? 'the limit (ulimit -n, LimitNOFILE)' : 'the memory of this member'}`,
       details: { address: remoteHostOf(socket) },
     });
@@ -182,7 +182,7 @@ export class Clients {
     this.#options.problems.note('overload', {
       what: 'requests are refused, because too many are open',
       cause:
-        'clients ask for more than can finish within their deadlines, or than fits into the memory budget',
+        'clients send more requests than can finish within their deadlines, or than fit into the memory budget',
       remedy: "reduce the client's concurrency, or give this member more CPU and memory",
       details: { address: remoteHostOf(socket) },
     });
@@ -255,7 +255,8 @@ export class Clients {
       bytes -= client.blockedBytes;
       problems.note('stalled-client', {
         what: 'a client is disconnected, because it has stalled',
-        cause: 'it does not read its responses or finish its requests, and others need that memory',
+        cause:
+          'the client does not read its responses or finish its requests, and other clients need the memory that it holds',
         remedy: 'check whether the client is paused or overloaded, and its network',
         details: { address: remoteHostOf(client.socket), bytes: client.blockedBytes },
       });

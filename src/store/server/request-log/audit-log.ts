@@ -233,7 +233,8 @@ export class AuditLog {
     this.#options.problems.note('audit-log-gap', {
       what: 'the audit log loses lines',
       cause: 'the audit log file cannot be written, or is written more slowly than lines arrive',
-      remedy: 'put it on a fast disk with free space. Lines with LinesLost mark the gaps',
+      remedy:
+        'put the audit log on a fast disk with free space. Lines with LinesLost mark the gaps',
     });
   }
 

@@ -64,7 +64,7 @@ const causes = {
     remedy: 'write smaller values, or fewer at once',
   },
   password: {
-    cause: 'passwords are hashed one after the other, and each takes some 50 ms',
+    cause: 'passwords are hashed one at a time, and each hash takes about 50 ms',
     remedy: 'reuse connections and tokens, instead of authenticating for each request',
   },
   everything: {

@@ -129,7 +129,7 @@ function chooseCluster(
   }
   for (const cluster of clusters.filter((one) => !current.includes(one))) {
     const which = candidates.includes(cluster)
-      ? 'a restored one has replaced'
+      ? 'was replaced by a restored cluster'
       : 'has never had a key';
     onSkipped(`${cluster.backups[0].path} is the newest backup of another cluster, which ${which}`);
   }

@@ -156,8 +156,8 @@ function* memberFindings(plan: Plan, etcd: EtcdFacts | undefined): Iterable<Find
   yield* lossFindings(etcd, plan);
   if (plan.isContinued || plan.bumpRevision === 0) return;
   const text =
-    'this creates a new cluster, which raises the revision, and may lack the last writes of other voters. ' +
-    "To continue etcd's cluster, use its --data-dir, and no --force-new-cluster";
+    'this creates a new cluster with a higher revision. Recent writes that only other voters have may be lost. ' +
+    "To keep the existing etcd cluster, use etcd's --data-dir and omit --force-new-cluster";
   yield finding('members', 'warning', text);
 }
 
@@ -189,7 +189,11 @@ function certificateFindings(
   if (problems.length === 0) {
     const hasAny = flags.clientTls !== null || flags.peerTls !== null;
     return [
-      finding('certificates', 'ok', hasAny ? 'the store can use them' : 'no address has TLS'),
+      finding(
+        'certificates',
+        'ok',
+        hasAny ? 'the store can use the certificates' : 'no address has TLS',
+      ),
     ];
   }
   return problems.map(({ what, cause, remedy, isFatal }) =>

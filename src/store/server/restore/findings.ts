@@ -33,11 +33,11 @@ export function* lossFindings(
   { isContinued }: Plan,
 ): Iterable<Finding> {
   for (const { name, peerURLs } of isContinued ? learners : []) {
-    const text = `the learner ${name || peerURLs.join()} is not taken over: add it again afterwards`;
+    const text = `the learner ${name || peerURLs.join()} is not migrated: add it again afterwards`;
     yield finding('members', 'warning', text);
   }
   if (hasV2Keys) {
-    const text = "keys of etcd's v2 API are not taken over: move their clients to the v3 API first";
+    const text = "keys of etcd's v2 API are not migrated: move their clients to the v3 API first";
     yield finding('data', 'warning', text);
   }
 }
@@ -65,7 +65,7 @@ export function* userFindings(
   yield finding('users', 'ok', summary);
   if (wasEnabledInStore && !isEnabled) {
     const text =
-      'authentication is off, as in etcd. It was on in the store whose backup etcd was restored from. ' +
+      'authentication is off, as in etcd. However, etcd was restored from a backup of a store that had it enabled. ' +
       'To turn it on, run etcdctl auth enable';
     yield finding('users', 'warning', text);
   }

@@ -18,7 +18,7 @@ export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): 
   const verdict = initialCluster.size > 1 ? 'failure' : 'warning';
   const secure = [...initialCluster.values()].flat().find(isSecure);
   if (secure !== undefined && peerTls === null) {
-    const text = `${secure} needs TLS: give the flags that etcd has, such as --peer-cert-file`;
+    const text = `${secure} needs TLS: pass the same TLS flags as for etcd, such as --peer-cert-file`;
     yield finding('members', verdict, text);
   }
   // Peers dial the first address.
@@ -36,7 +36,7 @@ export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): 
   if (isListening) return;
   const text =
     `the address of ${name} is ${url}, but it listens at ${listenPeerUrls.join()}. Unless something ` +
-    'forwards the connections, correct --listen-peer-urls, or run etcdctl member update, before or after the move';
+    'forwards the connections, correct --listen-peer-urls, or run etcdctl member update, before or after the migration';
   yield finding('members', isAdvertised ? 'warning' : verdict, text);
 }
 
@@ -49,7 +49,8 @@ export async function flagFindings(flags: MemberFlags): Promise<Finding[]> {
     ),
   );
   const faults = [...pathFaults(flags), ...signingFaults(flags), ...(await listeningFaults(flags))];
-  if (faults.length === 0) return [finding('flags', 'ok', 'the store accepts them'), ...remarks];
+  if (faults.length === 0)
+    return [finding('flags', 'ok', 'the store accepts the flags'), ...remarks];
   return [...faults.map((text) => finding('flags', 'failure', text)), ...remarks];
 }
 

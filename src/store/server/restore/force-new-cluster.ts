@@ -60,7 +60,8 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
       const { cluster, from } = await writeInitialState(parts, state, alone, flags);
       replaceFile(join(parts, forcedMark), '');
       advance(dataDir, 'writing', 'complete');
-      const remedy = 'restart all clients: if the other members had more writes, revisions repeat';
+      const remedy =
+        'restart all clients: if the other members had more writes, their revision numbers will be reused';
       log('warn', 'this member is now a cluster of its own', { cluster, revision: from, remedy });
     } finally {
       removeAll(dataDir, [progressNames.writing]);

@@ -37,7 +37,7 @@ export function checkIsNew(path: string): void {
   if (namesIn(path).every((name) => name === 'lost+found')) return;
   checkNotInterrupted(path);
   throw new DataFault(
-    `${path} is not empty, and nothing is ever overwritten: name another directory by --data-dir, ` +
+    `${path} is not empty, and nothing is ever overwritten: name another directory with --data-dir, ` +
       'or move this one away',
   );
 }
@@ -65,7 +65,7 @@ export function checkHasOnlyEtcd(path: string): void {
   if (present === '') return;
   throw new DataFault(
     `${path} has the files of a member of the store already, and nothing is ever overwritten. ` +
-      `To take etcd's data over again, move them away: ${present}`,
+      `To migrate etcd's data again, move these files away: ${present}`,
   );
 }
 

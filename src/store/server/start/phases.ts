@@ -160,7 +160,7 @@ export function createNetwork(
       } else
         log(
           'warn',
-          'the majority took over an etcd log that ends at a different entry, so this member adopts their state',
+          'the majority migrated from an etcd log that ends at a different entry, so this member adopts their state',
         );
       lifetime.wrongCluster = { callers: url === null ? [] : [url], next };
       lifetime.stopReplica();

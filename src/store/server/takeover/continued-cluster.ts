@@ -25,8 +25,8 @@ export function continuedCluster(
   if (isOfLearner) {
     throw new DataFault(
       joined([
-        "this is the directory of a learner. Take over etcd's voters, and then add this member again",
-        'with a new data directory. If they name it as a member, restore a copy of their directory here.',
+        "this is the directory of a learner. Migrate etcd's voters, and then add this member again",
+        "with a new data directory. If the voters list it as a member, restore a copy of one voter's directory here.",
         phrase`If all voters are lost, use ${setting('force-new-cluster', true)}`,
       ]),
     );
@@ -60,6 +60,8 @@ export function continuedCluster(
     throw refusal('Each voter needs a unique name: restart etcd with different --name flags');
   }
   if (!cluster.has(name))
-    throw refusal(phrase`This member is ${name}, and ${setting('name')} must be one of them`);
+    throw refusal(
+      phrase`This member is ${name}, and ${setting('name')} must be one of the voter names`,
+    );
   return cluster;
 }

@@ -28,7 +28,7 @@ export function checkEtcdData(flags: MemberFlags, log: Log): void {
     throw new PhrasedError(
       joined([
         `${directory} has the data of etcd. To start without it, move ${join(directory, 'member')} away.`,
-        phrase`To take it over, stop all members of etcd, and run: ${commandFor(directory, flags)}`,
+        phrase`To migrate that data, stop all members of etcd, and run: ${commandFor(directory, flags)}`,
       ]),
     );
   }
@@ -68,7 +68,8 @@ function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log):
     if (last === undefined || timeOf(last) <= timeOf(join(dataDir, identityFile))) return;
     log('warn', 'etcd has written data that this member does not have', {
       file: last,
-      remedy: "move etcd's files to another directory. If you need their data, restore that",
+      remedy:
+        "move etcd's files to another directory. If you need their data, restore from that directory",
     });
   } catch {
     // Skip the warning if etcd's files are unreadable. The member does not need them.

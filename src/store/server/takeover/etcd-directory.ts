@@ -62,7 +62,7 @@ export async function readEtcdDirectory<Result>(
   const [main, newest] = [join(snapDirectory, 'db'), segments.at(-1)];
   if (newest === undefined) {
     throw new DataFault(
-      `${path} does not have etcd's log. If etcd has a --wal-dir, name it. ${otherSource}`,
+      `${path} does not have etcd's log. If etcd has a --wal-dir, pass the same flag. ${otherSource}`,
     );
   }
   if (!existsSync(main)) {
@@ -109,7 +109,7 @@ async function factsOf(records: EtcdRecords): Promise<EtcdFacts> {
   if (own === 'none') {
     throw new DataFault(
       `etcd's log belongs to ${id}, which is not a member: it was removed, or has not caught up, or log and ` +
-        `database are of different clusters. ${otherSource}`,
+        `database belong to different clusters. ${otherSource}`,
     );
   }
   const all = [...members.values()];

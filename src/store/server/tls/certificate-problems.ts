@@ -89,7 +89,7 @@ const fileOf = ({ chain, cert, files }: CertificateUse, certificate: Certificate
 
 function replace({ files, cert }: CertificateUse, file: string, by: string): string {
   return files.own !== null && file === cert
-    ? `remove ${file}, and start the member again: it then makes a new one`
+    ? `remove ${file}, and start the member again: it then generates a new certificate`
     : `replace ${file} with ${by}. The member loads it without a restart`;
 }
 
@@ -107,7 +107,7 @@ function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: numb
   if (nowMs < fromMs) {
     const problem = {
       what: 'a certificate is not valid yet',
-      cause: `${named} is valid from ${dateText(fromMs)} on, and it is ${dateText(nowMs)}`,
+      cause: `${named} is valid from ${dateText(fromMs)} on, but the current time is ${dateText(nowMs)}`,
       remedy: 'correct the clock of this machine, or of the one that has issued the certificate',
     };
     return [{ file, rank: ranks.invalid, problem }];
@@ -225,5 +225,6 @@ function hostProblems(use: CertificateUse): Finding[] {
 export const unusableCrlProblem = ({ message }: Error): Problem => ({
   what: 'a revocation list cannot be used',
   cause: `${message}. So every certificate is refused`,
-  remedy: 'put a complete list there that the member may read. No restart is needed',
+  remedy:
+    'put a complete revocation list at that path, readable by the member. No restart is needed',
 });

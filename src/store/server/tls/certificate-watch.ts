@@ -105,7 +105,7 @@ class Side {
         error instanceof Hanging
           ? 'check that disk or file server'
           : (systemRemedy(error) ??
-            'put complete PEM files there, and the key that matches the certificate');
+            'provide complete PEM files, including the key that matches the certificate');
       // Report only a repeated failure, because a certificate and its key are not replaced atomically.
       if (this.#hasFailed)
         this.#problem = {

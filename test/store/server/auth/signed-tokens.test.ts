@@ -109,10 +109,15 @@ test('invalid JWT keys are rejected with the reason, without revealing the secre
     ['RS256', short, null, /cannot use pub-key=.*short: /],
     ['RS256', ed25519[0], null, /RS256 needs a key of the type rsa, not ed25519$/],
     ['ES256', null, p384[1], /ES256 needs a key of the type prime256v1, not secp384r1$/],
-    ['PS256', null, weak[1], /PS256 needs 2048 bits, and it has 1024$/],
+    ['PS256', null, weak[1], /PS256 needs 2048 bits, but the key has 1024$/],
     ['RS256', weak[0], own, /RS256 needs 2048 bits/],
     ['EdDSA', pairOf('second', generateKeyPairSync('ed25519'))[0], ed25519[1], /do not match/],
-    ['HS256', null, short, /cannot use priv-key=.*short: HS256 needs 256 bits, and it has 56$/],
+    [
+      'HS256',
+      null,
+      short,
+      /cannot use priv-key=.*short: HS256 needs 256 bits, but the key has 56$/,
+    ],
     ['HS256', shared, secret, /needs priv-key and no pub-key for HS256/],
   ];
   for (const [method, publicKeyFile, privateKeyFile, reason] of wrong) {

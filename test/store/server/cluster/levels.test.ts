@@ -110,7 +110,7 @@ test('adding a member cancels a concurrent feature level increase, because it ma
 });
 
 const remedy = RegExp(
-  `this version \\(${version}, level ${ownLevel}\\) is too old for the cluster \\(level ${ownLevel + 1}\\): ` +
+  `this version \\(${version}, feature level ${ownLevel}\\) is too old for the cluster \\(feature level ${ownLevel + 1}\\): ` +
     'start this member with the version of the others',
 );
 

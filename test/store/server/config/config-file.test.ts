@@ -100,7 +100,7 @@ test('config file settings that etcd silently ignores cause a warning', () => {
   assert.deepEqual(warnings(flags), [
     'etcd.yml:1: name: line 2 sets it again',
     'etcd.yml:3: colour: unknown setting',
-    'etcd.yml:4: client-cert-auth: etcd reads it only as client-transport-security.client-cert-auth',
+    'etcd.yml:4: client-cert-auth: etcd reads this setting only as client-transport-security.client-cert-auth',
     'etcd.yml:5: naem: unknown setting: name',
   ]);
   assert.deepEqual(warnings(read('# nothing\n')), ['--config-file: etcd.yml has no settings']);

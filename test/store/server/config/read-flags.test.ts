@@ -99,7 +99,7 @@ test('feature gates are applied, or logged as having no effect', () => {
   const times = ['--corrupt-check-time=0s', '--experimental-compact-hash-check-time=5m'];
   assert.equal(gated('CompactHashCheck=true', ...times).corruptCheckMs, 300_000);
   assert.equal(gated('CompactHashCheck=false', ...times).corruptCheckMs, 0);
-  assert.throws(() => gated('Teleport=true'), /unknown gate Teleport$/);
+  assert.throws(() => gated('Teleport=true'), /unknown feature gate Teleport$/);
 });
 
 test('flags for etcd features that the store lacks are logged as having no effect', () => {

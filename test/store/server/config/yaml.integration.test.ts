@@ -139,7 +139,7 @@ test('invalid or unsupported YAML is rejected with its line number', () => {
   const wrong: [text: string, line: number, reason: RegExp][] = [
     ['a:\n\tb: c', 2, /not with tabs/],
     ['a: b\n  c: d', 2, /check the indentation/],
-    ['a:\n    b: c\n  d: e', 3, /indentation fits none/],
+    ['a:\n    b: c\n  d: e', 3, /indentation matches none/],
     ['a: b\nc:d', 2, /a colon and a space/],
     ['# variables\nETCD_NAME=n1', 2, /such as "name: n1"/],
     ["a: 'b\nc: 'd'", 1, /quote that opens here/],
@@ -148,7 +148,7 @@ test('invalid or unsupported YAML is rejected with its line number', () => {
     ['a: "C:\\data"', 1, /\\d is not a valid escape/],
     ['cors: *', 1, /put it in quotes/],
     ['a: *b', 1, /no &b/],
-    ['a: &b [*b]', 1, /no &b/],
+    ['a: &b [*b]', 1, /no anchor &b/],
     ['a: !!str b', 1, /cannot read "!!str b"/],
     ['a: {{ name }}', 1, /cannot read/],
     ['a: b\n---\nc: d', 3, /outside of the settings/],

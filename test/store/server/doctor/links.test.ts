@@ -88,8 +88,8 @@ test('the doctor notes a briefly saturated link with its measurements', () => {
     [verdict, ...findings.flatMap(({ what, cause }) => [what, cause])],
     [
       'well',
-      'The link from n1 to n3 was full for a moment',
-      'the link was full for 2 of the last 30 s, and carried about 3.8 Mbit/s',
+      'The link from n1 to n3 was briefly saturated',
+      'the link was saturated for 2 of the last 30 s, and carried about 3.8 Mbit/s',
     ],
   );
 });

@@ -28,7 +28,7 @@ test('log lines are buffered while the output fails, and are then written intact
   const { device, output } = start('EAGAIN');
   output.write('größer');
   output.write('two');
-  assert.equal(output.fault, 'its reader has stopped reading');
+  assert.equal(output.fault, 'the consumer of the log output has stopped reading');
   while (device.retries.length > 0) {
     device.room = 1;
     device.retries.pop()?.();

@@ -59,7 +59,10 @@ test('a restore dry run reports each invalid flag', async () => {
     `--key-file=${missing}`,
   ];
   for (const [flags, expected] of [
-    [['--name=other'], /^failure members: etcd's voters are .* --name must be one of them/],
+    [
+      ['--name=other'],
+      /^failure members: etcd's voters are .* --name must be one of the voter names/,
+    ],
     [['--listen-peer-urls=http://127.0.0.1:1'], /^failure members: the address of f is/],
     [['--force-new-cluster'], /^warning members: this creates a new cluster/],
     [['--quota-backend-bytes=100'], /^failure quota: .* puts will be refused/],
@@ -89,7 +92,7 @@ test('a restore dry run reports etcd learners, corruption, and a directory that 
   );
   const [data, ...flags] = etcdWithFlags('restored-3.6');
   await restored(data, ...flags);
-  assert.match(await complaints(data, ...flags), /^failure directory: .* move them away/);
+  assert.match(await complaints(data, ...flags), /^failure directory: .* move these files away/);
   assert.match(await complaints(data, '--data-dir', newDirectory()), /--dry-run cannot read/);
   const segment = join(data, firstSegment);
   writeFileSync(segment, readFileSync(segment).fill(1, 300, 301));

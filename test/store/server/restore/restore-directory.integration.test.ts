@@ -134,7 +134,7 @@ test("restore prefers a restored cluster's backups, unless the original cluster 
   await directory.scheduled('a', 1, 5);
   const successor = await directory.scheduled('b-restored', 2, 50);
   assert.equal(await directory.restore(), successor);
-  assert.match(`${directory.skipped}`, /which a restored one has replaced/);
+  assert.match(`${directory.skipped}`, /which was replaced by a restored cluster/);
   await directory.scheduled('a', 3, 6);
   await assert.rejects(directory.restore(), /has backups of 2 clusters/);
 });

@@ -136,7 +136,10 @@ test('corruption found late in a restore is reported, and no files are left behi
     assert.match(stderr, cause);
     assert.ok(!existsSync(target));
   };
-  await refused(backupWith('shifted', 3, 10, 1), /a pair of revision 3 is stored at revision 2/);
+  await refused(
+    backupWith('shifted', 3, 10, 1),
+    /a key-value pair with mod revision 3 is stored at revision 2/,
+  );
   const damaged = join(directory, 'damaged');
   await run(program, ['restore', backupWith('whole', 3, 10), '--data-dir', damaged]);
   const name = readdirSync(join(damaged, 'state')).find((file) => file.endsWith('.table')) ?? '';

@@ -48,7 +48,7 @@ for (const [version, etcd] of Object.entries(releases)) {
       await etcdCluster.write();
       const fixture = `grown-${version}${flags.length > 0 ? '' : '-without-snapshot'}`;
       const { printed } = await etcdCluster.compare({ fixture });
-      assert.match(printed, /the learner .* is not taken over/);
+      assert.match(printed, /the learner .* is not migrated/);
     });
   }
 

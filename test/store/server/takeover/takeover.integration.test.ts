@@ -88,7 +88,7 @@ test('an interrupted migration from etcd can be repeated, and the error does not
   for (const name of [interruptedMarker, 'members.json', '0000000001.wal'])
     writeFileSync(join(data, name), '');
   await assert.rejects(prepared('--data-dir', data), /data of etcd/);
-  assert.throws(() => checkNotInterrupted(data), /repeat the takeover of etcd's data/);
+  assert.throws(() => checkNotInterrupted(data), /repeat the migration of etcd's data/);
   await restored(data, '--data-dir', data);
   assert.ok(!existsSync(join(data, interruptedMarker)));
 });
@@ -218,7 +218,7 @@ test('migration from etcd drops a torn last write, but rejects other corruption 
     [continued(snapshot(term, next + 9), committed(next + 9)), /older than the snapshot/],
     [continued([1, encoded([1, 7], [2, 7])]), /belongs to 7, which is not a member/],
     [continued(noSpace, nested), /only some releases of etcd refuse/],
-    [withoutLog, /If etcd has a --wal-dir, name it/],
+    [withoutLog, /If etcd has a --wal-dir, pass the same flag/],
   ] as const) {
     await assert.rejects(restored(data, '--data-dir', data), cause);
     assert.deepEqual(readdirSync(data), ['member']);
@@ -300,7 +300,7 @@ test('migration ignores membership changes that etcd rejected, and a stale --ini
 test('migration from etcd warns when it drops keys of the v2 API', async () => {
   const data = continued(entry(term, next, encoded([1, 7], [2, 'PUT'], [3, '/1/key'], [4, 'v'])));
   const { findings } = await restored(data, '--data-dir', data);
-  assert.match(findings[0]?.text ?? '', /v2 API are not taken over/);
+  assert.match(findings[0]?.text ?? '', /v2 API are not migrated/);
 });
 
 test("an etcd learner's directory can be migrated only with --force-new-cluster, which raises the revision", async () => {

@@ -67,7 +67,9 @@ export class Cursor {
   endLine(): void {
     if (this.take(/(?:[ \t]+(?:#.*)?)?\n/y) !== null) return;
     throw this.matches(/[ \t]*:[ \t\n]/y)
-      ? this.fault('a name cannot begin here: check the indentation, or put the value in quotes')
+      ? this.fault(
+          'a setting name cannot begin here: check the indentation, or put the value in quotes',
+        )
       : this.unexpected();
   }
 

@@ -112,7 +112,7 @@ class Reader {
   #continues(column: number): boolean {
     if (!this.#next() || this.#cursor.column < column) return false;
     if (this.#cursor.column === column) return true;
-    throw this.#cursor.fault('the indentation fits none of the lines above');
+    throw this.#cursor.fault('the indentation matches none of the lines above');
   }
 
   #list(column: number): List {
@@ -148,7 +148,8 @@ class Reader {
     const alias = cursor.take(/\*[\w-]+(?=[ \t\n,\]}])/y);
     if (alias === null) return this.#scalar(indent);
     const node = this.#anchors.get(alias.slice(1));
-    if (node === undefined) throw cursor.fault(`no &${alias.slice(1)} comes before ${alias}`);
+    if (node === undefined)
+      throw cursor.fault(`no anchor &${alias.slice(1)} comes before ${alias}`);
     return node;
   }
 
@@ -168,7 +169,9 @@ class Reader {
       if (cursor.take(closing) !== null) return items;
       if (cursor.isAtEnd) throw new YamlFault(line, 'the bracket that opens here is not closed');
       if (!hasComma)
-        throw cursor.fault(`expected a comma, or the end of the bracket of line ${line}`);
+        throw cursor.fault(
+          `expected a comma, or a closing bracket for the one opened on line ${line}`,
+        );
       items.push(this.#nested(read));
       cursor.skipBlank();
     }

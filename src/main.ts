@@ -8,12 +8,12 @@ import { version } from './common/version.ts';
 
 const help = `Usage: raftwright COMMAND [flags]
 
-  course     write Raft yourself, in any language, with a grader that explains
-  test       run a cluster of node programs under faults, and judge what its clients saw
+  course     write Raft yourself, in any language, with a grader that explains failures
+  test       run a cluster of node programs under faults, and check the client history
   simulate   run a cluster on virtual time under faults, and check every step
-  explore    visit every state of small worlds, and check the rules of Raft in each
-  check      judge a recorded history
-  report     write the pages of a run of the bench or of Maelstrom again
+  explore    model-check small clusters: verify Raft's invariants in every state
+  check      check a recorded history for consistency
+  report     regenerate the HTML report of a test run or a Maelstrom run
   scenario   run scripts that control a cluster step by step
   trace      show, merge and check traces; explain what a node was waiting for
   diagram    draw a trace as a space-time diagram
@@ -22,7 +22,7 @@ const help = `Usage: raftwright COMMAND [flags]
   restore    make a data directory for serve from a backup
   wal        inspect, verify and repair a node's data directory
 
-raftwright COMMAND --help says more. raftwright --version prints the version.
+raftwright COMMAND --help describes a command. raftwright --version prints the version.
 `;
 
 type Run = (args: readonly string[]) => Promise<number> | number;

@@ -48,8 +48,8 @@ with etcd's flags. Members, revisions and history stay as they are, and so do th
 
 By default, the new cluster derives its first revision from the wall clock, and all earlier ones
 count as compacted. So clients with a cache, such as Kubernetes' controllers, notice the restore and
-read everything again. Migrating a whole etcd cluster does this only with --mark-compacted. With
-the last two flags, revisions can repeat, and such clients can stay out of date.
+read everything again. Migrating a whole etcd cluster raises the revision only with --mark-compacted.
+With --bump-revision or --mark-compacted=false, revisions can repeat, and caches can stay stale.
 See docs/store/backup.md.
 `;
 
@@ -116,7 +116,7 @@ const revisionWarning =
   'If the old cluster has reached a higher revision, revisions move back: restart its clients.';
 
 const sameFileHint =
-  'Every member must print this cluster name, or it will be rejected. If one prints another, copy this backup to it and restore again.';
+  'Every member must print this cluster name, or it will be rejected. If a member prints a different name, copy this backup to that member and restore again.';
 
 function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
   const { keys, from, bumpRevision, cluster, findings, choice, members } = report;
@@ -142,7 +142,7 @@ function takeoverLines(report: RestoreReport): string[] {
   const lines = [
     `etcd's log ends in term ${last.term} at entry ${last.index}.`,
     lateEntries < 0
-      ? 'Its database is ahead of that. Unless etcd has crashed, the log is an old one: check --wal-dir.'
+      ? 'The etcd database is ahead of the log. Unless etcd has crashed, the log is outdated: check --wal-dir.'
       : `Entries that were not yet in its database: ${lateEntries}.`,
     refusalLine(refused),
   ];
@@ -153,7 +153,7 @@ function takeoverLines(report: RestoreReport): string[] {
     `etcd had ${voters.length} voters. The members are now: ${escapeControls(listOf(report))}.`,
     members.length < voters.length
       ? 'Writes that only the other voters had are missing.'
-      : 'The next line must be the same on a majority of them. If it is not, see docs/store/backup.md.',
+      : 'The cluster name on the next line must be the same on a majority of the members. If it is not, see docs/store/backup.md.',
   ];
 }
 
@@ -190,8 +190,8 @@ function clockWarning(
   if (cause === null) return '';
   return (
     `Warning: the clock of this machine is behind: ${cause}.\n` +
-    'Set it before the first start, which takes the revision from it. Otherwise revisions can move back, and\n' +
-    'clients can miss changes without an error.\n'
+    'Set the clock before the first start, because it determines the initial revision.\n' +
+    'Otherwise revisions can move back, and clients can miss changes without an error.\n'
   );
 }
 

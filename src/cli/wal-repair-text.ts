@@ -28,7 +28,7 @@ const findingLine = (finding: Damage): string =>
 export function harmlessLines(finding: Damage): string[] {
   const cost =
     finding.file === stateFile ? 'A single-member cluster gets new IDs' : 'Nothing is lost';
-  return [findingLine(finding), `          The node writes it again. ${cost}.`];
+  return [findingLine(finding), `          The node recreates this file. ${cost}.`];
 }
 
 /** Describes a corruption, and the readable log before and after it. */
@@ -61,7 +61,9 @@ export function adviceLines(
 ): string[] {
   const { findings } = examination;
   if (findings[0]?.problem === 'newerFormat') {
-    return ['Nothing can be done here. Use the version that wrote it, or a newer one.'];
+    return [
+      'This version cannot repair the directory. Use the version that wrote it, or a newer one.',
+    ];
   }
   if (findings[0]?.file === logPointer) {
     return [
@@ -125,7 +127,7 @@ function safeRecoveryLines({ memberCount, isStoreMember }: DirectoryExamination)
   }
   if (memberCount === 2) {
     const instructions = isStoreMember
-      ? 'start that one with --force-new-cluster'
+      ? 'start the other member with --force-new-cluster'
       : 'start a new cluster from its backup';
     return [
       `The other member alone is not a quorum, so this one cannot be replaced. The safe way: ${instructions}.`,
@@ -145,7 +147,7 @@ function safeRecoveryLines({ memberCount, isStoreMember }: DirectoryExamination)
 }
 
 export const unreadableLines: readonly string[] = [
-  'The rest was not examined. If other members have the data, start this one with --rejoin (the',
+  'The rest of the directory was not examined. If other members have the data, start this one with --rejoin (the',
   'library: rejoinAs). A single-member cluster needs a backup.',
 ];
 
@@ -219,7 +221,7 @@ export function warning(losses: readonly Loss[], directory: string): string {
   const isVoteKnown = losses.every(({ isTermKnown }) => isTermKnown);
   return [
     isVoteKnown ? entriesOnly : withVote,
-    'If it returns to the cluster with this data, committed entries can be lost' +
+    'If the node returns to the cluster with this data, committed entries can be lost' +
       (isVoteKnown ? '.' : ','),
     ...(isVoteKnown ? [] : ['and one term can have two leaders.']),
     'The safe way is still to remove it from the membership, and to add it again with an empty',

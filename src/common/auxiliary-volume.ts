@@ -101,7 +101,7 @@ export class AuxiliaryVolume {
     const what =
       budget.heldBy(this.#lane) > 0
         ? `the volume of ${this.path} has not answered`
-        : `${this.path} has waited for other volumes that hang`;
+        : `I/O on ${this.path} has been blocked by other unresponsive volumes`;
     return new Hanging(`${what} for more than ${limitMs / 1000} seconds`);
   }
 }

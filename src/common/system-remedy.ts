@@ -25,7 +25,7 @@ const remedies: { readonly [code: string]: string } = {
   EACCES: accessRemedy,
   EPERM: accessRemedy,
   EROFS:
-    'mount the file system for writing. If it has become read-only by itself, "dmesg" says why',
+    'remount the file system read-write. If it has become read-only by itself, "dmesg" says why',
   ENOMEM: 'give the process more memory',
   ENOTDIR: pathRemedy,
   EISDIR: pathRemedy,

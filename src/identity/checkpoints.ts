@@ -120,7 +120,7 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
     const remedy =
       clusters.size > 1
         ? `correct the address that connects the clusters ${[...clusters].sort().join(' and ')}`
-        : 'stop the one that runs on a copy of the data directory';
+        : 'stop the process that runs on a copy of the data directory';
     // Released versions match the start of this message, so it must not change.
     const reason = `another process goes by the name ${peer}: ${remedy}`;
     if (duplicates.some((duplicate) => rankOf(duplicate) >= rankOf(checkpoint))) return reason;

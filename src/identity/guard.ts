@@ -163,7 +163,7 @@ export class Guard implements Gate {
   }
 
   get #parts(): Loaded {
-    if (this.#loaded === null) throw new Error('load the guard first');
+    if (this.#loaded === null) throw new Error('the identity guard must be loaded before use');
     return this.#loaded;
   }
 

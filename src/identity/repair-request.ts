@@ -193,8 +193,11 @@ export class RepairRequest implements Gate {
     // Peers do not verify their files for a requester that is no longer a member.
     const isChecked = busy.some((it) => bindingOf(it?.cluster ?? null, node)?.directory !== null);
     if (foreignPeers.length > 0)
-      onWaiting('its files do not prove that it belongs to the same cluster as its peers');
-    else if (busy.length > 0 && !isChecked) onWaiting('its peers do not list it as a member');
+      onWaiting(
+        'the files of this node do not prove that it belongs to the same cluster as its peers',
+      );
+    else if (busy.length > 0 && !isChecked)
+      onWaiting('the peers of this node do not list it as a member');
     else onWaiting(describePendingApproval(this.#peers, handshakes, run));
     if (isChecked) this.#idleMs = 0;
     if (this.#idleMs >= idleTimeoutMs) this.stop();

@@ -34,7 +34,7 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   try {
     file = JSON.parse(text) ?? {};
   } catch {
-    return { ...damage, what: 'it is not JSON' };
+    return { ...damage, what: 'the file is not JSON' };
   }
   const { format: stated = 0, state, checksum } = file;
   const hasValidChecksum = state !== undefined && checksum === checksumOf(state);

@@ -68,7 +68,7 @@ export class CurrentReplica<Query> {
     this.#lastStatus = { ...replica.status(), haltReason: this.#lastStatus.haltReason };
   }
 
-  stop(reason = 'it was asked to'): void {
+  stop(reason = 'a stop was requested'): void {
     this.#lastStatus = statusWithHalt(reason, this.#lastStatus);
     this.#replica?.stop(reason);
     this.#wake();

@@ -8,9 +8,9 @@ import type { Repairability } from '../startup/repairability.ts';
 export function remedyOf(repairability: Repairability, directory: string): string {
   switch (repairability) {
     case 'heals':
-      return 'This node heals itself as soon as an intact majority approves. Check its disk';
+      return 'This node heals itself as soon as a majority of voters with intact data approves. Check its disk';
     case 'noOption':
-      return 'Start this node with the option rejoinAs, so that it gets a new copy from the others. Check its disk';
+      return 'Start this node with the option rejoinAs, so that it gets a new copy of the data from the other nodes. Check its disk';
     case 'tooOften':
       return (
         `Replace the disk of this node, because it has healed ${healingsPerDay} times within 24 hours. ` +

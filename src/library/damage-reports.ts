@@ -50,7 +50,7 @@ export class DamageReports {
 
   quarantined(folder: string): void {
     this.#found = null;
-    const message = `this node has moved its damaged files to ${folder}, and is fetching a new copy from the others`;
+    const message = `this node has moved its damaged files to ${folder}, and is fetching a new copy of the data from the other nodes`;
     this.#report({ kind: 'setAside', where: folder, message });
   }
 

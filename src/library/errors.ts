@@ -103,7 +103,7 @@ export const unknownOutcomeMessages: { readonly [R in UnknownReason]: string } =
   forgotten: 'the cluster no longer stores the outcome of the command',
 };
 
-const unknownEffectMessage = 'The operation may have taken effect, or may still.';
+const unknownEffectMessage = 'The operation may have taken effect, or may still take effect.';
 
 function noEffectMessage(reason: OperationReason): string {
   return reason === 'learnerTooSlow'

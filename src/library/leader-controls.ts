@@ -83,7 +83,7 @@ export class LeaderControls {
     if (unknown === undefined) return null;
     const what =
       `the network of ${id} does not know ${unknown}: start ${unknown} first, and over TCP also ` +
-      'give every node its address, with addNode of the network';
+      'give every node its address, with network.addNode()';
     return failed('invalid', false, what);
   }
 

@@ -88,7 +88,7 @@ async function readSnapshotPrefix(
   index: LogIndex,
 ): Promise<Uint8Array> {
   const snapshot = await store.openSnapshot?.(index);
-  if (!snapshot) throw new Error(`the store has lost the snapshot at ${index}`);
+  if (!snapshot) throw new Error(`the log store has lost the snapshot at ${index}`);
   try {
     for (let maxBytes = 64 * 1024; ; maxBytes *= 2) {
       const data = await snapshot.read(0, maxBytes);

@@ -48,8 +48,8 @@ export function exclusionOf(guard: Guard | null, { rejoinAs }: CommonOptions): s
       );
     case 'lost': {
       const remedy = rejoinAs
-        ? 'It rejoins as soon as a majority of the voters is running with intact data'
-        : 'Start it on its up-to-date directory, or with the option rejoinAs, or remove it and add it again';
+        ? 'This node rejoins as soon as a majority of the voters is running with intact data'
+        : 'Start this node on its up-to-date directory, or with the option rejoinAs, or remove it and add it again';
       return `${admissionStatus.reason}. ${remedy}. ${quorumLossAdvice}`;
     }
     default:

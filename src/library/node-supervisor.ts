@@ -75,7 +75,7 @@ export class NodeSupervisor<Query> {
       refusal(damage, repairability, error) {
         const description = reports.damaged({ damage, repairability, repairRequest: null });
         if (!isError(error)) return new Error(description);
-        const verify = `\`raftwright wal verify ${directory?.disk.path}\` says what can be read`;
+        const verify = `\`raftwright wal verify ${directory?.disk.path}\` shows which data is still readable`;
         return withMessage(error, `${description}. Nothing was changed, and ${verify}`);
       },
     });

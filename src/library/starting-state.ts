@@ -179,7 +179,7 @@ async function persistTerm(
 function wholeSnapshot(store: LogStore<LoggedCommand>): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     store.readSnapshot(firstIndex, 0, Number.POSITIVE_INFINITY, (part) => {
-      if (part === null) reject(new Error(`the store has lost the snapshot at ${firstIndex}`));
+      if (part === null) reject(new Error(`the log store has lost the snapshot at ${firstIndex}`));
       else resolve(part.data);
     });
   });

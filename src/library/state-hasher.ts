@@ -123,7 +123,9 @@ export class StateHasher {
     for (const part of machine.snapshotParts()) {
       this.#stateBytes += part.length;
       if (this.#stateBytes > maxComparedBytes) {
-        throw new Error('it is larger than 4 MiB. If it stays so, set compareStates: false');
+        throw new Error(
+          'the state is larger than 4 MiB. If it will stay that large, set compareStates: false',
+        );
       }
       hash.update(part);
       parts.push(part);

@@ -42,7 +42,7 @@ export interface Recovered {
 }
 
 const wrongSurvivor =
-  'its state differs from that of a majority in a comparison in its log. Use the program that wrote the log, ' +
+  'its state differs from that of a majority, according to the state hashes in its log. Use the program that wrote the log, ' +
   'another survivor or a backup. To accept the state as it is, set compareStates: false';
 
 const isWithin = (path: string, folder: string): boolean =>

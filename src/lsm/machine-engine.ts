@@ -48,7 +48,8 @@ export class MachineEngine {
    * @throws Error when it is not open yet
    */
   get engine(): Engine {
-    if (this.#engine === null) throw new Error('the engine opens when the node starts');
+    if (this.#engine === null)
+      throw new Error('the engine is not open yet: it opens when the node starts');
     return this.#engine;
   }
 

@@ -111,7 +111,7 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
   const number32 = (): number => readUint32(encoded, take(4));
   const number64 = (): number => {
     const value = number32() + 2 ** 32 * number32();
-    if (!Number.isSafeInteger(value)) throw new RangeError('a number is too large');
+    if (!Number.isSafeInteger(value)) throw new RangeError('a number in the manifest is too large');
     return value;
   };
   const bytes = (): Uint8Array => {
@@ -138,7 +138,7 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
     })),
   );
   if (at !== encoded.length) throw new RangeError('unexpected trailing bytes');
-  if (levels.length === 0) throw new RangeError('it has no levels');
+  if (levels.length === 0) throw new RangeError('the manifest has no levels');
   return { nextNumber, position, levels };
 }
 
@@ -151,7 +151,11 @@ export async function readManifest(disk: Disk, names: readonly string[]): Promis
   const where = pathIn(disk.path, manifestName);
   if (!names.includes(manifestName)) {
     if (!names.some((name) => name.endsWith('.table'))) return null;
-    throw new EngineFault('missing', where, 'the file is missing, and there are tables');
+    throw new EngineFault(
+      'missing',
+      where,
+      'the file is missing, although the directory contains SSTables',
+    );
   }
   const bytes = await readWithRetries(
     where,

@@ -92,7 +92,9 @@ export class Writer {
     if (position !== null) checkPosition(position);
     if (position !== null && !(position.index >= this.position.index)) {
       const last = this.position.index;
-      throw new RangeError(`position ${position.index} comes before the last one, ${last}`);
+      throw new RangeError(
+        `position ${position.index} comes before the last written position, ${last}`,
+      );
     }
     // Copy an iterable into an array, because the changes are traversed twice.
     const all: readonly Change[] = Array.isArray(changes) ? changes : [...changes];
@@ -255,7 +257,9 @@ export class Writer {
   }
 
   #closedError(): EngineFault {
-    const what = this.#isClosed ? 'the engine is closed' : 'a snapshot is replacing the contents';
+    const what = this.#isClosed
+      ? 'the engine is closed'
+      : 'a snapshot is replacing the contents of the engine';
     return new EngineFault('closed', this.#disk.path, what);
   }
 

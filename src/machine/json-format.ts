@@ -20,7 +20,7 @@ export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
   return {
     encode(value) {
       const problem = findJsonProblem(value);
-      if (problem !== null) throw new TypeError(`JSON cannot carry this: ${problem}`);
+      if (problem !== null) throw new TypeError(`JSON cannot represent this value: ${problem}`);
       return withStringLimit(() => encodeUtf8(stringifyJson(value)));
     },
     decode: (data) => parse(parseJson(decodeString(data))),
@@ -49,7 +49,7 @@ function withStringLimit<T>(action: () => T): T {
 
 function tooLong(cause?: unknown): RangeError {
   const what =
-    'its JSON is longer than 512 MiB, the limit of a text in Node.js; linesFormat writes a large ' +
+    'its JSON is longer than 512 MiB, the maximum string length in Node.js; linesFormat writes a large ' +
     'value in parts, and bytesFormat takes bytes of any length';
   return new RangeError(what, { cause });
 }
@@ -61,7 +61,7 @@ const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.cal
 export const bytesFormat: SnapshotFormat<Uint8Array> = {
   encode(value) {
     if (isUint8Array(value)) return copyOf(value);
-    throw new TypeError('this is no Uint8Array, which is all that bytesFormat carries');
+    throw new TypeError('bytesFormat can only encode a Uint8Array');
   },
   decode: copyOf,
   isDivisible: true,

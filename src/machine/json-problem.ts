@@ -27,7 +27,7 @@ function problemAt(value: unknown, path: string, depth: number): string | null {
     case 'number':
       return Number.isFinite(value)
         ? null
-        : describeProblem(path, `${value}`, 'JSON has no such number');
+        : describeProblem(path, `${value}`, 'JSON supports only finite numbers');
     case 'object':
       return value === null || value instanceof ExactNumber
         ? null
@@ -39,9 +39,9 @@ function problemAt(value: unknown, path: string, depth: number): string | null {
         path === '' ? 'use null' : 'leave it out, or use null',
       );
     case 'bigint':
-      return describeProblem(path, 'a bigint', 'make it a text: String(value)');
+      return describeProblem(path, 'a bigint', 'convert it to a string: String(value)');
     default:
-      return describeProblem(path, `a ${typeof value}`, 'only data can be carried');
+      return describeProblem(path, `a ${typeof value}`, 'only plain data can be serialized');
   }
 }
 
@@ -50,7 +50,7 @@ function problemInObject(value: object, path: string, depth: number): string | n
     return describeProblem(
       path.slice(0, 60),
       `nested more than ${maxJsonDepth} levels deep`,
-      'a circle?',
+      'is there a circular reference?',
     );
   }
   if (Array.isArray(value)) {
@@ -64,10 +64,14 @@ function problemInObject(value: object, path: string, depth: number): string | n
   if (prototype !== null && !isObjectPrototype(prototype))
     return describeProblem(path, ...describeInstance(value));
   if (typeof (value as { toJSON?: unknown }).toJSON === 'function') {
-    return describeProblem(path, 'an object with a toJSON', 'give what it returns instead');
+    return describeProblem(
+      path,
+      'an object with a toJSON method',
+      'pass the result of toJSON() instead',
+    );
   }
   if (Object.getOwnPropertySymbols(value).length > 0) {
-    return describeProblem(path, 'an object with a symbol for a name', 'names are texts in JSON');
+    return describeProblem(path, 'an object with a symbol key', 'JSON keys must be strings');
   }
   for (const [name, member] of Object.entries(value)) {
     const problem = problemAt(member, `${path}.${name}`, depth + 1);
@@ -87,11 +91,13 @@ function describeInstance(value: object): [what: string, advice: string] {
     case 'Date':
       return ['a Date', 'use date.getTime()'];
     case 'Promise':
-      return ['a Promise', 'machines and formats are synchronous'];
+      return ['a Promise', 'state machines and formats must be synchronous'];
     default:
       return [
         `an instance of ${name}`,
-        ArrayBuffer.isView(value) ? 'use base64, or bytesFormat for bytes alone' : 'use plain data',
+        ArrayBuffer.isView(value)
+          ? 'use base64, or bytesFormat if the whole value is binary'
+          : 'use plain data',
       ];
   }
 }

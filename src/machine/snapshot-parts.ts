@@ -105,7 +105,7 @@ function allocated(bytes: number): Uint8Array {
   } catch (error) {
     const message =
       `a snapshot of ${bytes} bytes does not fit into memory in one piece: give the machine a ` +
-      'restoreParts, and a format that decodes parts, such as bytesFormat';
+      'restoreParts method, and a format that decodes parts, such as bytesFormat';
     throw new RangeError(message, { cause: error });
   }
 }

@@ -64,7 +64,8 @@ export class TimestampService {
    */
   async next(options?: RpcOptions): Promise<number> {
     const { ts } = await this.#node.rpc('lin-tso', { type: 'ts' }, options);
-    if (typeof ts !== 'number') throw new RpcError(errorCodes.crash, 'lin-tso gave no timestamp');
+    if (typeof ts !== 'number')
+      throw new RpcError(errorCodes.crash, 'the reply from lin-tso has no timestamp');
     return ts;
   }
 }

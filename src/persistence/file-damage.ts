@@ -28,7 +28,7 @@ export function damageOf(error: unknown): FileDamage | null {
 export const damageText = ({ where, what }: FileDamage): string => `${where} is damaged: ${what}`;
 
 export const missingText = 'the file is missing';
-export const changedText = 'it has changed since it was written';
+export const changedText = 'the file has changed since it was written';
 
 /** Formats the first part of a storage error message: the file and what is wrong with it. */
 export const problemText = (problem: string, where: string, what: string): string =>
@@ -52,7 +52,7 @@ type Damaged = (problem: 'damaged' | 'missing', what: string) => Error;
 export function classifyReadError(path: string, error: unknown, damaged: Damaged): unknown {
   const code = systemCodeOf(error);
   if (code === 'ENOENT') return damaged('missing', missingText);
-  if (code === 'EISDIR') return damaged('damaged', 'it was replaced by a directory');
+  if (code === 'EISDIR') return damaged('damaged', 'the file was replaced by a directory');
   return isDiskError(error) ? new ReadFailure(path, error as Error) : error;
 }
 

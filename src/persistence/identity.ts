@@ -53,7 +53,7 @@ export async function readIdentity(disk: DiskReading): Promise<Identity> {
   try {
     value = JSON.parse(text) as typeof value;
   } catch {
-    throw new StoreRefusal('damaged', where, 'it is not JSON', disk.path);
+    throw new StoreRefusal('damaged', where, 'the file is not JSON', disk.path);
   }
   const { format, store, node, cluster, checksum } = value ?? {};
   // If the checksum is valid for the current format version, a higher number is corruption, not a newer format.

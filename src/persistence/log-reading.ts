@@ -123,7 +123,7 @@ function detectTruncation(
   if (ending.kind !== 'open') return ending;
   const { offset, tornBytes } = ending;
   if (offset === 0 && hasNext)
-    return { kind: 'damaged', offset, problem: 'its beginning is missing' };
+    return { kind: 'damaged', offset, problem: 'the beginning of the segment is missing' };
   // If zeros still follow the last record, the truncation removed only unused space.
   const isLossless = tornBytes === 0 && offset < fileBytes;
   if (fileBytes >= filledBytes || isLossless) return ending;
@@ -157,8 +157,9 @@ function checkLocation(
 
 function checkStart(start: SegmentStart, segment: number, { store, node }: Identity): void {
   if (start.format > formatVersion) throw new Error(`unsupported format ${start.format}`);
-  if (start.segment !== segment) throw new Error(`it belongs to segment ${start.segment}`);
-  if (start.store !== store || start.node !== node) throw new Error('it belongs to another store');
+  if (start.segment !== segment) throw new Error(`the file belongs to segment ${start.segment}`);
+  if (start.store !== store || start.node !== node)
+    throw new Error('the segment belongs to another store');
 }
 
 /**
@@ -173,13 +174,13 @@ function damageOf(
   const problem = 'damaged';
   if (ending.kind === 'damaged') return { problem, offset: ending.offset, what: ending.problem };
   if (current !== null && !isBlank(ending)) {
-    const what = `it has records, although segment ${current.number} is not complete`;
+    const what = `this segment has records, although segment ${current.number} is not complete`;
     return { problem, offset: 0, what };
   }
   if (!hasBegun) {
     // The oldest segment always has a start record: a new store writes one before it is complete, and compaction
     // removes a segment only after the next segment has one.
-    return { problem, offset: 0, what: 'its beginning is missing' };
+    return { problem, offset: 0, what: 'the beginning of the segment is missing' };
   }
   return null;
 }

@@ -38,7 +38,7 @@ export async function planRepair(disk: DiskReading): Promise<RepairPlan> {
     const step =
       repairSteps.length < maxRepairSteps
         ? await stepFor(planned, examination)
-        : 'too much is damaged';
+        : 'too much of the data directory is damaged';
     if (typeof step === 'string') return { kind: 'impossible', why: step };
     repairSteps.push(step);
   }
@@ -98,7 +98,7 @@ function explainUnrepairable({ examination }: RepairContext): string {
 }
 
 const newerRecord =
-  'the record there is intact, but cannot be decoded; a newer version may have written it';
+  'the record at that offset is intact, but cannot be decoded; a newer version may have written it';
 
 /** Whether the record at `point` has valid checksums but an unknown format, which suggests a newer writer. */
 async function isIntactAt(

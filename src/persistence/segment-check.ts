@@ -140,7 +140,8 @@ export class SegmentCheck {
       const now = this.#target.extent();
       if (now === null || (now.durableBytes === null && !this.#isComplete)) return;
       const changed = firstNonZero(bytes, Math.max(0, now.touchedBytes - start));
-      if (changed !== null) throw this.#damaged(start + changed, 'its unused space has changed');
+      if (changed !== null)
+        throw this.#damaged(start + changed, 'the unused space of the segment has changed');
       this.#offset += bytes.length;
       yield { bytes: bytes.length };
       if (bytes.length === stepBytes) continue;

@@ -107,8 +107,9 @@ export class SnapshotReader {
   static async open(disk: DiskReading, reference: SnapshotReference): Promise<SnapshotReader> {
     const { file, bytes, checksum } = reference;
     const json = footerIn(Buffer.from(await readRequiredFile(disk, file, bytes)));
-    if (json === null) throw new Error('its footer cannot be read');
-    if (crc32c(json) !== checksum) throw new Error('it is not the snapshot that the log refers to');
+    if (json === null) throw new Error('the snapshot footer cannot be read');
+    if (crc32c(json) !== checksum)
+      throw new Error('the file is not the snapshot that the log refers to');
     return new SnapshotReader(disk, reference, JSON.parse(json.toString()) as Footer);
   }
 
@@ -126,7 +127,7 @@ export class SnapshotReader {
     const from = firstBlock * blockBytes;
     const to = Math.min(bytes, Math.ceil(end / blockBytes) * blockBytes);
     const data = await readRequiredFile(this.#disk, this.reference.file, from, to - from);
-    if (data.length !== to - from) throw new Error('it is shorter than its footer says');
+    if (data.length !== to - from) throw new Error('the file is shorter than its footer says');
     for (let block = firstBlock, at = 0; at < data.length; block++, at += blockBytes) {
       const blockEnd = Math.min(data.length, at + blockBytes);
       if (crc32c(data, at, blockEnd) !== checksums[block]) {

@@ -47,6 +47,6 @@ export function outcomeOf(refusal: Refusal): Outcome<never> {
     case 'leadershipLost':
       return { kind: 'refused', reason: 'notLeader' };
     default:
-      throw new Error(`the core has refused a client's operation: ${refusal.kind}`);
+      throw new Error(`the Raft core rejected a client operation: ${refusal.kind}`);
   }
 }

@@ -356,7 +356,7 @@ export class Replica<Command, Query, Result> {
   }
 
   /** Stops the node. Open requests end as `refused` or `unknown`. */
-  stop(reason = 'it was asked to'): void {
+  stop(reason = 'a stop was requested'): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#stopReason = reason;

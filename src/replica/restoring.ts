@@ -46,7 +46,7 @@ export async function load<Command>({
   if (log.snapshot === null) return log;
   const snapshot = await openSnapshot(store, machine, log.snapshot.index);
   if (snapshot === null)
-    throw new Error(`the store has lost the snapshot at ${log.snapshot.index}`);
+    throw new Error(`the log store has lost the snapshot at ${log.snapshot.index}`);
   observer.onSnapshotLoaded?.(snapshot.bytes);
   await restoreParts(machine, snapshot);
   return log;

@@ -205,7 +205,7 @@ class CborReader {
   /** Consumes `bytes` bytes, and returns their offset. */
   #take(bytes: number): number {
     const at = this.at;
-    if (bytes > this.#buffer.length - at) throw fault('it is truncated');
+    if (bytes > this.#buffer.length - at) throw fault('the CBOR data is truncated');
     this.at = at + bytes;
     return at;
   }
@@ -232,7 +232,7 @@ class CborReader {
   }
 
   value(depth: number): CborValue {
-    if (depth > maxDepth) throw fault('it is nested too deep');
+    if (depth > maxDepth) throw fault('the CBOR data is nested too deep');
     const first = this.#buffer[this.#take(1)] as number;
     const type = first >>> 5;
     if (first === ((major.other << 5) | simple.double)) {
@@ -259,19 +259,19 @@ class CborReader {
       case major.other:
         return simpleValue(argument);
       default:
-        throw fault(`it has the unknown type ${type}`);
+        throw fault(`unknown CBOR major type ${type}`);
     }
   }
 
   #array(length: number, depth: number): CborValue {
-    if (length > this.#buffer.length - this.at) throw fault('it is truncated');
+    if (length > this.#buffer.length - this.at) throw fault('the CBOR data is truncated');
     const items: CborValue[] = [];
     for (let at = 0; at < length; at++) items.push(this.value(depth + 1));
     return items;
   }
 
   #map(length: number, depth: number): CborValue {
-    if (length > this.#buffer.length - this.at) throw fault('it is truncated');
+    if (length > this.#buffer.length - this.at) throw fault('the CBOR data is truncated');
     const fields: { [name: string]: CborValue } = {};
     for (let at = 0; at < length; at++) {
       const name = this.value(depth + 1);
@@ -289,5 +289,5 @@ function simpleValue(number: number): CborValue {
   if (name !== undefined) return name;
   if (number === simple.false || number === simple.true) return number === simple.true;
   if (number === simple.null) return null;
-  throw fault(`it has the unknown value ${number}`);
+  throw fault(`unknown CBOR simple value ${number}`);
 }

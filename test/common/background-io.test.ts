@@ -46,7 +46,7 @@ test('hanging volumes leave one background I/O slot free, and timeouts blame onl
   assert.deepEqual(begun, ['1', '2', 'name', 'password']);
   assert.match(
     (await Promise.all(faults)).join(),
-    /of 1 has not.*of 2 has not.*3 has waited for other/,
+    /of 1 has not.*of 2 has not.*3 has been blocked by other/,
   );
   await clock.advance(1000);
   assert.equal(begun.length, 4, 'a call does not begin after its deadline');

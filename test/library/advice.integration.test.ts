@@ -103,7 +103,7 @@ test('a node can move to a new address after its peer has called moveNode', asyn
 test('a node that was started on an empty directory votes again once restarted on its original directory', async (t) => {
   const site = await startSite(t, 'abc');
   await site.start('c', { storage: { directory: join(site.root, 'empty') } });
-  await untilExplained(site, 'c', /Start it on its up-to-date directory/);
+  await untilExplained(site, 'c', /Start this node on its up-to-date directory/);
   await (await site.start('c')).ready;
   await stop(site, 'b');
   assert.equal(await site.nodeOf('c').command(1, longTimeout), 6);

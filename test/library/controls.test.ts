@@ -61,7 +61,7 @@ test("the leader's rejection of a forwarded admin request reaches the caller unc
       mayHaveHappened: false,
       message:
         `node ${leader.id}: the network of ${leader.id} does not know dd: start dd first, ` +
-        'and over TCP also give every node its address, with addNode of the network. The operation ' +
+        'and over TCP also give every node its address, with network.addNode(). The operation ' +
         'has had no effect, and will have none.',
     });
     await assert.rejects(advanceUntilSettled(clock, node.transferLeadership('dd')), {

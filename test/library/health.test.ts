@@ -86,7 +86,7 @@ test('a stopped leader reports itself as neither leader nor healthy', async (t) 
   const cluster = await startWatched(t);
   const { leader } = await elected(cluster);
   await advanceUntilSettled(cluster.clock, leader.stop());
-  await assertStopped(cluster, leader, /it was asked to/);
+  await assertStopped(cluster, leader, /a stop was requested/);
 });
 
 test('a leader whose state machine has thrown reports itself as neither leader nor healthy', async (t) => {
@@ -209,7 +209,7 @@ test('a restarted node can reuse its metrics registry, even after a failed start
   );
   assert.equal(await probe('readyz'), 'ok\n');
   await first.stop();
-  assert.match(await probe('livez'), /the node has stopped: it was asked to/);
+  assert.match(await probe('livez'), /the node has stopped: a stop was requested/);
   const second = await startNode({ ...options, storage: { store } });
   assert.equal(await advanceUntilSettled(clock, second.command(1)), 2);
   assert.equal(await probe('livez'), 'ok\n');

@@ -171,7 +171,7 @@ test('startNode rejects a snapshot whose contents JSON would drop, and suggests 
   await assert.rejects(startNode({ ...rest, machine: () => new Names() } as never), {
     name: 'TypeError',
     message:
-      'a snapshot cannot be written: JSON cannot carry this: .names is a Map: use [...map], and ' +
+      'a snapshot cannot be written: JSON cannot represent this value: .names is a Map: use [...map], and ' +
       'new Map(pairs) to read it. (Or give a format: formats.snapshot)',
   });
 });
@@ -180,7 +180,7 @@ test('a command that would not survive a JSON round trip is rejected without eff
   const options = singleNodeOptions();
   const node = await startNode(options);
   const asked = { command: (command: unknown) => node.command(command as number) };
-  await assert.rejects(asked.command(Number.NaN), /it is NaN: JSON has no such number/);
+  await assert.rejects(asked.command(Number.NaN), /it is NaN: JSON supports only finite numbers/);
   await assert.rejects(asked.command({ when: new Date(0) }), /\.when is a Date: use date.getTime/);
   await assert.rejects(asked.command([1, undefined]), /\[1\] is undefined: leave it out/);
   await assert.rejects(asked.command('x'.repeat(2 ** 20)), /maxCommandBytes is 1048576/);

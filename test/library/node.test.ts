@@ -124,7 +124,7 @@ test('an unencodable result stops no node, and the error says that the command h
   const node = await startNode({ id: 'a', nodes: ['a'], machine, storage: 'memory', clock });
   await assert.rejects(
     advanceUntilSettled(clock, node.command('anna')),
-    /has taken effect, but a result cannot be written: JSON cannot carry this: it is a Set/,
+    /has taken effect, but a result cannot be written: JSON cannot represent this value: it is a Set/,
   );
   assert.equal(await advanceUntilSettled(clock, node.query()), 1);
 });
@@ -166,7 +166,7 @@ test('changeMembership rejects a new member with an unknown address, and changes
     await assert.rejects(leader.changeMembership(voters, learners), {
       reason: 'invalid',
       mayHaveHappened: false,
-      message: /does not know dd: start dd first, and over TCP .* address, with addNode/,
+      message: /does not know dd: start dd first, and over TCP .* address, with network\.addNode/,
     });
   }
   assert.deepEqual(leader.status().membership.learners, []);

@@ -45,7 +45,7 @@ const refused: readonly [value: unknown, fault: RegExp][] = [
   [Number.NaN, /^it is NaN/],
   [[1, Number.POSITIVE_INFINITY], /^\[1\] is Infinity/],
   [{ a: { b: undefined } }, /^\.a\.b is undefined: leave it out, or use null/],
-  [{ id: 10n }, /^\.id is a bigint: make it a text/],
+  [{ id: 10n }, /^\.id is a bigint: convert it to a string/],
   [{ f: () => 1 }, /^\.f is a function/],
   [[Symbol('x')], /^\[0\] is a symbol/],
   [new Map(), /^it is a Map: use \[\.\.\.map\]/],
@@ -54,9 +54,9 @@ const refused: readonly [value: unknown, fault: RegExp][] = [
   [[new Uint8Array(1)], /^\[0\] is an instance of Uint8Array: use base64/],
   [{ p: new Point() }, /^\.p is an instance of Point: use plain data/],
   [new Array(2), /^\[0\] is undefined/],
-  [{ [Symbol('x')]: 1 }, /a symbol for a name/],
+  [{ [Symbol('x')]: 1 }, /a symbol key/],
   [{ toJSON: () => 1 }, /a toJSON/],
-  [circular, /nested more than 500 levels deep: a circle\?/],
+  [circular, /nested more than 500 levels deep: is there a circular reference\?/],
 ];
 
 for (const [value, fault] of refused) {
@@ -64,7 +64,7 @@ for (const [value, fault] of refused) {
     assert.match(findJsonProblem(value) ?? '', fault);
     assert.throws(() => anything.encode(value), {
       name: 'TypeError',
-      message: /JSON cannot carry/,
+      message: /JSON cannot represent/,
     });
   });
 }
@@ -76,7 +76,7 @@ test('bytesFormat copies bytes when encoding and decoding', () => {
   const read = bytesFormat.decode(written);
   written[0] = 9;
   assert.deepEqual([...read], [1, 2]);
-  assert.throws(() => bytesFormat.encode('no bytes' as never), /no Uint8Array/);
+  assert.throws(() => bytesFormat.encode('no bytes' as never), /can only encode a Uint8Array/);
 });
 
 test('jsonFormat explains the error when data exceeds the maximum string length', (t) => {

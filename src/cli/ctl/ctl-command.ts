@@ -33,7 +33,7 @@ ${commandLines.join('\n')}
   --endpoints LIST            the servers (127.0.0.1:2379)
   --prefix, --from-key        all keys that begin with KEY; all keys from KEY on
   --rev N                     get: the state at a revision. watch: all changes since that revision
-  --limit N, --keys-only, --count-only, --print-value-only   what get prints
+  --limit N, --keys-only, --count-only, --print-value-only   get: limit the output
   --peer-urls LIST            member add, member update: the member's peer URLs
   --learner                   member add: add a learner, which has no vote
   --json                      print JSON, one value per line

@@ -81,7 +81,7 @@ export function resultOf({ reports, failures, foreignEndpoints }: CollectedRepor
       (endpoint): Finding => ({
         severity: 'attention',
         what: `The endpoint ${endpoint} belongs to another cluster`,
-        cause: 'its member has a different history from the members above',
+        cause: 'the member at this endpoint has a different history from the members above',
         remedy: 'correct --endpoints, or the --data-dir and --initial-cluster of that member',
       }),
     ),

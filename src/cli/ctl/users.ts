@@ -155,7 +155,7 @@ export const userCommands: readonly CtlCommand[] = [
       roleGetResponse.decode(answer).perm.map(({ permType, key, range_end: end }) => {
         const [from, to] = [key, end].map((bytes) => Buffer.from(bytes, 'latin1').toString());
         const range =
-          end === '' ? from : end === '\0' ? `${from} and all behind` : `${from} to ${to}`;
+          end === '' ? from : end === '\0' ? `${from} and all later keys` : `${from} to ${to}`;
         return `${permissionTypes[permType]} ${range}`;
       }),
   ),

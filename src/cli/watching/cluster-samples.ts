@@ -138,9 +138,11 @@ export class ClusterSamples {
       let lines = '';
       for await (const text of response.setEncoding('utf8')) {
         lines += text;
-        if (lines.length > this.#bytesMax) throw new Error('the answer is too long');
+        if (lines.length > this.#bytesMax)
+          throw new Error('the metrics response from the peer is too large');
       }
-      if (response.headers['content-type'] !== samplesType) throw new Error('no samples');
+      if (response.headers['content-type'] !== samplesType)
+        throw new Error('the response from the peer does not contain metric samples');
       return { reach: 'up', lines };
     } catch (error) {
       const isRefused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED';

@@ -59,7 +59,7 @@ export async function createMetrics(flags: NodeFlags, testRun: TestRun): Promise
     serve(node) {
       serve(node).catch((error) => {
         file.discard();
-        node.log(`no metrics: ${messageOf(error)}`);
+        node.log(`metrics are disabled: ${messageOf(error)}`);
       });
     },
   };
@@ -77,7 +77,9 @@ function sampledRun(
     return { launcherPid, name: basename(results), samples };
   }
   if (isUnderMaelstrom && flag === null) {
-    node.log("no samples: Maelstrom's results were not found. Use --metrics-samples DIR");
+    node.log(
+      "metric samples are not recorded: Maelstrom's results were not found. Use --metrics-samples DIR",
+    );
   }
   return { launcherPid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: named };
 }

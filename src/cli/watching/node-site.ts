@@ -117,7 +117,9 @@ export class NodeSite {
   #routes(cluster: ClusterSamples): ReadonlyMap<string, Route> {
     const samples: Route = ({ query }) => {
       const lines = cluster.localSamples(query);
-      return lines === null ? text(404, 'this is another node\n') : linesReply(lines);
+      return lines === null
+        ? text(404, 'this port belongs to a different node or run\n')
+        : linesReply(lines);
     };
     const allSamples: Route = async ({ query, origin }) => ({
       ...linesReply(await cluster.allSamples(query, nowMs())),

@@ -93,7 +93,7 @@ function privateRoot(): string {
   }
   const found = lstatSync(root);
   if (found.isDirectory() && found.uid === uid && (found.mode & 0o022) === 0) return root;
-  throw new Error(`${root} is not a directory that only this user can change`);
+  throw new Error(`${root} must be a directory that only this user can change`);
 }
 
 /** The inode of the host's PID namespace, on every Linux. (PROC_PID_INIT_INO in proc_ns.h) */

@@ -71,7 +71,9 @@ export function defineFamily(
   const { name, help, unit, exemplarLabel } = definition;
   const problem =
     problemOfName(type, name) ??
-    (help.trim() === '' ? 'the help is empty; say in a sentence what it measures' : undefined) ??
+    (help.trim() === ''
+      ? 'the help is empty; describe in one sentence what the metric measures'
+      : undefined) ??
     (unit === undefined ? undefined : problemOfUnit(name, unit)) ??
     (definition.labels === undefined ? undefined : problemOfLabels(definition.labels)) ??
     (exemplarLabel === undefined ? undefined : problemOfLabels([exemplarLabel]));
@@ -151,11 +153,11 @@ export function defineBuckets(name: string, upperBounds: readonly number[]): rea
 }
 
 function problemOfBounds(upperBounds: readonly number[]): string | undefined {
-  if (upperBounds.length === 0) return 'at least one is required';
-  if (!upperBounds.every(Number.isFinite)) return 'each must be finite (+Inf is implied)';
+  if (upperBounds.length === 0) return 'at least one bound is required';
+  if (!upperBounds.every(Number.isFinite)) return 'each bound must be finite (+Inf is implied)';
   let previous = -Infinity;
   for (const bound of upperBounds) {
-    if (bound <= previous) return 'they must ascend';
+    if (bound <= previous) return 'the bounds must be in ascending order';
     previous = bound;
   }
   return undefined;

@@ -170,7 +170,7 @@ export class Registry {
    */
   alias(name: string, original: string, labels?: readonly string[]): void {
     const known = this.#entries.find(({ family }) => family.name === original);
-    if (known === undefined) throw new Error(`there is no family "${original}"`);
+    if (known === undefined) throw new Error(`there is no metric family "${original}"`);
     const renamed = { name, labels: labels ?? known.family.labels };
     this.#register({ ...known.family, ...renamed }, () => ({ ...known.collect(), ...renamed }));
   }

@@ -40,7 +40,7 @@ function baseOf(headers: readonly TraceHeader[]): TraceHeader {
     throw new TraceFault(`cannot merge two traces that each cover a whole run: ${names}`);
   }
   if (headers.some(({ startedAtMs }) => startedAtMs === null)) {
-    throw new TraceFault('a trace on virtual time cannot be merged with another');
+    throw new TraceFault('a trace on virtual time cannot be merged with another trace');
   }
   return whole[0] ?? headers.reduce((a, b) => (startOf(a) <= startOf(b) ? a : b));
 }

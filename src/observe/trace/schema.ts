@@ -71,9 +71,9 @@ function isEffect(value: unknown): boolean {
   return isListOf(isMessage)(value['messages']) && isListOf(withKind)(value['entries']);
 }
 
-const input = shape('an input of a core', isInput);
+const input = shape('a Raft core input', isInput);
 const inputOrNull = shape('an input or null', (value) => value === null || isInput(value));
-const effects = shape('a list of effects of a core', isListOf(isEffect));
+const effects = shape('a list of Raft core effects', isListOf(isEffect));
 const body = shape(
   'a message with its type',
   (value) => isObject(value) && typeof value['type'] === 'string',
@@ -109,9 +109,9 @@ const coreFields: Fields = {
 const holds = (fields: Fields) => (value: unknown) =>
   isObject(value) && Object.entries(fields).every(([name, { accepts }]) => accepts(value[name]));
 
-const state = shape('the summary of a state', holds(summaryFields));
+const state = shape('a Raft state summary', holds(summaryFields));
 const core = shape(
-  'the initial state of a core, or null',
+  'the initial state of a Raft core, or null',
   (value) => value === null || holds(coreFields)(value),
 );
 

@@ -24,7 +24,7 @@ export function formatMeta(meta: SnapshotMeta | undefined): string {
   if (meta === undefined) return 'none';
   const { index, term, membership } = meta;
   const members = `${formatMembership(membership.membership)} of ${membership.index}`;
-  return `one that ends at ${index} of term ${term} with ${members}`;
+  return `a snapshot that ends at ${index} of term ${term} with ${members}`;
 }
 
 /** Describes where two byte arrays begin to differ, or returns null. */

@@ -122,12 +122,21 @@ export const ownSnapshotRules: readonly StoreRule[] = [
     const saved = tester.queueSave(metaAt(8), text('newer'));
     const [whole, part, none] = await Promise.all(early);
     await saved;
-    assertThat(whole?.data.length === 200_000, () => 'the snapshot was gone before it was read');
-    assertThat(part?.data[0] === content[100_000], () => 'a part was gone before it was read');
+    assertThat(
+      whole?.data.length === 200_000,
+      () => 'a later write removed the snapshot before an earlier read completed',
+    );
+    assertThat(
+      part?.data[0] === content[100_000],
+      () => 'a later write removed a snapshot chunk before an earlier read completed',
+    );
     assertThat(none === null, () => 'a read returned a snapshot that was submitted after it');
     const before = tester.read(8);
     await tester.write(chunk(metaAt(12), 0, text('received'), true));
-    assertThat((await before) !== null, () => 'the snapshot was gone before it was read');
+    assertThat(
+      (await before) !== null,
+      () => 'a later write removed the snapshot before an earlier read completed',
+    );
   }),
 
   storeRule('concurrent snapshot reads each return the requested range', async (tester) => {

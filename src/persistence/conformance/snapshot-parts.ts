@@ -22,7 +22,10 @@ async function assertData(snapshot: OpenSnapshot | null, expected: Uint8Array): 
   assertThat(snapshot !== null, () => 'the snapshot cannot be opened');
   if (snapshot === null) return;
   const length = expected.length;
-  assertThat(snapshot.bytes === length, () => `it has ${snapshot.bytes} bytes, not ${length}`);
+  assertThat(
+    snapshot.bytes === length,
+    () => `the opened snapshot has ${snapshot.bytes} bytes, not ${length}`,
+  );
   const ranges = [
     [0, all],
     [1, 2],
@@ -83,7 +86,7 @@ export const snapshotPartsRules: readonly StoreRule[] = [
     await tester.write({ entries: commands(1, 10) });
     const parts = [text('in '), bytes(0), text('three '), text('parts')];
     const failure = await save(store, metaAt(4), parts);
-    assertThat(failure === null, () => `saving has failed: ${failure?.message}`);
+    assertThat(failure === null, () => `saving the snapshot failed: ${failure?.message}`);
     await tester.assertRead([4, 0, all], text('in three parts'));
     const failingParts = function* (): Iterable<Uint8Array> {
       yield text('a beginning');

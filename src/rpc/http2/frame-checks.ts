@@ -43,7 +43,7 @@ export function withoutPadding(
   if (!(flag & flags.padded)) return { start: from, end: to };
   const padding = bytes[from] as number;
   if (to === from || padding >= to - from) {
-    throw new ConnectionFault(errors.protocolError, 'more padding than payload');
+    throw new ConnectionFault(errors.protocolError, 'frame padding exceeds the payload length');
   }
   return { start: from + 1, end: to - padding };
 }
@@ -59,7 +59,10 @@ const frameLengths: { readonly [type: number]: number } = {
 function checkLength(type: number, length: number): void {
   if (length === (frameLengths[type] ?? length) && isComplete(type, length)) return;
   const Fault = type === frames.priority ? StreamFault : ConnectionFault;
-  throw new Fault(errors.frameSizeError, `a frame of type ${type} has ${length} bytes`);
+  throw new Fault(
+    errors.frameSizeError,
+    `invalid length for a frame of type ${type}: ${length} bytes`,
+  );
 }
 
 export function checkDependency(id: number, dependency: number): void {

@@ -23,7 +23,10 @@ export class HeaderBlocks {
   /** @throws ConnectionFault when the frame comes in the middle of a block to which it does not belong */
   check({ type, id }: Frame): void {
     if (this.#open === null || (type === frames.continuation && id === this.#open.id)) return;
-    throw new ConnectionFault(errors.protocolError, 'a header block is interrupted');
+    throw new ConnectionFault(
+      errors.protocolError,
+      'a header block is interrupted by another frame',
+    );
   }
 
   /** Handles the block fragment of a HEADERS frame. Returns the block, or null if CONTINUATION frames follow. */

@@ -67,9 +67,9 @@ export function checkNames(headers: Headers, from: number): void {
   for (let at = from; at < headers.length; at += 2) {
     const name = headers[at] as string;
     if (isCommonName(name) || (name === 'te' && headers[at + 1] === 'trailers')) continue;
-    if (name.startsWith(':') || name === '') throw malformed(`${name} is not expected here`);
-    if (/[A-Z]/.test(name)) throw malformed(`${name} has capital letters`);
+    if (name.startsWith(':') || name === '') throw malformed(`unexpected header ${name}`);
+    if (/[A-Z]/.test(name)) throw malformed(`header name ${name} has capital letters`);
     if (forbidden.has(name)) throw malformed(`${name} is not allowed in HTTP/2`);
-    if (name === 'te') throw malformed('te must be trailers');
+    if (name === 'te') throw malformed('the te header must have the value "trailers"');
   }
 }

@@ -157,7 +157,7 @@ export class Stream {
   addCredit(bytes: number): void {
     this.sendWindow += bytes;
     if (this.sendWindow > maxWindowBytes) {
-      throw new StreamFault(errors.flowControlError, 'the window of a stream is too large');
+      throw new StreamFault(errors.flowControlError, 'stream flow-control window overflow');
     }
   }
 

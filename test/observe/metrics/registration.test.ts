@@ -39,9 +39,9 @@ test('a metric with an empty list of labels is rejected', () => {
 test('histogram bounds must be finite and ascending', () => {
   const bounded = (upperBounds: number[]) => () =>
     new Registry().histogram({ name: 'kv_wait_seconds', help, upperBounds });
-  assert.throws(bounded([]), /at least one is required/);
-  assert.throws(bounded([1, 1]), /must ascend/);
-  assert.throws(bounded([2, 1]), /must ascend/);
+  assert.throws(bounded([]), /at least one bound is required/);
+  assert.throws(bounded([1, 1]), /must be in ascending order/);
+  assert.throws(bounded([2, 1]), /must be in ascending order/);
   assert.throws(bounded([1, Number.POSITIVE_INFINITY]), /finite/);
   assert.throws(bounded([Number.NaN]), /finite/);
   assert.doesNotThrow(bounded([-1, 0, 0.5]));

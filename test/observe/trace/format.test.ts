@@ -245,7 +245,7 @@ const wrongLines: readonly (readonly [line: string, fault: RegExp])[] = [
   ],
   [
     '{"timeMs":1,"kind":"drain","node":"n1","effects":[{"kind":"send"}]}',
-    /^FILE:2: effects of a drain is not a list of effects of a core$/,
+    /^FILE:2: effects of a drain is not a list of Raft core effects$/,
   ],
   [
     '{"timeMs":1,"kind":"fault","fault":"kill","phase":"middle","nodes":[],"text":""}',

@@ -210,17 +210,20 @@ test('a node logs an unwritable trace file and keeps serving', async () => {
   const other = join(base, 'notes.n1.txt');
   writeFileSync(other, 'my notes\n');
   const { stderr } = await runOnce(join(base, 'notes.txt'), {});
-  assert.match(stderr, /notes\.n1\.txt cannot be written, no trace: .*already exists: not a trace/);
+  assert.match(
+    stderr,
+    /notes\.n1\.txt cannot be written, so tracing is disabled: .*already exists: not a trace/,
+  );
   assert.equal(
     readFileSync(other, 'utf8'),
     'my notes\n',
     'a file that is not a trace is not overwritten',
   );
   const missing = await runOnce(join(other, 'below', 'trace.jsonl'), {});
-  assert.match(missing.stderr, /no trace: (ENOTDIR|EEXIST)/);
+  assert.match(missing.stderr, /tracing is disabled: (ENOTDIR|EEXIST)/);
   // Use a path where Node.js's recursive mkdir would loop forever.
   const below = await runOnce('/proc/none/trace.jsonl', {});
-  assert.match(below.stderr, /no trace: (ENOENT|EACCES)/);
+  assert.match(below.stderr, /tracing is disabled: (ENOENT|EACCES)/);
 });
 
 test('a node logs a full disk while tracing and keeps serving', async () => {
@@ -228,7 +231,7 @@ test('a node logs a full disk while tracing and keeps serving', async () => {
   // No file may be longer than a few kilobytes.
   const script = `ulimit -f 2; exec '${linKv}' ${longTimeoutFlags.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
   const { stderr } = await askAndKill(new Child('/bin/sh', ['-c', script]));
-  assert.match(stderr, /trace\.n1\.jsonl cannot be written, no trace: EFBIG/);
+  assert.match(stderr, /trace\.n1\.jsonl cannot be written, so tracing is disabled: EFBIG/);
   const trace = readTrace(join(base, 'trace.n1.jsonl'));
   assert.equal(
     count(trace, ({ kind }) => kind === 'start'),

@@ -142,7 +142,7 @@ function showSilence(isAnswered: boolean): void {
   if (isAnswered || feed.head === null) return;
   const text =
     `No node has answered since ${clock(feed.head.nowMs)}. Below is the last known state. ` +
-    'If the run has ended, “raftwright report store/latest” shows all of it.';
+    'If the run has ended, “raftwright report store/latest” shows the whole run.';
   if (silence.textContent !== text) silence.textContent = text;
 }
 

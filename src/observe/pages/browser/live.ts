@@ -45,7 +45,7 @@ async function fetchStatus(): Promise<LiveStatus> {
   const { node, marks, members, peers, roleChanges, explanation, checks } = status;
   const lists = [members, peers, roleChanges, explanation, checks];
   const isValid = typeof node === 'string' && marks !== undefined && lists.every(Array.isArray);
-  if (!isValid) throw new Error('the answer is not from a node of raftwright');
+  if (!isValid) throw new Error('the status response is not from a raftwright node');
   return status as LiveStatus;
 }
 

@@ -115,7 +115,7 @@ function markShapes(
 }
 
 function replacedShapes([term, first, last]: TermRun, columns: readonly Column[]): Shape[] {
-  const tip = `${indicesText(first, last)}: replaced. The log had ended there in term ${term}`;
+  const tip = `${indicesText(first, last)}: replaced. The old log ended with an entry of term ${term}`;
   const bar = {
     class: 'replaced',
     y: cellHeight + 1,

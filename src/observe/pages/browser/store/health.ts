@@ -69,7 +69,7 @@ export class Health {
       this.#banner = {
         tone: 'attention',
         title: 'No verdict',
-        text: `The doctor request failed: ${answer.message}`,
+        text: `The request for the cluster diagnosis failed: ${answer.message}`,
       };
     } else {
       const { verdict = 'attention', summary = '', findings = [], facts = [] } = answer;
@@ -86,7 +86,7 @@ export class Health {
 
   /** Shows the result of `/health` when no user is logged in. Unlike the Doctor RPC, it needs no authentication. */
   async #refreshWithoutUser(requestId: number): Promise<void> {
-    const advice = 'Log in to see the doctor’s verdict.';
+    const advice = 'Log in to see the cluster diagnosis.';
     const unknown: Banner = { tone: 'unknown', title: 'No verdict', text: advice };
     this.#forget(this.#banner?.title === unhealthy ? this.#banner : unknown);
     this.#draw();
@@ -167,7 +167,7 @@ function silence(sinceMs: number, others: readonly Member[]): Banner {
     tone: 'broken',
     title: '✗ This member does not answer',
     text:
-      `Since ${clock(sinceMs)}, it is stopped or paused, or this browser cannot reach it. ` +
+      `No response since ${clock(sinceMs)}: the member is stopped or paused, or this browser cannot reach it. ` +
       'The state of the cluster is unknown, and the metrics below are stale. The page keeps retrying.',
     more:
       links.length === 0

@@ -231,7 +231,7 @@ export class ChildProcess implements NodeProcess {
     const delivery = this.#delivery;
     const isSync = message.body.type === 'sync_ok';
     if (isSync && (delivery === null || message.body['in_reply_to'] !== this.#synced + 1)) {
-      const expected = `one sync_ok for each sync, in order; the next has "in_reply_to": ${this.#synced + 1}`;
+      const expected = `one sync_ok for each sync, in order; the next sync_ok must have "in_reply_to": ${this.#synced + 1}`;
       throw violationInLine(line, rules.answerSync, expected, 'an unexpected sync_ok');
     }
     if (delivery === null) {
@@ -290,7 +290,7 @@ export class ChildProcess implements NodeProcess {
     const silence = `no sync_ok from ${this.#name} for ${this.#options.hangSeconds} s`;
     const expected = 'sync_ok as soon as the node has handled a message';
     if (hang.isFlushed) {
-      const actual = `${silence}. It arrived only after stdin was closed. So stdout is not flushed, or the program waits for more input than one line.`;
+      const actual = `${silence}. It arrived only after stdin was closed, so either stdout is not flushed, or the program waits for more input than one line.`;
       return new RuleViolation(rules.flushOutput, expected, actual);
     }
     const unfinished = hang.unfinished || this.#lines.unfinished;

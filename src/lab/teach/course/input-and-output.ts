@@ -12,7 +12,7 @@ const answerInit: Rule = {
   paper: null,
   guide: 'course/wire.md#init',
   hints: [
-    'The first line of input is `init`. It has the name of the node.',
+    'The first line of input is `init`. It contains the ID of the node.',
     'Handle each line completely before you read the next, in one thread.',
   ],
 };
@@ -40,7 +40,8 @@ async function checkInit(program: Program, id: string, msgId: number): Promise<F
     for (const message of output) story.push({ kind: 'message', atMs: 1, arrivesMs: 2, message });
     const answers = output.filter((message) => message.body.type === 'init_ok').length;
     if (answers !== 1) {
-      const actual = answers === 0 ? 'sync_ok, and no init_ok before it' : `${answers} of them`;
+      const actual =
+        answers === 0 ? 'sync_ok, and no init_ok before it' : `${answers} init_ok messages`;
       throw new RuleViolation(
         answerInit,
         `one init_ok to c0, with "in_reply_to": ${msgId}`,

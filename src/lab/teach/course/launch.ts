@@ -55,7 +55,7 @@ const seeOtherLanguages = (): string => `See ${pagePath('course/other-languages.
 
 const byScript = (): Pick<Launch, 'bin' | 'beforeBench'> => ({
   bin: './run',
-  beforeBench: `Both need a single executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
+  beforeBench: `Both commands need a single executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
 });
 
 /**
@@ -105,7 +105,10 @@ function launchFile(path: string, scratch: string): Launch {
     return { file: toolFor(path, 'java'), args: ['-jar', file], ...byScript() };
   }
   const fault = startFaultOf(path);
-  const own = { bin: shellWord(path), beforeBench: fault && `They cannot start it yet: ${fault}` };
+  const own = {
+    bin: shellWord(path),
+    beforeBench: fault && `These commands cannot start your program yet: ${fault}`,
+  };
   if (/^\.[cm]?js$/.test(extension)) return { file: process.execPath, args: [file], ...own };
   // Respect a custom shebang line, which may point to a virtual environment.
   if (extension === '.py' && (fault !== null || hasPlainPython(path))) {

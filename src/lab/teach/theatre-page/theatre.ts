@@ -39,13 +39,13 @@ const body = `
   <div class="play">
     <section class="cluster-view" aria-label="The cluster">
       <svg id="cluster-view" role="group" aria-label="Nodes, links and messages"></svg>
-      <ul id="requests" aria-label="Requests of clients"></ul>
+      <ul id="requests" aria-label="Client requests"></ul>
       <p id="members"></p>
       <p id="judge" role="status"></p>
       <p id="notice" role="status"></p>
     </section>
     <div class="tools" role="group" aria-label="Time and network">
-      <button type="button" id="do-tick" title="One unit of time for every node">Tick all</button>
+      <button type="button" id="do-tick" title="Advance the clock of every node by one tick">Tick all</button>
       <button type="button" id="do-wait" title="Time passes until a node does something">Until something happens</button>
       <button type="button" id="do-deliver" title="Deliver the messages in flight, but not their responses">Deliver</button>
       <button type="button" id="do-settle" title="Deliver messages and responses until none is in flight">Deliver all</button>
@@ -61,12 +61,12 @@ const body = `
           <li><span class="cell sample">a</span> on disk, not committed</li>
           <li><span class="cell sample committed">a</span> committed, as far as the node knows</li>
           <li><span class="cell sample committed applied">a</span> applied</li>
-          <li><span class="cell sample membership">a</span> an entry that changes the members</li>
+          <li><span class="cell sample membership">a</span> an entry that changes the cluster membership</li>
           <li><span class="cell sample snapshot">1–3</span> entries compacted into a snapshot</li>
           <li>Colours show the terms of entries and messages. Click an entry to see why it is, or is
             not, committed.</li>
           <li><b>▲ △</b> the leader's match index and next index for this follower</li>
-          <li><i class="ring"></i> the ring of a node empties until its election timer, or a
+          <li><i class="ring"></i> the ring around a node counts down until its election timer, or a
             leader's heartbeat, is due</li>
           <li><i class="hatched"></i> down, or halted</li>
         </ul>

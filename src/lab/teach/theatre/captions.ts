@@ -42,12 +42,12 @@ export function longOutcome(outcome: RequestPicture['outcome']): string {
     case 'applied':
       return `took effect at index ${outcome.index}`;
     case 'ready':
-      return `may be answered from index ${outcome.index} on`;
+      return `may be served once index ${outcome.index} is applied`;
     case 'transferred':
       return 'leadership was transferred';
     case 'refused': {
       const { kind, definite } = outcome.refusal;
-      return `refused (${kind}): ${definite ? 'it has not happened' : 'it may still happen'}`;
+      return `refused (${kind}): ${definite ? 'it did not take effect' : 'it may still take effect'}`;
     }
   }
 }

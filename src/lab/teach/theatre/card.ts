@@ -50,7 +50,7 @@ export function renderCard(
 }
 
 function kickerOf({ cursor, steps }: Session, { scenario, hasDeviated }: CardState): string {
-  if (scenario === null) return 'Everything you do is a line of a script';
+  if (scenario === null) return 'Each of your actions is recorded as a line of a script';
   if (hasDeviated) return 'You have taken over from here';
   const { topic } = scenario;
   if (topic === null && cursor <= 1) return 'Guided scenario';

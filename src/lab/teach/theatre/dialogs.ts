@@ -83,7 +83,7 @@ export function showCatalog(
           return card;
         }),
     ),
-    html('h3', {}, `All ${count} scenarios of the tests, one rule each`),
+    html('h3', {}, `All ${count} test scenarios, each covering one rule`),
     search,
     found,
   );
@@ -125,8 +125,8 @@ export function showScript(
       { class: 'soft' },
       'Save it as a file, and ',
       html('code', {}, 'raftwright scenario FILE'),
-      ' plays it and prints the same trace. Or paste another one here. ',
-      html('a', { href: '../../../test/scenarios/README.md' }, 'The language'),
+      ' plays it and prints the same trace. Or paste another script here. ',
+      html('a', { href: '../../../test/scenarios/README.md' }, 'Script language reference'),
     ),
     area,
     note,
@@ -161,7 +161,7 @@ export function showSplit(
       .filter((group) => group.length > 0);
     if (groups.length < 2) {
       note.className = 'note problem';
-      note.textContent = 'Put nodes on two sides at least.';
+      note.textContent = 'Assign the nodes to at least two sides.';
       return;
     }
     dialog.close();

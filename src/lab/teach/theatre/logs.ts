@@ -85,7 +85,9 @@ function logCell(
   const { index, term, kind, text, isDurable, isCommitted, isApplied } = cell;
   const state = [
     isDurable ? 'on disk' : 'not on disk yet',
-    ...(role === 'down' ? [] : [isCommitted ? `known to be committed by ${id}` : 'not committed']),
+    ...(role === 'down'
+      ? []
+      : [isCommitted ? `${id} knows that it is committed` : 'not committed']),
     ...(isApplied && role !== 'down' ? ['applied'] : []),
   ];
   const classes = [
@@ -144,7 +146,12 @@ function peerRow(
       class: 'log-row marks',
       'aria-hidden': 'true',
     },
-    mark('match', '▲ match', matchIndex, `${leader.id} knows that ${node.id} has this on disk`),
-    mark('next', '△ next', nextIndex, `${leader.id} sends this to ${node.id} next (${mode})`),
+    mark(
+      'match',
+      '▲ match',
+      matchIndex,
+      `${leader.id} knows that ${node.id} has this entry on disk`,
+    ),
+    mark('next', '△ next', nextIndex, `${leader.id} sends this entry to ${node.id} next (${mode})`),
   );
 }

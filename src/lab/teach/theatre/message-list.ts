@@ -48,7 +48,7 @@ export function renderMessageList(root: HTMLElement, picture: Picture, act: Act)
 function requestList(requests: readonly RequestPicture[]): Child {
   if (requests.length === 0) return null;
   return [
-    html('h3', {}, 'Requests of clients'),
+    html('h3', {}, 'Client requests'),
     html(
       'dl',
       { class: 'facts' },

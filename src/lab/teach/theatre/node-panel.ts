@@ -46,7 +46,10 @@ function group(name: string, ...children: readonly Child[]): Child {
 
 function downActions({ id }: NodePicture, act: Act): Child {
   const restart = () => act(`restart ${id}`);
-  return group('It is down', button('Restart', restart, { class: 'first', 'data-key': 'restart' }));
+  return group(
+    'The node is down',
+    button('Restart', restart, { class: 'first', 'data-key': 'restart' }),
+  );
 }
 
 function runningActions(node: NodePicture, picture: Picture, act: Act): Child {
@@ -128,7 +131,7 @@ function transferForm({ id }: NodePicture, { nodes }: Picture, act: Act): Child 
   const others = nodes.filter((node) => node.id !== id);
   const target = html('select', { 'aria-label': 'Transfer leadership to', 'data-key': 'target' });
   for (const name of ['best', ...others.map((node) => node.id)]) {
-    target.append(html('option', { value: name }, name === 'best' ? 'the best one' : name));
+    target.append(html('option', { value: name }, name === 'best' ? 'the best successor' : name));
   }
   const hand = button('Transfer to', () => act(`transfer ${id} to ${target.value}`), {
     'data-key': 'transfer',
@@ -175,7 +178,7 @@ function linkActions({ id }: NodePicture, { nodes, cuts }: Picture, act: Act): C
         class: isCut ? 'cut' : '',
         'aria-pressed': String(!isCut),
         'data-key': `link ${other.id}`,
-        title: isCut ? 'cut; click to heal' : 'works; click to cut',
+        title: isCut ? 'the link is cut; click to heal it' : 'the link is up; click to cut it',
       });
     }),
   );
@@ -192,12 +195,12 @@ function facts(node: NodePicture): Child {
     ['vote', node.vote ?? 'nobody'],
     ['leader', node.leader ?? 'none known'],
     ['timer', describeTimer(node)],
-    ['log', `to ${log.at(-1)?.index ?? snapshotIndex}, committed to ${commitIndex}`],
+    ['log', `last index ${log.at(-1)?.index ?? snapshotIndex}, commit index ${commitIndex}`],
     ['voters', members],
     ['applied', commands.join(' ') || 'nothing'],
     [
       'disk',
-      `${disk.mode}, ${disk.pendingWrites === 1 ? '1 write waits' : `${disk.pendingWrites || 'no'} writes wait`}`,
+      `${disk.mode}, ${disk.pendingWrites === 1 ? '1 write pending' : `${disk.pendingWrites || 'no'} writes pending`}`,
     ],
     ...peers.map(({ peer, mode, matchIndex, nextIndex }): [string, string] => [
       `progress of ${peer}`,

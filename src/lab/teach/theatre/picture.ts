@@ -186,7 +186,9 @@ function stoppedPicture(node: ScenarioNode): NodePicture {
     pendingReads: 0,
     disk: diskPicture(node),
     commands: [],
-    account: [`${node.id} is down. Its disk has term ${hardState.currentTerm}, its vote and log.`],
+    account: [
+      `${node.id} is down. Its disk holds its term (${hardState.currentTerm}), vote and log.`,
+    ],
   };
 }
 

@@ -19,7 +19,7 @@ export function renderScript(
   const shown = lines.slice(from, lastPlayed + shownLines);
   replace(
     root,
-    from > 0 ? html('div', { class: 'soft' }, `${from} lines before`) : null,
+    from > 0 ? html('div', { class: 'soft' }, `${from} earlier lines`) : null,
     shown.map(({ text, step }, offset) => {
       const at = from + offset;
       const number = stepOfLine.get(at);

@@ -23,9 +23,9 @@ const kinds: { readonly [kind in MessageKind]: { readonly short: string; readonl
       short: 'pre-vote?',
       long: 'Asks whether the receiver would grant a vote, without changing its state. (PreVote)',
     },
-    preVoteResponse: { short: 'pre-vote', long: 'The answer to a pre-vote.' },
+    preVoteResponse: { short: 'pre-vote', long: 'Grants or refuses a pre-vote.' },
     voteRequest: { short: 'vote?', long: 'Asks for a vote in a new term. (RequestVote)' },
-    voteResponse: { short: 'vote', long: 'The answer of a voter.' },
+    voteResponse: { short: 'vote', long: 'Grants or refuses a vote.' },
     newerTerm: { short: 'newer', long: 'Notifies a stale node of a newer term.' },
     appendRequest: {
       short: 'append',
@@ -117,7 +117,7 @@ export function describeNode(node: NodePicture): string {
   const parts = [
     `${id}, ${roleNames[role]}, term ${term}`,
     vote === null ? 'no vote given' : `vote for ${vote}`,
-    `log to index ${last}, committed to ${commitIndex}`,
+    `last log index ${last}, commit index ${commitIndex}`,
   ];
   if (timer !== null) parts.push(describeTimer(node));
   if (disk.pendingWrites > 0) parts.push(`${disk.pendingWrites} writes wait for the disk`);

@@ -43,7 +43,7 @@ export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
     page: '12-a-whole-cluster.md',
     isExtra: false,
     async check(program) {
-      const repeats = (seed: number): string => `--seed ${seed} repeats it.`;
+      const repeats = (seed: number): string => `--seed ${seed} repeats this run.`;
       return firstFailure(program, { seeds, compacts: false }, repeats);
     },
   };
@@ -51,7 +51,7 @@ export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
 
 /** Runs the cluster test of stage 12 with fixed seeds, for use by other stages. */
 export function checkCluster(program: Program, runs: Runs): Promise<Failure | null> {
-  return firstFailure(program, runs, () => 'Each check of this stage repeats it.');
+  return firstFailure(program, runs, () => 'Each check of this stage repeats this run.');
 }
 
 async function firstFailure(
@@ -64,7 +64,7 @@ async function firstFailure(
     const { failure, work } = await runPlan(program, plan);
     if (failure === null) continue;
     if (Number.isFinite(work)) return explain(program, plan, failure, repeats(seed));
-    const situation = `${plan.nodeCount} of your nodes form a cluster, under the faults of seed ${seed}.`;
+    const situation = `${plan.nodeCount} of your nodes form a cluster, with faults generated from seed ${seed}.`;
     return { situation, mistake: failure.mistake, story: failure.story, replay: failure.replay };
   }
   return null;
@@ -98,7 +98,7 @@ async function explain(
 /** Prepends a hint about snapshots to a violation, because the generic cluster hints do not mention compaction. */
 function withSnapshotHint({ rule, expected, actual }: RuleViolation): RuleViolation {
   const hint =
-    'The smallest failing run has a `compact`. So look first at what a snapshot changes: positions in the compacted log, its last index and term, and the map, which must preserve each key and value exactly.';
+    'The smallest failing run has a `compact`, so look first at what a snapshot changes: positions in the compacted log, its last index and term, and the map, which must preserve each key and value exactly.';
   return new RuleViolation({ ...rule, hints: [hint, ...rule.hints] }, expected, actual);
 }
 

@@ -15,12 +15,14 @@ import { withSimilarIds } from './scene/setups.ts';
 import { stageOf } from './scene/stage-of.ts';
 
 async function votesOnce(scene: Scene): Promise<void> {
-  scene.situation('n2 and n3 campaign in the same term. n2 asks first.');
+  scene.situation('n2 and n3 campaign in the same term. n2 requests a vote first.');
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const term = await rivalCampaigns(scene, n2, rules.grantVote);
   await expectRefusal(scene, n3, term);
   await expectRefusal(scene, n3, term);
-  scene.note('n2 has not received the answer, and asks again. So does n3.');
+  scene.note(
+    'n2 has not received the response, and repeats its RequestVote. n3 also repeats its request.',
+  );
   await expectVote(scene, n2, term, rules.repeatVote);
   await expectRefusal(scene, n3, term);
 }
@@ -39,7 +41,7 @@ async function refusesEarlierTerms(scene: Scene): Promise<void> {
   const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
   await expectRefusal(scene, n2, term - 1);
   await expectRefusal(scene, n3, term - 1);
-  scene.note(`The late requests must have changed nothing in term ${term}.`);
+  scene.note(`The delayed requests must not have changed n1's state in term ${term}.`);
   await expectRefusal(scene, n3, term);
   await expectVote(scene, n2, term, rules.repeatVote);
 }
@@ -52,7 +54,7 @@ async function countsBeyondNine(scene: Scene): Promise<void> {
     const answer = await scene.ask(peer, { ...voteRequest('RequestVote', peer, term), note: [] });
     if (answer === null) failNoResponse(scene, peer, 'RequestVote');
     if (answer['term'] !== term) {
-      const actual = `it has term ${answer['term']}`;
+      const actual = `the response has term ${answer['term']}`;
       scene.checker.fail(rules.adoptHigherTerm, `term ${term} in the answer`, actual);
     }
     await expectVote(scene, peer, term, rules.newTermNewVote);
@@ -67,7 +69,9 @@ async function tellsCandidatesApart(scene: Scene): Promise<void> {
     [20, 21],
     [2, 12],
   ] as const) {
-    scene.situation(`n${first} and n${second} campaign in the same term. n${first} asks first.`);
+    scene.situation(
+      `n${first} and n${second} campaign in the same term. n${first} requests a vote first.`,
+    );
     const term = await rivalCampaigns(scene, scene.peer(first), rules.grantVote);
     await expectRefusal(scene, scene.peer(second), term);
   }

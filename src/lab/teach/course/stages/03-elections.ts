@@ -50,7 +50,7 @@ async function campaignsAtRandomTimes(scene: Scene): Promise<void> {
   while (timeouts.length < 16 || spreadMs() < minSpreadMs) {
     if (timeouts.length === maxElections) {
       const expected = 'timeouts from a range of 100 ms or more';
-      const actual = `those of ${maxElections - 1} elections in a row differed by at most ${spreadMs()} ms`;
+      const actual = `the timeouts of ${maxElections - 1} elections in a row differed by at most ${spreadMs()} ms`;
       scene.checker.fail(rules.randomTimeouts, expected, actual, 'n2');
     }
     timeouts.push(await nextTimeoutMs(scene));
@@ -72,7 +72,7 @@ async function timeoutsDifferBetweenNodes(scene: Scene): Promise<void> {
     throw failure.mistake;
   }
   if (differs) return;
-  const actual = `both began ${maxElections} elections at the very same times`;
+  const actual = `both processes began ${maxElections} elections at the very same times`;
   scene.checker.fail(rules.randomTimeouts, 'different timeouts on different nodes', actual, 'n2');
 }
 
@@ -86,7 +86,7 @@ async function waitsAfterVoting(scene: Scene): Promise<void> {
   await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
   await repeat(scene, () => askForVote(scene, scene.peer(2), scene.term + 2));
 
-  scene.situation('n2 never gets the vote from n1, and keeps asking for it in the same term.');
+  scene.situation("n1's vote never reaches n2, which keeps requesting it in the same term.");
   const term = await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
   await repeat(scene, () => askForVote(scene, scene.peer(2), term));
   scene.note('n2 crashes.');
@@ -115,7 +115,7 @@ async function yieldsToLaterTerms(scene: Scene): Promise<void> {
   await scene.advance(maxDelayMs);
   const answer = await askForVote(scene, n3, term);
   if (answer !== null && answer.term < term + 5) {
-    const expected = `term ${term + 5}, which the refusal from n2 had`;
+    const expected = `term ${term + 5}, adopted from n2's refusal`;
     scene.checker.fail(rules.stepDown, expected, `n1 answered with term ${answer.term}`);
   }
   await expectVote(scene, n2, term + 5, rules.newTermNewVote);
@@ -176,7 +176,7 @@ function expectZeros(scene: Scene, type: string, fields: readonly string[]): voi
     const field = fields.find((name) => message.body[name] !== 0);
     if (field === undefined) return;
     const expected = `${field} 0, because the log is empty`;
-    scene.checker.fail(indexFromOne, expected, `it is ${message.body[field]}`);
+    scene.checker.fail(indexFromOne, expected, `${field} is ${message.body[field]}`);
   };
 }
 
@@ -204,7 +204,7 @@ async function wins(scene: Scene): Promise<void> {
 
 async function collectsVotes(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 campaigns in a cluster of 5. Refusals and a request from an earlier term come between its votes.',
+    'n1 campaigns in a cluster of 5. Between the granted votes, it receives refusals and a request from an earlier term.',
   );
   const campaign = await nodeCampaigns(scene);
   const votes = [true, false, false, true].map((isGranted, at) =>
@@ -223,7 +223,7 @@ async function tellsVotersApart(scene: Scene): Promise<void> {
   scene.situation('n1 and n10 campaign in the same term.');
   await askForVote(scene, scene.peer(10), (await nodeCampaigns(scene)).term);
 
-  scene.situation('n1 gets just enough votes. Among them are those of n10, n20, n2 and n21.');
+  scene.situation('n1 gets just enough votes to win. The voters include n10, n20, n2 and n21.');
   const campaign = await nodeCampaigns(scene);
   const voters = [10, 11, 12, 20, 2, 21, 3, 13, 4, 5].map((number) => scene.peer(number));
   await scene.deliver(...voters.map((peer) => voteOf(peer)));
@@ -232,7 +232,7 @@ async function tellsVotersApart(scene: Scene): Promise<void> {
 
 async function keepsVoteAsLeader(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 has won. The request from n2, which has campaigned in the same term, arrives.',
+    'n1 has won the election. Then it receives RequestVote from n2, which campaigned in the same term.',
   );
   await askForVote(scene, scene.peer(2), scene.term);
 }

@@ -39,7 +39,7 @@ async function followsLeader(scene: Scene): Promise<void> {
 
 async function keepsVoteAsFollower(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 has voted for n2, which has won. The request from n3 in that term arrives late.',
+    'n1 has voted for n2, which has won. The RequestVote from n3 in that term arrives late.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n2.term = await rivalCampaigns(scene, n2, rules.grantVote);
@@ -54,7 +54,9 @@ async function keepsVoteAsFollower(scene: Scene): Promise<void> {
 }
 
 async function keepsVoteForLong(scene: Scene): Promise<void> {
-  scene.situation('n1 has voted for n2, which has won. The request from n3 arrives a minute late.');
+  scene.situation(
+    'n1 has voted for n2, which has won. The RequestVote from n3 arrives a minute late.',
+  );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   n2.term = await rivalCampaigns(scene, n2, rules.grantVote);
   await keepLeadingForLong(scene, n2);
@@ -118,21 +120,25 @@ async function yieldsToWinner(scene: Scene): Promise<void> {
     ? rules.candidateYields
     : rules.countCurrentVotes;
   scene.checker.suspect(cause, rules.stepDown);
-  scene.note('To see whether n1 still counts votes, the grader sends it one.');
+  scene.note('To see whether n1 still counts votes, the grader sends it a vote.');
   await scene.deliver(voteOf(n3));
   await keepLeading(scene, n2, 2 * maxDelayMs);
 }
 
 async function learnsFromLateRefusal(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('n1 campaigns, but n2 wins that term. Then n3 refuses n1, with a later term.');
+  scene.situation(
+    'n1 campaigns, but n2 wins that term. Then n3 refuses to vote for n1, in a response with a later term.',
+  );
   n2.term = (await nodeCampaigns(scene)).term;
   const refusal = voteOf(n3, false, n2.term + 3);
   await probe(scene, n2);
   await scene.deliver(refusal);
   await campaignsBeyond(scene, n2.term + 3, rules.adoptHigherTerm);
 
-  scene.situation('n1 has won with the vote from n2. Then n3 refuses its vote, with a later term.');
+  scene.situation(
+    'n1 has won with the vote from n2. Then n3 refuses to vote for n1, in a response with a later term.',
+  );
   const { term } = await elect(scene, [n2]);
   await scene.deliver(voteOf(n3, false, term + 3));
   await campaignsBeyond(scene, term + 3, rules.leaderStepsDown);
@@ -212,7 +218,9 @@ async function stepsDown(scene: Scene): Promise<void> {
   scene.note(`n2 has entered term ${n2.term}.`);
   await campaignsBeyond(scene, n2.term, rules.leaderStepsDown);
 
-  scene.situation('n1 has led for a long time. Then a response from n2 has a later term.');
+  scene.situation(
+    'n1 has been the leader for a long time. Then a response from n2 has a later term.',
+  );
   await leadForLong(scene);
   const laterTerm = scene.term + 1;
   n2.term = laterTerm;
@@ -227,7 +235,11 @@ async function stepsDown(scene: Scene): Promise<void> {
   const term = scene.term + 2;
   const answer = await askForVote(scene, n3, term);
   if (answer?.term === term && !answer.voteGranted && !scene.terms.mayBeSticky) {
-    scene.checker.fail(rules.newTermNewVote, `a vote for n3 in term ${term}`, 'n1 refused it');
+    scene.checker.fail(
+      rules.newTermNewVote,
+      `a vote for n3 in term ${term}`,
+      'n1 refused the vote',
+    );
   }
   await scene.advance(2 * maxDelayMs);
 }
@@ -243,7 +255,9 @@ async function leadsTwice(scene: Scene): Promise<void> {
   cut(scene, [scene.peer(3)]);
   await scene.passLongWait(() => scene.terms.leading === term);
   await expectHeartbeats(scene, term, scene.nowMs);
-  scene.situation('n1 has led for a minute. The request from n3 in the same term arrives.');
+  scene.situation(
+    'n1 has been the leader for a minute. The RequestVote from n3 in the same term arrives.',
+  );
   await askForVote(scene, scene.peer(3), term);
 }
 

@@ -42,13 +42,15 @@ async function refusesGaps(scene: Scene): Promise<void> {
   await append(scene, n2, scene.at(5), scene.at(6));
   await probe(scene, n2, scene.at(5));
   await probe(scene, n2, scene.at(6));
-  scene.note('n2 needs a long time to find the place where the logs agree.');
+  scene.note('n2 needs a long time to find the last index at which the logs agree.');
   await repeat(scene, () => probe(scene, n2, scene.at(6)));
   await probe(scene, n2, scene.at(2));
 }
 
 async function storesOnce(scene: Scene): Promise<void> {
-  scene.situation('A request from the leader n2 overlaps an earlier one. The next arrives twice.');
+  scene.situation(
+    'A request from the leader n2 overlaps an earlier one. The next request arrives twice.',
+  );
   const n2 = scene.peer(2);
   for (const value of [1, 2, 3]) n2.add({ ...write(1, value), msg_id: 1, client: 'c9' });
   scene.note(`The log of n1 is ${formatLog(scene.log.entries)}.`);
@@ -59,7 +61,7 @@ async function storesOnce(scene: Scene): Promise<void> {
   await append(scene, n2, scene.at(6), scene.at(8));
   await probe(scene, n2, scene.at(9));
   await probe(scene, n2, scene.at(8));
-  scene.note('n2 sends all of that again.');
+  scene.note('n2 sends all of the earlier entries again in one request.');
   await append(scene, n2, scene.at(0), scene.at(8));
   await nodeCampaigns(scene);
   makeLeader(scene, n2, n2.log);
@@ -81,7 +83,9 @@ async function storesManyEntries(scene: Scene): Promise<void> {
 }
 
 async function comparesTerms(scene: Scene): Promise<void> {
-  scene.situation('The new leader n3 has entries of other terms at the indexes that n1 has.');
+  scene.situation(
+    'The new leader n3 and n1 have entries with different terms at the same indexes.',
+  );
   const term = scene.term + 1;
   const n3 = makeLeader(scene, scene.peer(3), scene.logOf([1, 1, 1, term, term, term]));
   await append(scene, n3, scene.at(5), scene.at(6));
@@ -100,7 +104,7 @@ async function comparesTerms(scene: Scene): Promise<void> {
 
 async function replicates(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is the leader, and clients send commands. All followers have its log so far.',
+    'n1 is the leader, and clients send commands. All followers start with the same log as n1.',
   );
   const log = scene.logOf([1, 1, 2]);
   scene.peer(2).term = 3;
@@ -115,7 +119,7 @@ async function replicates(scene: Scene): Promise<void> {
 }
 
 async function sendsAgain(scene: Scene): Promise<void> {
-  scene.situation('n1 is the leader. For 2 s, its requests with an entry for n3 get lost.');
+  scene.situation('n1 is the leader. For 2 s, every request to n3 that carries an entry is lost.');
   const n3 = scene.peer(3);
   await holdResults(scene, [n3]);
   await propose(scene, write(1, 5));

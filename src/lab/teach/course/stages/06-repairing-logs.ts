@@ -70,7 +70,7 @@ async function comparesOnlyTerms(scene: Scene): Promise<void> {
   ] as const;
   for (const [which, leader, entries] of conflicts) {
     scene.situation(
-      `Entry ${scene.at(2)} of a new leader has the same command as that of n1, but ${which} term.`,
+      `A new leader's entry ${scene.at(2)} has the same command as n1's entry at that index, but ${which} term.`,
     );
     scene.checker.suspect(rules.deleteConflicts, rules.storeEntries);
     await append(scene, makeLeader(scene, leader, entries), scene.at(1));
@@ -97,7 +97,7 @@ async function keepsWhatAgrees(scene: Scene): Promise<void> {
     n2.log = scene.logOf([term, term, term, term, term, term]);
     scene.checker.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
     await append(scene, n2, scene.at(after), scene.at(upTo));
-    scene.note(`A heartbeat shows whether n1 still has entry ${scene.at(4)}.`);
+    scene.note(`The grader sends a heartbeat to check whether n1 still has entry ${scene.at(4)}.`);
     await probe(scene, n2, scene.at(4));
   }
 }
@@ -115,7 +115,7 @@ async function keepsLogInNewTerm(scene: Scene): Promise<void> {
   const log = scene.log.known;
   for (const after of [scene.at(1), scene.at(0)]) {
     scene.situation(
-      'A new leader has all entries of n1. Its first request stops short of the last entry.',
+      "A new leader has all of n1's entries. Its first AppendEntries ends before n1's last entry.",
     );
     const n2 = makeLeader(scene, scene.peer(2), log);
     scene.checker.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
@@ -125,7 +125,7 @@ async function keepsLogInNewTerm(scene: Scene): Promise<void> {
 }
 
 async function keepsLogForLong(scene: Scene): Promise<void> {
-  scene.situation('n1 has entries of the leader n2, which commits none of them for a minute.');
+  scene.situation('n1 has entries from the leader n2, which commits none of them for a minute.');
   const n2 = await replicateLog(scene, scene.peer(2), scene.logOf([1, 1]));
   await keepLeadingForLong(scene, n2);
   scene.checker.suspect(rules.deleteOnlyConflicts, rules.storeEntries);
@@ -183,7 +183,7 @@ async function repairsFromTheStart(scene: Scene): Promise<void> {
 
 async function leadsAgain(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 has led before. Another leader has shortened its log, and now it wins again.',
+    "n1 was the leader in an earlier term. Another leader has since truncated n1's log, and now n1 is elected again.",
   );
   const [n2, n3, n4] = [scene.peer(2), scene.peer(3), scene.peer(4)];
   await settle(scene);
@@ -235,7 +235,9 @@ async function keepsLogWhenDeposed(scene: Scene): Promise<void> {
 }
 
 async function stopsRepairing(scene: Scene): Promise<void> {
-  scene.situation('n1 has just won. Its followers refuse its first requests, with a later term.');
+  scene.situation(
+    'n1 has just been elected. Its followers refuse its first requests, with a later term.',
+  );
   await replicateLog(scene, scene.peer(2), scene.logOf([1, 1, 1]));
   for (const peer of scene.peers) peer.link = 'only votes';
   const { term } = await elect(scene);

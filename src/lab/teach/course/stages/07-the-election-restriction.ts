@@ -34,7 +34,7 @@ async function comparesLogs(scene: Scene): Promise<void> {
       scene.situation(`n1 has the log ${formatLog(own)}. n3 campaigns with ${formatLog(log)}.`);
       const mustGrant = better.includes(log) ? rules.voteForUpToDate : undefined;
       const term = await rivalCampaigns(scene, n3, mustGrant);
-      scene.note('n3 asks again in the same term.');
+      scene.note('n3 requests a vote again in the same term.');
       await askForVote(scene, n3, term);
     }
   }
@@ -53,11 +53,13 @@ async function keepsItsVote(scene: Scene): Promise<void> {
 
 async function votesOnceForAnyLog(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('n1 has voted for n2. n3 asks in the same term, with a more up-to-date log.');
+  scene.situation(
+    'n1 has voted for n2. n3 requests a vote in the same term, with a more up-to-date log.',
+  );
   const old = n3.log;
   n3.log = [...n2.log, { term: scene.term - 1, command: null }];
   await askForVote(scene, n3, scene.term);
-  scene.situation('n1 campaigns. n3 asks in the same term, with a more up-to-date log.');
+  scene.situation('n1 campaigns. n3 requests a vote in the same term, with a more up-to-date log.');
   await askForVote(scene, n3, (await nodeCampaigns(scene)).term);
   n3.log = old;
 }
@@ -71,7 +73,7 @@ async function keepsItsTimer(scene: Scene): Promise<void> {
 
 async function usesItsPresentLog(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('A leader has replaced the last entries of n1, which is now shorter.');
+  scene.situation("A leader has replaced the last entries of n1's log, which is now shorter.");
   n3.log = scene.log.known;
   await replicateLog(scene, n2, scene.logOf([1, scene.term + 1]));
   await nodeCampaigns(scene);
@@ -90,7 +92,9 @@ async function usesItsPresentLog(scene: Scene): Promise<void> {
 }
 
 async function refusesAsLeader(scene: Scene): Promise<void> {
-  scene.situation('n1 has led for a long time. n3 campaigns in a later term, with an empty log.');
+  scene.situation(
+    'n1 has been the leader for a long time. n3 campaigns in a later term, with an empty log.',
+  );
   const n3 = scene.peer(3);
   heal(scene);
   await leadForLong(scene);

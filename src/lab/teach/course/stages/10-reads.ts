@@ -23,7 +23,7 @@ import { cas, keysOf, read, show, write } from './scene/store.ts';
 import { maxDelayMs, maxLeaseMs } from './scene/timing.ts';
 
 async function answersReads(scene: Scene): Promise<void> {
-  scene.situation('n1 has just won, and n3 is down. The first request is a read.');
+  scene.situation('n1 has just been elected, and n3 is down. The first request is a read.');
   await elect(scene);
   cut(scene, [scene.peer(3)]);
   await expectResult(scene, read(1), rules.answerReads);
@@ -40,7 +40,7 @@ async function answersReads(scene: Scene): Promise<void> {
 }
 
 async function hidesUncommitted(scene: Scene): Promise<void> {
-  scene.situation('n1 is the leader. A write is not yet committed when a read comes.');
+  scene.situation('n1 is the leader. A write is not yet committed when a read arrives.');
   scene.peer(2).link = 'only heartbeats';
   scene.note('Only heartbeats reach n2.');
   await scene.call(write(1, 2));
@@ -72,7 +72,7 @@ async function answersEachReadInTurn(scene: Scene): Promise<void> {
     if (!isFollowed || (n2.last.get('AppendEntries')?.atMs ?? 0) <= releasedMs) return;
     scene.checker.fail(
       rules.answerReads,
-      'the result of read(1), which n2 has confirmed',
+      "the result of read(1), for which n2 has confirmed n1's leadership",
       'none was sent',
     );
   }
@@ -105,7 +105,7 @@ async function newLeaderWaits(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   for (const value of [3, 4, 5]) {
     scene.situation(
-      'n2 has committed a write with the help of n1, and crashed before n1 learned that. n1 wins.',
+      'n2 committed a write that n1 had acknowledged, and crashed before n1 learned of the commit. n1 wins the next election.',
     );
     // Put no-ops before the write, so that a node that applies one entry at a time takes longer to reach the write.
     const entries = [null, null, write(1, value)].map((command) => ({
@@ -158,7 +158,7 @@ async function deposedLeaderIsSilent(
   { client = 'c2', pending, late = [] }: StaleReadOptions = {},
 ): Promise<void> {
   scene.situation(
-    'n1 leads 5 nodes, and is cut off with n2. The other three elect n3, which commits writes.',
+    'n1 leads a cluster of 5, and a partition separates n1 and n2 from the rest. The other three elect n3, which commits writes.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   const others = scene.peers.slice(1);
@@ -175,7 +175,7 @@ async function deposedLeaderIsSilent(
   await scene.advance(maxLeaseMs);
   scene.trace.rewind(0);
   scene.note('In the map of n1, key 1 has the value 1. For 150 ms, n1 has reached only n2.');
-  if (pending !== undefined) scene.note(`An earlier ${show(pending)} of c1 still waits.`);
+  if (pending !== undefined) scene.note(`An earlier ${show(pending)} from c1 is still pending.`);
   makeLeader(scene, n3, n3.log).add(write(1, 2));
   n3.link = 'down';
   n3.add(write(2, 2));
@@ -197,7 +197,7 @@ async function deposedLeaderIsSilent(
 }
 
 async function forgetsEarlierConfirmations(scene: Scene): Promise<void> {
-  scene.situation('n1 leads 5 nodes, serves reads, and is deposed while one waits.');
+  scene.situation('n1 leads a cluster of 5, serves reads, and is deposed while a read is pending.');
   await elect(scene);
   for (let count = 0; count < 10; count++) await expectResult(scene, read(3), rules.answerReads);
   for (const peer of scene.peers) peer.isSlow = true;
@@ -206,13 +206,15 @@ async function forgetsEarlierConfirmations(scene: Scene): Promise<void> {
   const late = scene.peers.flatMap(({ held }) => held.splice(0));
   await replicateLog(scene, scene.peer(2), scene.peer(2).log);
   heal(scene);
-  scene.circumstances = [...scene.circumstances, 'It has served reads in an earlier term.'];
+  scene.circumstances = [...scene.circumstances, 'The node has served reads in an earlier term.'];
   await deposedLeaderIsSilent(scene, read(1), { late });
 }
 
 /** Elects the node, and checks reads of every key that was written by its initial log. */
 export async function readsInitialKeys(scene: Scene): Promise<void> {
-  scene.situation('n1 is the leader, and a client reads the keys of the first entries.');
+  scene.situation(
+    'n1 is the leader, and a client reads the keys that the first log entries wrote.',
+  );
   await elect(scene);
   for (const key of keysOf(scene.initialLog))
     await expectResult(scene, read(key), rules.answerReads);

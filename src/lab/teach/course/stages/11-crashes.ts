@@ -54,7 +54,9 @@ async function restart(scene: Scene): Promise<void> {
   scene.checker.suspect(cause(rules.saveVote), ...voteSymptoms);
   scene.checker.suspect(cause(rules.saveLog), ...logSymptoms);
   scene.checker.suspect(rules.restartAsFollower, rules.leaderStepsDown, rules.stepDown);
-  const late = scene.savedTooLate ? ' The crash happened before a later save.' : '';
+  const late = scene.savedTooLate
+    ? ' The crash happened before a later save could take effect.'
+    : '';
   scene.note(
     `The new process gets ${JSON.stringify(scene.saved).slice(0, 300)} as \`saved\`.${late}`,
   );
@@ -75,7 +77,9 @@ async function keepsTerm(scene: Scene): Promise<void> {
 
 async function keepsVote(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
-  scene.situation('n1 votes for n2 and crashes. After each restart, n3 asks in the same term.');
+  scene.situation(
+    'n1 votes for n2 and crashes. After each restart, n3 requests a vote in the same term.',
+  );
   scene.crashAfter(({ body }) => body['voteGranted'] === true);
   const term = await rivalCampaigns(scene, n2, rules.grantVote);
   await restart(scene);
@@ -87,7 +91,9 @@ async function keepsVote(scene: Scene): Promise<void> {
 }
 
 async function keepsOwnVote(scene: Scene): Promise<void> {
-  scene.situation('n1 crashes after its first RequestVote. Then n3 asks in the same term.');
+  scene.situation(
+    'n1 crashes after its first RequestVote. Then n3 requests a vote in the same term.',
+  );
   const { campaigns } = scene.terms;
   const count = campaigns.length;
   scene.crashAfter(() => campaigns.length > count);
@@ -130,7 +136,7 @@ async function savesVoteWithTerm(scene: Scene): Promise<void> {
   n3.log = (await replicateLog(scene, n2, scene.logOf([1]))).log;
   for (const [cause, enter] of laterTerms) {
     scene.situation(
-      `n1 has voted for n2. It crashes at its first save for a later term, which is triggered by ${cause}.`,
+      `n1 has voted for n2. It crashes right after its first save for a later term, which is triggered by ${cause}.`,
     );
     const term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
     scene.crashAfter(isSave);
@@ -166,19 +172,23 @@ async function keepsTermOfRefusal(scene: Scene): Promise<void> {
 }
 
 async function savesTermWithEntries(scene: Scene): Promise<void> {
-  scene.situation('n1 crashes at its first save for the first entry of a new leader.');
+  scene.situation(
+    'n1 receives the first entry from a new leader, and crashes right after its first save.',
+  );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   makeLeader(scene, n3, scene.log.known).add(write(5, 1));
   scene.crashAfter(isSave);
   await scene.ask(n3, appendEntries(n3, n3.log.length - 1, n3.log.length));
   await restart(scene);
-  scene.note('Two heartbeats show what n1 has saved: one of a deposed leader, and one of n3.');
+  scene.note(
+    'To check what n1 has saved, the grader sends two heartbeats: one from a deposed leader, and one from n3.',
+  );
   const before = await scene.ask(n2, appendEntries(n2, 0, 0));
   const result = await scene.ask(n3, appendEntries(n3, n3.log.length, n3.log.length));
   if (result?.['success'] !== true || Number(before?.['term']) >= n3.term) return;
   scene.checker.fail(
     rules.saveTogether,
-    `term ${n3.term} on the disk, because an entry of that term is there`,
+    `term ${n3.term} on the disk, because an entry of that term was saved`,
     `n1 started in term ${before?.['term']}`,
   );
 }
@@ -195,7 +205,9 @@ async function keepsEntries(scene: Scene): Promise<void> {
 }
 
 async function keepsReplacement(scene: Scene): Promise<void> {
-  scene.situation('n1 crashes at its first save for a request that replaces its last entries.');
+  scene.situation(
+    'n1 receives a request that replaces its last entries, and crashes right after its first save.',
+  );
   const old = scene.log.known;
   const n3 = makeLeader(scene, scene.peer(3), scene.logOf([1, 1, scene.term + 1]));
   await probe(scene, n3, scene.at(2));
@@ -204,18 +216,20 @@ async function keepsReplacement(scene: Scene): Promise<void> {
   await restart(scene);
   scene.checker.suspect(rules.saveTogether, rules.storeEntries);
   await probe(scene, n3, scene.at(2));
-  scene.note('Two heartbeats ask whether n1 has its old log, or the new one.');
+  scene.note('The grader sends two heartbeats to check whether n1 has its old log or the new log.');
   const has = async (log: readonly Entry[]): Promise<boolean> => {
     const last = { prevLogIndex: log.length, prevLogTerm: log.at(-1)?.term };
     return (await scene.ask(n3, { ...appendEntries(n3, 0, 0), ...last }))?.['success'] === true;
   };
   if (!(await has(old)) && !(await has(n3.log))) {
     const expected = `the log ${formatLog(old)} or ${formatLog(n3.log)} on the disk`;
-    scene.checker.fail(rules.saveTogether, expected, 'n1 has neither');
+    scene.checker.fail(rules.saveTogether, expected, 'n1 has neither log');
   }
   await append(scene, n3, scene.at(2));
 
-  scene.situation('n1 crashes after it has replaced its last entry. The log is as long as before.');
+  scene.situation(
+    'n1 crashes after it has replaced its last entry. The length of its log is unchanged.',
+  );
   const n2 = makeLeader(scene, scene.peer(2), scene.logOf([1, 1, scene.term + 1]));
   await probe(scene, n2, scene.at(2));
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
@@ -225,7 +239,7 @@ async function keepsReplacement(scene: Scene): Promise<void> {
 }
 
 async function keepsShorterLog(scene: Scene): Promise<void> {
-  scene.situation('n1 crashes after it has replaced its last two entries with one.');
+  scene.situation('n1 crashes after it has replaced its last two entries with a single entry.');
   const n3 = makeLeader(scene, scene.peer(3), scene.logOf([1, scene.term + 1]));
   await probe(scene, n3, scene.at(1));
   scene.crashAfter(({ body }) => body.type === 'AppendEntriesResult');
@@ -236,7 +250,7 @@ async function keepsShorterLog(scene: Scene): Promise<void> {
 }
 
 async function forgetsCandidacy(scene: Scene): Promise<void> {
-  scene.situation('n1 campaigns and crashes. The votes reach the new process.');
+  scene.situation('n1 campaigns and crashes. The votes reach the restarted process.');
   const start = scene.trace.length;
   await scene.advance(longestTimeoutMs);
   scene.trace.rewind(start);
@@ -257,14 +271,14 @@ async function keepsVoteOfKnownTerm(scene: Scene): Promise<void> {
   scene.crashAfter(({ body }) => body['voteGranted'] === true);
   await askForVote(scene, n2, term);
   await restart(scene);
-  scene.note('To see whether n1 knows its vote, the grader gives n3 an up-to-date log.');
+  scene.note('To see whether n1 remembers its vote, the grader gives n3 an up-to-date log.');
   n3.log = [...n2.log];
   await askForVoteTwice(scene, n3, term);
 }
 
 async function leaderKeepsEntries(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is the leader, commits a write with n2 alone, and crashes after it has answered.',
+    'n1 is the leader, commits a write that only n2 has acknowledged, and crashes after replying to the client.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await replicateLog(scene, n2, scene.logOf([1]));
@@ -293,7 +307,7 @@ async function leaderKeepsWhatItCommits(scene: Scene): Promise<void> {
     await scene.until(() => !scene.isUp, 4 * maxDelayMs);
   }
   await restart(scene);
-  scene.note('Nobody sends anything.');
+  scene.note('No peer or client sends a message to n1.');
   await scene.advance(2 * maxDelayMs);
   await probe(scene, makeLeader(scene, n2, n2.log), scene.log.committed.length);
 }
@@ -317,7 +331,9 @@ async function rebuildsItsMap(scene: Scene): Promise<void> {
 }
 
 async function ignoresOldAnswers(scene: Scene): Promise<void> {
-  scene.situation('n1 forwards a write and crashes. The answer reaches the new process.');
+  scene.situation(
+    "n1 forwards a write and crashes. The leader's reply reaches the restarted process.",
+  );
   const n2 = await replicateLog(scene, scene.peer(2), scene.initialLog);
   const first = await scene.call(write(1, 1));
   await expectForward(scene, n2, first);

@@ -32,11 +32,11 @@ export async function hasNoLeader(scene: Scene): Promise<void> {
 }
 
 export async function waitsLongWithoutLeader(scene: Scene): Promise<void> {
-  scene.situation('A client writes while n1 knows no leader. Only after a minute does n1 win.');
+  scene.situation('A client writes while n1 knows no leader. n1 is elected a minute later.');
   const call = await scene.call(write(9, 2));
   await scene.passLongWait(() => call.answer === null);
   if (isRefused(call) && call.answer?.['code'] !== 11) {
-    const expected = `error 11 for ${show(call.request.body)}, or a wait`;
+    const expected = `error 11 for ${show(call.request.body)}, or no reply yet`;
     scene.checker.fail(rules.answerWithoutLeader, expected, `c1 got ${show(call.answer)}`);
   }
   await elect(scene);
@@ -82,7 +82,7 @@ export async function keepsClientsApart(scene: Scene): Promise<void> {
   const answers = calls.flatMap((call) => serve(scene, n2, call)).reverse();
   await scene.deliver(...answers);
   for (const call of calls) await expectRelay(scene, n2, call);
-  scene.note('An answer arrives again.');
+  scene.note("One of the leader's replies arrives a second time.");
   await scene.deliver(...answers.slice(0, 1));
 }
 
@@ -114,7 +114,7 @@ export async function relaysRefusal(scene: Scene): Promise<void> {
   // Error 11 guarantees that the command was not executed, so the node may retry instead of relaying the error.
   const isHandled = (): boolean => call.answer !== null || call.forwards.length > 1;
   if (!(await keepLeading(scene, n2, longestTimeoutMs, isHandled))) {
-    const expected = `error 11 for the ${show(call.request.body)} of c1`;
+    const expected = `error 11 for the ${show(call.request.body)} from c1`;
     scene.checker.fail(rules.relayAnswers, expected, 'none was sent');
   }
   await scene.deliver(...serve(scene, n2, call));
@@ -176,7 +176,7 @@ export async function keepsTimerForClients(scene: Scene): Promise<void> {
   cut(scene, scene.peers);
   scene.checker.suspect(rules.forwardToLeader, rules.advertiseLastEntry);
   await campaignsDespite(scene, ask, rules.clientsKeepTimer);
-  scene.situation('Nobody answers n1, and clients keep sending requests to it.');
+  scene.situation('No peer responds to n1, and clients keep sending requests to n1.');
   await scene.advance(maxDelayMs);
   await campaignsDespite(scene, ask, rules.clientsKeepTimer);
 

@@ -14,7 +14,7 @@ import { maxDelayMs, timeoutForSteps } from '../scene/timing.ts';
 
 export async function commitsAfterLongWait(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is the leader, and n2 gets a write. Then n1 receives nothing for a minute, until n2 leads and commits the write.',
+    'n1 is the leader, and replicates a write to n2. Then n1 receives nothing for a minute, until n2 leads and commits the write.',
   );
   const n2 = scene.peer(2);
   const [call] = await appendAlone(scene, write(1, 1), [n2]);
@@ -102,9 +102,9 @@ export async function entryComesBack(scene: Scene): Promise<void> {
   makeLeader(scene, n3, log).add(write(1, 4));
   scene.checker.suspect(rules.answerOwnEntry, rules.answerAfterCommit);
   await keepLeading(scene, n3, 2 * maxDelayMs);
-  scene.note('n3 crashes. Only n1 has received its entry.');
+  scene.note('n3 crashes. Only n1 has received the entry that n3 appended.');
   makeLeader(scene, n2, n2.log).add(write(2, 5));
-  scene.note(`n2 commits an entry of its own, and with it ${show(call.request.body)}.`);
+  scene.note(`n2 commits an entry of its own term, which also commits ${show(call.request.body)}.`);
   commit(scene, n2);
   await keepLeading(scene, n2, 2 * maxDelayMs);
   serve(scene, n2, call);
@@ -112,7 +112,7 @@ export async function entryComesBack(scene: Scene): Promise<void> {
 
 export async function leadsAgain(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is deposed while clients wait, and loses their entries. Then it leads again.',
+    'n1 is deposed while clients wait, and loses their entries. Then it becomes leader again.',
   );
   const [, log] = await appendAlone(scene, write(1, 1), []);
   for (const value of [2, 3]) await scene.call(write(1, value), `c${value}`);
@@ -129,7 +129,7 @@ export async function leadsAgain(scene: Scene): Promise<void> {
 
 export async function losesToIdenticalCommand(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is deposed while a cas waits. At its index, the new leader commits an equal cas of another client.',
+    'n1 is deposed while a cas is pending. At the same log index, the new leader commits an identical cas from another client.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await settle(scene);

@@ -21,7 +21,7 @@ import { leaderCommitFor } from './counting.ts';
 
 export async function appliesAllAtOnce(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 wins with 130 entries, one of them a no-op. n2 has them, too. Its own first entry commits them.',
+    "n1 is elected with 130 entries, including one no-op, and n2 has the same entries. Committing the first entry of n1's own term commits them all.",
   );
   const n2 = await replicateLog(
     scene,
@@ -60,7 +60,9 @@ export async function appliesInOrder(scene: Scene): Promise<void> {
 }
 
 export async function tellsClientsApart(scene: Scene): Promise<void> {
-  scene.situation('n1 is the leader. c80 sends the msg_ids 1 and 11, and c801 the msg_id 1.');
+  scene.situation(
+    'n1 is the leader. Client c80 uses the msg_ids 1 and 11, and client c801 uses the msg_id 1.',
+  );
   const calls = [
     await scene.call(write(3, 1), 'c80', 1),
     await scene.call(write(3, 2), 'c80', 11),
@@ -83,7 +85,7 @@ export async function servesManyClients(scene: Scene): Promise<void> {
   const index = scene.log.committed.length;
   if (!(await scene.until(() => leaderCommitFor(n2) >= index, 4 * maxDelayMs))) {
     const expected = `leaderCommit ${index} at once, because n2 has acknowledged that entry`;
-    const actual = `it is ${leaderCommitFor(n2)} after ${4 * maxDelayMs} ms`;
+    const actual = `leaderCommit is ${leaderCommitFor(n2)} after ${4 * maxDelayMs} ms`;
     scene.checker.fail(rules.advanceCommit, expected, actual, n2.name);
   }
   await expectResults(scene, calls, rules.advanceCommit);
@@ -97,7 +99,9 @@ export async function commitsOlderEntries(scene: Scene): Promise<void> {
   cut(scene, [scene.peer(2)]);
   await elect(scene, [scene.peer(3)]);
   await expectResult(scene, write(1, 1), rules.advanceCommit);
-  scene.note('The older entries are committed with it, so a cas must find their values.');
+  scene.note(
+    'The older entries are committed together with the new entry, so a cas must see the values that they wrote.',
+  );
   await expectResult(scene, cas(101, 1, 0), rules.advanceCommit);
   await expectResult(scene, cas(103, 3, 0), rules.advanceCommit);
 }
@@ -161,7 +165,7 @@ async function followerCommits(
   tell: (leader: Peer) => Promise<unknown>,
 ): Promise<void> {
   scene.situation(
-    'n2 tells n1 that its entries are committed. Then n1 leads, and reaches only n2.',
+    'n2 tells n1 that its entries are committed. Then n1 becomes leader, and reaches only n2.',
   );
   const n2 = makeLeader(scene, scene.peer(2), scene.logOf([2, 2, 2, 2]));
   await append(scene, n2, scene.at(0), scene.at(3));
@@ -195,8 +199,8 @@ async function expectCommitIndex(scene: Scene, index: number, rule: Rule): Promi
   if (sent >= index || (n2.last.get('AppendEntries')?.atMs ?? 0) < askedMs) return;
   scene.checker.fail(
     sent === index - 1 ? rules.commitNeverFalls : rule,
-    `a leaderCommit of at least ${index}, which n2 has told n1`,
-    `it is ${sent}`,
+    `a leaderCommit of at least ${index}, which n2 has already announced to n1`,
+    `leaderCommit is ${sent}`,
     n2.name,
   );
 }

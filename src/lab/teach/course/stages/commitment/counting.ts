@@ -23,7 +23,9 @@ import { maxDelayMs } from '../scene/timing.ts';
 
 export async function commitsWithMajority(scene: Scene): Promise<void> {
   const { size, majority } = scene.checker;
-  scene.situation(`n1 leads a cluster of ${size}, and reaches just enough followers.`);
+  scene.situation(
+    `n1 leads a cluster of ${size}, and reaches just enough followers for a majority.`,
+  );
   const n2 = scene.peer(2);
   // The 3-node test showed that the leader waits for acknowledgements. An early reply at another cluster size therefore
   // points to a wrong quorum size.
@@ -34,7 +36,7 @@ export async function commitsWithMajority(scene: Scene): Promise<void> {
   await expectResult(scene, write(1, 1), rules.advanceCommit);
   const index = indexOf(write(1, 1), scene.log.committed);
   if (await scene.until(() => leaderCommitFor(n2) >= index, 2 * maxDelayMs)) return;
-  const actual = `it stays ${leaderCommitFor(n2)}`;
+  const actual = `leaderCommit stays ${leaderCommitFor(n2)}`;
   scene.checker.fail(rules.advanceCommit, `leaderCommit ${index}`, actual, n2.name);
 }
 
@@ -45,7 +47,7 @@ export function leaderCommitFor({ last }: Peer): number {
 export async function countsStaggeredFollowers(scene: Scene): Promise<void> {
   const { size, majority } = scene.checker;
   scene.situation(
-    `n1 leads ${size} nodes. A minority stops receiving entries early on, and the responses from n2 lag one entry behind.`,
+    `n1 leads a cluster of ${size}. A minority stops receiving entries early on, and the responses from n2 lag one entry behind.`,
   );
   const n2 = scene.peer(2);
   await elect(scene);
@@ -96,7 +98,7 @@ async function commitsWithDelayedResult(
 
 export async function commitsWhatAMajorityHas(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads 5 nodes. n2 acknowledges two writes, and one of its old responses arrives again. Then n3 acknowledges the first write.',
+    'n1 leads a cluster of 5. n2 acknowledges two writes, and one of its old responses arrives again. Then n3 acknowledges the first write.',
   );
   const n2 = scene.peer(2);
   await elect(scene);
@@ -123,7 +125,7 @@ export async function commitsWhatAMajorityHas(scene: Scene): Promise<void> {
 
 export async function keepsCommitIndex(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is the leader, and has committed two writes. Responses for the first arrive again.',
+    'n1 is the leader, and has committed two writes. Responses for the first write arrive again.',
   );
   const n2 = scene.peer(2);
   await elect(scene);
@@ -141,7 +143,7 @@ export async function keepsCommitIndex(scene: Scene): Promise<void> {
     if (dest !== n2.name || !is(body, 'AppendEntries')) return;
     if (body.leaderCommit >= Math.min(index, body.prevLogIndex)) return;
     const expected = `leaderCommit ${index}, as before`;
-    scene.checker.fail(rules.commitNeverFalls, expected, `it is ${body.leaderCommit}`);
+    scene.checker.fail(rules.commitNeverFalls, expected, `leaderCommit is ${body.leaderCommit}`);
   };
   scene.note('The responses for the first write arrive again.');
   await scene.deliver(...late);
@@ -207,7 +209,9 @@ export async function countsEntriesOnce(scene: Scene): Promise<void> {
 }
 
 export async function forgetsEarlierTerms(scene: Scene): Promise<void> {
-  scene.situation('n1 leads 5 nodes twice. In between, another leader replaces its entries.');
+  scene.situation(
+    'n1 leads a cluster of 5 in two different terms. Between those terms, another leader replaces its entries.',
+  );
   const [n2, n3, n4, n5] = [scene.peer(2), scene.peer(3), scene.peer(4), scene.peer(5)];
   await elect(scene);
   await settle(scene);
@@ -223,7 +227,7 @@ export async function forgetsEarlierTerms(scene: Scene): Promise<void> {
   await replicateLog(scene, n3, [...log, { term: scene.term + 1, command: write(2, 1) }]);
   n4.link = 'up';
   await elect(scene, [n3, n4]);
-  cut(scene, [n4], 'From now on, only n3 hears n1.');
+  cut(scene, [n4], 'From now on, only n3 receives messages from n1.');
   scene.checker.suspect(
     rules.countCurrentResults,
     rules.commitByMajority,

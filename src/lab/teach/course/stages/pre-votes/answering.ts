@@ -97,13 +97,13 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   await expectAnswer(scene, n3, term + 1, rules.protectTheLeader, 'n1 leads');
 
   scene.situation(
-    'n1 is the leader. n3 has entered a later term, and its refusal of the pre-vote arrives late.',
+    'n1 is the leader. n3 has entered a later term, and its refusal of an earlier PreVote from n1 arrives late.',
   );
   n3.term = term + 2;
   await scene.deliver(refusalOf(n3, n3.term));
   await scene.advance(2 * maxDelayMs);
 
-  scene.situation('n1 has led, and is deposed. Then it is cut off, and later restarted.');
+  scene.situation('n1 is deposed as leader. Then it is cut off, and later restarted.');
   await replicateLog(scene, n2, scene.log.known);
   cut(scene, scene.peers);
   await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
@@ -133,7 +133,9 @@ export async function comparesLogs(scene: Scene): Promise<void> {
 }
 
 export async function hearsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
-  scene.situation('n1 asks for pre-votes, and gets a snapshot from its leader before the grants.');
+  scene.situation(
+    'n1 asks for pre-votes, and gets a snapshot from its leader before the granted pre-votes arrive.',
+  );
   const [n2, n3] = [await replicateLog(scene, scene.peer(2), []), scene.peer(3)];
   silence(scene);
   await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);

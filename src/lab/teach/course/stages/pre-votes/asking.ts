@@ -38,7 +38,7 @@ export async function asksFirst(scene: Scene): Promise<void> {
   await expectNoElection(
     scene,
     rules.countPreVotes,
-    'n1 has heard from a leader since it asked',
+    'n1 has heard from a leader since it sent PreVote',
     async () => {
       await probe(scene, n2);
       await releaseResults(scene, peers);
@@ -47,7 +47,7 @@ export async function asksFirst(scene: Scene): Promise<void> {
   );
 
   scene.situation(
-    'The pre-votes for n1 are delayed. The other nodes enter a later term, and refuse the next ones.',
+    'The pre-votes for n1 are delayed. The other nodes enter a later term, and refuse the next PreVote requests from n1.',
   );
   const asked = await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);
   const later = asked + 5;
@@ -60,7 +60,7 @@ export async function asksFirst(scene: Scene): Promise<void> {
   await expectNoElection(
     scene,
     rules.countCurrentPreVotes,
-    `the grants are for term ${asked}, and n1 asks for term ${askedNext}`,
+    `the pre-votes were granted for term ${asked}, but n1 now proposes term ${askedNext}`,
     async () => {
       await releaseResults(scene, peers);
       await scene.advance(maxDelayMs);
@@ -89,7 +89,7 @@ export async function keepsVotesApart(scene: Scene): Promise<void> {
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   for (const isVoteFirst of [true, false]) {
     scene.situation(
-      'An election of n1 among 5 nodes times out. n2 grants the next pre-vote, and the vote from n3 in that election arrives late.',
+      "n1 campaigns in a cluster of 5, and the election times out. n2 grants n1's next pre-vote, and n3's vote from the timed-out election arrives late.",
     );
     answerAsUsual(scene);
     const { term } = await nodeCampaigns(scene);
@@ -115,7 +115,7 @@ export async function keepsVotesApart(scene: Scene): Promise<void> {
 export async function stopsAskingInNewTerm(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   scene.situation(
-    'n1 asks for pre-votes, and then votes for n2 in that term. The grants arrive late.',
+    'n1 asks for pre-votes, and then votes for n2 in the proposed term. The granted pre-votes arrive late.',
   );
   const asked = await expectPreVotes(scene, scene.term, rules.askBeforeCampaigning);
   const grants = scene.peers.map(grantOf);
@@ -144,7 +144,7 @@ export async function learnsTheNextTerm(scene: Scene): Promise<void> {
   silence(scene);
   const term = await expectPreVotes(scene, scene.term, rules.askBeforeCampaigning);
   await learn(term);
-  scene.note('n1 has not voted in that term.');
+  scene.note('n1 has not voted in the new term.');
   await expectVote(scene, n3, term, rules.learnTermFromRefusal);
 
   scene.situation(

@@ -108,12 +108,16 @@ export async function expectAnswer(
     const expected = grants
       ? `a pre-vote for ${peer.name}`
       : `a refusal, because ${reasonToRefuse}`;
-    scene.checker.fail(rule, expected, `n1 ${grants ? 'refused' : 'granted'} it`);
+    scene.checker.fail(rule, expected, `n1 ${grants ? 'refused' : 'granted'} the pre-vote`);
   }
   const expected = grants ? term : ownTerm;
   if (answer['term'] === expected) return;
   const broken = grants ? rules.grantPreVote : rules.preVoteChangesNothing;
-  scene.checker.fail(broken, `term ${expected} in the result`, `it has term ${answer['term']}`);
+  scene.checker.fail(
+    broken,
+    `term ${expected} in the result`,
+    `the result has term ${answer['term']}`,
+  );
 }
 
 /** Builds, but does not deliver, a response in which `peer` grants the node's last PreVote. */

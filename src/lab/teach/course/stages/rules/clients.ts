@@ -11,7 +11,7 @@ export const answerClients: StageRule = {
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
     'Does every path end with an answer to the sender, even for a key that has no value?',
-    'A single-node cluster receives no peer messages. It must win its election and commit entries without any.',
+    'A single-node cluster receives no peer messages. It must win its election and commit entries without waiting for a response.',
   ],
 };
 
@@ -38,7 +38,7 @@ export const keyValueStore: StageRule = {
   hints: [
     'Check first whether the key has a value. 0, "", false and null are values.',
     'Compare keys and values by content: 1 is neither "1" nor true, and two lists with the same items are equal. Comparing their JSON encodings achieves this.',
-    'A `cas` that fails changes nothing. One that succeeds stores `to`.',
+    'A `cas` that fails changes nothing. A `cas` that succeeds stores `to`.',
   ],
 };
 
@@ -64,7 +64,7 @@ export const applyInOrder: StageRule = {
   paper: '§5.3',
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
-    '`commitIndex` may jump over many entries. Apply all at once, in a loop, including those for which no client waits, and skip no-ops.',
+    '`commitIndex` may jump over many entries. Apply all of them at once, in a loop, including those for which no client waits, and skip no-ops.',
     'Change the map only when you apply an entry, not when you append it. The entry at `lastApplied` has already been applied.',
   ],
 };
@@ -87,7 +87,7 @@ export const relayAnswers: StageRule = {
   name: 'relay-answers',
   stage: 9,
   text: 'A follower relays each reply from the leader, including errors, to the original client.',
-  harm: "A client gets no answer, or that of another client's request.",
+  harm: "A client gets no answer, or the answer to another client's request.",
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
@@ -114,7 +114,7 @@ export const answerWithoutLeader: StageRule = {
   name: 'answer-without-leader',
   stage: 9,
   text: 'A node that knows no leader answers with error 11, or keeps the request until it knows one.',
-  harm: 'The client waits until it gives up, and cannot know that nothing has happened.',
+  harm: 'The client waits until it gives up, and cannot know that its command was not executed.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
   hints: [
@@ -144,7 +144,7 @@ export const answerOwnEntry: StageRule = {
   paper: '§8',
   guide: 'guide/04-commitment.md#how-nodes-learn-of-a-commit',
   hints: [
-    'You were deposed while this client waited. Whose entry is at its index now?',
+    'Your node was deposed while a client waited for its entry to commit. Which entry is at that index now?',
     'Remember the term with each waiting request, and compare it with that of the entry that you apply. An equal command or `msg_id` proves nothing, and neither does your role.',
   ],
 };
@@ -152,7 +152,7 @@ export const answerOwnEntry: StageRule = {
 export const definiteMeansNever: StageRule = {
   name: 'definite-means-never',
   stage: 9,
-  text: 'Error 11 is only for a command that has not happened and never will.',
+  text: 'Error 11 is only for a command that has not taken effect and never will.',
   harm: 'The client believes that its write has failed, and then others read it.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
@@ -197,7 +197,7 @@ export const readCommittedOnly: StageRule = {
   paper: '§8',
   guide: 'guide/05-reads.md#what-a-read-must-see',
   hints: [
-    'Is the value from the map, or from an entry that is only appended?',
+    'Does the value that you return come from an applied entry, or from an entry that is appended but not yet committed?',
     'Change the map only when you apply a committed entry.',
   ],
 };
@@ -206,7 +206,7 @@ export const noFollowerReads: StageRule = {
   name: 'no-follower-reads',
   stage: 10,
   text: 'A follower does not answer a read from its own map.',
-  harm: 'A client misses a write that was acknowledged before it asked.',
+  harm: 'A client misses a write that was acknowledged before the client sent its read.',
   paper: '§8',
   guide: 'guide/05-reads.md#what-a-read-must-see',
   hints: [
@@ -224,8 +224,8 @@ export const confirmLeadership: StageRule = {
   guide: 'guide/05-reads.md#wrong-way-1-a-node-that-believes-it-leads-answers-at-once',
   hints: [
     'A partitioned leader does not know that it was deposed. The simplest fix is to put reads through the log.',
-    'Otherwise count each follower once, and only for a request that you sent after the read came. "No such key", a failed `cas` and a write that changes nothing must wait, too.',
-    'Each read needs its own confirmation, even if an earlier read is still pending. When you step down, refuse all pending reads.',
+    'If reads bypass the log, count each follower once, and only for a response to a request that you sent after the read arrived. "No such key", a failed `cas` and a write that changes nothing must wait, too.',
+    'Each read needs its own leadership confirmation, even if an earlier read is still pending. When you step down, refuse all pending reads.',
   ],
 };
 
@@ -233,13 +233,13 @@ export const protectTheLease: StageRule = {
   name: 'protect-the-lease',
   stage: 10,
   text: "A leader's lease must not outlast the period in which its followers refuse to vote.",
-  harm: 'The followers elect a new leader while the lease runs. The old leader returns old values.',
+  harm: 'The followers elect a new leader while the lease is still valid. The old leader returns old values.',
   paper: '§8',
   guide: 'guide/09-time.md#leases-where-a-clock-is-trusted',
   hints: [
     'A node that is cut off may campaign at any time. What keeps your followers from voting for it?',
     'With a lease, a node must ignore RequestVote for the lease duration after it has heard from a leader, and after a restart.',
-    'With a read index, count only requests that you sent after the read came. An equal `now` does not prove that order.',
+    'With a read index, count only requests that you sent after the read arrived. A request with the same `now` as the read may have been sent before it.',
   ],
 };
 
@@ -251,7 +251,7 @@ export const newLeaderReads: StageRule = {
   paper: '§8',
   guide: 'guide/05-reads.md#wrong-way-2-a-new-leader-answers-at-once',
   hints: [
-    'You have every committed entry. Do you know which of your entries are committed?',
+    'A new leader has every committed entry. But does it know which of its entries are committed?',
     'Put reads through the log, or queue them until your no-op is committed and applied.',
   ],
 };

@@ -63,7 +63,7 @@ export const saveTogether: StageRule = {
   guide: 'guide/08-durability.md#the-messages-are-inside-the-write',
   hints: [
     'The grader has killed the process between two of your saves. What is on disk then?',
-    'Put the term and the vote into one `save`, and the log only as it is after the whole change.',
+    'Put the term and the vote into one `save`, and save the log only after you have finished changing it.',
     'A field that `save` leaves out keeps its old value. Write `votedFor` even when it is null.',
   ],
 };
@@ -76,7 +76,7 @@ export const restartAsFollower: StageRule = {
   paper: '§5.2',
   guide: 'guide/08-durability.md#what-need-not-wait',
   hints: [
-    'Save neither your role nor your deadline. `now` begins at 0 again.',
+    'Save neither your role nor your election deadline. `now` begins at 0 again after a restart.',
     'Start the election timer at `init`, even when `saved` is not empty.',
   ],
 };
@@ -85,12 +85,12 @@ export const rebuildState: StageRule = {
   name: 'rebuild-state',
   stage: 11,
   text: 'After a restart, a node applies its committed entries again, from the first.',
-  harm: 'Its map lacks writes, or has some that were never committed. Clients see that when it leads.',
+  harm: "The node's map lacks writes, or has some that were never committed. Clients see the wrong data when the node becomes leader.",
   paper: '§5.3',
   guide: 'guide/08-durability.md#what-need-not-wait',
   hints: [
     'The map is empty after a restart. What must `lastApplied` be then?',
-    'Do not apply the saved log at `init`: its end may not be committed. Wait until you learn `commitIndex`.',
+    'Do not apply the saved log at `init`: its last entries may not be committed. Wait until you learn `commitIndex`.',
   ],
 };
 

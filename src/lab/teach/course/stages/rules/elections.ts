@@ -32,7 +32,7 @@ export const refuseStaleTerm: StageRule = {
   name: 'refuse-stale-term',
   stage: 2,
   text: 'A node refuses its vote to a candidate from an earlier term.',
-  harm: "The node has forgotten its vote of that term. A second vote can elect a second leader, and the two overwrite each other's writes.",
+  harm: "The node has forgotten how it voted in the earlier term. A second vote can elect a second leader, and the two overwrite each other's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -44,7 +44,7 @@ export const refuseStaleTerm: StageRule = {
 export const termsNeverDecrease: StageRule = {
   name: 'terms-never-decrease',
   stage: 2,
-  text: "Every message carries the sender's current term, and that never decreases.",
+  text: "Every message carries the sender's current term, which never decreases.",
   harm: "A stale node never learns the current term, or a node votes again in an old term. Two leaders then lose each other's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
@@ -85,7 +85,7 @@ export const repeatVote: StageRule = {
   name: 'repeat-vote',
   stage: 2,
   text: 'A node grants its vote again if the same candidate repeats its request in the same term.',
-  harm: 'One lost answer can cost a whole election, while clients wait.',
+  harm: 'A single lost RequestVote response can make an election fail, while clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
@@ -137,7 +137,7 @@ export const askEveryone: StageRule = {
   name: 'ask-everyone',
   stage: 3,
   text: 'A candidate sends RequestVote to every other node, with its own ID as `candidateId`.',
-  harm: 'If the few that it asks are down, a healthy majority elects nobody, and clients wait.',
+  harm: 'If the only nodes that the candidate asks are down, a healthy majority elects nobody, and clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
@@ -163,7 +163,7 @@ export const voteForYourself: StageRule = {
   name: 'vote-for-yourself',
   stage: 3,
   text: 'A candidate votes for itself, and so for nobody else in that term.',
-  harm: "Its vote counts twice, so two nodes can win one term and overwrite each other's writes.",
+  harm: "The candidate votes both for itself and for a rival, so two nodes can win one term and overwrite each other's writes.",
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
@@ -180,7 +180,7 @@ export const winByMajority: StageRule = {
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
-    'Work out your threshold for 3, 4 and 5 nodes. It must be 2, 3 and 3, with your own vote.',
+    'Work out how many votes your code requires in clusters of 3, 4 and 5 nodes. It must be 2, 3 and 3, including your own vote.',
     'Compute the majority from the cluster size, not from the number of peers or responses. Count only granted votes.',
   ],
 };
@@ -192,7 +192,10 @@ export const countVotersOnce: StageRule = {
   harm: "A candidate wins with a minority. Two leaders of one term then overwrite each other's writes.",
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
-  hints: ['The network may deliver a message twice.', 'A counter cannot tell who has voted.'],
+  hints: [
+    'The network may deliver a message twice.',
+    'A vote counter does not record which nodes have voted.',
+  ],
 };
 
 export const countCurrentVotes: StageRule = {
@@ -213,7 +216,7 @@ export const announceVictory: StageRule = {
   name: 'announce-victory',
   stage: 3,
   text: 'A candidate with the votes of a majority leads, and at once sends AppendEntries to every other node.',
-  harm: 'The others time out and depose the winner, or nobody ever wins. Clients wait.',
+  harm: 'The other nodes time out and depose the winner, or nobody ever wins. Clients wait.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
@@ -244,7 +247,7 @@ export const voteRestartsTimer: StageRule = {
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
     'Figure 2 names two events that keep a follower from becoming a candidate.',
-    'The new deadline counts from now, and is at least 150 ms away.',
+    'The new election deadline is computed from `now`, and is at least 150 ms away.',
   ],
 };
 
@@ -296,8 +299,8 @@ export const acceptLeader: StageRule = {
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
-    'Only an earlier term is stale. An equal one is not.',
-    'Index 0 with term 0 stands for the place before the first entry. Every log has it, also an empty one.',
+    'A request is stale only if its term is earlier than yours, not if the terms are equal.',
+    'Index 0 with term 0 denotes the position before the first entry. Every log matches at that position, even an empty log.',
   ],
 };
 
@@ -335,8 +338,8 @@ export const candidateYields: StageRule = {
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
-    'The term is equal here, so your code for a later term does not run.',
-    'Change the role, and keep `votedFor`. Votes that arrive afterwards do not count.',
+    "The leader's term equals the candidate's term, so your code that handles a later term does not run.",
+    'Become a follower, but keep `votedFor`. Votes that arrive afterwards do not count.',
   ],
 };
 
@@ -344,7 +347,7 @@ export const leaderStepsDown: StageRule = {
   name: 'leader-steps-down',
   stage: 4,
   text: 'A leader that sees a later term, in a request or in a response, becomes a follower, and resets its election timer.',
-  harm: 'If it keeps leading, it overwrites the writes of the real leader. If it campaigns at once, it deposes that leader, and clients wait.',
+  harm: 'If the deposed leader keeps leading, it overwrites the writes of the real leader. If it campaigns at once, it deposes that leader, and clients wait.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [

@@ -48,7 +48,7 @@ export const installSnapshot: StageRule = {
   name: 'install-snapshot',
   stage: 13,
   text: "A follower replaces its map and its log by the current leader's snapshot, and answers.",
-  harm: 'The follower lacks writes, or has some that were never committed. Clients see that when it leads.',
+  harm: 'The follower lacks writes, or has some that were never committed. Clients see the wrong data when it becomes leader.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
@@ -75,7 +75,7 @@ export const refuseStaleSnapshot: StageRule = {
   name: 'refuse-stale-snapshot',
   stage: 13,
   text: 'A node answers an InstallSnapshot from an earlier term with its own term, and changes nothing.',
-  harm: 'A deposed leader deletes entries that the current leader has counted.',
+  harm: 'A deposed leader deletes entries that the current leader has counted towards a majority.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: ['Check the term exactly as you do for AppendEntries.'],
@@ -98,7 +98,7 @@ export const deleteConflictingLog: StageRule = {
   name: 'delete-conflicting-log',
   stage: 13,
   text: "When it installs a snapshot, a follower discards its whole log unless the log contains the snapshot's last index with the same term.",
-  harm: 'Entries of a deposed leader stay after the snapshot. When the node leads, it commits them.',
+  harm: 'Entries from a deposed leader remain in the log after the snapshot. If the node becomes leader, it commits them.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
@@ -111,7 +111,7 @@ export const ignoreLateSnapshot: StageRule = {
   name: 'ignore-late-snapshot',
   stage: 13,
   text: 'A node ignores a snapshot whose last index it has already committed.',
-  harm: 'The map goes back in time, and lacks writes that clients have seen.',
+  harm: 'The map reverts to an older state, and lacks writes that clients have seen.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
@@ -144,7 +144,7 @@ export const indexesGoOn: StageRule = {
   hints: [
     'Find every use of the length of the log, and of a position in it.',
     'The log may be empty now, although its last index and term are not 0.',
-    'From the second `compact` on, the position of an entry is its index minus that of the old snapshot.',
+    'From the second `compact` on, the position of an entry in your list is its index minus the last index of the previous snapshot.',
     '`compact` changes only the log and the snapshot. Waiting clients, `nextIndex` and `matchIndex` keep their indexes.',
   ],
 };
@@ -157,8 +157,8 @@ export const saveSnapshot: StageRule = {
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
-    'Put the map, its index and term, and the log into one `save`.',
-    'After a restart, the map, `commitIndex` and `lastApplied` begin at the snapshot.',
+    'Put the snapshot (the map, and its last index and term) and the log into one `save`.',
+    'After a restart, initialize the map, `commitIndex` and `lastApplied` from the snapshot.',
   ],
 };
 
@@ -186,7 +186,7 @@ export const countPreVotes: StageRule = {
     'Track granted pre-votes in a separate set from votes.',
     'Clear the granted pre-votes when you hear from a leader, or when your term changes.',
     'During the pre-vote you are not a candidate. Ignore delayed votes from your previous election.',
-    'Reset the election timer when you send PreVote, and count grants until it expires.',
+    'Reset the election timer when you send PreVote, and count granted pre-votes until the timer expires.',
   ],
 };
 
@@ -194,12 +194,12 @@ export const countCurrentPreVotes: StageRule = {
   name: 'count-current-pre-votes',
   stage: 14,
   text: 'A node counts only pre-votes for the term that it currently proposes.',
-  harm: 'Old grants let a node raise its term, and depose a healthy leader.',
+  harm: 'Stale pre-votes let a node raise its term, and depose a healthy leader.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
     'A granted pre-vote may arrive late, after your term has changed and you have started another pre-vote.',
-    'Compare the term of a grant with the term of your latest PreVote.',
+    'Compare the term of a granted PreVoteResult with the term of your latest PreVote.',
   ],
 };
 
@@ -211,7 +211,7 @@ export const learnTermFromRefusal: StageRule = {
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
-    'A granted PreVoteResult echoes the proposed term, which you must not adopt. A refusal carries a real term.',
+    'A granted PreVoteResult echoes the proposed term, which you must not adopt. A refusal carries the current term of its sender.',
     'Adopting the new term clears `votedFor`, even during a pre-vote.',
   ],
 };
@@ -219,7 +219,7 @@ export const learnTermFromRefusal: StageRule = {
 export const grantPreVote: StageRule = {
   name: 'grant-pre-vote',
   stage: 14,
-  text: 'A node without a leader grants every pre-vote for a later term and an up-to-date log, and no other. A grant has the term of the request.',
+  text: 'A node without a leader grants a pre-vote if and only if the request has a later term and an up-to-date log. A granted PreVoteResult carries the term of the request.',
   harm: 'No leader is elected, or a node that cannot win raises the term.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',

@@ -5,12 +5,12 @@ import type { StageRule } from './rule.ts';
 export const consistencyCheck: StageRule = {
   name: 'consistency-check',
   stage: 5,
-  text: 'A follower refuses AppendEntries unless it has an entry of `prevLogTerm` at `prevLogIndex`.',
-  harm: 'The leader believes that the logs agree. The nodes apply different commands, and clients see writes come and go.',
+  text: 'A follower refuses AppendEntries unless it has an entry with the term `prevLogTerm` at `prevLogIndex`.',
+  harm: 'The leader believes that the logs agree. The nodes apply different commands, and clients see writes appear and disappear.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
-    'There are two reasons to refuse: the entry is missing, or it has another term. Both hold for heartbeats, too.',
+    'There are two reasons to refuse AppendEntries: the entry at `prevLogIndex` is missing, or it has a different term. Both apply to heartbeats, too.',
     'Indexes begin at 1. If your list begins at 0, entry `prevLogIndex` is one place earlier.',
   ],
 };
@@ -63,7 +63,7 @@ export const describeOwnLog: StageRule = {
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     "Compute `prevLogIndex` from this follower's `nextIndex`. `prevLogTerm` is the term of the entry at that index, not your current term.",
-    'Indexes begin at 1. `nextIndex` stays between 1 and your last index + 1, and is set again when you win.',
+    'Indexes begin at 1. `nextIndex` stays between 1 and your last index + 1, and is reinitialized when you become leader.',
   ],
 };
 
@@ -76,7 +76,7 @@ export const leaderAppendOnly: StageRule = {
   guide: 'guide/03-the-log.md#the-log-matching-property',
   hints: [
     "An old entry keeps its term forever, on a follower and in a later leader's messages.",
-    'Is this entry the one that you stored at this index as a follower? Check the bounds of your slices.',
+    'Is the entry that you sent the same one that you stored at this index as a follower? Check the bounds of your slices.',
   ],
 };
 
@@ -110,7 +110,7 @@ export const restWhenIdle: StageRule = {
   name: 'rest-when-idle',
   stage: 5,
   text: 'A leader sends only heartbeats to a follower that has its whole log.',
-  harm: 'An idle cluster sends needless messages. If each response causes another request, they pile up until clients time out.',
+  harm: 'An idle cluster sends needless messages. If each response causes another request, the requests pile up until clients time out.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
@@ -123,7 +123,7 @@ export const advertiseLastEntry: StageRule = {
   name: 'advertise-last-entry',
   stage: 5,
   text: "RequestVote carries the index and the term of the candidate's last entry.",
-  harm: 'Voters compare a log that does not exist. A candidate wins without an acknowledged write and erases it, or nobody wins.',
+  harm: 'Voters compare their logs with the wrong last index or term. A candidate wins without an acknowledged write and erases it, or nobody wins.',
   paper: '§5.4.1',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
@@ -149,7 +149,7 @@ export const deleteOnlyConflicts: StageRule = {
   name: 'delete-only-conflicts',
   stage: 6,
   text: 'A follower deletes nothing unless it conflicts with an entry of the request.',
-  harm: 'The leader has counted the deleted entries. A write that it has acknowledged is no longer on a majority, and can get lost.',
+  harm: 'The leader has counted the deleted entries as replicated. A write that it has acknowledged is no longer on a majority, and can get lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
@@ -167,7 +167,7 @@ export const honestMatchIndex: StageRule = {
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     'Your log may have further entries from a deposed leader.',
-    'A request proves agreement only up to its own last entry.',
+    'An accepted AppendEntries proves that the logs match only up to the last entry of that request.',
   ],
 };
 
@@ -233,7 +233,7 @@ export const voteForUpToDate: StageRule = {
   paper: '§5.4.1',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
-    'A shorter log is more up to date if its last term is later. An equal log is good enough.',
+    'A shorter log is more up to date if its last term is later. A candidate whose log equals yours also gets the vote.',
     'Compare `lastLogTerm` with the term of your last entry, and not with `currentTerm`. Compare numbers, not strings.',
   ],
 };
@@ -259,8 +259,8 @@ export const commitByMajority: StageRule = {
   paper: '§5.3',
   guide: 'guide/04-commitment.md#the-rule',
   hints: [
-    'Count the nodes whose `matchIndex` reaches the index, and yourself. Of 4 or 5 nodes you need 3.',
-    '`matchIndex` begins at 0, and only a successful response raises it. Counting responses counts a duplicate twice.',
+    'Count the nodes whose `matchIndex` reaches the index, and yourself. In a cluster of 4 or 5 nodes, a majority is 3.',
+    '`matchIndex` begins at 0, and only a successful response raises it. If you count responses instead, a duplicated response is counted twice.',
     'If you sort the indexes, sort them as numbers: as strings, 10 comes before 9.',
   ],
 };
@@ -296,7 +296,7 @@ export const commitOwnTerm: StageRule = {
   name: 'commit-own-term',
   stage: 8,
   text: 'A leader counts replicas only to commit entries from its own term. Earlier entries are committed indirectly.',
-  harm: 'A node with a later last term can still win and overwrite the entry, after clients have seen its effect.',
+  harm: 'A node whose last entry has a later term can still be elected and overwrite the entry, after clients have seen its effect.',
   paper: '§5.4.2',
   guide: 'guide/04-commitment.md#figure-8-acted-out',
   hints: [
@@ -314,7 +314,7 @@ export const advanceCommit: StageRule = {
   guide: 'guide/04-commitment.md#the-rule',
   hints: [
     'Count yourself, and do not wait for all followers. When you search for an index to commit, skip over entries from earlier terms.',
-    'After each successful response, look for the highest index that you can commit. Apply all up to it, and send it as `leaderCommit`.',
+    'After each successful response, look for the highest index that you can commit. Apply all entries up to that index, and send it as `leaderCommit`.',
     'If the entry is committed, find its client by the index. Different clients use the same `msg_id`s.',
     'If committing fails only from index 10 on, you compare or sort indexes as strings.',
   ],
@@ -341,7 +341,7 @@ export const followerCommit: StageRule = {
   paper: '§5.3',
   guide: 'guide/03-the-log.md#2-believe-the-heartbeat',
   hints: [
-    "The leader's entry at an index is committed. Is yours the same entry?",
+    "`leaderCommit` says that the leader's entry at an index is committed. Does your log have the same entry at that index?",
     'The upper bound for `commitIndex` is `prevLogIndex` plus the number of entries, not the length of your log. A request that you refuse commits nothing.',
     'A delayed request may yield a lower index. Never decrease `commitIndex` or `lastApplied`.',
   ],

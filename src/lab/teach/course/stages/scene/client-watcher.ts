@@ -59,8 +59,8 @@ export class ClientWatcher {
       if (calls.length === 0) {
         this.#checker.failIfEnforced(
           rules.forwardToLeader,
-          "a client's request",
-          `${show(body)} came`,
+          'only commands that a client has sent',
+          `the node forwarded ${show(body)}`,
         );
       }
       calls.at(-1)?.forwards.push(message);
@@ -72,8 +72,8 @@ export class ClientWatcher {
       else if (dest.startsWith('c')) {
         this.#checker.failIfEnforced(
           rules.answerClients,
-          `the msg_id of a request of ${dest} as in_reply_to`,
-          `${show(body)} came with in_reply_to ${JSON.stringify(body['in_reply_to'])}`,
+          `the msg_id of a request from ${dest} as in_reply_to`,
+          `the node sent ${show(body)} with in_reply_to ${JSON.stringify(body['in_reply_to'])}`,
         );
       }
     }
@@ -146,7 +146,7 @@ export class ClientWatcher {
     this.#checker.failIfEnforced(
       command.type === 'read' ? readRule : rules.answerAfterCommit,
       expected,
-      `${actual}, which ${isStale ? 'was out of date before the request came' : 'no committed entry explains'}`,
+      `${actual}, which ${isStale ? 'was out of date before the request arrived' : 'no committed entry explains'}`,
     );
   }
 }

@@ -69,12 +69,16 @@ export async function rivalCampaigns(scene: Scene, peer: Peer, mustGrant?: Rule)
       checker.fail(
         mustGrant,
         `a vote for ${peer.name} in term ${term}`,
-        `${checker.id} refused it`,
+        `${checker.id} refused the vote`,
       );
     }
     if (scene.nowMs < endMs) continue;
     if (answer === null) failNoResponse(scene, peer, 'RequestVote');
-    checker.fail(rules.adoptHigherTerm, `term ${term} in the answer`, `it has term ${answer.term}`);
+    checker.fail(
+      rules.adoptHigherTerm,
+      `term ${term} in the answer`,
+      `the response has term ${answer.term}`,
+    );
   }
 }
 
@@ -91,7 +95,7 @@ export async function expectVote(
   scene.checker.fail(
     rule,
     `a vote for ${peer.name} in term ${term}`,
-    `${scene.checker.id} refused it`,
+    `${scene.checker.id} refused the vote`,
   );
 }
 
@@ -191,7 +195,7 @@ export async function campaignsDespite(
   scene.checker.fail(
     rule,
     'an election after at most 2,000 ms, in which no leader sent a heartbeat and no vote was granted',
-    'none began, while a request came every 50 ms',
+    'no election began while the node received a request every 50 ms',
   );
 }
 
@@ -213,7 +217,7 @@ export async function leadForLong(scene: Scene): Promise<void> {
   await scene.advance(longestTimeoutMs);
   await scene.drain();
   scene.trace.rewind(start);
-  scene.note(`${scene.checker.id} has led for more than 2 s.`);
+  scene.note(`${scene.checker.id} has been the leader for more than 2 s.`);
 }
 
 /** Expects the node to wait a full election timeout after `deposedMs` before it campaigns. */
@@ -226,7 +230,7 @@ export async function waitsWhenDeposed(scene: Scene, deposedMs: number): Promise
   scene.checker.fail(
     rules.leaderStepsDown,
     `no election for at least 150 ms after ${scene.checker.id} has stepped down`,
-    `it began one after ${atMs - deposedMs} ms`,
+    `the node began an election after ${atMs - deposedMs} ms`,
   );
 }
 
@@ -259,7 +263,7 @@ export async function expectNoOldVote(scene: Scene, term: number, rule: Rule): P
     scene.checker.fail(
       rule,
       `no vote for n2 in term ${term}, because n3 has asked first`,
-      'n1 refused n3 and granted n2: it kept its old vote in the new term',
+      'n1 refused n3 but voted for n2: it kept its old vote in the new term',
     );
   }
 }

@@ -77,7 +77,7 @@ function resultOfCall(scene: Scene, { request, answer }: Call, rule: Rule): Body
   return scene.checker.fail(
     rule,
     `the result of ${show(request.body)} for ${request.src}${reason}`,
-    answer === null ? 'no answer was sent' : `it got ${show(answer)}`,
+    answer === null ? 'no answer was sent' : `the client got ${show(answer)}`,
   );
 }
 
@@ -126,12 +126,12 @@ export async function expectOnlyHeartbeats(scene: Scene, peer: Peer): Promise<vo
     if (message.dest !== name) return;
     count += 1;
     if (!hasEntries(message)) return;
-    const actual = `n1 sent entries that ${name} has acknowledged 2 s ago`;
+    const actual = `n1 sent entries that ${name} acknowledged 2 s ago`;
     checker.fail(rules.restWhenIdle, `only heartbeats for ${name}`, actual, name);
   };
   await scene.advance(maxDelayMs);
   if (count === 0 || count > maxIdleRequests) {
-    const actual = `${count} requests came in ${maxDelayMs} ms, after 2 s without a client`;
+    const actual = `n1 sent ${count} requests in ${maxDelayMs} ms, after 2 s without a client request`;
     const rule = count === 0 ? rules.sendHeartbeats : rules.restWhenIdle;
     checker.fail(rule, `a few heartbeats for ${name}`, actual, name);
   }

@@ -17,8 +17,8 @@ export async function expectForward(scene: Scene, leader: Peer, call: Call): Pro
   const answer = call.answer === null ? 'nothing was sent' : `the client got ${show(call.answer)}`;
   scene.checker.fail(
     rules.forwardToLeader,
-    `${show(call.request.body)} for the leader ${leader.name}`,
-    dest === undefined ? answer : `it went to ${dest}`,
+    `${show(call.request.body)} to be forwarded to the leader ${leader.name}`,
+    dest === undefined ? answer : `the request was forwarded to ${dest}`,
   );
 }
 
@@ -55,8 +55,8 @@ export async function expectRelay(scene: Scene, leader: Peer, call: Call): Promi
   const { src, body } = call.request;
   scene.checker.fail(
     rules.relayAnswers,
-    `${show(call.result)} for ${src}, the answer of ${leader.name} to ${show(body)}`,
-    call.answer === null ? 'none was sent' : `it got ${show(call.answer)}`,
+    `${show(call.result)} for ${src}, which is ${leader.name}'s reply to ${show(body)}`,
+    call.answer === null ? 'none was sent' : `the client got ${show(call.answer)}`,
   );
 }
 
@@ -80,9 +80,10 @@ export async function expectNoLeader(scene: Scene, key: number): Promise<void> {
   const calls = [await scene.call(write(key, 1)), await scene.call(write(key, 2), 'c2')];
   await scene.until(() => calls.every(({ answer }) => answer !== null), maxDelayMs);
   for (const { request, forwards, answer } of calls) {
-    const expected = `error 11 for ${show(request.body)}, or a wait, because n1 knows no leader of term ${terms.maxSent}`;
+    const expected = `error 11 for ${show(request.body)}, or no reply yet, because n1 knows no leader of term ${terms.maxSent}`;
     const dest = forwards[0]?.dest;
-    if (dest !== undefined) checker.fail(rules.forwardToLeader, expected, `it went to ${dest}`);
+    if (dest !== undefined)
+      checker.fail(rules.forwardToLeader, expected, `the request was forwarded to ${dest}`);
     if (answer !== null && answer['code'] !== 11) {
       checker.fail(rules.answerWithoutLeader, expected, `${request.src} got ${show(answer)}`);
     }

@@ -84,8 +84,8 @@ export async function append(
   if (result.success && (result.matchIndex ?? 0) > agreed) {
     checker.failIfEnforced(
       rules.honestMatchIndex,
-      `a matchIndex of at most ${agreed}, because the logs agree only up to there`,
-      `it is ${result.matchIndex}`,
+      `a matchIndex of at most ${agreed}, because the logs agree only up to that index`,
+      `matchIndex is ${result.matchIndex}`,
     );
   }
   const rest = log.restAfter(request, result);
@@ -94,7 +94,7 @@ export async function append(
     checker.failIfEnforced(
       rules.honestMatchIndex,
       `the matchIndex ${last}, where the request ends`,
-      `it is ${result.matchIndex}`,
+      `matchIndex is ${result.matchIndex}`,
     );
   }
   return rest === null ? result.success : append(scene, leader, rest, upTo);

@@ -40,7 +40,7 @@ export async function leaseEndsInTime(scene: Scene, isRestarted = false): Promis
   const when = waitMs === 0 ? 'right' : `${waitMs} ms`;
   const restarted = isRestarted ? ' and was restarted' : '';
   scene.situation(
-    `As a follower, n1 has granted a vote ${when} after it heard from its leader${restarted}. Now n1 leads 5 nodes, and n4 and n5 do the same for n3.`,
+    `As a follower, n1 has granted a vote ${when} after it heard from its leader${restarted}. Now n1 leads a cluster of 5, and n4 and n5 vote for n3 after the same delay.`,
   );
   const n3 = scene.peer(3);
   const voters = scene.peers.slice(2);

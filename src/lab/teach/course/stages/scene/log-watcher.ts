@@ -137,7 +137,8 @@ export class LogWatcher {
       checker.fail(rules.takeSnapshot, expected, actual, peer);
     }
     if (this.compacted === 0) {
-      const expected = 'entries, because no `compact` has told the node to take a snapshot';
+      const expected =
+        'log entries instead of a snapshot, because no `compact` has told the node to take a snapshot';
       checker.fail(rules.takeSnapshot, expected, actual, peer);
     }
   }
@@ -219,7 +220,7 @@ export class LogWatcher {
       );
     } else if (slot?.command !== undefined) {
       if (slot.term === term && show(slot.command) === show(command)) return;
-      const expected = `entry ${index} as it was: ${show(slot.command)} of term ${slot.term}`;
+      const expected = `entry ${index} to be unchanged: ${show(slot.command)} of term ${slot.term}`;
       checker.failIfEnforced(rules.leaderAppendOnly, expected, actual, peer);
     } else if (this.#fits(index, term) && (command === null || this.commands.has(show(command)))) {
       this.entries[index - 1] = entry;

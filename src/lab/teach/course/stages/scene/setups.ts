@@ -41,7 +41,7 @@ function describeSetup(scene: Scene, circumstance: string): void {
  * exposes indexes that are compared as strings.
  */
 export async function longLog(scene: Scene): Promise<void> {
-  scene.situation('n2 leads, and gives n1 its first entries.');
+  scene.situation('n2 is the leader, and sends n1 its first log entries.');
   await letApply(scene, await replicateLog(scene, scene.peer(2), edgeCaseLog));
   scene.initialLog = edgeCaseLog;
   for (const peer of scene.peers) {
@@ -64,7 +64,7 @@ export function withSimilarIds(...cases: Case[]): Check {
 /** Restarts the node, so that later cases run on state that was loaded from disk. */
 export async function restarted(scene: Scene): Promise<void> {
   await scene.restart();
-  describeSetup(scene, 'Then it has been restarted.');
+  describeSetup(scene, 'The node was then restarted.');
 }
 
 /** Registers `act` to run before each message delivery at which `state()` has a new value. */
@@ -87,7 +87,7 @@ export async function restarts(scene: Scene): Promise<void> {
     () => `${formatLog(entries)} ${entries.at(-1)?.term}`,
     () => scene.restart(),
   );
-  describeSetup(scene, 'It is restarted after each change of its log.');
+  describeSetup(scene, 'The node is restarted after each change to its log.');
 }
 
 export async function compact(scene: Scene): Promise<void> {
@@ -103,7 +103,7 @@ export async function compactions(scene: Scene): Promise<void> {
     () => `${log.announcedCommitIndex} ${log.committed.length} ${terms.maxSent}`,
     () => compact(scene),
   );
-  describeSetup(scene, 'It is told to compact its log after each commit, and in each term.');
+  describeSetup(scene, 'The node is told to compact its log after each commit, and in each term.');
 }
 
 /** Setup in which the last peer sends a PreVote every 50 ms, claiming a log that is more up to date than any other. */
@@ -117,7 +117,10 @@ export async function preVotes(scene: Scene): Promise<void> {
       return scene.send(peer, { ...request, lastLogIndex: 1000, lastLogTerm: scene.term + 9 });
     },
   );
-  describeSetup(scene, `All the while, ${peer.name} asks for pre-votes, and never campaigns.`);
+  describeSetup(
+    scene,
+    `Throughout this test, ${peer.name} asks for pre-votes, and never campaigns.`,
+  );
 }
 
 /**

@@ -160,7 +160,7 @@ export class TermWatcher {
       checker.failIfEnforced(
         rules.askEveryone,
         `the candidateId ${checker.id}`,
-        `it is ${candidateId}`,
+        `candidateId is ${candidateId}`,
       );
     }
     if (this.campaigns.at(-1)?.term === term) return;
@@ -180,7 +180,7 @@ export class TermWatcher {
       checker.failIfEnforced(
         restart.rule,
         `no election for at least 150 ms after ${restart.cause}`,
-        `${checker.id} began one after ${checker.nowMs - restart.atMs} ms`,
+        `${checker.id} began an election after ${checker.nowMs - restart.atMs} ms`,
       );
     }
     this.#voted(term, checker.id);
@@ -226,7 +226,11 @@ export class TermWatcher {
       );
     }
     if (leaderId !== id)
-      checker.failIfEnforced(rules.announceVictory, `the leaderId ${id}`, `it is ${leaderId}`);
+      checker.failIfEnforced(
+        rules.announceVictory,
+        `the leaderId ${id}`,
+        `leaderId is ${leaderId}`,
+      );
     last.ledMs ??= nowMs;
   }
 }

@@ -35,7 +35,7 @@ interface Pair {
 /** Elects the node, and captures two successive snapshots from it. Returns null if it does not use chunks. */
 async function takePair(scene: Scene, keyCount: number): Promise<Pair | null> {
   scene.situation(
-    `n1 is the leader, and sends a snapshot of ${keyCount} keys to n5 and n6. Before n6 has it, n1 compacts again.`,
+    `n1 is the leader, and sends a snapshot of ${keyCount} keys to n5 and n6. Before the transfer to n6 completes, n1 compacts its log again.`,
   );
   const [n5, n6, n7] = [scene.peer(5), scene.peer(6), scene.peer(7)];
   const voters = scene.peers.slice(0, 3);
@@ -77,11 +77,11 @@ function arrivalsOf({ first, second, interrupted }: Pair): [string, readonly Bod
     ['a snapshot without one of its chunks', next.toSpliced(half - 1, 1)],
     ['the first chunks of a snapshot, and then a later snapshot', [...old.slice(0, half), ...next]],
     [
-      'the first chunks of a snapshot, and the last of a later one',
+      'the first chunks of a snapshot, and the last chunks of a later snapshot',
       [...old.slice(0, half), ...tail],
     ],
     [
-      'a snapshot with late chunks of an earlier one in its middle',
+      'the chunks of a snapshot, interrupted by delayed chunks of an earlier snapshot',
       [...head, ...old.slice(half, -1), ...tail.slice(-1)],
     ],
     ['the chunks that your leader sent when it compacted again after the first chunk', interrupted],

@@ -40,7 +40,7 @@ async function expectAppliedOnce(scene: Scene): Promise<void> {
 
 async function agesSnapshot(scene: Scene, aged: Aged): Promise<void> {
   scene.situation(
-    'n1 takes a snapshot after write(1, 1), and applies cas(1, 2, 3), which fails, and cas(1, 1, 2). Then it leads, crashes, and leads again.',
+    'n1 takes a snapshot after write(1, 1), and applies cas(1, 2, 3), which fails, and cas(1, 1, 2). Then it becomes leader, crashes, and becomes leader again.',
   );
   scene.checker.suspect(rules.indexesGoOn, ...logSymptoms);
   const n2 = makeLeader(scene, scene.peer(2), nonIdempotentLog.slice(0, 1));
@@ -52,7 +52,7 @@ async function agesSnapshot(scene: Scene, aged: Aged): Promise<void> {
   await expectAppliedOnce(scene);
   aged.set('taken', await fetchSnapshot(scene, scene.peer(4)));
   scene.trace.rewind(start);
-  scene.note('n1 has led, and saved further entries.');
+  scene.note('n1 has been the leader, and has saved more entries.');
   await scene.restart();
   await expectAppliedOnce(scene);
   const restored = await fetchSnapshot(scene, scene.peer(5));
@@ -64,7 +64,7 @@ async function installsAged(scene: Scene, aged: Aged, origin: Origin): Promise<v
   const snapshot = aged.get(origin);
   if (snapshot === undefined || snapshot.log.length === 0) return;
   scene.situation(
-    `Another process of your program has ${origin} a snapshot of write(1, 1), and applied cas(1, 2, 3), which fails, and cas(1, 1, 2). Only then has it sent the snapshot. n1 gets it, and the entries after it. Then n1 becomes leader.`,
+    `Another process of your program has ${origin} a snapshot of write(1, 1), and applied cas(1, 2, 3), which fails, and cas(1, 1, 2). That process sent the snapshot only after applying both. n1 receives the snapshot and the entries that follow it. Then n1 becomes leader.`,
   );
   scene.checker.suspect(rules.installSnapshot, ...logSymptoms);
   const n2 = makeLeader(scene, scene.peer(2), [

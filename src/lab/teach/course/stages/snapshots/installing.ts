@@ -96,7 +96,7 @@ async function savesSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
 
 async function ignoresLateSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation(
-    'n1 has applied more than a late snapshot covers. It is told to compact its log, and then leads.',
+    'n1 receives a delayed snapshot that covers fewer entries than it has applied. It is told to compact its log, and then becomes leader.',
   );
   scene.checker.suspect(rules.ignoreLateSnapshot, ...logSymptoms, ...mapSymptoms);
   const [n2, n3] = [makeLeader(scene, scene.peer(2), snapshot.log), scene.peer(3)];
@@ -116,7 +116,7 @@ async function ignoresLateSnapshot(scene: Scene, snapshot: Snapshot): Promise<vo
 }
 
 async function keepsLaterEntries(scene: Scene, snapshot: Snapshot): Promise<void> {
-  scene.situation('n1 gets a snapshot of the beginning of its log, twice.');
+  scene.situation('n1 twice receives a snapshot that covers a prefix of its log.');
   const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   n2.add(write(1, 5));
   n2.add(write(2, 6));
@@ -149,7 +149,7 @@ async function keepsLaterEntries(scene: Scene, snapshot: Snapshot): Promise<void
 async function appendsAcrossSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   const end = snapshot.log.length;
   scene.situation(
-    `n1 has a snapshot up to index ${end}, and two entries from a deposed leader. The requests of the new leader begin inside the snapshot. Then n1 becomes leader.`,
+    `n1 has a snapshot up to index ${end}, and two entries from a deposed leader. The new leader's AppendEntries requests start at indexes that the snapshot covers. Then n1 becomes leader.`,
   );
   const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   commit(scene, n2);
@@ -192,7 +192,7 @@ function installsOver(
   return async (scene, snapshot) => {
     const end = snapshot.log.length;
     scene.situation(
-      `n1 has compacted 3 entries, and gets a snapshot up to index ${end}. Its log ${text}. It is restarted, and leads.`,
+      `n1 has compacted 3 entries, and gets a snapshot up to index ${end}. Its log ${text}. It is restarted, and becomes leader.`,
     );
     scene.checker.suspect(rule, ...logSymptoms);
     const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
@@ -213,7 +213,7 @@ function installsOver(
 
 async function installsTwice(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 gets a snapshot of two no-ops, applies write(1, 1), and gets a snapshot with write(1, 2). The entry after that is replaced later. Then n1 becomes leader.',
+    'n1 gets a snapshot of two no-ops, applies write(1, 1), and gets a snapshot with write(1, 2). The entry after the second snapshot is replaced later. Then n1 becomes leader.',
   );
   const commands = [null, null, write(1, 1), write(1, 2), write(2, 1)];
   const log = commands.map((command) => ({ term: 1, command }));
@@ -234,7 +234,7 @@ async function installsTwice(scene: Scene): Promise<void> {
 
 async function installsOverItsMap(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation(
-    'n1 installs a snapshot of its first entry, and then a later one. Then it becomes leader.',
+    'n1 installs a snapshot of its first entry, and then a later snapshot. Then it becomes leader.',
   );
   const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   scene.checker.suspect(rules.installSnapshot, ...logSymptoms);
@@ -259,7 +259,9 @@ async function takeSnapshotOf(scene: Scene, log: readonly Entry[]): Promise<Snap
 }
 
 async function savesInstalledWithLog(scene: Scene, snapshot: Snapshot): Promise<void> {
-  scene.situation('n1 gets a snapshot of the beginning of its log, and crashes at its first save.');
+  scene.situation(
+    'n1 gets a snapshot that covers a prefix of its log, and crashes right after its first save.',
+  );
   const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
   for (const key of [1, 2]) n2.add(write(key, 5));
   await append(scene, n2, 0);
@@ -293,7 +295,7 @@ async function followsSnapshots(scene: Scene, snapshot: Snapshot): Promise<void>
   await scene.deliver(vote);
   await scene.advance(maxDelayMs);
 
-  scene.situation('n1 votes for n2, and gets its snapshot. n3 asks in the same term.');
+  scene.situation('n1 votes for n2, and gets its snapshot. n3 requests a vote in the same term.');
   scene.checker.suspect(rules.snapshotHasTerm, ...voteSymptoms);
   n3.log = [...n2.log];
   n2.term = await rivalCampaigns(scene, n2, rules.newTermNewVote);
@@ -311,7 +313,7 @@ async function followsSnapshots(scene: Scene, snapshot: Snapshot): Promise<void>
 
 async function installsWithPendingClients(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is deposed while two clients wait. The snapshot from the new leader n2 has the first write, and not the second.',
+    'n1 is deposed while two clients wait. The snapshot from the new leader n2 includes the write of the first client, but not of the second.',
   );
   const n2 = scene.peer(2);
   await elect(scene);

@@ -34,7 +34,7 @@ import { expectEnd, expectMap, fetchSnapshot, receiveSnapshot, type Snapshot } f
 /** Tests that a leader sends its snapshot to an empty follower, and stores it in `snapshot` for later tests. */
 export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<void> {
   scene.situation(
-    'n1 is the leader, and is told to compact its log. Then n3, whose log is empty, comes back.',
+    'n1 is the leader, and is told to compact its log. Then n3, whose log is empty, becomes reachable again.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await replicateLog(scene, n2, edgeCaseLog);
@@ -46,7 +46,7 @@ export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
   }
   scene.trace.rewind(start);
   scene.note(
-    'It has committed write(1, 1) and cas(1, 1, 2). Its next entry stays uncommitted for now.',
+    'n1 has committed write(1, 1) and cas(1, 1, 2). Its next entry stays uncommitted for now.',
   );
   const applied = scene.log.committed.length;
   n2.link = 'only heartbeats';
@@ -60,7 +60,7 @@ export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
   expectEnd(scene, snapshot, applied, rules.takeSnapshot);
   await expectResults(scene, [call], rules.indexesGoOn);
 
-  scene.situation('n1 compacts its whole log, crashes, and leads again.');
+  scene.situation('n1 compacts its whole log, crashes, and becomes leader again.');
   heal(scene);
   await expectResult(scene, write(2, 4), rules.indexesGoOn);
   await compact(scene);
@@ -72,7 +72,7 @@ export async function sendsSnapshot(scene: Scene, snapshot: Snapshot): Promise<v
 
 export async function compactsAgainAndAgain(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 is told to compact before anything is committed, and then gets entries of terms 1 to 4. It compacts twice after index 2, and after the indexes 5 and 6. Then it becomes leader.',
+    'n1 is told to compact before anything is committed, and then gets entries of terms 1 to 4. It compacts twice after index 2 is committed, and again after indexes 5 and 6 are committed. Then it becomes leader.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   scene.checker.suspect(rules.takeSnapshot, ...logSymptoms, rules.acceptLeader);
@@ -102,7 +102,7 @@ export async function compactsAgainAndAgain(scene: Scene): Promise<void> {
 }
 
 export async function savesSnapshotWithLog(scene: Scene): Promise<void> {
-  scene.situation('n1 has entries after those that it compacts, and crashes at its first save.');
+  scene.situation('n1 compacts only a prefix of its log, and crashes right after its first save.');
   const n2 = makeLeader(scene, scene.peer(2), edgeCaseLog);
   await letApply(scene, n2);
   for (const key of [1, 2]) n2.add(write(key, 1));
@@ -117,7 +117,7 @@ export async function savesSnapshotWithLog(scene: Scene): Promise<void> {
 
 export async function waitsForCompact(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 has applied 130 entries, and no `compact` has come. It leads, and n3 lacks them.',
+    'n1 has applied 130 entries, and has received no `compact`. It becomes leader, and n3 lacks those entries.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await letApply(scene, await replicateLog(scene, n2, logOf(Array(130).fill(1))));
@@ -125,7 +125,7 @@ export async function waitsForCompact(scene: Scene): Promise<void> {
   await propose(scene, write(1, 1));
   await expectReplicated(scene, write(1, 1), rules.backUp, [n3]);
 
-  scene.situation('n1 compacts a map of 131 keys, crashes, and leads again.');
+  scene.situation('n1 compacts a map of 131 keys, crashes, and becomes leader again.');
   await compact(scene);
   await scene.restart();
   await elect(scene);
@@ -184,7 +184,7 @@ export async function repairsAcrossSnapshot(scene: Scene): Promise<void> {
   await scene.until(() => n5.held.length > 0, timeoutForSteps(10));
 
   scene.situation(
-    'n5 has installed the snapshot up to index 10. Before its response arrives, twice, n1 commits more and compacts again.',
+    'n5 has installed the snapshot up to index 10. n1 commits more entries and compacts again. Then the delayed response from n5 arrives twice.',
   );
   await expectResult(scene, write(1, 2), rules.indexesGoOn);
   await compact(scene);
@@ -218,7 +218,7 @@ export async function learnsTermFromResult(scene: Scene): Promise<void> {
 
 export async function ignoresOldResult(scene: Scene): Promise<void> {
   scene.situation(
-    'n1 leads twice. Its snapshot of the first term reaches n3 only in the second, and n3 refuses it.',
+    'n1 is the leader in two terms. The InstallSnapshot that it sent in the first term reaches n3 only in the second term, and n3 refuses it.',
   );
   const [n2, n3] = [scene.peer(2), scene.peer(3)];
   await letApply(scene, await replicateLog(scene, n2, logOf([1, 1])));

@@ -37,7 +37,11 @@ export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lo
     const { offset } = request;
     if (firstMs === null) {
       if (offset !== 0) {
-        scene.checker.fail(rules.sendSnapshot, 'a first chunk with offset 0', `it has ${offset}`);
+        scene.checker.fail(
+          rules.sendSnapshot,
+          'a first chunk with offset 0',
+          `the first chunk has offset ${offset}`,
+        );
       }
       firstMs = scene.nowMs;
       scene.note(
@@ -90,8 +94,8 @@ export function expectEnd(scene: Scene, { log }: Snapshot, index: number, rule: 
     rule,
     `a snapshot up to index ${index}, because n1 had applied that entry before \`compact\``,
     log.length === 0
-      ? 'n1 still sent those entries'
-      : `the one that n1 sent ends at index ${log.length}`,
+      ? 'n1 still sent the entries that it should have compacted'
+      : `the snapshot that n1 sent ends at index ${log.length}`,
   );
 }
 

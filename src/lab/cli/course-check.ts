@@ -181,7 +181,7 @@ class Check {
       ),
       `  ${ownCommand()} ${test}`,
       `  maelstrom ${test}\n`,
-      'Or break it by hand, in your browser:',
+      'Or inject faults by hand, in your browser:',
       `  ${ownCommand()} test --play --bin ${bin}\n`,
       `Next: ${realThing}`,
     ].join('\n');

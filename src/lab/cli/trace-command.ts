@@ -236,7 +236,7 @@ function check(trace: PlacedTrace): number {
     ? 'The script creates states that no cluster can reach'
     : 'The trace does not have all nodes';
   const skipReason = isWhole ? null : why;
-  if (result.starts === 0) throw new TraceFault('the trace has no steps of any node');
+  if (result.starts === 0) throw new TraceFault("the trace has no steps of any node's Raft core");
   print(formatCheckResult(result, skipReason).map(escapeControls).join('\n'));
   return result.breach === null ? exitStatus.valid : exitStatus.invalid;
 }

@@ -74,7 +74,7 @@ test('course check explains why a program cannot be started', () => {
   for (const [name, text, mode, said] of [
     ['plain', '#!/bin/sh\n', 0o644, /chmod \+x/],
     ['bare', 'echo\n', 0o755, /does not begin with "#!"/],
-    ['windows', '#!/bin/sh\r\n', 0o755, /as on Windows/],
+    ['windows', '#!/bin/sh\r\n', 0o755, /Windows line endings/],
     ['marked', '\uFEFF#!/bin/sh\n', 0o755, /byte order mark/],
     ['foreign', '#!/usr/bin/env no-such-language\n', 0o755, /not in PATH/],
     ['source.rs', 'fn main() {}', 0o644, /Compile it/],

@@ -64,7 +64,7 @@ export class Clients {
     const known = this.#names.get(name);
     if (known !== undefined) return known;
     if (name === nemesis && !isInfo) {
-      throw new MalformedHistory(line, 'the nemesis has events of type info only');
+      throw new MalformedHistory(line, 'nemesis events must have the type info');
     }
     if (process !== null && isInfo) {
       this.#others.set(name, (this.#others.get(name) ?? 0) + 1);

@@ -261,7 +261,7 @@ class EdnReader {
     const name = keywordPattern.exec(this.match(wordPattern))?.[1];
     this.match(blankPattern);
     if (name === undefined || name.includes('/') || this.text.charAt(this.at) !== '{') {
-      throw new EdnError(at, 'not a map with a namespace');
+      throw new EdnError(at, 'invalid namespaced map');
     }
     this.at += 1;
     return this.map(name, at, depth);

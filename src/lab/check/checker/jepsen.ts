@@ -49,7 +49,7 @@ export function historyOfOps(events: Iterable<EdnEvent>, clients: Clients): Hist
   const pairing = new Pairing();
   for (const op of ops) {
     if (named && op.type === 'invoke' && op.key === undefined) {
-      throw new MalformedHistory(op.line, 'no :key, which other events have');
+      throw new MalformedHistory(op.line, 'the event has no :key, which other events have');
     }
     const [key, value] = keyed && !named ? tupleOf(op) : [op.key, op.value];
     pairing.add({
@@ -101,7 +101,8 @@ function mayBeKeyed({ type, f, value }: Op): boolean {
 /** Splits an event's `[key value]` tuple into its key and value. */
 function tupleOf({ line, type, value }: Op): readonly [Edn | undefined, Edn | undefined] {
   if (value === undefined) {
-    if (type === 'invoke') throw new MalformedHistory(line, 'no :value, and so no key');
+    if (type === 'invoke')
+      throw new MalformedHistory(line, 'the event has no :value to take the key from');
     return [undefined, undefined];
   }
   const pair = pairOf(value);

@@ -67,7 +67,8 @@ class Replay {
   }
 
   move({ flight: { step }, place, rank }: Trail): void {
-    if (step.result === undefined) throw new Error('a trail must not contain an observation');
+    if (step.result === undefined)
+      throw new Error('a linearization trail must not contain a read-only step');
     const begins = step.kind === 'write';
     if (place === 'open') {
       if (begins) this.begin(rank);
@@ -84,7 +85,9 @@ class Replay {
 
   complete(flight: InFlightStep): void {
     if (this.waiting.has(flight)) {
-      throw new Error(`the step completed at ${flight.step.completed} has no place in the order`);
+      throw new Error(
+        `the step completed at ${flight.step.completed} has no position in the linearization order`,
+      );
     }
   }
 

@@ -49,7 +49,8 @@ export function scheduleOf(steps: readonly Step[]): Schedule {
   for (const { step, rank } of eventsOf(steps)) {
     if (rank === step.completed) {
       const completes = flights.get(step);
-      if (completes === undefined) throw new Error(`completed at ${rank}, but never invoked`);
+      if (completes === undefined)
+        throw new Error(`an operation completed at position ${rank}, but was never invoked`);
       const expired = expiring.get(rank) ?? [];
       segments.push({ rank, arrivals, completes, expired });
       arrivals = [];

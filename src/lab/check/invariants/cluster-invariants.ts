@@ -61,7 +61,7 @@ export class ClusterInvariants {
       'a node remembers its term and vote',
       node,
       () =>
-        `it has ${view.currentTerm}/${view.votedFor}, saved ${disk.currentTerm}/${disk.votedFor}`,
+        `the node has term/vote ${view.currentTerm}/${view.votedFor}, but had saved ${disk.currentTerm}/${disk.votedFor}`,
     );
     this.#checkLog(node, view);
     const last = node.entryAt(node.lastIndex);
@@ -70,7 +70,7 @@ export class ClusterInvariants {
         (last === undefined || disk.holds(last.index, last.term)),
       'a node remembers its log',
       node,
-      () => `its log ends at ${node.lastIndex}, on disk at ${disk.lastIndex}`,
+      () => `the log ends at index ${node.lastIndex} in memory, but at ${disk.lastIndex} on disk`,
     );
     this.#expectCommitted(node, 0, view.commitIndex);
   }
@@ -118,7 +118,8 @@ export class ClusterInvariants {
             isNext,
             'entries are applied in order, when committed',
             node,
-            () => `${index} after ${node.appliedIndex}, committed ${node.commitIndex}`,
+            () =>
+              `the node applies index ${index} after ${node.appliedIndex}, with commit index ${node.commitIndex}`,
           );
           node.appliedIndex = index;
         }
@@ -143,7 +144,7 @@ export class ClusterInvariants {
           effect.index >= minIndex,
           'a read sees what was committed before it',
           node,
-          () => `read index ${effect.index}, committed ${minIndex}`,
+          () => `the read index is ${effect.index}, but index ${minIndex} was already committed`,
         );
         this.#expect(node.appliedIndex >= effect.index, 'a read waits until it is applied', node);
         break;
@@ -205,7 +206,7 @@ export class ClusterInvariants {
       earlier === undefined || earlier === candidate,
       'one vote a term',
       node,
-      () => `in term ${term} it votes for ${candidate}, and has voted for ${earlier}`,
+      () => `in term ${term} the node votes for ${candidate}, but has already voted for ${earlier}`,
     );
     votes?.set(term, candidate);
     if (candidate === node.name) return;
@@ -214,7 +215,8 @@ export class ClusterInvariants {
       currentTerm > term || (currentTerm === term && votedFor === candidate),
       'a vote is durable before it is given',
       node,
-      () => `term ${term} for ${candidate}, on disk ${currentTerm}/${votedFor}`,
+      () =>
+        `the node votes for ${candidate} in term ${term}, but its disk has term/vote ${currentTerm}/${votedFor}`,
     );
   }
 
@@ -235,7 +237,8 @@ export class ClusterInvariants {
       isDurable,
       'what is acknowledged is durable',
       node,
-      () => `it acknowledges ${index}, its disk ends at ${node.disk.lastIndex}`,
+      () =>
+        `the node acknowledges index ${index}, but its log on disk ends at ${node.disk.lastIndex}`,
     );
   }
 
@@ -280,7 +283,8 @@ export class ClusterInvariants {
       isCorrect,
       'the last membership in the log is in effect',
       node,
-      () => `in effect ${actual.index}, in the log ${entry?.index ?? 0}`,
+      () =>
+        `the active membership has index ${actual.index}, but the last one in the log has index ${entry?.index ?? 0}`,
     );
   }
 
@@ -299,7 +303,7 @@ export class ClusterInvariants {
       other === undefined || other === node.name,
       'one leader a term',
       node,
-      () => `term ${term} has the leader ${other}`,
+      () => `term ${term} already has the leader ${other}`,
     );
     this.#leaders.set(term, node.name);
     this.#noteVote(node, term, node.name);
@@ -316,7 +320,7 @@ export class ClusterInvariants {
       last === undefined || leader.has(last.index, last.term),
       'a leader has every committed entry',
       leader,
-      () => `it lacks ${last?.index}@${last?.term}`,
+      () => `the leader lacks committed entry ${last?.index}@${last?.term}`,
     );
   }
 
@@ -339,7 +343,7 @@ export class ClusterInvariants {
       upTo <= entries.length,
       'what is committed is durable on a quorum',
       node,
-      () => `its commit index is ${upTo}; a quorum has ${entries.length} on disk`,
+      () => `the commit index is ${upTo}, but a quorum has only ${entries.length} entries on disk`,
     );
     for (let index = after + 1; index <= Math.min(upTo, entries.length); index++) {
       const term = entries[index - 1]?.term ?? 0;
@@ -347,7 +351,8 @@ export class ClusterInvariants {
         node.has(index, term),
         'a committed entry is the same everywhere',
         node,
-        () => `at ${index} it has term ${node.entryAt(index)?.term}, committed is ${term}`,
+        () =>
+          `entry ${index} has term ${node.entryAt(index)?.term}, but the committed entry has term ${term}`,
       );
     }
   }
@@ -358,14 +363,15 @@ export class ClusterInvariants {
       last?.term === term,
       'a snapshot ends with a committed entry',
       node,
-      () => `${index}@${term}, committed is ${last?.term}`,
+      () => `the snapshot ends at ${index}@${term}, but the committed entry has term ${last?.term}`,
     );
     const wanted = this.#committed.membershipAt(index);
     this.#expect(
       wanted === null ? membership.index === 0 : membership.index === wanted.index,
       'a snapshot carries the membership in effect at its end',
       node,
-      () => `it carries ${membership.index}, in effect is ${wanted?.index ?? 0}`,
+      () =>
+        `the snapshot has the membership of index ${membership.index}, expected index ${wanted?.index ?? 0}`,
     );
   }
 

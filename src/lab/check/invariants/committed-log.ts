@@ -69,7 +69,10 @@ export class CommittedLog {
     for (let index = this.#committed.length + 1; index <= upTo; index++) {
       const entry = leader.entryAt(index);
       if (entry === undefined) {
-        return this.#onBroken('only committed entries are compacted', `the leader lacks ${index}`);
+        return this.#onBroken(
+          'only committed entries are compacted',
+          `the leader lacks entry ${index}`,
+        );
       }
       this.#committed.push(entry);
       this.#terms.push(term);

@@ -265,7 +265,9 @@ class TraceCheck {
   ): void {
     const [write] = watched.pending;
     if (write?.token !== token) {
-      throw new ReplayDifference(`${node} reports write ${token} where ${write?.token} is next`);
+      throw new ReplayDifference(
+        `${node} reports write ${token} as durable, but its oldest pending write is ${write?.token}`,
+      );
     }
     watched.pending.shift();
     if (!this.#hasDurableEvents) this.#noteDurable(node, watched, write);

@@ -99,7 +99,7 @@ function attribute(
     const call = value === null ? undefined : calls.get(callOf(value));
     if (call === undefined) {
       faults.push(
-        `revision ${revision} has changed ${showWrites(events)}, which no call had asked for`,
+        `revision ${revision} contains changes that no client requested: ${showWrites(events)}`,
       );
       continue;
     }
@@ -114,7 +114,9 @@ function attribute(
           ({ key, value }) => value !== null || timeline.valueAt(key, revision - 1) !== null,
         );
     if (showWrites(wanted) !== showWrites(events)) {
-      faults.push(`${showCall(call)} has changed ${showWrites(events)} in revision ${revision}`);
+      faults.push(
+        `${showCall(call)} made the wrong changes in revision ${revision}: ${showWrites(events)}`,
+      );
     }
   }
   return { effects, faults };
@@ -126,7 +128,7 @@ function checkCall(call: Call, timeline: Timeline, effect: number | undefined): 
   if (answer.kind === 'refused') {
     return effect === undefined
       ? []
-      : [`${label} was refused, and took effect in revision ${effect}`];
+      : [`${label} was refused, but took effect in revision ${effect}`];
   }
   if (answer.kind === 'unknown') return [];
   if (call.drawn) return checkAgainstModel(call.drawn, label, answer, timeline, effect);
@@ -239,7 +241,7 @@ export function checkWatchEvents(
     if (event === undefined || expected === undefined || showEvent(event) !== showEvent(expected)) {
       const known =
         until === undefined ? '' : `, despite a progress notification for revision ${until}`;
-      return `${where} got ${showEvent(event)} where ${showEvent(expected)} comes next${known}`;
+      return `${where} got ${showEvent(event)}, expected ${showEvent(expected)}${known}`;
     }
     const fault = checkEventPairs(event, expected, timeline);
     if (fault !== null) return `${where} ${fault}`;

@@ -134,7 +134,7 @@ export const showOperations = (response: TxnResponse | undefined): readonly stri
             ...(responseRange ? [showFound(responseRange)] : []),
             ...(responsePut ? [`that it replaced ${showPairs(responsePut.prevKv)}`] : []),
             ...(responseDeleteRange
-              ? [`that it deleted ${responseDeleteRange.deleted}: ${gone}`]
+              ? [`that it deleted ${responseDeleteRange.deleted} keys: ${gone}`]
               : []),
             ...showOperations(responseTxn),
           ];

@@ -131,7 +131,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
   catchUp: {
     name: 'followers-catch-up',
     text: 'When all nodes run and the network is reliable, each follower gets every committed entry.',
-    harm: 'The cluster has fewer copies than it seems to have, and the next crash stops it.',
+    harm: 'The cluster has fewer up-to-date replicas than it seems to have, so the next crash makes it unavailable.',
     paper: '§5.3',
     guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
     hints: [
@@ -162,7 +162,7 @@ export const snapshotRule: Rule = {
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
     'Handle the message `compact` from `disk`.',
-    'The map is the state at `lastApplied`, and the log may be longer.',
+    'Your key-value map holds the state at `lastApplied`, so the snapshot ends there even if the log is longer.',
     '`lastIncludedTerm` is the term of the entry at `lastApplied`: neither your current term, nor that of your last entry.',
     'If the snapshot is correct, check the code that uses it: its index and term replace those of the last deleted entry, and the log length is no longer the last index.',
   ],

@@ -128,7 +128,7 @@ export class SafetyChecker {
     const term = termOf(line);
     const before = this.#promisesBeforeCrash.get(src);
     if (before !== undefined && term < termOf(before)) {
-      const expected = `term ${termOf(before)} or higher from ${src}, which had agreed to a request of that term`;
+      const expected = `term ${termOf(before)} or higher from ${src}, which had accepted a request of that term`;
       const evidence = [before, line, ...this.#journal.lastCrashOf(src)];
       const actual = `after its restart it sent term ${term}`;
       this.#report('term', () => createViolation(rules.term, expected, actual, evidence));
@@ -259,7 +259,7 @@ export class SafetyChecker {
     if (commitment === undefined || commitment.slot.term === slot.term) return;
     // A stale leader from an earlier term may still send entries that a later leader has replaced.
     if (commitment.by.term > leader.term) return;
-    const actual = `it has one of term ${slot.term} there`;
+    const actual = `it has an entry of term ${slot.term} there`;
     this.#report('other entry', () =>
       this.#lostEntryViolation(index, commitment, leader, actual, [slot.line]),
     );
@@ -286,7 +286,7 @@ export class SafetyChecker {
     const { slot, by, line } = commitment;
     const known = getOrInsert(this.#committed, index, commitment);
     if (known.slot.term !== slot.term) {
-      const actual = `it has committed one of term ${slot.term} there`;
+      const actual = `it has committed an entry of term ${slot.term} there`;
       this.#report('other entry', () =>
         this.#lostEntryViolation(index, known, by, actual, [line, slot.line]),
       );

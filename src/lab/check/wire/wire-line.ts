@@ -68,7 +68,7 @@ const commonErrors: readonly (readonly [RegExp, string])[] = [
     'an object as JavaScript prints it; use JSON.stringify',
   ],
   [/^(map\[|\[123 34 )/, 'a value as Go prints it; write the bytes of json.Marshal'],
-  [/^\{\s*$/, 'the beginning of JSON over several lines; turn indentation off'],
+  [/^\{\s*$/, 'the first line of JSON that is spread over several lines; turn indentation off'],
   [/^\{.*\}\s*\{"(src|dest|body)"/, 'several messages on one line; end each with a newline'],
   [
     /^[^{].*\{"(src|dest|body)".*\}\s*$/,
@@ -79,7 +79,7 @@ const commonErrors: readonly (readonly [RegExp, string])[] = [
     /^\{".*:\s*(NaN|-?Infinity|undefined)\b/,
     'NaN, Infinity or undefined, which JSON does not have',
   ],
-  [/^\{\s*"/, 'JSON with an error, or over several lines; let a JSON library write it'],
+  [/^\{\s*"/, 'JSON that is invalid or spread over several lines; let a JSON library write it'],
 ];
 
 function describe(line: string, value: Json | undefined): string {

@@ -36,8 +36,8 @@ export const flushOutput: Rule = rule('flush-output', 'lines', {
 });
 
 export const noFlood: Rule = rule('no-flood', 'limits', {
-  text: 'A node writes a bounded amount for each message that it gets.',
-  harm: 'The flood fills the network or the disk, and the requests of clients time out.',
+  text: 'A node writes a bounded amount of output for each message that it receives.',
+  harm: 'Unbounded output fills the network or the disk, and client requests time out.',
   hints: [
     'Look for a loop that writes, and whose condition never changes.',
     'Send once and return. The answer comes as a later message, so a loop cannot wait for it.',
@@ -45,7 +45,7 @@ export const noFlood: Rule = rule('no-flood', 'limits', {
 });
 
 export const ticksOnly: Rule = rule('time-is-a-message', 'time', {
-  text: 'A node acts only while it handles a message, and takes its time from ticks.',
+  text: 'A node acts only while it handles a message, and reads the time only from tick messages.',
   harm: 'Clients are not affected. But the grader cannot control real time or threads, so it cannot check such a node.',
   hints: [
     'Remove timers, sleeps, threads and calls of the system clock from your Raft.',
@@ -66,7 +66,7 @@ export const messageForm: Rule = rule('form-of-a-message', 'messages', {
   text: 'A message has the fields of its type, with exactly their names and JSON types.',
   harm: 'The receiver cannot understand the message, so the request from a client makes no progress.',
   hints: [
-    'Compare the line with the table of its type, letter by letter.',
+    'Compare your message with the table of fields for its type, letter by letter.',
     'JSON libraries may rename fields, or leave out false, 0 and null. Print what yours writes.',
   ],
 });
@@ -92,7 +92,7 @@ export const inReplyTo: Rule = rule('in-reply-to', 'the-envelope', {
 export const indexFromOne: Rule = {
   ...rule('indexes-begin-at-1', 'indexes', {
     text: 'The first entry of a log has index 1. Index 0 and term 0 stand for "no entry".',
-    harm: 'Nodes that count differently put the same command at different places, and clients read different values.',
+    harm: 'Nodes that number entries differently put the same command at different indexes, and clients read different values.',
     hints: [
       'The last index of a log is the number of its entries. A nextIndex is never below 1.',
       'Subtract 1 only where you look into your array, or keep a dummy entry of term 0 at position 0.',

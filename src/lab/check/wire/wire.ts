@@ -180,7 +180,7 @@ export class WireValidator {
     const wanted = to
       .replace(/grader|disk/, '"$&"')
       .replace('node', `one of ${this.#nodes.join(', ')}`)
-      .replace('client', 'the client that has asked');
+      .replace('client', 'the client that sent the request');
     const why = dest === 'clock' ? '; a tick gets no answer' : '';
     this.#fail(addresses, `${type} goes to ${wanted}`, `"dest": ${show(dest)}${why}`);
   }

@@ -37,7 +37,8 @@ export class KeyPool {
   drawWrite(): { readonly key: number; readonly value: number } {
     const slot = this.#pickSlot();
     const active = this.#active[slot];
-    if (active === undefined) throw new Error(`a pool of ${this.#active.length} has no ${slot}`);
+    if (active === undefined)
+      throw new Error(`a pool of ${this.#active.length} keys has no slot ${slot}`);
     active.writes++;
     if (active.writes >= this.#writesPerKey) {
       this.#active[slot] = { key: this.#nextKey++, writes: 0 };

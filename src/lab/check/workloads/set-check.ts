@@ -104,7 +104,7 @@ function describeAnomalies(
         const had =
           presentIn.length === 0
             ? 'no final read has it'
-            : `it is in those of ${nodesOf(presentIn, context)}`;
+            : `it is in the final reads of ${nodesOf(presentIn, context)}`;
         const isKnownByReads = adds.every(({ outcome }) => outcome !== 'ok');
         const seen =
           isKnownByReads && firstSeen !== null
@@ -130,7 +130,7 @@ function describeAnomalies(
       duplicated,
       ({ element, times, read }) =>
         `Duplicated: ${noun} ${truncate(element)} appears ${times} times in the read of ${describeClient(read, context)}.`,
-      `${noun}s more than once in a read`,
+      `${noun}s that appear more than once in a read`,
     ),
   ];
 }

@@ -91,7 +91,7 @@ const highlights: readonly Preset[] = [
   linKv(
     'latency',
     '--node-count 3 --time-limit 60 --rate 100 --concurrency 4n --latency 20 --latency-dist exponential --nemesis partition',
-    'a slow network that reorders, with partitions',
+    'a slow network that reorders messages, with partitions',
   ),
   // Two minutes give about 30 partitions. Each has one of four random shapes, so only one run in 5,000 misses the
   // majorities-ring shape. With three nodes, that shape makes every link one-way.
@@ -110,7 +110,7 @@ const highlights: readonly Preset[] = [
     ...linKv(
       'short-raft',
       '--node-count 5 --time-limit 60 --rate 30 --concurrency 4n --nemesis partition --nemesis-interval 5',
-      'the short Raft of the course, with partitions',
+      'the short Raft implementation from the course, with partitions',
     ),
     program: 'short-raft',
   },
@@ -137,12 +137,12 @@ const steady: readonly Preset[] = [
   linKv(
     'slow3',
     '--node-count 3 --time-limit 60 --rate 50 --concurrency 4n --latency 20 --latency-dist exponential',
-    'a slow network that reorders',
+    'a slow network that reorders messages',
   ),
   linKv(
     'slow5',
     '--node-count 5 --time-limit 60 --rate 50 --concurrency 4n --latency 20 --latency-dist exponential --nemesis partition',
-    'a slow network that reorders, with partitions',
+    'a slow network that reorders messages, with partitions',
   ),
 ];
 

@@ -65,6 +65,6 @@ export class Client<B extends AnyBody = Body> {
       return `${src} sent ${body.type} to ${dest}, which had already received its reply and left`;
     }
     const lateMs = Math.round(this.#clock.now() - givenUpMs);
-    return `${src} answered ${dest} ${lateMs} ms after it had given up`;
+    return `${src} answered ${dest} ${lateMs} ms after the client had given up`;
   }
 }

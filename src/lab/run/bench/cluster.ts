@@ -108,7 +108,7 @@ export class Cluster implements Processes {
     for (const name of this.#options.nodes) this.#add(name);
     const initialized = this.#members.map((member) => this.#initialize(member));
     const interrupted = new Promise<never>((_resolve, reject) => {
-      const why = 'it was interrupted before each node had answered init';
+      const why = 'the run was interrupted before every node had answered init';
       this.#options.interrupt?.addEventListener('abort', () => reject(new ClusterFailure(why)));
     });
     await Promise.race([Promise.all(initialized), this.failed, interrupted]);

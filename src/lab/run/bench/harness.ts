@@ -388,7 +388,7 @@ class Harness {
     this.#warnedOf.add(node);
     const what = `node ${node} printed more than one message in a line`;
     this.#options.print(
-      `WARNING: ${what}; as in Maelstrom, this was not read: ${text.slice(0, 200)}`,
+      `WARNING: ${what}; as in Maelstrom, the rest of the line was ignored: ${text.slice(0, 200)}`,
     );
   }
 

@@ -32,7 +32,7 @@ export function startFaultOf(path: string): string | null {
 function fileFault(path: string): string | null {
   if (!existsSync(path)) return 'does not exist';
   if (!statSync(path).isFile()) return 'is not a file';
-  return isAllowed(path, constants.X_OK) ? null : 'may not be executed (chmod +x)';
+  return isAllowed(path, constants.X_OK) ? null : 'is not executable (chmod +x)';
 }
 
 function isAllowed(path: string, mode: number): boolean {
@@ -118,7 +118,7 @@ function scriptFault(head: Buffer): string | null {
     /^[ \t]*([^ \t]*)[ \t]*(.*?)[ \t]*$/s.exec(line) ?? [];
   const wanted = JSON.stringify(`#!${line}`);
   if (line.endsWith('\r') && (argument === '' || isEnv(interpreter))) {
-    return `begins with ${wanted}: its lines end as on Windows, and the "\\r" is taken for a part of the name`;
+    return `begins with ${wanted}: the file has Windows line endings, so the "\\r" becomes part of the interpreter name`;
   }
   if (!isAbsolute(interpreter))
     return `begins with ${wanted}, which is not the path of an interpreter`;
@@ -139,7 +139,7 @@ function isEnv(interpreter: string): boolean {
 function missingInPath(argument: string): string | null {
   const isSplit = /^(-[a-zA-Z]*S|--split-string=?)/.test(argument);
   if (!isSplit && /^[^-=\s][^=\s]*\s/.test(argument)) {
-    return `env looks for a program of the name ${JSON.stringify(argument)}: with arguments it must be "env -S"`;
+    return `env looks for a program named ${JSON.stringify(argument)}: to pass arguments, use "env -S"`;
   }
   const words = argument.replace(/^(-[a-zA-Z]*S|--split-string=?)/, '').split(/\s+/);
   const program = words.find((word) => word !== '' && !word.startsWith('-') && !word.includes('='));

@@ -40,7 +40,7 @@ function indented(lines: readonly string[]): string {
 
 function describeOutput(request: SentRequest, { stdout, unfinished }: RecentOutput): string {
   if (unfinished !== '') {
-    return `It printed this to stdout, and no newline after it; a message must be a line:\n  ${unfinished}`;
+    return `The node printed this to stdout with no newline after it; each message must end with a newline:\n  ${unfinished}`;
   }
   const last = stdout.at(-1);
   if (last === undefined) {
@@ -67,7 +67,7 @@ function replyProblem({ client, type, msgId }: SentRequest, line: string): strin
   }
   const { in_reply_to: inReplyTo } = body;
   const wanted = `in_reply_to must be the number ${msgId}, the msg_id of the request`;
-  return inReplyTo === undefined ? wanted : `${wanted}, and is ${stringifyJson(inReplyTo)}`;
+  return inReplyTo === undefined ? wanted : `${wanted}, but is ${stringifyJson(inReplyTo)}`;
 }
 
 function tryParse(line: string): Json {

@@ -40,7 +40,7 @@ export async function runClone(
   const { members, expectedWrites } = context;
   const { name, origin, path } = copy;
   const where = order === null ? 'beside it' : `in its place${order.text}`;
-  const text = `a copy of ${name} from when it was ${origin} runs ${where}`;
+  const text = `a copy of ${name}, taken while it was ${origin}, runs ${where}`;
   const noteEnd = context.recordFault('clone', text, []);
   await order?.begin();
   const { label, endpoint } = await members.addClone(name, path);

@@ -122,7 +122,7 @@ async function injectDataLoss(
   const remedy = context.undecided.has(name) ? 'putBack' : context.pick(remedies);
   if (remedy !== 'putBack') context.undecided.add(name);
   const order = isFirst ? new WorstCaseRestart(context, name) : null;
-  const what = copy ? `a copy from when it was ${copy.origin}` : 'an empty directory';
+  const what = copy ? `a copy of its data taken while it was ${copy.origin}` : 'an empty directory';
   const text = `${name} starts on ${what}${order?.text ?? ''}; ${remedyTexts[remedy]}`;
   const noteEnd = context.recordFault(copy ? 'rollback' : 'wipe', text, [name]);
 
@@ -134,7 +134,7 @@ async function injectDataLoss(
   if (!isFirst) release();
   await pause();
   if (remedy !== 'rejoinAtOnce' && (await expectedWrites.write(name))) {
-    context.fail(`${name} has acknowledged a write on ${what}`);
+    context.fail(`${name} has acknowledged a write after starting on ${what}`);
   }
   order?.end();
   if (isFirst) release();

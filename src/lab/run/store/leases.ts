@@ -204,7 +204,7 @@ export class LeaseTimes {
     // A new leader may extend the TTL by one second.
     if (leftSeconds < 0 || leftSeconds > ttlSeconds + 1) {
       this.faults.push(
-        `the lease of ${key} was reported to have ${leftSeconds} s of ${ttlSeconds} s`,
+        `the lease of ${key} was reported to have ${leftSeconds} s left, but its TTL is ${ttlSeconds} s`,
       );
     }
     if (keys.join() === [key, `${key}/second`].join()) return;

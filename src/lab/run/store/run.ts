@@ -169,7 +169,7 @@ class StoreTest {
       await this.#expectEventually(areListed, 'a member does not list all members');
       await this.#awaitRecovery(
         this.#nemesis.untilHealthy(),
-        'a member does not catch up and vote',
+        'a member does not catch up and become a voter',
       );
       if (this.#options.bin === null) await this.#expectHealthyCluster();
     }

@@ -45,7 +45,7 @@ export class SmallDisks {
   async fill(compact: Compact, { pause, isOver }: FaultTiming): Promise<void> {
     const context = this.#context;
     const isTaken = context.pick([true, false]);
-    const disks = `the ${this.#sizeBytes / mebibyte} MiB of ${this.#names.join(', ')}`;
+    const disks = `the ${this.#sizeBytes / mebibyte} MiB disks of ${this.#names.join(', ')}`;
     const other = isTaken ? ', and another program uses the remaining space' : '';
     const noteEnd = context.recordFault('space', `clients fill ${disks}${other}`, []);
     let isLate = false;

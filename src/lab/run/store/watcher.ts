@@ -63,7 +63,8 @@ export class Watcher {
       const isKnown = event.before !== undefined || revision > compactRevision();
       const isOld = isRepeated(seen, key, revision);
       seen.push({ key, value, revision, ...(isKnown && { before }) });
-      if (isOld) return this.#end(`got ${key} of revision ${revision} out of order, or twice`);
+      if (isOld)
+        return this.#end(`got the event for ${key} at revision ${revision} out of order, or twice`);
       this.revision = revision;
       onEvent?.({ key, value, revision });
       this.#wake();

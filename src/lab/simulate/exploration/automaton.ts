@@ -166,7 +166,8 @@ function renamedNumber(
 ): number {
   const table = tables[renaming];
   const map = renamings[renaming];
-  if (table === undefined || map === undefined) throw new RangeError('no such renaming');
+  if (table === undefined || map === undefined)
+    throw new RangeError('unknown permutation of node IDs');
   let renamed = table[number];
   if (renamed === undefined) {
     const value = canonical(JSON.parse(numbering.textOf(number)), map);

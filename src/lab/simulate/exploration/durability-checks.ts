@@ -56,7 +56,7 @@ export function checkSentMessage(
   if (currentTerm < term) {
     throw new BrokenRule(
       'the term is persisted before the node responds in that term',
-      `${from} answers in term ${term}, its disk has term ${currentTerm}`,
+      `${from} answers in term ${term}, but its disk has term ${currentTerm}`,
     );
   }
   return promised;
@@ -96,8 +96,8 @@ function checkAcknowledged(
   throw new BrokenRule(
     'entries are durable before they are acknowledged',
     isLacking
-      ? `${from} acknowledges ${matchIndex}, its disk ends at ${lastOnDisk(disk)}`
-      : `${from} acknowledges ${matchIndex}, its disk has a different entry at ${difference}`,
+      ? `${from} acknowledges index ${matchIndex}, but its log on disk ends at ${lastOnDisk(disk)}`
+      : `${from} acknowledges index ${matchIndex}, but its disk has a different entry at ${difference}`,
   );
 }
 

@@ -99,7 +99,7 @@ function checkLogMatching(x: NodeFacts, y: NodeFacts): void {
     if (difference === null) return;
     throw new BrokenRule(
       'log matching',
-      `${x.id} and ${y.id} have the same term at ${index}, and differ at ${difference}`,
+      `${x.id} and ${y.id} have the same term at index ${index}, but their logs differ at index ${difference}`,
     );
   }
 }
@@ -211,7 +211,7 @@ function checkEvents(committed: History['committed'], { changed, events }: Chang
     if (event.kind === 'restored' && committed[event.index - 1]?.entry[0] !== event.term) {
       throw new BrokenRule(
         'state-machine safety',
-        `${changed.id} restores a snapshot of ${event.index} in term ${event.term}`,
+        `${changed.id} restores a snapshot that ends at index ${event.index} in term ${event.term}`,
       );
     }
   }

@@ -102,7 +102,9 @@ export class StateSpace {
     const step = this.take(row, action);
     if (step.kind === 'to') return step.row;
     if (step.kind === 'broken') throw new BrokenRule(step.rule, step.detail);
-    throw new Error(`the prelude of ${this.world.name} exceeds maxInFlight`);
+    throw new Error(
+      `the setup steps of model ${this.world.name} leave more messages in flight than maxInFlight`,
+    );
   }
 
   #settle(row: Row, { among, only }: Extract<PreludeStep, { kind: 'settle' }>): Row {
@@ -141,7 +143,7 @@ export class StateSpace {
 
   historyOf(row: Row): History {
     const history = this.#historyValues[row[this.#ids.length] ?? 0];
-    if (history === undefined) throw new RangeError('no such history');
+    if (history === undefined) throw new RangeError('the state refers to an unknown history');
     return history;
   }
 
@@ -325,7 +327,8 @@ export class StateSpace {
   #renamedHistory(history: number, renaming: number): number {
     const table = this.#renamedHistories[renaming];
     const map = this.#renamings[renaming];
-    if (table === undefined || map === undefined) throw new RangeError('no such renaming');
+    if (table === undefined || map === undefined)
+      throw new RangeError('unknown permutation of node IDs');
     let renamed = table[history];
     if (renamed === undefined) {
       const value = canonical(JSON.parse(this.#histories.textOf(history)), map) as History;

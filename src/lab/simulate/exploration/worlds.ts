@@ -97,7 +97,7 @@ const electionWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'longer-log',
-    aim: 'A long log of an old term does not win against a short one of a later term.',
+    aim: 'In an election, a long log that ends in an old term loses to a short log that ends in a later term.',
     ids: abc,
     starts: [
       startOf(a, { term: 1, log: [1] }),
@@ -190,7 +190,7 @@ const logWorlds: readonly World[] = [
 const requestWorlds: readonly World[] = [
   worldOf({
     name: 'deposed-reads',
-    aim: 'A leader is asked to read while another is elected and commits.',
+    aim: 'A leader receives a read request while another leader is elected and commits entries.',
     ids: abc,
     prelude: settled(a, abc),
     budgets: { timeouts: 1, reads: 1 },
@@ -198,7 +198,7 @@ const requestWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'new-leader-reads',
-    aim: 'A new leader is asked to read before it knows what is committed.',
+    aim: 'A new leader receives a read request before it knows the commit index.',
     ids: abc,
     prelude: [...elected(a, abc), { kind: 'settle', among: abc }],
     budgets: { timeouts: 1, proposals: 1, reads: 1 },

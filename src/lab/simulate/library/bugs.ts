@@ -21,7 +21,7 @@ async function withDefect(cluster: Cluster, defect: Defect, text: RegExp): Promi
   await setDefect(cluster, defect);
   const hasWarned = (server: Server): boolean =>
     explains(server, text) && [...server.warnings.values()].some((message) => text.test(message));
-  await world.until('warned', `all report ${text}`, () => servers.every(hasWarned));
+  await world.until('warned', `all nodes report ${text}`, () => servers.every(hasWarned));
   // Skip the crash if the state machine keeps its state across restarts. It would fail the startup check, because the
   // defective state cannot be encoded.
   if (!world.plan.keepsState && world.rng.chance(0.5)) await crash(cluster);
@@ -29,7 +29,7 @@ async function withDefect(cluster: Cluster, defect: Defect, text: RegExp): Promi
   await setDefect(cluster, null);
   await world.until(
     'warned',
-    `none reports ${text}`,
+    `no node reports ${text}`,
     () => !servers.some((server) => explains(server, text)),
   );
 }
@@ -63,7 +63,7 @@ export async function snapshotLimit(cluster: Cluster): Promise<void> {
   await setDefect(cluster, null);
   // Later steps re-enable the bug, so wait for snapshots that prevent a replay of the `setDefect` command.
   const index = Math.max(...servers.map(({ node }) => node?.status().commitIndex ?? 0));
-  await world.until('live', 'all have a new snapshot', () =>
+  await world.until('live', 'all nodes have a new snapshot', () =>
     servers.every(({ node }) => (node?.status().snapshotIndex ?? 0) >= index),
   );
   for (const server of servers) {
@@ -87,11 +87,17 @@ export async function wrongState(cluster: Cluster): Promise<void> {
   const isWrong = /state is wrong/;
   server.expectedFailure = isWrong;
   process.holder.state.checksum++;
-  await world.until('wrong', `${id} warns`, () => server.warnings.has('RAFTWRIGHT_STATE_WRONG'));
+  await world.until('wrong', `${id} warns that its state has diverged`, () =>
+    server.warnings.has('RAFTWRIGHT_STATE_WRONG'),
+  );
   world.check('wrong', !server.isReady, `${id} is still ready`);
-  world.check('wrong', isWrong.test(node.explain()), `${id} does not explain its state`);
+  world.check(
+    'wrong',
+    isWrong.test(node.explain()),
+    `explain() on ${id} does not report the diverged state`,
+  );
   void node.submit({ kind: 'query', query: '' }).then(({ kind }) => {
-    world.check('wrong', kind === 'refused', `${id} answers a query`);
+    world.check('wrong', kind === 'refused', `${id} answers a query from a diverged state`);
   });
   await world.until('wrong', `${id} does not lead`, () => node.leader !== id);
   await world.sleepUpTo(2000);

@@ -64,7 +64,7 @@ export class Clients {
     this.#world.check(
       'linearizable',
       count >= minCount,
-      `${node.id} answers with ${count} of ${minCount} commands`,
+      `${node.id} responds from a state with ${count} applied commands, expected at least ${minCount}`,
     );
     if (f === 'write') audit.acknowledged.push({ id, index: outcome.index, count });
   }

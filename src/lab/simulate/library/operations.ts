@@ -47,7 +47,7 @@ export async function upgrade(cluster: Cluster): Promise<void> {
     await stop(cluster, server);
     server.version = version;
     server.start();
-    await world.until('live', `all are ready after ${server.id}`, () => {
+    await world.until('live', `all nodes are ready after the restart of ${server.id}`, () => {
       // Upgrade any node that has stopped, as its error message advises.
       for (const stopped of servers.filter(({ process }) => process === null)) {
         stopped.version = old + 1;

@@ -143,7 +143,11 @@ export class Server {
       const what = `${this.id} is ready with ${count} commands`;
       process.isReady = true;
       world.log(what);
-      world.check('ready', count >= committedCount, `${what} of ${committedCount}`);
+      world.check(
+        'ready',
+        count >= committedCount,
+        `${what}, but ${committedCount} were committed`,
+      );
     };
     node.ready.then(onReady, () => {});
     return node.stopped;

@@ -102,7 +102,7 @@ export class LogStoreModel<Command> {
     }
     const known = [installed, ...this.#saves.map(({ snapshot }) => snapshot)];
     if (!known.some((it) => isSameSnapshot(it, loaded.snapshot)) && loaded.snapshot !== null) {
-      return `it loaded a snapshot at index ${loaded.snapshot.meta.index} that was never written`;
+      return `the log store loaded a snapshot at index ${loaded.snapshot.meta.index} that was never written`;
     }
     const saved = this.#saves.filter(({ isAcknowledged }) => isAcknowledged);
     const needed = Math.max(
@@ -110,7 +110,7 @@ export class LogStoreModel<Command> {
       ...saved.map(({ snapshot }) => snapshot.meta.index),
     );
     const covered = loaded.snapshot?.meta.index ?? 0;
-    if (covered < needed) return `its snapshot is at ${covered}, not at ${needed}`;
+    if (covered < needed) return `the loaded snapshot is at index ${covered}, expected ${needed}`;
     return problemOfEntries(loaded.entries, entries, covered);
   }
 }
@@ -126,9 +126,10 @@ function problemOfEntries<Command>(
 ): string | null {
   const last = Math.max(covered, wanted.at(-1)?.index ?? 0);
   const lastLoaded = Math.max(covered, loaded.at(-1)?.index ?? 0);
-  if (last !== lastLoaded) return `its log ends at ${lastLoaded}, not at ${last}`;
+  if (last !== lastLoaded) return `the loaded log ends at index ${lastLoaded}, expected ${last}`;
   const first = loaded[0]?.index ?? covered + 1;
-  if (first > covered + 1) return `its log begins at ${first}, its snapshot ends at ${covered}`;
+  if (first > covered + 1)
+    return `the loaded log begins at index ${first}, but the snapshot ends at ${covered}`;
   const firstWanted = wanted[0]?.index ?? covered + 1;
   for (const [position, entry] of loaded.entries()) {
     const index = first + position;

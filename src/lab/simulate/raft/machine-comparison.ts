@@ -30,7 +30,11 @@ export class MachineComparison {
     const known = this.#applied[ordinal - 1];
     if (known === undefined) {
       if (ordinal !== this.#applied.length + 1) {
-        this.#onBroken('machines carry out every command', node, `${ordinal} after a gap`);
+        this.#onBroken(
+          'machines carry out every command',
+          node,
+          `command ${ordinal} was applied after a gap`,
+        );
       }
       this.#applied.push({ node, command, result });
       this.#expectNew(node, ordinal, command);

@@ -106,7 +106,7 @@ export class OperationRecord<C, Q, R>
     for (const { index, command } of effective) {
       const { operation } = command;
       if (places.has(operation)) {
-        const detail = `operation ${operation} takes effect at ${places.get(operation)} and ${index}`;
+        const detail = `operation ${operation} takes effect twice, at indexes ${places.get(operation)} and ${index}`;
         throw new Contradiction('a command takes effect once', detail);
       }
       places.set(operation, index);
@@ -115,7 +115,7 @@ export class OperationRecord<C, Q, R>
       if (operation.kind !== 'command' || ending === null) continue;
       const place = places.get(number);
       if (ending.type === 'fail' && place !== undefined) {
-        const detail = `operation ${number} was refused, and takes effect at ${place}`;
+        const detail = `operation ${number} was refused, but takes effect at index ${place}`;
         throw new Contradiction('what was refused never takes effect', detail);
       }
       if (ending.outcome?.kind !== 'done') continue;
@@ -174,7 +174,7 @@ export class OperationRecord<C, Q, R>
     const result = machine.apply(command);
     const outcome = this.#operations.get(operation)?.ending?.outcome;
     if (outcome?.kind !== 'done' || isSameValue(outcome.result, result)) return;
-    const detail = `operation ${operation} at ${index}: ${showValue(outcome.result)}, not ${showValue(result)}`;
+    const detail = `operation ${operation} at index ${index} returned ${showValue(outcome.result)}, expected ${showValue(result)}`;
     throw new Contradiction('answers are those of the machine', detail);
   }
 

@@ -121,7 +121,7 @@ export class OverloadCheck {
     const maxMessages = 2 * (nodes - 1) * Math.ceil(heartbeats + 1);
     this.isCalm = now - before <= maxMessages;
     if (this.isCalm || idleMs <= this.#limitMs) return;
-    const detail = `${now - before} messages in ${calmMs} ms, and heartbeats need at most ${maxMessages}`;
+    const detail = `${now - before} messages were sent in ${calmMs} ms, but heartbeats need at most ${maxMessages}`;
     this.#fail('a cluster at rest sends only heartbeats and their answers', detail);
   }
 

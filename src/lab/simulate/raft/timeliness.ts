@@ -103,12 +103,12 @@ export class Timeliness {
         (side) => side.length === 0 || 2 * side.filter(isHeard).length > side.length,
       );
       if (hasQuorum) return;
-      const detail = `it has led for ${ticks - observation.leaderSince} ticks`;
+      const detail = `the node has remained leader for ${ticks - observation.leaderSince} ticks`;
       this.#onBroken('a leader that hears from no quorum steps down', node, detail);
     } else if (role.kind !== 'follower' || !(voters as readonly string[]).includes(node)) {
       observation.waitingSince = ticks;
     } else if (ticks - observation.waitingSince > this.#limitTicks) {
-      const detail = `it has waited for ${ticks - observation.waitingSince} ticks`;
+      const detail = `the node has waited for ${ticks - observation.waitingSince} ticks without campaigning`;
       this.#onBroken('a voter that hears no leader campaigns', node, detail);
     }
   }

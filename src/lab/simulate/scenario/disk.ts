@@ -48,7 +48,10 @@ export class Disk extends DrivenDisk<Command> {
   /** Discards the pending writes, except for their first `kept` parts, such as the hard state or single entries. */
   crash(kept: number): void {
     const parts = this.pending.splice(0).flatMap((write) => partsOf(write));
-    ensure(kept <= parts.length, `only ${parts.length} parts are being written`);
+    ensure(
+      kept <= parts.length,
+      `cannot keep ${kept} parts: the pending writes have only ${parts.length} parts`,
+    );
     for (const part of parts.slice(0, kept)) this.#writePart(part);
     this.restart();
   }
@@ -61,7 +64,7 @@ export class Disk extends DrivenDisk<Command> {
     }
     for (const { index } of entries) {
       const next = this.lastIndex + 1;
-      ensure(index === next, `the core writes entry ${index} where ${next} is next`);
+      ensure(index === next, `the core writes entry ${index}, but the next log index is ${next}`);
     }
     super.write(part);
     this.#onDurable(part);

@@ -59,7 +59,10 @@ export class StateMachine {
   apply(entries: readonly Entry<Command>[]): void {
     for (const entry of entries) {
       const next = (this.applied.at(-1)?.index ?? this.restored.index) + 1;
-      ensure(entry.index === next, `the core applies ${entry.index} where ${next} is next`);
+      ensure(
+        entry.index === next,
+        `the core applies entry ${entry.index}, but the next index to apply is ${next}`,
+      );
       this.applied.push(entry);
     }
   }

@@ -316,7 +316,7 @@ export class ScenarioNode {
   }
 
   #apply(effect: EffectOf<'apply'>): void {
-    ensure(effect.entries.length > 0, 'the core applies no entries');
+    ensure(effect.entries.length > 0, 'the core emitted an apply effect with no entries');
     this.#machine.apply(effect.entries);
     effect.entries.forEach((entry, at) => {
       const requestId = effect.requestIds[at] ?? null;

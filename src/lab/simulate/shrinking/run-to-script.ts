@@ -321,8 +321,8 @@ class RunConverter {
     const last = view.log.baseIndex + view.log.entries.length;
     if (actual === wanted && last === state.lastIndex) return;
     this.#writer.differs(
-      `line ${this.#writer.lines.length}: ${name} is ${actual} last ${last}, ` +
-        `and was ${wanted} last ${state.lastIndex}`,
+      `line ${this.#writer.lines.length}: ${name} is ${actual} with last index ${last} in the script, ` +
+        `but was ${wanted} with last index ${state.lastIndex} in the simulation`,
     );
   }
 }

@@ -395,7 +395,7 @@ export class Audit {
         const counts = await Promise.all(views.map(({ view }) => view.count(everything)));
         for (const { release } of views) release();
         if (`${counts}` === '0,1,0,0') return true;
-        const detail = `${machine.name} has ${counts.join(', ')} entries in old, changes, values and leased`;
+        const detail = `${machine.name} has ${counts.join(', ')} entries in the maps "old", "changes", "values" and "leased"`;
         world.fail('a compaction leaves nothing behind', detail);
         return true;
       });
@@ -455,7 +455,7 @@ export class Audit {
     else
       world.fail(
         'the hash check reports no intact member',
-        `${[...modelHistory.reportedCorrupt]}, for ${machine.name}`,
+        `reported as corrupt: ${[...modelHistory.reportedCorrupt]}; expected only ${machine.name}`,
       );
     if (this.#context.plan.victims === 'none') return;
     // A member that was added but never started keeps the feature level too low for this repair.

@@ -26,7 +26,7 @@ export async function askStatus(client: Client): Promise<api.StatusResponse | un
     // While a large command is being applied, the size already includes some of its puts.
     if (hasWaited || machine.keyspace.isChanging || machine.keyspace.deferred.isPostponed)
       return void client.context.world.excuse('unmeasured');
-    const detail = `${client.name} has ${answer.dbSize} bytes at revision ${answer.header?.revision}, and the model has ${sizes.join(' or ')}`;
+    const detail = `${client.name} received a database size of ${answer.dbSize} bytes at revision ${answer.header?.revision}, but the model has ${sizes.join(' or ')}`;
     client.context.world.fail('the database size matches the model', detail);
   });
   return answer;
@@ -112,7 +112,7 @@ export async function logIn(client: Client, name: string): Promise<string | unde
     )
       client.context.world.fail(
         'only existing users can authenticate',
-        `${client.name} has a token of ${name}`,
+        `${client.name} received an auth token for user ${name}`,
       );
   });
   return answer?.token;

@@ -86,7 +86,10 @@ export class Recovery {
     if (forReads > 1) world.excuse('unreadableLeaders');
     const needed = Number(restarts) + forReads;
     if (target === 'all' && machines.length > 1 && (needed > 0 ? leaders - needed : terms) > 1)
-      world.fail(rules.elections, `${terms} terms and ${leaders} leaders with ${kind}`);
+      world.fail(
+        rules.elections,
+        `the cluster went through ${terms} terms and ${leaders} leaders during ${kind}`,
+      );
     world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);
   }
 

@@ -160,7 +160,7 @@ export class SpaceRules {
     else if (this.#cluster.isMinority(waiting)) world.excuse('fullMinority');
     else if (longBoundsBytes(machine) > 0) volume.isTiny = world.excuse('longKeys');
     else {
-      const detail = `${name} waits with ${volume.usedBytes} of ${volume.capacityBytes} bytes`;
+      const detail = `${name} waits for disk space with ${volume.usedBytes} of ${volume.capacityBytes} bytes in use`;
       world.fail('a member does not fill its disk', detail);
     }
   }

@@ -157,11 +157,11 @@ export class WatchStream {
     if (first === seen.at(-1)?.revision && !watch.isInMessage)
       this.#fail(`the watch ${name} gets revision ${first} in two messages`);
     if (revisions.some((revision) => revision > (header?.revision ?? 0)))
-      this.#fail(`the watch ${name} gets events that are newer than their message`);
+      this.#fail(`the watch ${name} gets events with a higher revision than the response header`);
     if (watch.from < atFirst.compactRevision)
       this.#fail(`the watch ${name} receives compacted events`);
     if (!request.prevKv && events.some(({ prevKv }) => prevKv))
-      this.#fail(`the watch ${name} gets previous pairs that it has not asked for`);
+      this.#fail(`the watch ${name} gets previous key-value pairs without having set prev_kv`);
     if (fragment) this.client.context.world.reach('events come in fragments');
     watch.isInMessage = fragment;
     for (const event of events) seen.push(this.#asSeen(event, request));
@@ -214,7 +214,9 @@ export class WatchStream {
     this.isOpen = false;
     for (const watch of this.#watches.values()) this.#check(watch);
     if (error?.code === codes.internal)
-      this.#fail(`${this.client.name} ends with ${error.message}`);
+      this.#fail(
+        `the watch stream of ${this.client.name} ends with an internal error: ${error.message}`,
+      );
   }
 
   #fail(detail: string): void {

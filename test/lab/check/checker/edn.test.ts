@@ -63,7 +63,7 @@ test('the EDN parser rejects invalid input, and reports the offset', () => {
     ['#a', 0, /the form of #a is missing/],
     ['[#a ]', 1, /the form of #a is missing/],
     ['#_', 0, /a form to discard is missing/],
-    ['#:a[1]', 0, /not a map with a namespace/],
+    ['#:a[1]', 0, /invalid namespaced map/],
     ['['.repeat(300), 201, /nested deeper than 200/],
     ['#a '.repeat(300), 600, /nested deeper than 200/],
   ];

@@ -107,7 +107,10 @@ test('readJepsenHistory accepts an explicit :key field', () => {
     keys.map(({ key }) => key),
     [':a', '"a"'],
   );
-  assert.throws(() => readJepsenHistory(keyed.replace(':key "a", ', '')), /line 4: no :key/);
+  assert.throws(
+    () => readJepsenHistory(keyed.replace(':key "a", ', '')),
+    /line 4: the event has no :key/,
+  );
 });
 
 test("readJepsenHistory uses the invocation's value if a completion has none", () => {
@@ -167,14 +170,14 @@ test('readJepsenHistory rejects malformed input, and reports the line', () => {
     [/:process is \[0], neither a number nor a name/, 1, '{:process [0] :type :invoke}'],
     [/process is a number in some events/, 2, `${first}{:process :a :type :invoke}`],
     [/process is a number in some events/, 2, `${first}{:type :invoke :f :read :value [1 nil]}`],
-    [/the nemesis has events of type info only/, 1, '{:process :nemesis :type :ok :f :read}'],
+    [/nemesis events must have the type info/, 1, '{:process :nemesis :type :ok :f :read}'],
     [/this is a results file/, 1, '{:stats {:valid? true} :valid? true}'],
     [/no :type/, 1, '{:process 0}'],
     [/:type is :start, not one of/, 1, '{:process 0 :type :start}'],
     [/:type is "OKAY", not one of/, 1, '{:process 0 :type "OKAY"}'],
     [/no :f/, 1, '{:process 0 :type :invoke}'],
     [/:f is :append, not one of/, 1, '{:process 0 :type :invoke :f :append :value [1 2]}'],
-    [/no :value, and so no key/, 2, `${first}{:process 1 :type :invoke :f :read}`],
+    [/no :value to take the key from/, 2, `${first}{:process 1 :type :invoke :f :read}`],
     [/not a tuple/, 2, `${first}{:process 0 :type :ok :f :write :value 5}`],
     [/not a tuple/, 2, `${first}{:process 0 :type :ok :f :write :value nil}`],
     [/another key: 2, not 1/, 2, `${first}{:process 0 :type :ok :f :write :value [2 5]}`],

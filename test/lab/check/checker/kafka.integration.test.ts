@@ -132,7 +132,7 @@ const scenarios: readonly Scenario[] = [
     shows: 'reports an empty poll after a send as stale in linearizable mode',
     history: ['p0 0-1 send k a @0', 'p1 2-3 poll k@0'],
     finds: ['stale-poll'],
-    says: 'A ended with offset 0 of key k known, and B, which began after that and polled from 0, received nothing',
+    says: 'A showed that offset 0 of key k exists, but B, which began after A ended and polled from 0, received nothing',
     rules: { linearizable: true },
   },
   {
@@ -275,7 +275,7 @@ const scenarios: readonly Scenario[] = [
     history: ['p0 0-1 commit k@5', 'p1 2-3 commit k@3', 'p2 4-5 list k = 3', 'p2 6-7 list k = 5'],
     rules: { linearizable: true },
     finds: ['committed-backwards'],
-    says: 'A ended with offset 5 of key k committed, and B, which began after that, received 3',
+    says: 'offset 5 of key k was committed when A ended, but B, which began after that, received 3',
   },
   {
     shows: 'reports a committed offset that disappears',

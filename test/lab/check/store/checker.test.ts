@@ -109,13 +109,13 @@ const wrong: readonly [
     'half of a transaction took effect',
     writes,
     events.filter(({ value }) => value !== '2.1'),
-    /call 2 .* has changed a = 2.0 in revision 3/,
+    /call 2 .* made the wrong changes in revision 3: a = 2.0(?!, )/,
   ],
   [
     'a refused write took effect',
     writes.map((one) => (one.id === 2 ? { ...one, answer: { kind: 'refused' as const } } : one)),
     events,
-    /was refused, and took effect in revision 3/,
+    /was refused, but took effect in revision 3/,
   ],
   [
     'a write took effect twice',
@@ -127,7 +127,7 @@ const wrong: readonly [
     'a value was not written by any call',
     writes,
     [...events, { revision: 5, key: 'a', value: '9.0' }],
-    /which no call had asked for/,
+    /changes that no client requested/,
   ],
   [
     'a write returns a wrong previous value',
@@ -188,7 +188,10 @@ test('the store checker verifies every response in a transaction, including read
   assert.match(judge(0, 1), /reported that it deleted 0.*, expected that it deleted 1/);
   assert.match(judge(1, 2), /reported \[b = 7.0 \(version 2/);
   assert.match(judge(1, 1, events), /acknowledged with revision 5, and is lost/);
-  assert.match(judge(1, 1, [...events, ...changed.slice(1)]), /has changed b = 7.0 in revision 5/);
+  assert.match(
+    judge(1, 1, [...events, ...changed.slice(1)]),
+    /made the wrong changes in revision 5: b = 7.0(?!, )/,
+  );
 });
 
 test('the store checker requires a watch to receive exactly the events that match its request', () => {
@@ -226,7 +229,7 @@ test('the store checker detects a premature progress notification, and a wrong p
   assert.deepEqual(checkWatches([{ ...watched, until: 3 }], events), []);
   assert.match(
     checkWatches([{ ...watched, until: 4 }], events).join(),
-    /got nothing where no b of revision 4 comes next, despite a progress notification for revision 4/,
+    /got nothing, expected no b of revision 4, despite a progress notification for revision 4/,
   );
   const [first, second] = events as [StoreEvent, StoreEvent];
   const judge = (before: string | null): string[] =>

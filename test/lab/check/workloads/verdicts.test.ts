@@ -91,7 +91,7 @@ test('the g-set workload reports who added a lost element, and which nodes still
   const { verdict, reasons, figures } = builder.check('g-set');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
-    'Lost: element 7, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n0; it is in those of n1.',
+    'Lost: element 7, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n0; it is in the final reads of n1.',
   ]);
   assert.equal(figures['lost'], 1);
   assert.equal(figures['final reads answered'], 3);
@@ -117,7 +117,7 @@ test('workloads compare and print integers independently of their JSON notation'
   const { verdict, reasons } = written.final(2, [10]).check('g-set');
   assert.equal(verdict, 'invalid');
   assert.deepEqual(reasons, [
-    'Lost: element 10, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n1; it is in those of n0.',
+    'Lost: element 10, acknowledged to process 1 at n1 (lines 1–2). It is missing in the final reads of n1; it is in the final reads of n0.',
   ]);
 });
 

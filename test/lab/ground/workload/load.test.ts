@@ -228,7 +228,7 @@ test('replying to a client that has timed out and been replaced throws ReceiverG
   assert.deepEqual(clients, ['c1', 'c2']);
   assert.throws(
     () => answers[0]?.(),
-    /^ReceiverGone: n1 answered c1 200 ms after it had given up$/,
+    /^ReceiverGone: n1 answered c1 200 ms after the client had given up$/,
   );
   answers[1]?.();
   await clock.advance(0);

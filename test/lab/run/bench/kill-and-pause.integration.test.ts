@@ -153,7 +153,7 @@ test('a run that is interrupted before its nodes have started ends at once, and 
   child.process.kill('SIGINT');
   const { status, stdout } = await child.ended;
   assert.equal(status, 255);
-  assert.match(stdout, /aborted: it was interrupted before each node had answered init/);
+  assert.match(stdout, /aborted: the run was interrupted before every node had answered init/);
 });
 
 /** Waits until the process with this PID has exited. */

@@ -36,8 +36,8 @@ test('startup diagnosis explains an invalid shebang line', () => {
     ['#!/usr/bin/env node18\n', /node18 is not in PATH/],
     ['#!/usr/bin/env /opt/nowhere/node\n', /\/opt\/nowhere\/node does not exist/],
     ['#!/usr/bin/env node --no-warnings\n', /"node --no-warnings".*env -S/],
-    ['#!/usr/bin/env node\r\nlet a;\r\n', /lines end as on Windows/],
-    ['#!/bin/sh\r\nexit 0\r\n', /lines end as on Windows/],
+    ['#!/usr/bin/env node\r\nlet a;\r\n', /has Windows line endings/],
+    ['#!/bin/sh\r\nexit 0\r\n', /has Windows line endings/],
     ['#!node\n', /is not the path of an interpreter/],
     ['\uFEFF#!/bin/sh\n', /something before its "#!"/],
     ['\n#!/bin/sh\n', /something before its "#!"/],
@@ -56,12 +56,12 @@ test('startup diagnosis explains files that are not executable on this platform'
   mkdirSync(directory);
   assert.match(startFaultOf(directory) ?? '', /is not a file/);
   assert.match(startFaultOf(join(store, 'nowhere')) ?? '', /does not exist/);
-  assert.match(startFaultOf(program('#!/bin/sh\n', 0o644)) ?? '', /may not be executed/);
+  assert.match(startFaultOf(program('#!/bin/sh\n', 0o644)) ?? '', /is not executable/);
   // An interpreter's path cannot contain a space, and TMPDIR may.
   const plain = mkdtempSync('/tmp/raftwright-');
   t.after(() => rmSync(plain, { recursive: true }));
   writeFileSync(`${plain}/sh`, '#!/bin/sh\n', { mode: 0o644 });
-  assert.match(startFaultOf(program(`#!${plain}/sh\n`)) ?? '', /may not be executed/);
+  assert.match(startFaultOf(program(`#!${plain}/sh\n`)) ?? '', /is not executable/);
   assert.match(startFaultOf(program('MZ\x90\x00')) ?? '', /a program for Windows/);
 });
 

@@ -18,10 +18,10 @@ test('the explanation of a missing reply describes what the node printed instead
     [{ unfinished: '{"src"' }, /no newline after it.*\n {2}\{"src"/],
     [
       { stdout: [line('c0', { type: 'init_ok', in_reply_to: '1' })] },
-      /in_reply_to must be the number 1, .*, and is "1":\n {2}\{"src"/,
+      /in_reply_to must be the number 1, .*, but is "1":\n {2}\{"src"/,
     ],
-    [{ stdout: [line('c0', { type: 'init_ok', in_reply_to: 0 })] }, /and is 0:/],
-    [{ stdout: ['{"src":"n1","dest":"c0","body":{"in_reply_to":1.0}}'] }, /and is 1.0:/],
+    [{ stdout: [line('c0', { type: 'init_ok', in_reply_to: 0 })] }, /but is 0:/],
+    [{ stdout: ['{"src":"n1","dest":"c0","body":{"in_reply_to":1.0}}'] }, /but is 1.0:/],
     [{ stdout: [line('c0', { type: 'init_ok', msg_id: 1 })] }, /in_reply_to must be the number 1/],
     [
       { stdout: [line('n1', { type: 'init_ok', in_reply_to: 1 })] },

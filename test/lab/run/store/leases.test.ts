@@ -79,7 +79,7 @@ test('the lease checker verifies the reported keys and remaining TTL of a lease'
   const judge = (leftSeconds: number, keys: readonly string[]): string =>
     lease((times) => times.checkTimeToLive('a', 5, { leftSeconds, keys }, 5000));
   assert.equal(judge(5, ['a', 'a/second']), '');
-  assert.match(judge(15, ['a', 'a/second']), /was reported to have 15 s of 5 s/);
+  assert.match(judge(15, ['a', 'a/second']), /was reported to have 15 s left, but its TTL is 5 s/);
   assert.match(judge(5, ['a']), /was reported to have the keys a/);
 });
 

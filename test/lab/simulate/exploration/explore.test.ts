@@ -91,5 +91,5 @@ test('exploration reports a counterexample for a model whose initial logs violat
   assert.equal(verdict.rule, 'log matching');
   assert.equal(verdict.tale.beginning.length, 2);
   assert.match(verdict.tale.steps.at(-1) ?? '', /times out/);
-  assert.match(verdict.tale.end, /differ at 1/);
+  assert.match(verdict.tale.end, /differ at index 1/);
 });

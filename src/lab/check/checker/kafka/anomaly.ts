@@ -27,22 +27,22 @@ export type KafkaAnomalyName = (typeof kafkaAnomalyNames)[number];
 export const kafkaMeaningOf: { readonly [name in KafkaAnomalyName]: string } = {
   'lost-write':
     'an acknowledged message was never polled, though one at the same or a higher offset was',
-  'inconsistent-offsets': 'one offset of a key had different messages',
+  'inconsistent-offsets': 'different messages appeared at the same offset of a key',
   duplicate: 'one message appeared at several offsets',
-  'garbage-read': 'a message was polled that had not been sent to the key',
-  'aborted-read': 'a message was polled whose sending had failed',
+  'garbage-read': 'a poll returned a message that no client had sent to that key',
+  'aborted-read': 'a poll returned a message from a failed send',
   unobserved: 'an acknowledged message was missing from the final polls',
   'poll-skip-internal': 'a single poll skipped an offset that has a message',
   'poll-skip-external': 'the start of a poll skipped a requested offset that has a message',
-  'poll-nonmonotonic-internal': 'within one poll offsets did not increase',
-  'poll-nonmonotonic-external': 'a poll began before the requested offset',
+  'poll-nonmonotonic-internal': 'the offsets in a poll response did not increase',
+  'poll-nonmonotonic-external': 'a poll returned messages from before the requested offset',
   'poll-gap': 'offsets of a poll were not contiguous from the requested offset',
   'send-nonmonotonic': 'a client sent twice to a key, and the second offset was not higher',
   'send-order-realtime':
     'a message was sent after another had been acknowledged, and its offset is not higher',
   'committed-unknown': 'an offset was listed as committed, but no client had committed it',
-  'committed-backwards': 'a committed offset moved back',
-  'stale-poll': 'a poll missed a message that was known before it began',
+  'committed-backwards': 'a committed offset moved backwards',
+  'stale-poll': 'a poll missed a message that was known to exist before the poll began',
 };
 
 /** An anomaly in the log of one key. */

@@ -151,7 +151,7 @@ function checkList(
       key,
       operations: [before.operation, position],
       problem:
-        `A ended with offset ${before.offset} of key ${key} committed, and B, which began after ` +
+        `offset ${before.offset} of key ${key} was committed when A ended, but B, which began after ` +
         `that, received ${shown ?? 'none'}`,
     });
   }
@@ -183,7 +183,7 @@ function checkRecency(
       key,
       operations: [known.operation, position],
       problem:
-        `A ended with offset ${known.offset} of key ${key} known, and B, which began after that and ` +
+        `A showed that offset ${known.offset} of key ${key} exists, but B, which began after A ended and ` +
         `polled from ${from}, received nothing`,
     });
   }

@@ -117,7 +117,8 @@ export class CycleSearch<Reason> {
       if (!allows(labels[edge] ?? 0)) continue;
       best = this.#cycleBeginning(anyClass, edge, components, best?.nodes.length).cycle ?? best;
     }
-    if (best === undefined) throw new Error(`node ${node} is in a component without a cycle`);
+    if (best === undefined)
+      throw new Error(`found no cycle in the strongly connected component of graph node ${node}`);
     return best;
   }
 

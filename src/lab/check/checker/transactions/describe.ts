@@ -181,7 +181,7 @@ function describeReason(
     case 'wr':
       return `${from} wrote ${after} to key ${key}, which ${to} read`;
     case 'rw':
-      return `${from} read ${before} of key ${key}, so before ${to} wrote ${after}${because}`;
+      return `${from} read ${before} of key ${key}, so the read came before ${to} wrote ${after}${because}`;
   }
 }
 

@@ -137,7 +137,7 @@ export class ListHistory {
           'dirty-update',
           [failed, writer],
           () =>
-            `T1 failed, but ${showText(first)}, which it appended to key ${key}, stayed, and T2 ` +
+            `T1 failed, but ${showText(first)}, which it appended to key ${key}, stayed in the list, and T2 ` +
             `appended ${showText(element)} after it`,
         );
         aborted = undefined;

@@ -44,36 +44,42 @@ export type AnomalyName = (typeof anomalyNames)[number];
 export const meaningOf: { readonly [name in AnomalyName]: string } = {
   'garbage-read': 'a read saw a value that no transaction wrote',
   'duplicate-elements': 'a read saw an element twice that was appended once',
-  'incompatible-order': 'two reads of a list saw its elements in orders that exclude each other',
-  'cyclic-versions': 'the reads and writes of transactions put the values of a key into a cycle',
+  'incompatible-order': 'two reads of a list saw its elements in incompatible orders',
+  'cyclic-versions': 'the reads and writes of transactions imply a cyclic version order for a key',
   internal: 'a read contradicts earlier reads or writes of its own transaction',
   'future-read': 'a transaction saw a value that it wrote only afterwards',
   G1a: 'aborted read: a transaction saw what a failed transaction wrote',
   'dirty-update': 'an append of a failed transaction persisted, and others appended after it',
   G1b: 'intermediate read: a transaction saw a value that its writer replaced afterwards',
   'lost-update': 'transactions read the same version of a key and each wrote the next one',
-  G0: 'dirty write: a cycle of writes that follow each other',
-  G1c: 'circular information flow: a cycle of writes and of reads of what was written',
+  G0: 'dirty write: a cycle of write-write dependencies',
+  G1c: 'circular information flow: a cycle of write-write and write-read dependencies',
   'G-single': 'read skew: a cycle in which one transaction did not see what another wrote',
-  'G-nonadjacent': 'a cycle with several reads that missed a write, no two of them in a row',
-  'G2-item': 'write skew: a cycle with several reads that missed a write',
-  'G0-process': "a cycle of writes and of the order of each client's transactions",
-  'G1c-process': "a cycle of writes, reads of them, and the order of each client's transactions",
+  'G-nonadjacent':
+    'a cycle with several non-adjacent anti-dependencies (reads that missed a write)',
+  'G2-item': 'write skew: a cycle with several anti-dependencies (reads that missed a write)',
+  'G0-process': "write-write dependencies contradict the order of a client's transactions",
+  'G1c-process':
+    "write-write and write-read dependencies contradict the order of a client's transactions",
   'G-single-process':
-    'a client went back in time: a cycle of one read that missed a write, and its own order',
+    'a client went back in time: a read missed a write that must precede it, given per-client order',
   'G-nonadjacent-process':
-    "a cycle with several reads that missed a write, no two in a row, and the order of each client's transactions",
+    'a dependency cycle that includes per-client order and several non-adjacent reads that missed a write',
   'G2-item-process':
-    "a cycle with several reads that missed a write, and the order of each client's transactions",
-  'G0-realtime': 'a cycle of writes and of the order in real time',
-  'G1c-realtime': 'a cycle of writes, reads of them, and the order in real time',
-  'G-single-realtime': 'a stale read: a cycle of one read that missed a write, and real time',
+    'a dependency cycle that includes per-client order and several reads that missed a write',
+  'G0-realtime': 'write-write dependencies contradict the real-time order of transactions',
+  'G1c-realtime':
+    'write-write and write-read dependencies contradict the real-time order of transactions',
+  'G-single-realtime':
+    'a stale read: a read missed a write that must precede it, given the real-time order',
   'G-nonadjacent-realtime':
-    'a cycle with several reads that missed a write, no two in a row, and real time',
-  'G2-item-realtime': 'a cycle with several reads that missed a write, and real time',
+    'a dependency cycle that includes real-time order and several non-adjacent reads that missed a write',
+  'G2-item-realtime':
+    'a dependency cycle that includes real-time order and several reads that missed a write',
   'cyclic-versions-serial':
-    'every serial order of the transactions puts the values of a key into a cycle',
-  'cyclic-versions-realtime': 'real time puts the values of a key into a cycle',
+    'every serial order of the transactions implies a cyclic version order for a key',
+  'cyclic-versions-realtime':
+    'the real-time order of transactions implies a cyclic version order for a key',
 };
 
 /** The consistency models. Each is listed after all models that it implies. */

@@ -20,7 +20,7 @@ const scenarios: readonly Scenario[] = [
     history: ['0-1 w x 1', '2-3 w x 2', '4-5 r x 1'],
     finds: ['G-single-realtime'],
     says: [
-      'T1 ─rw→ T2   T1 read 1 of key x, so before T2 wrote 2: a transaction of process 0 (line 1), which wrote 1, ended before T2, which wrote 2, began',
+      'T1 ─rw→ T2   T1 read 1 of key x, so the read came before T2 wrote 2: a transaction of process 0 (line 1), which wrote 1, ended before T2, which wrote 2, began',
       'T2 ─rt→ T1   T2 ended before T1 began',
     ],
   },
@@ -143,7 +143,7 @@ const scenarios: readonly Scenario[] = [
     history: ['0-9 w x 1, w y 1', '1-8 r x 1, r y nil'],
     finds: ['G-single'],
     says: [
-      'T1 ─rw→ T2   T1 read nothing of key y, so before T2 wrote 1: every key is initially empty',
+      'T1 ─rw→ T2   T1 read nothing of key y, so the read came before T2 wrote 1: every key is initially empty',
       'T2 ─wr→ T1   T2 wrote 1 to key x, which T1 read',
     ],
   },
@@ -180,7 +180,7 @@ const scenarios: readonly Scenario[] = [
     ],
     finds: ['G2-item'],
     says: [
-      'T1 ─rw→ T2   T1 read 1 of key x, so before T2 wrote 2: a transaction of process 0 (line 1) read the previous version and wrote 1, with no write in between',
+      'T1 ─rw→ T2   T1 read 1 of key x, so the read came before T2 wrote 2: a transaction of process 0 (line 1) read the previous version and wrote 1, with no write in between',
     ],
   },
 ];

@@ -25,7 +25,7 @@ export const groups: readonly Group[] = [
     dash: [2, 3],
     width: 1.5,
     head: 'diamond',
-    help: 'a node asks whether it could win an election, without changing any term',
+    help: 'pre-votes, with which a node checks whether it could win an election, without changing any term',
     isRoutine: false,
   },
   {

@@ -40,7 +40,7 @@ test('ctl doctor updates its verdict and exit status as members of a cluster wit
   await post(ports[0], 'auth/role/add', { name: 'root' });
   await post(ports[0], 'auth/user/grant', { user: 'root', role: 'root' });
   await post(ports[0], 'auth/enable', {});
-  assert.equal(await untilShown(/specify a user with --user/, endpoints), 3);
+  assert.equal(await untilShown(/specify --user/, endpoints), 3);
 
   const root = ['--user', 'root:pw'];
   await members.kill(0);

@@ -165,7 +165,7 @@ integrationTest(
     );
     assert.match(
       await guide.evaluate(`document.querySelector(':target').textContent`),
-      /every append/,
+      /consistency check/,
     );
   },
 );

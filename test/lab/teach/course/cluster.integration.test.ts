@@ -107,7 +107,7 @@ const names: readonly (readonly [RegExp, (...parts: string[]) => string])[] = [
   [/entry with index (\d+) and term (\d+)/g, (index, term) => entry(index, term)],
   [/at index (\d+) had term (\d+)/g, (index, term) => entry(index, term)],
   [/at index (\d+) had .* then term (\d+)/g, (index, term) => entry(index, term)],
-  [/at index (\d+),.* one of term (\d+) there/g, (index, term) => entry(index, term)],
+  [/at index (\d+),.* an entry of term (\d+) there/g, (index, term) => entry(index, term)],
   [/commits index (\d+)/g, (index) => entry(index, '\\d+')],
   [/the votes of (n\d) and (n\d)/g, (node, voter) => `${voter} → ${node} .*voteGranted=true`],
   [

@@ -19,7 +19,7 @@ for (const [message, remedy] of [
   ['EMFILE: too many open files', /ulimit -n/],
   ['ENOSPC: no space left on device', /enlarge the file system/],
   ['EACCES: permission denied', /access to this path/],
-  ['EROFS: read-only file system', /mount the file system for writing/],
+  ['EROFS: read-only file system', /remount the file system read-write/],
   ['listen EADDRINUSE: address already in use', /another port/],
   ['listen EACCES: permission denied', /CAP_NET_BIND_SERVICE/],
 ] as const) {

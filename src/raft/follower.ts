@@ -47,7 +47,7 @@ export function handleAppend<Command>(
   sendAppendResponse(state, message, { kind: 'accepted', matchIndex });
 }
 
-/** Whether no correct leader can have sent this append. Figure 2 does not have these checks. */
+/** Detects an append that a correct leader would never send. Figure 2 does not have these checks. */
 function isImpossibleAppend(state: RaftState<unknown>, message: AppendRequest<unknown>): boolean {
   const { log } = state;
   if (isSecondLeader(state, message.from) || conflictsWithBase(log, message)) return true;

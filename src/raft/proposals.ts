@@ -120,7 +120,7 @@ function dropDecided(state: RaftState<unknown>): void {
 }
 
 /**
- * Fails the proposals that a received snapshot covers with `outcomeUnknown`. The snapshot has replaced the entries at
+ * Reports `outcomeUnknown` for the proposals that a received snapshot covers. The snapshot has replaced the entries at
  * their indices, and does not record whether those entries were this node's proposals.
  */
 export function abandonProposals(

@@ -32,7 +32,7 @@ test('compare-and-set returns absent, mismatch or written, depending on the curr
   assert.deepEqual(read(machine, 'k'), { kind: 'value', value: 2 });
 });
 
-test('createIfNotExists writes an absent key, and compares one that exists', () => {
+test('a cas with createIfNotExists creates a missing key, and still checks the value of an existing key', () => {
   const machine = new KeyValueMachine();
   assert.deepEqual(machine.apply(cas('k', 'anything', 5, true)), { kind: 'written' });
   assert.deepEqual(read(machine, 'k'), { kind: 'value', value: 5 });

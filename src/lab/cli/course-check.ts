@@ -169,7 +169,7 @@ class Check {
     if (numbers.length === 1) return verdict;
     const realThing = pagePath('course/the-real-thing.md');
     if (isWindows()) {
-      return `${verdict} You have written Raft.\n\nThe bench and Maelstrom need Linux, such as WSL. Next: ${realThing}`;
+      return `${verdict} You have written Raft.\n\nThe test harness and Maelstrom need Linux, such as WSL. Next: ${realThing}`;
     }
     const { bin, beforeBench } = this.#launch;
     const test = `test -w lin-kv --bin ${bin} --node-count 3 --time-limit 60 --rate 30 --concurrency 2n --nemesis partition`;

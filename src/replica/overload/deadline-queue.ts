@@ -40,7 +40,7 @@ export interface DeadlineQueueOptions<Item> {
   readonly onDrop: (item: Item, reason: DropReason) => void;
   /** The round-robin quantum: the total cost of already queued items served per client turn. Default: one item. */
   readonly turnCost?: number;
-  /** Returns the time until which deadlines are extended because large messages are transferring slowly. */
+  /** Returns when the current slow transfer of large messages should end. Until then, deadlines are extended. */
   readonly slowUntilMs?: () => number;
 }
 

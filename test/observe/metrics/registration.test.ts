@@ -113,5 +113,5 @@ test('a metric family can have an alias with different label names', () => {
     ['etcd_reads_total', ['To'], [{ labels: ['a'], value: 2 }]],
   );
   assert.throws(() => registry.alias('kv_reads_total', 'etcd_reads_total'), /name is taken/);
-  assert.throws(() => registry.alias('more_total', 'none_total'), /no family "none_total"/);
+  assert.throws(() => registry.alias('more_total', 'none_total'), /no metric family "none_total"/);
 });

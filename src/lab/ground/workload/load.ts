@@ -77,7 +77,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   /** When the next operation starts, if a client is free. */
   #dueMs: number;
   #isDue = false;
-  /** Waiting for the callback of `beforeStart`. */
+  /** Whether `beforeStart` is delaying the next operation. */
   #isStarting = false;
   #isOver = false;
   #manualCount = 0;

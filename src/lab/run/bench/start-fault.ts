@@ -80,7 +80,7 @@ const machines: ReadonlyMap<number, string> = new Map([
 /** Detects a binary for another CPU, or with a missing loader. */
 function elfFault(path: string, head: Buffer): string | null {
   if (head.length < 64 || head[5] !== 1) return null; // not little-endian
-  const machine = machines.get(head.readUInt16LE(18)) ?? 'another processor';
+  const machine = machines.get(head.readUInt16LE(18)) ?? 'another CPU architecture';
   const runsHere = machine === process.arch || (machine === 'ia32' && process.arch === 'x64');
   if (!runsHere) return `is a program for ${machine}, and this machine is ${process.arch}`;
   const loader = head[4] === 2 ? loaderOf(path, head) : null;

@@ -226,7 +226,7 @@ test('if a node does not reply to init, the error shows what it printed instead'
   const unfinished = `#!/bin/sh\nread line; printf '${answer}'; read line\n`;
   assert.match(
     await failureOf(unfinished, (words) => words.includes('no newline')),
-    /^node n1 did not answer init within 10000 ms\nIt printed this .*no newline.*\n {2}\{"src"/s,
+    /^node n1 did not answer init within 10000 ms\nThe node printed this .*no newline.*\n {2}\{"src"/s,
   );
 });
 

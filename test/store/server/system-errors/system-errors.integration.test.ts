@@ -153,7 +153,7 @@ const testCases = calls.flatMap((call) => {
 
 for (const call of testCases.filter(({ errors }) => errors.length > 0)) {
   const { names, errors, mayExit, atStart } = call;
-  test(`members recover from errors of ${names[0]}${atStart ? ' at a start' : ''}: ${errors.join(', ')}`, {
+  test(`members recover from errors of ${names[0]}${atStart ? ' at startup' : ''}: ${errors.join(', ')}`, {
     skip,
   }, async (t) => {
     const sites = await threeMembers(t);

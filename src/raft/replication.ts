@@ -246,7 +246,7 @@ function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
   leader.progress.splice(0, leader.progress.length, ...remaining);
 }
 
-/** Whether no correct follower can have sent this response. */
+/** Detects a response that a correct follower would never send. */
 function isImpossibleResponse(
   state: RaftState<unknown>,
   leader: Leader,

@@ -147,7 +147,7 @@ test('invalid or unsupported YAML is rejected with its line number', () => {
     ['{"a": 1\n "b": 2}', 2, /expected a comma/],
     ['a: "C:\\data"', 1, /\\d is not a valid escape/],
     ['cors: *', 1, /put it in quotes/],
-    ['a: *b', 1, /no &b/],
+    ['a: *b', 1, /no anchor &b/],
     ['a: &b [*b]', 1, /no anchor &b/],
     ['a: !!str b', 1, /cannot read "!!str b"/],
     ['a: {{ name }}', 1, /cannot read/],

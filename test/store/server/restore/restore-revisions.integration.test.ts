@@ -53,7 +53,7 @@ test('if several finishRestore commands are applied, only the first sets the rev
   later.restore(machine.snapshot());
   later.apply(finish(6e12));
   assert.deepEqual(revisionsOf(later), [5e12, 5e12, 5e12]);
-  assert.throws(() => checkCommand(finish(6e12).subarray(0, -1)), /cut off/);
+  assert.throws(() => checkCommand(finish(6e12).subarray(0, -1)), /truncated/);
 });
 
 test('a restore raises the revision even if the clock is behind the backup', () => {

@@ -30,19 +30,22 @@ test('traffic from just before a leader was isolated does not make its followers
 });
 
 test('the cluster view mentions relaying only if a leader commits without two-way links to a majority', () => {
-  const lessonsFor = (marks: string[], commitIndex: number): string[] => {
+  const lessonsFor = (marks: string[], commitIndex: number, atMs = 500): string[] => {
     const first = {
       ...stateOf(someSample, 0),
       role: 'leader',
-      atMs: 0,
+      atMs,
       lastIndex: 5,
       commitIndex: 4,
     } as const;
-    const states = [[first, { ...first, atMs: 500, lastIndex: 9, commitIndex }]];
+    const states = [[first, { ...first, atMs: atMs + 500, lastIndex: 9, commitIndex }]];
     return withRelaying({ ...historyOf(marks), states }).story.map(({ lesson }) => lesson);
   };
   const ring = ['.>x', 'x.>', '>x.'];
   assert.deepEqual(lessonsFor(ring, 6), ['relaying']);
   assert.deepEqual(lessonsFor(ring, 5), []);
   assert.deepEqual(lessonsFor(['.>x', '>.x', 'xx.'], 6), []);
+  const minorityOfTwo = ['.>xxx', '>.xxx', 'xx.>>', 'xx>.>', 'xx>>.'];
+  assert.deepEqual(lessonsFor(minorityOfTwo, 6), []);
+  assert.deepEqual(lessonsFor(ring, 6, 0), [], 'the commit may predate the partition');
 });

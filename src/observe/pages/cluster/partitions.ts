@@ -48,36 +48,44 @@ function cutOffNodes(
   later: readonly Marks[],
   isAbsent: readonly boolean[],
 ): boolean[] {
-  const reachesMajority = (
-    node: number,
-    isOpen: (from: number, to: number) => boolean,
-  ): boolean => {
-    const reached = new Set([node]);
-    for (const from of reached) {
-      for (const to of last.keys()) if (!reached.has(to) && isOpen(from, to)) reached.add(to);
-    }
-    return reached.size > last.length / 2;
-  };
   const isCut = (a: number, b: number): boolean => last[a]?.[b] === cut || last[b]?.[a] === cut;
   const wasUsed = (a: number, b: number): boolean =>
     later.some((marks) => marks[a]?.[b] === carrying || marks[b]?.[a] === carrying);
   // Ignore traffic between two nodes whose link is cut in either direction, because it may predate the partition.
   const majority = [...last.keys()].filter((node) =>
-    reachesMajority(node, (a, b) => wasUsed(a, b) && !isCut(a, b)),
+    reachesMajority(last, node, (a, b) => wasUsed(a, b) && !isCut(a, b)),
   );
   return last.map((_, node) => {
     const mayRelay = (other: number): boolean => other === node || !isAbsent[other];
-    const maySend = reachesMajority(node, (from, to) => mayRelay(from) && last[from]?.[to] !== cut);
+    const maySend = reachesMajority(
+      last,
+      node,
+      (from, to) => mayRelay(from) && last[from]?.[to] !== cut,
+    );
     const mayReceive = reachesMajority(
+      last,
       node,
       (to, from) => mayRelay(to) && last[from]?.[to] !== cut,
     );
     const isLeftOut =
       !isAbsent[node] &&
-      !reachesMajority(node, wasUsed) &&
+      !reachesMajority(last, node, wasUsed) &&
       majority.filter((member) => isCut(node, member)).length >= 2;
     return isLeftOut || !maySend || !mayReceive;
   });
+}
+
+/** Whether a path of open links leads from `node` to each node of some majority. */
+export function reachesMajority(
+  marks: Marks,
+  node: number,
+  isOpen: (from: number, to: number) => boolean,
+): boolean {
+  const reached = new Set([node]);
+  for (const from of reached) {
+    for (const to of marks.keys()) if (!reached.has(to) && isOpen(from, to)) reached.add(to);
+  }
+  return reached.size > marks.length / 2;
 }
 
 function cutsText(nodes: readonly string[], marks: readonly string[]): string {

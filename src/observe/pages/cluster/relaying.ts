@@ -1,8 +1,10 @@
 /** Explains why a leader still commits when it lacks two-way links to a majority. */
 
+import { sampleIntervalMs } from '../../samples/sample.ts';
 import type { Span } from '../timeline.ts';
 import type { ClusterHistory } from './history.ts';
 import { cut, type LinkStates } from './links.ts';
+import { reachesMajority } from './partitions.ts';
 import type { Sentence } from './story.ts';
 
 /**
@@ -12,9 +14,11 @@ import type { Sentence } from './story.ts';
 export function withRelaying(history: ClusterHistory): ClusterHistory {
   const { nodes, states, links, story } = history;
   const sentences = nodes.flatMap((node, position) =>
-    spansWithoutQuorum(links, position).flatMap(({ fromMs, toMs }): Sentence[] => {
+    spansNeedingRelays(links, position).flatMap(({ fromMs, toMs }): Sentence[] => {
+      // The start and end of an inferred partition can each be off by one sample interval.
       const [first, ...later] = (states[position] ?? []).filter(
-        ({ atMs, role }) => role === 'leader' && fromMs <= atMs && atMs < toMs,
+        ({ atMs, role }) =>
+          role === 'leader' && fromMs + sampleIntervalMs <= atMs && atMs < toMs - sampleIntervalMs,
       );
       // Look for the commit of an entry appended during the partition. Older entries may have been replicated before
       // it.
@@ -27,16 +31,19 @@ export function withRelaying(history: ClusterHistory): ClusterHistory {
   return { ...history, story: [...story, ...sentences].sort((a, b) => a.atMs - b.atMs) };
 }
 
-/** The times in which a node can send and receive, but lacks two-way links to a majority. */
-function spansWithoutQuorum(links: readonly LinkStates[], node: number): Span[] {
-  const lacksQuorum = links.map(({ marks }) => {
-    const receivers = [...marks.keys()].filter((other) => marks[node]?.[other] !== cut);
-    const senders = [...marks.keys()].filter((other) => marks[other]?.[node] !== cut);
-    const twoWay = receivers.filter((other) => senders.includes(other));
-    return receivers.length > 1 && senders.length > 1 && 2 * twoWay.length <= marks.length;
+/** The times in which a node can exchange messages with a majority only through other nodes. */
+function spansNeedingRelays(links: readonly LinkStates[], node: number): Span[] {
+  const needsRelays = links.map(({ marks }) => {
+    const isOpen = (from: number, to: number): boolean => marks[from]?.[to] !== cut;
+    const twoWay = [...marks.keys()].filter((other) => isOpen(node, other) && isOpen(other, node));
+    return (
+      2 * twoWay.length <= marks.length &&
+      reachesMajority(marks, node, isOpen) &&
+      reachesMajority(marks, node, (to, from) => isOpen(from, to))
+    );
   });
   return links.flatMap(({ atMs }, position) => {
-    if (!lacksQuorum[position] || lacksQuorum[position - 1]) return [];
-    return { fromMs: atMs, toMs: links[lacksQuorum.indexOf(false, position)]?.atMs ?? Infinity };
+    if (!needsRelays[position] || needsRelays[position - 1]) return [];
+    return { fromMs: atMs, toMs: links[needsRelays.indexOf(false, position)]?.atMs ?? Infinity };
   });
 }

@@ -113,6 +113,8 @@ test('auto-compaction ignores revision samples that are corrupt or from another 
   await file.save([{ ageMs: 7, revision: 3 }]);
   assert.deepEqual(file.load(), [{ ageMs: 7, revision: 3 }]);
   assert.deepEqual(new SampleFile(directory, () => 'theirs').load(), []);
+  // `load` rewrites a corrupt file in the background, which must finish before the directory is removed.
+  const saves = context.mock.method(file, 'save').mock;
   for (const text of [
     '',
     'null',
@@ -121,6 +123,7 @@ test('auto-compaction ignores revision samples that are corrupt or from another 
   ]) {
     writeFileSync(join(directory, 'compaction.json'), text);
     assert.deepEqual(file.load(), [], text);
+    await Promise.all(saves.calls.map(({ result }) => result));
   }
 });
 

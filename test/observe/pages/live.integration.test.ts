@@ -396,7 +396,7 @@ deepTest(
     }
     haltReason = hostile;
     const page = await browser.open(url);
-    await page.until(`${text('#role')} === 'stopped for good'`);
+    await page.until(`${text('#role')} === 'stopped permanently'`);
     await page.close();
   },
 );

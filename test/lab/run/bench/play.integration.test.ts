@@ -7,7 +7,8 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import type { PlayState } from '../../../../src/lab/show/pages/play/protocol.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { PlayState, RequestAction } from '../../../../src/lab/show/pages/play/protocol.ts';
 import { Chromium, type Page, withoutChromium as skip } from '../../../support/browser/chromium.ts';
 import { Child, repositoryFile, run } from '../../../support/process.ts';
 import { buildShortRaft } from '../../teach/course/executable.ts';
@@ -64,6 +65,16 @@ async function post(url: string, body: unknown, headers = {}): Promise<string> {
 
 const stateAt = async (url: string) => (await (await fetch(`${url}state`)).json()) as PlayState;
 
+/** Resends a request until it succeeds. */
+async function sendUntilOk(url: string, action: RequestAction): Promise<void> {
+  for (;;) {
+    assert.equal(await post(url, [action]), '200 ');
+    while (!(await stateAt(url)).requests[0]?.isComplete) await sleep(50);
+    if ((await stateAt(url)).requests[0]?.outcome.startsWith('ok')) return;
+    await sleep(200);
+  }
+}
+
 for (const [name, bin] of Object.entries({ 'lin-kv': linKv, 'a course solution': shortRaft })) {
   test(`the first guided experiment on the --play page deposes the leader of ${name}, and shows its entries being replaced`, {
     skip,
@@ -72,11 +83,17 @@ for (const [name, bin] of Object.entries({ 'lin-kv': linKv, 'a course solution':
     const page = await open(t, url);
     // On a slow machine, the leader may change just before it is isolated. The experiment is then repeated.
     const isReplaced = `/uncommitted entr.* replaced/.test(${find('#story')}.textContent)`;
-    while (!(await page.evaluate(isReplaced))) {
+    const isLost = `/index \\d+, term \\d+: lost/.test(${find('#requests')}.textContent)`;
+    while (!(await page.evaluate(`${isReplaced} && ${isLost}`))) {
       await press(page, '#steps .next');
-      await new Promise((resolve) => setTimeout(resolve, 1500));
+      await sleep(1500);
     }
-    await untilText(page, '#requests', /write\(1000, \d+\).*index \d+, term \d+: lost/);
+    // A valid verdict needs a success of each operation, which a short random load may lack.
+    await page.click('#heal');
+    const target = { node: 'n0', key: 2000 };
+    await sendUntilOk(url, { kind: 'write', ...target, value: 1 });
+    await sendUntilOk(url, { kind: 'cas', ...target, from: 1, value: 1 });
+    await sendUntilOk(url, { kind: 'read', ...target });
     await page.click('#stop');
     const ended = await child.ended;
     assert.equal(ended.status, 0, ended.stdout);

@@ -18,7 +18,7 @@ export function parseFlags<const Config extends ParseArgsConfig>(
     return parseArgs(config);
   } catch (error) {
     // The first sentence describes the error. The others are about parseArgs itself.
-    throw new UsageError((error as Error).message.split('. ')[0] ?? 'bad flags');
+    throw new UsageError((error as Error).message.split('. ')[0] ?? 'invalid flags');
   }
 }
 

@@ -66,7 +66,7 @@ start by hand keeps them in memory.
                             docs/testing/reports.md. Also: the environment variable RAFTWRIGHT_TRACE
       --trace-level LEVEL   full, the default; or roles: only role changes. Also: the environment
                             variable RAFTWRIGHT_TRACE_LEVEL
-      --seed N              seed of the random election timeouts; default: a new one. After a
+      --seed N              seed of the random election timeouts; default: random. After a
                             restart, and with --data-dir, timeouts still differ each time
       --snapshot-entries N  take a snapshot every N applied entries and keep the last N/10 entries
                             before it; followers that need older entries get the snapshot. Default
@@ -150,7 +150,8 @@ export function parseNodeFlags(
   const targets = values['metrics-targets'] ?? env['RAFTWRIGHT_METRICS_TARGETS'] ?? '';
   if (values['metrics-targets'] === '')
     throw new UsageError('--metrics-targets must name a directory');
-  if (targets !== '' && port === '') throw new UsageError('--metrics-targets needs --metrics-port');
+  if (targets !== '' && port === '')
+    throw new UsageError('--metrics-targets requires --metrics-port');
   const samples = values['metrics-samples'] ?? env['RAFTWRIGHT_METRICS_SAMPLES'] ?? '';
   if (values['metrics-samples'] === '') {
     throw new UsageError('--metrics-samples must name a directory, or be off');
@@ -184,7 +185,7 @@ function workloadOf(program: NodeProgram, machineFlag: string | undefined): AnyW
     throw new UsageError('--machine is only supported by raft-node, not by lin-kv');
   }
   const name = program === 'lin-kv' ? program : machineFlag;
-  if (name === undefined) throw new UsageError(`--machine is missing: one of ${names.join(', ')}`);
+  if (name === undefined) throw new UsageError(`--machine is required: one of ${names.join(', ')}`);
   const found = workloads.find((workload) => workload.name === name);
   if (found !== undefined) return found;
   throw new UsageError(`--machine must be one of ${names.join(', ')}; not ${JSON.stringify(name)}`);

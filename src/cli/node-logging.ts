@@ -7,7 +7,7 @@ import { joinHooks } from './join-hooks.ts';
 import type { NodeFlags } from './node-flags.ts';
 import { withTrace } from './node-trace.ts';
 
-/** Extends `observer` to log role changes and failures to stderr, and to write the file of `--trace`. */
+/** Extends `observer` to log role changes and failures to stderr, and to write the `--trace` file. */
 export function withLogging(
   observer: WorkloadObserver,
   node: MaelstromNode,
@@ -21,8 +21,7 @@ export function withLogging(
     },
     // lab/run/recorded/maelstrom-roles.ts parses this line and the role changes.
     onHalted: (reason) => node.log(`stopped for good: ${reason}`),
-    onMalformedPeerMessage: (from, fault) =>
-      node.log(`a message from ${from} was dropped: ${fault}`),
+    onMalformedPeerMessage: (from, fault) => node.log(`dropped a message from ${from}: ${fault}`),
   });
   return trace === null ? logging : withTrace(node, trace, logging, run.id);
 }

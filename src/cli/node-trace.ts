@@ -62,7 +62,7 @@ export function withTrace<Machine>(
 function open(node: MaelstromNode, { path, level }: TraceConfig, run: string): NodeTrace | null {
   const file = traceFile(path, node.id);
   const onFailed = (reason: string): void =>
-    node.log(`${file} cannot be written, so tracing is disabled: ${reason}`);
+    node.log(`cannot write ${file}, so tracing is disabled: ${reason}`);
   try {
     makeDirectories(dirname(file));
     const trace = new NodeTrace({

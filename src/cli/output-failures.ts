@@ -1,4 +1,4 @@
-/** Keeps the process of a member running when its terminal or its log fails. */
+/** Keeps a member's process running when its terminal hangs up or its log output fails. */
 
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';

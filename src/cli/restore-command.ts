@@ -1,4 +1,4 @@
-/** `raftwright restore`: makes the data directory of a new cluster from a backup. */
+/** `raftwright restore`: creates the data directory of a new cluster from a backup. */
 
 import { statSync } from 'node:fs';
 import { escapeControls } from '../common/escape-controls.ts';
@@ -23,8 +23,8 @@ import { withProgress } from './progress.ts';
 
 const help = `Usage: raftwright restore FILE [flags]
 
-Creates a data directory for raftwright serve from FILE: a backup that \`etcdctl snapshot save\` has
-taken of this store or of etcd, or the data directory of a stopped member of either. A
+Creates a data directory for raftwright serve from FILE: a backup of this store or of etcd, taken
+with \`etcdctl snapshot save\`, or the data directory of a stopped member of either. A
 backup may be compressed with gzip or zip, and - reads it from standard input. On a cluster of
 several members, run it on each, with the same file and the same flags as for serve.
 
@@ -108,7 +108,7 @@ function checklist(findings: DryRunReport['findings'], hasPassed: boolean): stri
     ({ topic, verdict, text }) =>
       `${verdict.padEnd(9)}${topic.padEnd(14)}${text.split('\n').map(escapeControls).join('\n')}`,
   );
-  const end = hasPassed ? 'No check has failed.' : 'Correct the failures, and check again.';
+  const end = hasPassed ? 'No checks failed.' : 'Correct the failures, and check again.';
   return `${lines.join('\n')}\nNothing was written. ${end}\n`;
 }
 
@@ -165,7 +165,7 @@ function refusalLine(refused: ReadonlyMap<string, number>): string {
 }
 
 function nextRevision(from: number, bump: number | null): string {
-  if (bump !== null) return bump === 0 ? '' : `, which is ${from + bump} from now on`;
+  if (bump !== null) return bump === 0 ? '' : `, bumped to ${from + bump}`;
   return '. The first start raises the revision';
 }
 

@@ -22,8 +22,8 @@ import { runLocal } from './serve-local.ts';
 
 const help = `Usage: raftwright serve [flags]
 
-Runs a member of a replicated key-value store that speaks the etcd v3 API. Without flags, it is a
-store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
+Runs a member of a replicated key-value store that speaks the etcd v3 API. Without flags, it runs a
+single-member cluster at http://127.0.0.1:2379 with its data in ./raftwright.data.
 
   --local N                      run N members in this terminal, for trying things out
   --config-file FILE             etcd config file (YAML or JSON); replaces flags and environment variables
@@ -96,7 +96,7 @@ store of one member at http://127.0.0.1:2379 with its data in ./raftwright.data.
   --version                      print the etcd API version and the raftwright version
 
 Defaults are in parentheses. Each flag has an environment variable, such as ETCD_DATA_DIR for --data-dir.
-docs/store/configuration.md has all flags of etcd.
+docs/store/configuration.md lists all etcd flags.
 `;
 
 export async function serveCommand(args: readonly string[]): Promise<number> {

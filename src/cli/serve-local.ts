@@ -1,4 +1,4 @@
-/** `raftwright serve --local N`: several members in this process, each in a thread of its own. */
+/** `raftwright serve --local N`: several members in this process, each in its own worker thread. */
 
 import { join } from 'node:path';
 import { messageOf } from '../common/message-of.ts';

@@ -234,13 +234,13 @@ function reportInUse({ path }: Disk, user: number | null): number {
   return exitStatus.invalid;
 }
 
-/** @throws UsageError when there is no store */
+/** @throws UsageError unless the only argument is a data directory */
 async function storeIn(
   positionals: readonly string[],
 ): Promise<{ readonly disk: Disk; readonly user: number | null }> {
   const [directory] = positionals;
   if (directory === undefined || positionals.length > 1) {
-    throw new UsageError('wal takes one directory; see raftwright wal --help');
+    throw new UsageError('wal requires exactly one directory; see raftwright wal --help');
   }
   const stat = statSync(directory, { throwIfNoEntry: false });
   if (stat === undefined) throw new UsageError(`${directory} does not exist`);
@@ -304,7 +304,7 @@ function headLines(
     return [`${path}: its creation was interrupted; the next start creates it again`];
   }
   if (findings[0]?.problem === 'newerFormat') {
-    return [`${path}: REFUSED, a newer version of this program has written it`];
+    return [`${path}: REFUSED, written by a newer version of this program`];
   }
   if (findings.length > 0) {
     return [`${path}: DAMAGED, a node cannot use it. Readable contents up to the damage:`];

@@ -1,4 +1,4 @@
-/** The output of `raftwright wal inspect --json`: one object a line, with a `kind`. */
+/** The output of `raftwright wal inspect --json`: one object per line, with a `kind`. */
 
 import { problemText } from '../persistence/file-damage.ts';
 import type { Damage, RecordLocation } from '../persistence/log-reading.ts';

@@ -67,7 +67,7 @@ export function adviceLines(
   }
   if (findings[0]?.file === logPointer) {
     return [
-      'Start the member with the --wal-dir that has its log. It then writes this file again.',
+      'Start the member with the --wal-dir that contains its log. It then recreates this file.',
     ];
   }
   const safe = safeRecoveryLines(examination);
@@ -112,7 +112,7 @@ const localRemedies = new Map([
   [
     membersFile,
     [
-      `Delete ${membersFile} if it is there, and start the member with the --name and --initial-cluster`,
+      `Delete ${membersFile} if it exists, and start the member with the --name and --initial-cluster`,
       'of its first start. If its cluster has changed since, startup fails with further instructions.',
     ],
   ],

@@ -162,7 +162,7 @@ function entryText(entry: Entry): string {
   }
 }
 
-/** Prints ASCII as it is and every other byte as `\xNN`, so that no data can disturb a terminal. */
+/** Keeps printable ASCII and escapes every other byte as `\xNN`, to prevent terminal escape injection. */
 export function printable(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => {
     if (byte === 0x5c) return '\\\\';

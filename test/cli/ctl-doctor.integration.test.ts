@@ -50,7 +50,7 @@ test('ctl doctor updates its verdict and exit status as members of a cluster wit
   const json = JSON.parse((await ctl(endpoints, 'doctor', '--json', ...root)).stdout);
   assert.deepEqual([json.verdict, json.spareVoters], ['broken', -1]);
   await members.kill(2);
-  assert.equal(await untilShown(/No member answers/, endpoints, ...root), 2);
+  assert.equal(await untilShown(/No member responds/, endpoints, ...root), 2);
 });
 
 deepTest(

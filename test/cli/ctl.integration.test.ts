@@ -92,15 +92,15 @@ test('ctl reports invalid commands and arguments with specific errors', async ()
   await refused(['gett', 'a'], /unknown command "gett a": use get, put/);
   await refused(['member'], /use member list, member add/);
   await refused(['get'], /usage: raftwright ctl get KEY/);
-  await refused(['del', 'a', '--rev', '3'], /del has no flag --rev/);
+  await refused(['del', 'a', '--rev', '3'], /unknown flag --rev for del/);
   await refused(['get', 'a', 'b', '--prefix'], /use only one of/);
-  await refused(['get', 'a', '--user', 'ann'], /--user needs a password/);
+  await refused(['get', 'a', '--user', 'ann'], /--user requires a password/);
   await refused(
     ['member', 'remove', 'n1'],
     /invalid member ID "n1": expected a hex number such as/,
   );
-  await refused(['member', 'add', 'n1'], /member add needs --peer-urls/);
-  await refused(['user', 'add', 'ann'], /user add needs a password/);
+  await refused(['member', 'add', 'n1'], /member add requires --peer-urls/);
+  await refused(['user', 'add', 'ann'], /user add requires a password/);
 });
 
 test('ctl escapes stored control characters on a terminal, but not in a pipe', async () => {

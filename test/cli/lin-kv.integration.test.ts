@@ -229,7 +229,7 @@ test('lin-kv supports --help and --version, and rejects invalid flags', async ()
     [['--nonsense'], /Unknown option '--nonsense'/],
     [['--in-memory', '--data-dir', 'data'], /--in-memory and --data-dir are mutually exclusive/],
     [['--request-timeout', 'soon'], /--request-timeout must be a number/],
-    [['--metrics-targets', 'targets'], /--metrics-targets needs --metrics-port/],
+    [['--metrics-targets', 'targets'], /--metrics-targets requires --metrics-port/],
     [['--metrics-port', '1', '--metrics-targets', ''], /--metrics-targets must name a directory/],
     [['--metrics-port', '70000'], /--metrics-port must be a number from 0 to 65535: 70000/],
   ] as const) {

@@ -72,7 +72,7 @@ function directory(t: TestContext): string {
 test('raft-node lists the valid state machines if --machine is wrong or missing', async () => {
   const all = [...names].sort().join(', ');
   for (const [args, error] of [
-    [[], `raft-node: --machine is missing: one of ${all}\n`],
+    [[], `raft-node: --machine is required: one of ${all}\n`],
     [['--machine', 'redis'], `raft-node: --machine must be one of ${all}; not "redis"\n`],
     [['--machine', ''], `raft-node: --machine must be one of ${all}; not ""\n`],
     [['--machine', 'kafka', '--nonsense'], /Unknown option '--nonsense'/],
@@ -189,7 +189,7 @@ test('raft-node rejects a data directory created for another workload and leaves
     const own = other === 'lin-kv' ? 'n0' : `n0, machine ${other}`;
     assert.ok(
       String(answer['text']).includes(
-        `it is the directory of node n0 of the cluster n0, machine pn-counter, and this is node n0 ` +
+        `directory belongs to node n0 of the cluster n0, machine pn-counter, but this is node n0 ` +
           `of the cluster ${own}. Nothing was changed. Use a separate directory for each ` +
           'node and state machine.',
       ),
@@ -216,7 +216,7 @@ test('a lin-kv data directory records no workload name, and nodes of other workl
   const { answer } = await start(['--machine', 'g-set', '--data-dir', dataDir]);
   assert.match(
     String(answer['text']),
-    /cluster n0, and this is node n0 of the cluster n0, machine g-set/,
+    /cluster n0, but this is node n0 of the cluster n0, machine g-set/,
   );
   const { child } = await start(['--machine', 'lin-kv', '--data-dir', dataDir]);
   assert.deepEqual(await ask(child, { type: 'read', key: 1 }), [{ type: 'read_ok', value: 2 }]);

@@ -84,7 +84,7 @@ const memberCommand = (
   async run(session, [id], { json, peerURLs }) {
     const ID = idOf(id);
     if (flags.includes('peer-urls') && peerURLs.length === 0) {
-      throw new UsageError(`member ${name} needs --peer-urls`);
+      throw new UsageError(`member ${name} requires --peer-urls`);
     }
     const request = memberUpdateRequest.encode({ ID, peerURLs });
     await session.call(`Cluster/${method}`, request, { isRepeatable: false });
@@ -114,7 +114,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     name: 'member list',
     usage: '',
     flags: [],
-    description: 'print all members with their ids',
+    description: 'print all members with their IDs',
     async run(session, _, { json }) {
       const members = await session.members();
       if (json) {
@@ -138,7 +138,7 @@ export const clusterCommands: readonly CtlCommand[] = [
       // Without --peer-urls, the positional argument is the new member's peer URL instead of its name.
       const [name, peerURLs] = given.length > 0 ? [first, given] : ['NAME', [first]];
       if (given.length === 0 && !first.includes('://')) {
-        throw new UsageError('member add needs --peer-urls, such as http://10.0.0.4:2380');
+        throw new UsageError('member add requires --peer-urls, such as http://10.0.0.4:2380');
       }
       const request = memberAddRequest.encode({ peerURLs, isLearner });
       const options = { isRepeatable: false };
@@ -181,7 +181,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     description: 'move leadership and clients away from a member',
     async run(session, [id], { json }) {
       const member = (await session.members()).find(({ ID }) => ID === idOf(id));
-      if (member === undefined) throw new UsageError(`there is no member ${id}`);
+      if (member === undefined) throw new UsageError(`member ${id} not found`);
       const options = { isRepeatable: false };
       await session.channel(member.clientURLs).call(drainMethod, emptyMessage.encode({}), options);
       if (json) printJson({ drained: id });
@@ -190,7 +190,7 @@ export const clusterCommands: readonly CtlCommand[] = [
   },
   memberCommand('remove', 'MemberRemove', 'remove a member'),
   memberCommand('update', 'MemberUpdate', 'change the peer URLs of a member', ['peer-urls']),
-  memberCommand('promote', 'MemberPromote', 'make a learner a voter'),
+  memberCommand('promote', 'MemberPromote', 'promote a learner to a voter'),
   {
     name: 'alarm list',
     usage: '',

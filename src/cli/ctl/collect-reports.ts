@@ -94,7 +94,7 @@ export async function collectReports(session: Session): Promise<CollectedReports
       void failures.set(endpoint, { endpoint, kind, reason: `${endpoint}: ${reason}` });
     let isConnecting = false;
     try {
-      setTimeoutFailure('silent', 'no answer in time');
+      setTimeoutFailure('silent', 'timed out waiting for a response');
       const channel = session.channel(urls);
       isConnecting = true;
       const client = await channel.connected();

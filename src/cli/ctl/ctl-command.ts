@@ -85,7 +85,7 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
   for (const name of [...booleanFlags, 'rev', 'limit', 'peer-urls']) {
     const isGiven = given[name] !== undefined && given[name] !== '0';
     if (isGiven && !command.flags.includes(name)) {
-      throw new UsageError(`${command.name} has no flag --${name}`);
+      throw new UsageError(`unknown flag --${name} for ${command.name}`);
     }
   }
   const text = (name: (typeof stringFlags)[number], fallback = ''): string => {
@@ -130,7 +130,7 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
   }
 }
 
-/** @throws UsageError when there is no such command, or its arguments are missing */
+/** @throws UsageError if the command is unknown, or has the wrong number of arguments */
 function commandOf(positionals: readonly string[]): {
   readonly command: CtlCommand;
   readonly rest: readonly string[];

@@ -110,8 +110,8 @@ const failureDiagnoses = [
   {
     kind: 'silent',
     verdict: 'broken',
-    summary: 'The cluster does not work, or cannot be reached from here.',
-    what: 'No member answers',
+    summary: 'The cluster is down, or cannot be reached from here.',
+    what: 'No member responds',
     remedy:
       'start the members, or check their logs for why they have stopped or are waiting. List all members in --endpoints, because others may be running',
   },

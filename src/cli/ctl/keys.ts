@@ -60,7 +60,7 @@ export const keyCommands: readonly CtlCommand[] = [
     name: 'del',
     usage: 'KEY [RANGE_END]',
     flags: ['prefix', 'from-key'],
-    description: 'delete keys, and print how many there were',
+    description: 'delete keys, and print the number deleted',
     async run({ store }, args, flags) {
       const deleted = await store.delete(keysOf(args, flags));
       if (flags.json) printJson({ deleted });

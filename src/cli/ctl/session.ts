@@ -120,6 +120,6 @@ function credentialsOf({ user, password }: SessionFlags): Credentials | undefine
   if (colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };
   if (password !== '') return { name: user, password };
   throw new UsageError(
-    '--user needs a password: NAME:PASSWORD, or --password, or ETCDCTL_PASSWORD',
+    '--user requires a password: use NAME:PASSWORD, --password or ETCDCTL_PASSWORD',
   );
 }

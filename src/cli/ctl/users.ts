@@ -1,4 +1,4 @@
-/** The commands of `raftwright ctl` about users and their roles. */
+/** The `raftwright ctl` commands that manage users and roles. */
 
 import {
   authStatusResponse,
@@ -97,7 +97,8 @@ export const userCommands: readonly CtlCommand[] = [
     'UserAdd',
     (args) => {
       const [name = '', ...password] = args.length > 1 ? args : (args[0] ?? '').split(':');
-      if (password.length === 0) throw new UsageError('user add needs a password: NAME:PASSWORD');
+      if (password.length === 0)
+        throw new UsageError('user add requires a password: NAME:PASSWORD');
       return userAddRequest.encode({ name, password: password.join(':') });
     },
   ),

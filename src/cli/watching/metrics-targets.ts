@@ -67,7 +67,7 @@ function remove(file: string): void {
   }
 }
 
-/** A file name that is different for each node and never leaves its directory. */
+/** A file name that is unique to the node, escaped to prevent path traversal. */
 function fileName(node: string): string {
   return `raftwright-${encodeURIComponent(node)}`;
 }

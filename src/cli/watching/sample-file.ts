@@ -57,7 +57,7 @@ export class SampleFile {
     try {
       action();
     } catch (error) {
-      node.log(`metric samples cannot be written: ${messageOf(error)}`);
+      node.log(`cannot write metric samples: ${messageOf(error)}`);
       this.discard();
     }
   }

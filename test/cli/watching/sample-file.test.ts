@@ -35,7 +35,7 @@ test('a full disk while writing metric samples is logged only once', {
   skip: process.platform !== 'linux' && 'needs Linux',
 }, () => {
   symlinkSync('/dev/full', join(folder, 'n2.jsonl'));
-  assert.match(write('n2').join('\n'), /^metric samples cannot be written: ENOSPC.*$/);
+  assert.match(write('n2').join('\n'), /^cannot write metric samples: ENOSPC.*$/);
 });
 
 test('RecentLines keeps only the newest lines', () => {

@@ -1,6 +1,6 @@
 /**
- * CRC-32C, the checksum of iSCSI, ext4 and most write-ahead logs. It detects every change within 32
- * neighbouring bits, and misses one in four billion of the others. (Castagnoli and others, 1993;
+ * CRC-32C, the checksum of iSCSI, ext4 and most write-ahead logs. It detects every burst error of up to
+ * 32 bits, and misses one in four billion other errors. (Castagnoli and others, 1993;
  * RFC 3720, appendix B.4)
  *
  * A CRC is the remainder of a polynomial division. Long input is first folded (XORed down) into a short block with the
@@ -21,7 +21,7 @@ const fold = createFolding();
 /**
  * The checksum of `data` from `start` to `end`.
  *
- * @param before the checksum of the preceding data, to continue from; 0 at the beginning
+ * @param initialCrc the checksum of the preceding data, to continue from; 0 at the beginning
  * @returns an integer below 2**32
  */
 export function crc32c(
@@ -36,7 +36,7 @@ export function crc32c(
   return ~divide(data, wordsEnd, end, divide(folded, 0, folded.length, 0)) >>> 0;
 }
 
-/** A stage of the CRC computation. It processes `data` from `start` to `end`, continuing from the CRC `before`. */
+/** A stage of the CRC computation. It processes `data` from `start` to `end`, continuing from `initialCrc`. */
 type Step<Result> = (data: Uint8Array, start: number, end: number, before: number) => Result;
 
 /** Creates the table-driven CRC function, using the slicing-by-8 algorithm. (Kounavis and Berry, 2005) */

@@ -60,7 +60,7 @@ export class DirectoryLock {
 
   /**
    * @param path the path of the lock's file
-   * @throws StoreRefusal when another living process holds the lock
+   * @throws StoreRefusal when another live process holds the lock
    */
   static async acquire(path: string, directory: string): Promise<DirectoryLock> {
     const { pid } = process;
@@ -74,7 +74,7 @@ export class DirectoryLock {
         if (found === null) continue;
         const { holder, text } = found;
         if (nameOf(holder) !== nameOf(claim)) {
-          const what = `it is in use by ${describe(holder)}`;
+          const what = `directory is in use by ${describe(holder)}`;
           throw new StoreRefusal('inUse', directory, what, directory);
         }
         return new DirectoryLock(path, claim, socket, await takeOver(path, claim, text));
@@ -161,7 +161,7 @@ function describe({ pid, started }: Claim): string {
   if (pid === process.pid && started === (startTimeOf(pid) ?? ''))
     return `process ${pid} (this one)`;
   const isVisible = started === '' || startTimeOf(pid) === started;
-  return `process ${pid}${isVisible ? '' : ' of another container'}`;
+  return `process ${pid}${isVisible ? '' : ' in another container'}`;
 }
 
 /** Parses the lock file into claims (attempts to take the lock), omitting those that were withdrawn. */
@@ -257,7 +257,7 @@ async function isAlive(path: string, claim: Claim): Promise<boolean> {
 
 /** Checks by PID and start time whether a lock claimant is running. Used if it has no liveness socket. */
 function isRunning({ pid, started }: Claim): boolean {
-  // A claim by this process is stale here, because the caller has already looked for it in `held`.
+  // A claim by this process is stale here, because the caller has already looked for it in `heldClaims`.
   if (pid === process.pid && started === (startTimeOf(pid) ?? '')) return false;
   const now = startTimeOf(pid);
   return now === null ? isProcess(pid) && started === '' : now === started;

@@ -43,7 +43,7 @@ export interface Disk {
   open(name: string): Promise<DiskFile>;
   /** Opens a file for repeated reads. If this is not implemented, callers use `read`, which reopens the file. */
   openToRead?(name: string): Promise<ReadableFile>;
-  /** Renames a file in one step. Replaces any file that had the new name. */
+  /** Renames a file atomically, replacing any file that has the new name. */
   rename(from: string, to: string): Promise<void>;
   /** Creates a hard link. Optional. */
   link?(from: string, to: string): Promise<void>;
@@ -90,7 +90,7 @@ export interface ReadableFile {
 /** A file that is open for writing. Positions and sizes are in bytes. */
 export interface DiskFile {
   /**
-   * Writes all of `data` at `position`, makes it durable, and calls `done`, at once or later. Only
+   * Writes all of `data` at `position`, makes it durable, and calls `done`, synchronously or later. Only
    * one call may be in progress, and `data` must not change until `done`.
    */
   persist(data: Uint8Array, position: number, done: (failure: Error | null) => void): void;

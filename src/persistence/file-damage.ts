@@ -47,7 +47,7 @@ type Damaged = (problem: 'damaged' | 'missing', what: string) => Error;
 /**
  * Classifies the error from reading a file that must exist.
  *
- * @param damaged creates the error for a file that is gone
+ * @param createError creates the error for a file that is gone
  */
 export function classifyReadError(path: string, error: unknown, damaged: Damaged): unknown {
   const code = systemCodeOf(error);
@@ -56,7 +56,7 @@ export function classifyReadError(path: string, error: unknown, damaged: Damaged
   return isDiskError(error) ? new ReadFailure(path, error as Error) : error;
 }
 
-/** How often a failed read is attempted. This is generous: giving up restarts the replica and may force an election. */
+/** The maximum number of read attempts. This is generous: giving up restarts the replica and may force an election. */
 const readAttempts = 8;
 
 /** Reads a file that must exist, and retries after I/O errors. @throws see `classifyReadError` */

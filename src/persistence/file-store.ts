@@ -146,7 +146,7 @@ export class FileStore<Command> implements LogStore<Command> {
    * @throws StoreRefusal at the first corruption in any other file, or the file system's own error
    */
   scrub(stepBytes: number): AsyncIterable<ScrubStep> {
-    if (this.#scrub === null) throw new Error('load the store first');
+    if (this.#scrub === null) throw new Error('FileStore is not loaded: call load() first');
     return this.#scrub(stepBytes);
   }
 
@@ -223,7 +223,8 @@ export class FileStore<Command> implements LogStore<Command> {
   }
 
   #opened(): { readonly log: SegmentedLog<Command>; readonly snapshots: SnapshotFiles } {
-    if (this.#log === null || this.#snapshots === null) throw new Error('load the store first');
+    if (this.#log === null || this.#snapshots === null)
+      throw new Error('FileStore is not loaded: call load() first');
     return { log: this.#log, snapshots: this.#snapshots };
   }
 

@@ -7,7 +7,7 @@ const goneCodes = ['ENOENT', 'ENOTDIR'];
 
 /**
  * Whether the file with this name contains these bytes at this position. It opens the file each
- * time, to notice that it was removed or replaced, and to make NFS ask its server. If this cannot
+ * time, to notice that it was removed or replaced, and to make NFS revalidate its cache. If this cannot
  * be checked, for example because too many files are open, it returns true.
  */
 export function hasBytesAt(path: string, position: number, expected: Uint8Array): boolean {

@@ -53,14 +53,14 @@ export async function readIdentity(disk: DiskReading): Promise<Identity> {
   try {
     value = JSON.parse(text) as typeof value;
   } catch {
-    throw new StoreRefusal('damaged', where, 'the file is not JSON', disk.path);
+    throw new StoreRefusal('damaged', where, 'invalid JSON', disk.path);
   }
   const { format, store, node, cluster, checksum } = value ?? {};
   // If the checksum is valid for the current format version, a higher number is corruption, not a newer format.
   const matchesKnownFormat =
     checksum === checksumOf({ ...value, format: formatVersion } as Identity);
   if (typeof format === 'number' && format > formatVersion && !matchesKnownFormat) {
-    const what = `it has format ${format}, but this version only supports formats up to ${formatVersion}`;
+    const what = `unsupported format ${format}: this version only supports formats up to ${formatVersion}`;
     throw new StoreRefusal('newerFormat', where, what, disk.path);
   }
   const isIntact =

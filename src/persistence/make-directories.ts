@@ -2,8 +2,8 @@ import { mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 
 /**
- * Creates a directory and its missing parents. Returns the uppermost one that it created, or null
- * when all existed.
+ * Creates a directory and its missing parents. Returns the topmost directory that it created, or null
+ * if all of them existed.
  *
  * `mkdirSync` with `recursive` never returns if a parent exists but fails with ENOENT, as /proc
  * does. The promise-based version has the same bug.

@@ -50,7 +50,7 @@ export function nodeDisk(
   observer: DiskObserver = {},
   options: NodeDiskOptions = {},
 ): Disk {
-  if (path === '') throw new TypeError('the path of a directory is empty');
+  if (path === '') throw new TypeError('nodeDisk: path must not be empty');
   checkOptionsOf('the observer of nodeDisk', observer, { onPersisted: 'function' });
   checkOptionsOf('nodeDisk', options, { neverWaits: 'boolean' });
   if ('neverWaits' in observer && observer !== options) {

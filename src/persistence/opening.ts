@@ -54,7 +54,7 @@ export interface FileStoreOptions<Command> {
   readonly segmentBytes?: number;
   /** Returns a temporary cap on the segment size while disk space is low. Called before each write. Optional. */
   readonly segmentLimit?: () => number;
-  /** Creates the id of a new store. Default: 16 random bytes, in hexadecimal digits. */
+  /** Creates the id of a new store. Default: 16 random bytes, hex-encoded. */
   readonly createId?: () => string;
   /** Called when crash recovery has discarded a torn write. */
   readonly onRepair?: (repair: StoreRepair) => void;
@@ -140,7 +140,7 @@ function checkOwner(
   wanted: Pick<OpeningOptions<unknown>, 'disk' | 'node' | 'cluster'>,
 ): void {
   if (found.node === wanted.node && found.cluster === wanted.cluster) return;
-  const what = `it is the directory of node ${ownerOf(found)}, and this is node ${ownerOf(wanted)}`;
+  const what = `directory belongs to node ${ownerOf(found)}, but this is node ${ownerOf(wanted)}`;
   throw new StoreRefusal('otherNode', wanted.disk.path, what, wanted.disk.path);
 }
 

@@ -6,9 +6,9 @@
  *  0  u8   kind of the body, never 0        21  u32  how much of this segment was durable when
  *  1  u64  number in the log, from 1                 this record was written
  *  9  u32  length of the body               25  u32  CRC-32C of the bytes 0 to 24, seeded with
- * 13  u32  CRC-32C of the body                       that of the store's id
- * 17  u32  CRC at 25 of the record before   29  u8   0xa5
- * 30  …    the body, and after it one byte more: 0x5a
+ * 13  u32  CRC-32C of the body                       the CRC of the store ID
+ * 17  u32  header CRC of the prior record  29  u8   0xa5
+ * 30  …    the body, followed by the end mark 0x5a
  * ```
  *
  * Numbers are little-endian. Each record contains the previous record's checksum, which chains the whole log together.

@@ -13,7 +13,7 @@ export type StoreProblem =
   | 'missing'
   /** The directory belongs to another node. */
   | 'otherNode'
-  /** A newer version of this program has written the store. */
+  /** The store was written by a newer version of this program. */
   | 'newerFormat'
   /** Another process uses the store. */
   | 'inUse'
@@ -127,7 +127,7 @@ function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Te
       return 'Nothing was changed. Use the version that wrote it, or a newer one.';
     case 'inUse':
       return (
-        'Nothing was changed. Two processes on one directory would destroy it: stop the other one, or ' +
+        'Nothing was changed. Two processes would corrupt a shared directory: stop the other one, or ' +
         'give this one another directory. The lock is released when its process exits, so leave the lock files alone.'
       );
     case 'replaced':

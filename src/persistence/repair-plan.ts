@@ -48,7 +48,8 @@ export async function planRepair(disk: DiskReading): Promise<RepairPlan> {
 async function stepFor(disk: DiskReading, examination: Examination): Promise<RepairStep | string> {
   const { identity, findings, point } = examination;
   const [finding] = findings;
-  if (finding?.problem === 'newerFormat') return 'a newer version of this program has written it';
+  if (finding?.problem === 'newerFormat')
+    return 'it was written by a newer version of this program';
   if (identity === null) return 'no remaining segment identifies the owner of this store';
   if (finding?.file === identityFile) {
     const bytes = encodeIdentity(identity);

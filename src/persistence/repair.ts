@@ -32,7 +32,8 @@ export async function repairStore(
     if (quarantinedAs !== null) kept.push({ file: change.file, quarantinedAs });
   }
   const [finding] = (await examineStore(disk)).findings;
-  if (finding !== undefined) throw new Error(`after the repair, ${finding.what}`);
+  if (finding !== undefined)
+    throw new Error(`the store is still damaged after the repair: ${finding.what}`);
   return kept;
 }
 
@@ -68,7 +69,7 @@ async function copyToQuarantine(
   return quarantinedAs;
 }
 
-/** Replaces a whole file in one step, and makes it durable. */
+/** Replaces a whole file atomically, and makes it durable. */
 async function replace(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
   // The `.repair` infix avoids the name `store.json.tmp`, which startup treats as a partly created store.
   const temporary = `${name}.repair${temporarySuffix}`;

@@ -53,7 +53,7 @@ export class SegmentCheck {
   }
 
   /**
-   * @param memory the buffer that all steps reuse, to avoid frequent garbage collections
+   * @param buffer reused by all steps, to avoid frequent garbage collections
    * @throws StoreRefusal when the segment is damaged
    */
   async *steps(memory: Uint8Array): AsyncIterable<ScrubStep> {

@@ -4,8 +4,8 @@
  * A segment is filled with zeros before it is used, and each write is durable before the next one
  * begins. So after a crash, the parts of the last write that did not reach the disk are still 0:
  * everything from some byte on, or some sectors of 512 bytes. This is a *torn tail*. It was never
- * reported as durable, so it may be cut off. Everything else that cannot be read is *corruption*, and
- * is never cut off silently:
+ * reported as durable, so it may be discarded. Everything else that cannot be read is *corruption*, and
+ * is never discarded silently:
  *
  * - an unreadable record, if a later record's header shows that it had already been fsynced;
  * - a record whose bytes are all there but have changed. (If a whole sector of the very last write

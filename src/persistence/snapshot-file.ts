@@ -127,11 +127,12 @@ export class SnapshotReader {
     const from = firstBlock * blockBytes;
     const to = Math.min(bytes, Math.ceil(end / blockBytes) * blockBytes);
     const data = await readRequiredFile(this.#disk, this.reference.file, from, to - from);
-    if (data.length !== to - from) throw new Error('the file is shorter than its footer says');
+    if (data.length !== to - from)
+      throw new Error('the file is shorter than the length in its footer');
     for (let block = firstBlock, at = 0; at < data.length; block++, at += blockBytes) {
       const blockEnd = Math.min(data.length, at + blockBytes);
       if (crc32c(data, at, blockEnd) !== checksums[block]) {
-        throw new Error(`its data has changed, within 64 KiB of byte ${from + at}`);
+        throw new Error(`checksum mismatch in the 64 KiB block at byte ${from + at}`);
       }
     }
     return data.subarray(start - from, end - from);

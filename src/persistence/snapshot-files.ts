@@ -222,7 +222,7 @@ export function damagedSnapshot(
   error: Error,
 ): StoreRefusal {
   const isMissing = error instanceof StoreRefusal && error.problem === 'missing';
-  const what = isMissing ? 'it is missing' : (damageOf(error)?.what ?? messageOf(error));
+  const what = isMissing ? 'the file is missing' : (damageOf(error)?.what ?? messageOf(error));
   return new StoreRefusal(
     isMissing ? 'missing' : 'damaged',
     `${disk.path}/${file}`,

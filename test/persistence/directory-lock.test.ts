@@ -71,7 +71,7 @@ const holdingScript = `
 test('acquiring a held directory lock fails with an error that names the holder', async (t) => {
   const path = lockFile(t);
   const first = await DirectoryLock.acquire(path, 'here');
-  const message = new RegExp(`^here: it is in use by process ${process.pid} \\(this one\\)`);
+  const message = new RegExp(`^here: directory is in use by process ${process.pid} \\(this one\\)`);
   await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
   await first.release();
   const third = await DirectoryLock.acquire(path, 'here');
@@ -161,15 +161,15 @@ integrationTest(
     const path = lockFile(t);
     const first = await holdInNamespace(t, path);
     assert.equal(first.said, 'holds it\n');
-    const message = /it is in use by process 1 of another container\./;
+    const message = /directory is in use by process 1 in another container\./;
     await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
     // Both are process 1, in namespaces of their own.
-    assert.match((await holdInNamespace(t, path)).said, /^here: it is in use by process 1/);
+    assert.match((await holdInNamespace(t, path)).said, /^here: directory is in use by process 1/);
     process.kill(-(first.child.pid ?? 0), 'SIGKILL');
     await once(first.child, 'close');
     const lock = await DirectoryLock.acquire(path, 'here');
     const second = await holdInNamespace(t, path);
-    assert.match(second.said, new RegExp(`in use by process ${process.pid} of another container`));
+    assert.match(second.said, new RegExp(`in use by process ${process.pid} in another container`));
     await lock.release();
     assert.deepEqual(readdirSync(dirname(path)), [], 'nothing is left');
   },

@@ -59,7 +59,7 @@ export const failingRules: readonly StoreRule<FailingStoreHarness>[] = [
     await tester.write({ entries: commands(1, 9) });
     await tester.save(metaAt(4), text('before'));
     tester.harness.fail();
-    await assertFails(tester.queueSave(metaAt(8), text('after')), 'a snapshot that failed');
+    await assertFails(tester.queueSave(metaAt(8), text('after')), 'a failed snapshot save');
     await tester.assertRead([4, 0, 10], text('before'));
     await tester.reopen();
   }),

@@ -70,5 +70,9 @@ function gap(entries: readonly Entry<string>[]): string | null {
   const first = entries[0]?.index ?? 0;
   const position = entries.findIndex(({ index }, at) => index !== first + at);
   if (position === -1) return null;
-  return differs('entries are consecutive', `${first + position}`, `${entries[position]?.index}`);
+  return differs(
+    'entry indices must be consecutive',
+    `${first + position}`,
+    `${entries[position]?.index}`,
+  );
 }

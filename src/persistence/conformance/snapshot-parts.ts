@@ -35,7 +35,7 @@ async function assertData(snapshot: OpenSnapshot | null, expected: Uint8Array): 
   for (const [offset, maxBytes] of ranges) {
     const part = await snapshot.read(offset, maxBytes);
     const difference = firstDifference(expected.subarray(offset, offset + maxBytes), part);
-    assertThat(difference === null, () => `${maxBytes} bytes from ${offset} on: ${difference}`);
+    assertThat(difference === null, () => `${maxBytes} bytes at offset ${offset}: ${difference}`);
   }
 }
 

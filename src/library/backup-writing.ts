@@ -46,7 +46,7 @@ export async function writeBackup(
   } catch (error) {
     await disk.remove(partial).catch(() => {});
     throw isFileSystemError(error)
-      ? new Error(`the backup ${path} cannot be written: ${messageOf(error)}`, { cause: error })
+      ? new Error(`cannot write the backup ${path}: ${messageOf(error)}`, { cause: error })
       : error;
   }
   await disk.syncNames();

@@ -36,7 +36,7 @@ export class DamageReports {
       const message =
         `${damageText(damage)}. This node is waiting for an intact majority to approve its repair: ` +
         `${repairRequest.obstacle}. ` +
-        'Start the nodes that do not answer. If no majority is intact, keep all files, and see docs/library/damage.md';
+        'Start the nodes that do not respond. If no majority is intact, keep all files, and see docs/library/damage.md';
       this.#report({ kind: 'waiting', where, message });
     }
     return found;

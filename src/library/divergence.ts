@@ -33,8 +33,8 @@ export interface Divergence {
  * Describes the divergence that a state comparison has found, or returns null if it has found none so far. States of
  * different machine versions are not compared, because their snapshots may have different formats.
  *
- * @param own this node's state, if it is known
- * @param isOver no more states will be reported
+ * @param own this node's state hash, if it is known
+ * @param isOver whether no more states will be reported
  */
 export function divergenceOf(
   comparison: Comparison,

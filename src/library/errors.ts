@@ -80,7 +80,7 @@ export function explainRejection(
   if (reason !== 'noLeader' && reason !== 'timedOut') return rejectionMessages[reason];
   if (![...voters, ...learners].includes(id)) {
     return (
-      `no leader has answered in time: as far as this node knows, it is not a member of ` +
+      `timed out waiting for a leader: as far as this node knows, it is not a member of ` +
       `[${voters.join(', ')}]; call changeMembership on a member to add it`
     );
   }
@@ -90,15 +90,15 @@ export function explainRejection(
 
 export const rejectionMessages: { readonly [R in RefusedReason]: string } = {
   notLeader: 'this node is not the leader',
-  noLeader: 'no leader was found in time: fewer than a majority of the nodes reach each other',
+  noLeader: 'no leader was found in time: fewer than a majority of the nodes can reach each other',
   overloaded: 'too many operations are pending',
-  timedOut: 'no leader has answered in time',
+  timedOut: 'timed out waiting for a leader to respond',
   stopped: 'this node has stopped',
 };
 
 export const unknownOutcomeMessages: { readonly [R in UnknownReason]: string } = {
-  timedOut: 'the command was sent to a leader, which has not answered in time',
-  stopped: 'this node has stopped while the command was in flight',
+  timedOut: 'the command was sent to a leader, which did not respond in time',
+  stopped: 'this node stopped while the command was in flight',
   compacted: 'the log entries that would show the outcome of the command have been compacted',
   forgotten: 'the cluster no longer stores the outcome of the command',
 };

@@ -4,7 +4,7 @@
  * Equal states can serialize to different bytes: a restore may reorder a Map or rebalance a tree, and
  * `v8.serialize` can encode one number in two ways. So a fingerprint covers only the multiset of
  * scalars in a decoded value, each with the name of its property. Different fingerprints show that
- * the values differ. Equal ones do not show the opposite, so a weak, fast hash is enough.
+ * the values differ. Equal fingerprints do not prove equality, so a weak, fast hash is enough.
  *
  * Logs contain fingerprints. A change of this algorithm needs new fields in internal-commands.ts.
  */

@@ -74,7 +74,7 @@ export class Incarnation<Query> {
   readonly check: StateCheck;
   readonly maintenance: Maintenance<Query>;
   readonly versions: CommandVersions;
-  /** `guard` and `watch` are null for a node without a directory. */
+  /** `guard` and `monitor` are null for a node without a directory. */
   readonly guard: Guard | null = null;
   readonly watch: FileMonitor | null = null;
   connection: Connection<LoggedCommand, LoggedResult> | null = null;

@@ -82,7 +82,7 @@ export class LeaderControls {
     const unknown = names.find((name) => !members.includes(name) && !knows(name));
     if (unknown === undefined) return null;
     const what =
-      `the network of ${id} does not know ${unknown}: start ${unknown} first, and over TCP also ` +
+      `the network of ${id} has no address for ${unknown}: start ${unknown} first, and over TCP also ` +
       'give every node its address, with network.addNode()';
     return failed('invalid', false, what);
   }

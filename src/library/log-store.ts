@@ -106,6 +106,6 @@ async function readSnapshotPrefix(
 function withDirectory(error: unknown, storage: Storage): unknown {
   const isFileSystemError = isError(error) && 'syscall' in error;
   if (!isFileSystemError || storage === 'memory' || !('directory' in storage)) return error;
-  const what = `storage.directory ${storage.directory} cannot be used: ${messageOf(error)}`;
+  const what = `cannot use storage.directory ${storage.directory}: ${messageOf(error)}`;
   return new Error(what, { cause: error });
 }

@@ -81,7 +81,7 @@ function checkMethods(machine: object): void {
     }
     if (isAsyncFunction(member)) {
       throw new TypeError(
-        `${method} of the machine is async, but must be synchronous, because otherwise the nodes' ` +
+        `the machine's ${method} method is async, but must be synchronous, because otherwise the nodes' ` +
           'states would differ. Do slow work before the command, and put its result into the command',
       );
     }

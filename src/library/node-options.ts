@@ -80,7 +80,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   /** The maximum size of an encoded command, in bytes. Larger ones are rejected. Default: 1 MiB. */
   readonly maxCommandBytes?: number;
   /**
-   * Whether the leader answers queries without asking the other nodes. It must be the same on all
+   * Whether the leader serves queries under a lease, without a quorum round trip. It must be the same on all
    * nodes: nodes with different values ignore each other. Queries are linearizable as long as the
    * speed of all nodes' clocks differs by less than an eighth. Default: false.
    */
@@ -102,7 +102,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   /** Receives events of this node, for your own logs and metrics. */
   readonly observer?: NodeObserver<NoInfer<Command>, NoInfer<Result>>;
   /**
-   * Time and randomness, for tests. Never fix the seed in production. Default: the real clock, and a
+   * The clock and the random seed, for tests. Never fix the seed in production. Default: the real clock, and a
    * new seed at each start.
    */
   readonly clock?: Clock;

@@ -105,7 +105,9 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
     );
   }
   if (network === undefined && (nodes.length > 1 || isJoining)) {
-    throw new TypeError('a cluster of several nodes needs a network: TcpNetwork, or LocalNetwork');
+    throw new TypeError(
+      'a cluster of several nodes requires a network: TcpNetwork, or LocalNetwork',
+    );
   }
   checkTimeout(timeoutMs);
   if (options.backup === '') throw new TypeError('backup must be a non-empty path');
@@ -137,7 +139,7 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   settingsWithin(network, options.settings);
   const { maxOpenRequests = 1 } = options;
   if (!(maxOpenRequests > 0)) {
-    throw new TypeError(`maxOpenRequests must be a number above 0: ${maxOpenRequests}`);
+    throw new TypeError(`maxOpenRequests must be a positive number: ${maxOpenRequests}`);
   }
 }
 
@@ -148,7 +150,7 @@ function checkRejoining<C, Q, R, S>({ rejoinAs, storage }: NodeOptions<C, Q, R, 
   }
   if (storage === 'memory' || !('directory' in storage)) {
     throw new TypeError(
-      'rejoinAs needs storage.directory, because peers identify a node by its directory',
+      'rejoinAs requires storage.directory, because peers identify a node by its directory',
     );
   }
 }
@@ -204,5 +206,5 @@ export function checkNames(what: string, names: readonly string[]): void {
 /** @throws TypeError unless the timeout is a positive, finite number */
 export function checkTimeout(timeoutMs: number): void {
   if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs < Infinity) return;
-  throw new TypeError(`timeoutMs must be a number of milliseconds above 0: ${timeoutMs}`);
+  throw new TypeError(`timeoutMs must be a positive number of milliseconds: ${timeoutMs}`);
 }

@@ -118,7 +118,7 @@ export class RaftNode<Command, Query, Result> {
   }
 
   /**
-   * Queries the machine. The answer is linearizable: it includes everything that was completed on
+   * Queries the machine. The result is linearizable: it includes everything that was completed on
    * any node before the call. You can call this on any node.
    *
    * @throws OperationError
@@ -294,7 +294,7 @@ export class RaftNode<Command, Query, Result> {
    */
   async backup(path: string, options: OperationOptions = {}): Promise<void> {
     if (typeof path !== 'string' || path === '') {
-      throw new TypeError(`a backup needs the path of a file, got ${describeValue(path)}`);
+      throw new TypeError(`backup path must be a non-empty string, got ${describeValue(path)}`);
     }
     this.#resultOf(await this.#parts.backups.write(path, this.#limitsOf(options)));
   }

@@ -26,7 +26,7 @@ export function reportSnapshotFailure(
   const maxBytes = maxIntervals * Math.max(settings.snapshotBytes, minInterval.snapshotBytes);
   const entries = log.entries.slice(Math.max(0, (snapshots.latest?.index ?? 0) - log.baseIndex));
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0);
-  const cause = `no snapshot can be taken: ${messageOf(error)}`;
+  const cause = `cannot take a snapshot: ${messageOf(error)}`;
   const limit = `${maxEntries} entries or ${Math.round(maxBytes / 2 ** 20)} MiB`;
   const remedy = 'Fix the machine and restart the node. No data is lost';
   if (entries.length >= maxEntries || bytes >= maxBytes) {

@@ -81,7 +81,7 @@ async function initializedLog(
   }
   if (entries.length === 0) return log;
   throw new Error(
-    `the start of ${id} from a backup was interrupted: start it again with the option backup`,
+    `restoring ${id} from a backup was interrupted: start it again with the option backup`,
   );
 }
 

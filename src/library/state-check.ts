@@ -20,7 +20,7 @@ const remedy =
   "This node's state is wrong, so it serves no requests. Its machine was changed without a new " +
   'machineVersion, is not deterministic, or loses state in snapshots. Restart it with the program ' +
   'that the others run, or that wrote the log. If that does not help, its snapshot is wrong: ' +
-  'replace the node by one with an empty directory and another name';
+  'replace the node with one with an empty directory and another name';
 
 export interface StateCheckOptions extends StateHasherOptions {
   readonly id: string;

@@ -106,7 +106,7 @@ export class StateHasher {
       warnings.clear('RAFTWRIGHT_COMPARISON_SKIPPED');
       return hash;
     } catch (error) {
-      const message = `the state is not compared with that of other nodes: ${messageOf(error)}`;
+      const message = `skipped the state comparison with other nodes: ${messageOf(error)}`;
       warnings.raise('RAFTWRIGHT_COMPARISON_SKIPPED', message);
       return null;
     } finally {

@@ -131,14 +131,15 @@ async function readSurvivor(
   const names = await disk.list();
   if (!names.includes(identityFile)) {
     throw new Error(
-      `it has no ${identityFile}. backup must be a backup file, or the storage.directory of a node`,
+      `${identityFile} not found. The option backup must be a backup file, or the storage.directory of a node`,
     );
   }
   if (names.includes('members.json')) {
     throw new Error('it belongs to a member of the key-value store. Use `raftwright restore`');
   }
   const holder = await host.holderOf(disk.path);
-  if (holder !== null) throw new Error(`it is in use by process ${holder}. Stop that node first`);
+  if (holder !== null)
+    throw new Error(`directory is in use by process ${holder}. Stop that node first`);
   const identity = await readIdentity(disk);
   const reading = await readStore(disk, identity, loggedCommandFormat);
   if (reading.kind === 'damaged') throw refusalOf(reading.damage, disk);

@@ -88,7 +88,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
       result = this.#execute(this.#formats.command.decode(bytesOf(text)), versionOf(text));
     } catch (error) {
       const failure = new Error(
-        `the machine threw while it applied the command ${previewText(text)}: ${messageOf(error)}. ` +
+        `the machine threw while applying the command ${previewText(text)}: ${messageOf(error)}. ` +
           'Every node that applies it will stop. The command stays in the log: start the nodes ' +
           'again with a machine that can apply it. (Report a failed command by returning a ' +
           'result, not by throwing.)',

@@ -28,7 +28,7 @@ export function bytesOf(text: Text): Uint8Array {
 /** The offset of the type tag, which follows the optional version. */
 function tagOffset(text: Text): number {
   let at = 0;
-  while (text.charCodeAt(at) < 58) at++; // digits, and nothing else
+  while (text.charCodeAt(at) < 58) at++; // Skip the version's digits: 58 follows '9', and all tags are above it.
   return at;
 }
 

@@ -172,7 +172,7 @@ test('a corrupt node heals once a stopped peer is started, and its quarantined f
   await stop(site, 'bc');
   await site.damageLog('c');
   await site.start('c');
-  await site.untilReported('c', /Start the nodes that do not answer/);
+  await site.untilReported('c', /Start the nodes that do not respond/);
   await site.start('b');
   await site.untilReported('c', /intact again/);
   rmSync(join(site.root, 'c', 'damaged'), { recursive: true });

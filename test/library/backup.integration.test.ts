@@ -151,7 +151,7 @@ test('a restore from a backup can be retried after an interruption at any write'
     if (operation === 2) {
       await assert.rejects(
         startAlone({ clock, storage: { store } }),
-        /start of a from a backup was interrupted: start it again with the option backup/,
+        /restoring a from a backup was interrupted: start it again with the option backup/,
       );
     }
     const node = await startAlone({ clock, storage: { store }, backup });
@@ -219,11 +219,14 @@ test('invalid backup options and arguments are rejected up front', async () => {
   await assert.rejects(startAlone({ ...joining, backup: 'x' }), /a is joining, and gets the state/);
   await assert.rejects(startAlone({ backup: '' }), /backup must be a non-empty path/);
   const node = await startAlone({ clock });
-  await assert.rejects(node.backup(''), { name: 'TypeError', message: /needs the path of a file/ });
+  await assert.rejects(node.backup(''), {
+    name: 'TypeError',
+    message: /path must be a non-empty string/,
+  });
   const missing = join(tmpdir(), 'raftwright-no-such-directory', 'backup');
   await assert.rejects(
     advanceUntilSettled(clock, node.backup(missing)),
-    /cannot be written: ENOENT/,
+    /cannot write the backup .*: ENOENT/,
   );
   await node.stop();
   await assert.rejects(node.backup('x'), { reason: 'stopped', mayHaveHappened: false });

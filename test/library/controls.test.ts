@@ -60,7 +60,7 @@ test("the leader's rejection of a forwarded admin request reaches the caller unc
       reason: 'invalid',
       mayHaveHappened: false,
       message:
-        `node ${leader.id}: the network of ${leader.id} does not know dd: start dd first, ` +
+        `node ${leader.id}: the network of ${leader.id} has no address for dd: start dd first, ` +
         'and over TCP also give every node its address, with network.addNode(). The operation ' +
         'has had no effect, and will have none.',
     });

@@ -104,7 +104,7 @@ test('a node reads format 1 of cluster.json, and reports the cause if the file i
     ['', /cluster\.json is damaged.*wal verify/],
     [text.replace('true', 'false'), /its checksum is wrong/],
     [text.replace(/"format": ?1/, '"format":3'), /is damaged: its format version is corrupt/],
-    ['{"format":2,"state":{},"checksum":0}', /has format 2/],
+    ['{"format":2,"state":{},"checksum":0}', /unsupported format 2/],
   ] as const) {
     await writeFile(file, spoilt);
     await assert.rejects(start('a'), cause);
@@ -125,7 +125,7 @@ test('a node reads format 1 of cluster.json, and reports the cause if the file i
 
 test('rejoinAs requires a valid role and storage.directory', async () => {
   const options = { id: 'a', nodes: ['a'], machine: () => new Sum(), storage: 'memory' } as const;
-  await assert.rejects(startNode({ ...options, rejoinAs: 'voter' }), /needs storage\.directory/);
+  await assert.rejects(startNode({ ...options, rejoinAs: 'voter' }), /requires storage\.directory/);
   const rejoinAs = 'Voter' as 'voter';
   await assert.rejects(
     startNode({ ...options, rejoinAs }),

@@ -71,8 +71,8 @@ test('startNode rejects a state machine with a missing or async method', async (
     ],
     [{ aply: apply, query, snapshot, restore }, /no method apply: did you misspell it as aply\?/],
     [{ apply, query, snapshot }, /no method restore: see StateMachine/],
-    [{ apply: async () => 1, query, snapshot, restore }, /apply of the machine is async/],
-    [{ apply, query: async () => 1, snapshot, restore }, /query of the machine is async/],
+    [{ apply: async () => 1, query, snapshot, restore }, /machine's apply method is async/],
+    [{ apply, query: async () => 1, snapshot, restore }, /machine's query method is async/],
   ];
   for (const [methods, message] of cases) {
     await assert.rejects(startNode(singleNodeOptions(machineOf(methods))), {

@@ -26,9 +26,9 @@ const cases: readonly [rule: string, changes: Partial<SumOptions>, message: RegE
   ['a duplicate node name', { nodes: ['a', 'b', 'a'] }, /lists a twice/],
   ['an empty list of nodes', { nodes: [] }, /nodes must list the initial nodes/],
   ['an empty name', { id: '', nodes: [''] }, /1 to 200 characters/],
-  ['several nodes without a network', { nodes: ['a', 'b'] }, /needs a network/],
+  ['several nodes without a network', { nodes: ['a', 'b'] }, /requires a network/],
   ['a name with a lone surrogate', { id: '\ud800', nodes: ['\ud800'] }, /lone surrogate/],
-  ['maxOpenRequests: 0', { maxOpenRequests: 0 }, /maxOpenRequests must be a number above 0: 0/],
+  ['maxOpenRequests: 0', { maxOpenRequests: 0 }, /maxOpenRequests must be a positive number: 0/],
   ['maxOpenRequests: NaN', { maxOpenRequests: Number.NaN }, /maxOpenRequests must be/],
   ['timeoutMs: 0', { timeoutMs: 0 }, /timeoutMs must be/],
   ['an invalid storage option', { storage: {} as 'memory' }, /storage must be/],
@@ -101,7 +101,7 @@ test('the error for an unusable data directory names the directory', async () =>
   await writeFile(file, '');
   const network = new LocalNetwork();
   await assert.rejects(startNode(singleNodeOptions({ network, storage: { directory: file } })), {
-    message: new RegExp(`storage.directory ${file} cannot be used: EEXIST`),
+    message: new RegExp(`cannot use storage.directory ${file}: EEXIST`),
   });
   await rm(parent, { recursive: true });
 });
@@ -285,7 +285,7 @@ test('a data directory can be used only by its own node, and by one process at a
   );
   await node.stop();
   const other = singleNodeOptions({ storage, id: 'b', nodes: ['b'] });
-  await assert.rejects(startNode(other), /directory of node a.*and this is node b/);
+  await assert.rejects(startNode(other), /directory belongs to node a.*but this is node b/);
   const again = await startNode(singleNodeOptions({ storage }));
   await again.stop();
   assert.equal(await again.stopped, null);

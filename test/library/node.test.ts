@@ -88,7 +88,7 @@ test('an exception in apply stops each node that applies the command, with the r
   for (const node of nodes) {
     void node.stopped.then((reason) => {
       stopped.push(node.id);
-      assert.match(reason ?? '', /applied the command 666: no such number/);
+      assert.match(reason ?? '', /applying the command 666: no such number/);
     });
   }
   const answer = a?.command(666, { timeoutMs: 900 }) ?? Promise.reject();

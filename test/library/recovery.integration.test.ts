@@ -70,7 +70,7 @@ test('each misconfigured quorum loss recovery is rejected with advice that fixes
   await rejects({}, /in use by process \d+\. Stop that node first/);
   await site.nodeOf('a').stop();
   await rejects({ storage: { directory: right.backup } }, /must be a new directory/);
-  await rejects({ backup: site.root }, /it has no store\.json/);
+  await rejects({ backup: site.root }, /store\.json not found/);
   await rejects({ machineVersion: 1 }, /machine version 2.*upgrade it/);
   const empty = join(site.root, 'empty');
   await (await site.start('c', { storage: { directory: empty } })).stop();

@@ -143,10 +143,10 @@ test('state comparisons resume when a state shrinks below the size limit', async
   await cluster.start('abc');
   await cluster.command('a', { seat: 'x', note: 'n', repeat: 5 * 2 ** 20 });
   await cluster.clock.advance(7000);
-  assert.match(cluster.node('b').explain(), /not compared .* larger than 4 MiB/);
+  assert.match(cluster.node('b').explain(), /skipped the state comparison .* larger than 4 MiB/);
   await cluster.command('a', { seat: 'x', note: 'n' });
   await cluster.clock.advance(10_000);
-  assert.doesNotMatch(cluster.node('b').explain(), /not compared/);
+  assert.doesNotMatch(cluster.node('b').explain(), /skipped the state comparison/);
 });
 
 test('a diverged node without machineVersion refuses requests and leadership, but still votes', async () => {

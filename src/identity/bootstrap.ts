@@ -27,7 +27,7 @@ export interface InitialMembers {
   readonly isUpgrade: boolean;
 }
 
-type BootstrapPeers = readonly (readonly [node: string, greeting: Handshake])[];
+type BootstrapPeers = readonly (readonly [node: string, handshake: Handshake])[];
 
 /** Returns the connected initial members that belong to no cluster, sorted by name. */
 export function bootstrapPeers(

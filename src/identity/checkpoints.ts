@@ -29,7 +29,7 @@ export type GuardCheckpoint = ConnectionState & {
 interface Handlers {
   createHandshake(checkpoint: GuardCheckpoint): string;
   /** @throws Error saying why the peer is refused */
-  onHandshake(checkpoint: GuardCheckpoint, createHandshake: Handshake | null): void;
+  onHandshake(checkpoint: GuardCheckpoint, handshake: Handshake | null): void;
   /** Called when a connection closes, if the peer had answered on it. */
   onClosed?(): void;
 }

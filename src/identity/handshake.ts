@@ -48,7 +48,7 @@ export interface Handshake extends Health {
   readonly contents: Contents;
   /** The node's cluster record. It contains only bindings that the node has persisted. */
   readonly cluster: ClusterRecord | null;
-  /** The id that this node proposes for a new cluster, and the one that it supports: see bootstrap.ts. */
+  /** The ID that this node proposes for a new cluster, and the one that it has voted for: see bootstrap.ts. */
   readonly proposal: string | null;
   readonly pledge: string | null;
   /** Describes the data loss that excludes the node from Raft, if it has detected any. */

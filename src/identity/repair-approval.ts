@@ -48,7 +48,7 @@ export function describePendingApproval(
 ): string {
   const states = [...new Set([...peers, ...handshakes.keys()])].sort().map((peer) => {
     const handshake = handshakes.get(peer);
-    if (handshake === undefined) return `${peer} does not answer`;
+    if (handshake === undefined) return `${peer} does not respond`;
     if (handshake === null || handshake.checked === null)
       return `${peer} runs a version before 0.4.0`;
     if (handshake.damage !== null) return `${peer} is damaged too`;

@@ -34,7 +34,7 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   try {
     file = JSON.parse(text) ?? {};
   } catch {
-    return { ...damage, what: 'the file is not JSON' };
+    return { ...damage, what: 'invalid JSON' };
   }
   const { format: stated = 0, state, checksum } = file;
   const hasValidChecksum = state !== undefined && checksum === checksumOf(state);
@@ -43,7 +43,7 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   // for a corrupted digit.
   if (hasValidChecksum) return { ...damage, what: 'its format version is corrupt' };
   if (!(stated > format)) return { ...damage, what: 'its checksum is wrong' };
-  const what = `it has format ${stated}, but this version only supports formats up to ${format}`;
+  const what = `unsupported format ${stated}: this version only supports formats up to ${format}`;
   return { ...damage, problem: 'newerFormat', what };
 }
 

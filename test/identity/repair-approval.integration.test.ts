@@ -58,7 +58,7 @@ test('a corrupt follower keeps voting, and gets no approval to replace its files
   const approvals = requestRepair(damaged);
   await scenario.clock.advance(3000);
   assert.equal(approvals.length, 0);
-  assert.match(damaged.process?.guard.obstacle ?? '', new RegExp(`${other.node} does not answer`));
+  assert.match(damaged.process?.guard.obstacle ?? '', new RegExp(`${other.node} does not respond`));
   assert.equal(leader.process?.guard.damageOf(damaged.node), 'a table is damaged');
   assert.ok(await scenario.write(leader, 'second'));
   await scenario.start(other);

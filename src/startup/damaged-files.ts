@@ -12,7 +12,7 @@ import { type Folders, realFolders } from './folders.ts';
 /** The name of the subdirectory to which corrupt files are moved, within each of a node's directories. */
 export const damagedFolder = 'damaged';
 
-/** How often a node may recover from corruption automatically in one day. A disk that fails more must be replaced. */
+/** The maximum number of automatic recoveries from corruption per day. Beyond that, the disk must be replaced. */
 export const healingsPerDay = 3;
 
 const dayMs = 24 * 3600_000;

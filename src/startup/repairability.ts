@@ -33,7 +33,7 @@ export interface RepairConditions {
 export interface DamageStatus {
   readonly damage: FileDamage;
   readonly repairability: Repairability;
-  /** The pending repair request, or null. `obstacle` describes the state of each peer. */
+  /** The pending repair request, or null. `reason` describes the state of each peer. */
   readonly repairRequest: { readonly obstacle: string; readonly waitedMs: number } | null;
 }
 

@@ -100,7 +100,7 @@ export class DeferredDeletion {
   }
 
   /**
-   * Removes up to `limit` deleted keys in `wanted` from `live`, and returns their versions. Calls may run concurrently.
+   * Removes up to `limit` deleted keys in `requested` from `live`, and returns their versions. Calls may overlap.
    */
   *take(versions: Versions, wanted: KeyRange, limit: number): Steps<readonly Version[]> {
     const range = intersection(wanted, this.#rest);

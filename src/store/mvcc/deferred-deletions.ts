@@ -27,7 +27,7 @@ export interface Owner {
  * they can then drop keys without copying them to the history.
  */
 export interface DiskState {
-  /** Returns the bytes available for the given kind of work. Disk space counts as low if `roomFor('merges') < 0`. */
+  /** Returns the bytes available for the given kind of work. Space counts as low if this is negative for `merges`. */
   availableBytesFor(work: 'merges' | 'deletions'): number;
   /** The size of one new data file. While space is low, a deletion may increase disk usage by about this much. */
   readonly fileBytes: number;

@@ -148,7 +148,7 @@ function byRevision(changes: Entries<ChangeRecord>): ReadonlyMap<number, ChangeR
 }
 
 /**
- * Builds the events of a revision, or returns null if they exceed `interest.maxBytes`. If a transaction changes a key
+ * Builds the events of a revision, or returns null if they exceed `filter.maxBytes`. If a transaction changes a key
  * twice, `prevKv` of both events is the pair from before the transaction.
  */
 export function* eventsOf(

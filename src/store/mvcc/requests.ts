@@ -5,7 +5,7 @@ import { type KeyRange, oneKey } from './ordered-map.ts';
 export interface KeyValue {
   readonly key: string;
   readonly value: string;
-  /** The revision of the put that has created the key. */
+  /** The revision of the put that created the key. */
   readonly createRevision: number;
   /** The revision of the last put. */
   readonly modRevision: number;

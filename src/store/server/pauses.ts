@@ -89,6 +89,6 @@ export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
 export const wait = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.after(ms, resolve));
 
-/** Whether a client is still connected, and has much left to read. */
+/** Whether a client is still connected, and has more than `unreadBytes` left to read. */
 export const isUnread = ({ waitingBytes, isOver }: UnaryCall, unreadBytes: number): boolean =>
   waitingBytes > unreadBytes && !isOver;

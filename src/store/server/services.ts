@@ -173,7 +173,7 @@ function createHub({ member, state, clock, log, problems }: ServicesOptions): Wa
     loop: member.loop,
     onTooLarge: ({ from }, revision) =>
       problems.note('large-revision', {
-        what: 'a watch is cancelled, because one revision has too many events for it',
+        what: 'a watch was cancelled, because one revision has too many events for it',
         cause:
           'the events do not fit into the memory budget. The client is told that the revision is compacted',
         remedy: 'delete large ranges in parts, or give this member more memory',

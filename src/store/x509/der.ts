@@ -1,6 +1,6 @@
 /**
  * Reads DER, the format of certificates and revocation lists. A value is a tag, a length, and a body, which may be
- * further values. Each function throws `Malformed` on unexpected input.
+ * further values. Each function throws `MalformedDerError` on unexpected input.
  */
 
 export const tags = {

@@ -99,7 +99,7 @@ test('a revision with too many events cancels only the watch that would receive 
   assert.equal(filtered.events[0]?.kv?.key, 'l');
   assert.equal(plain.events.length, count);
   assert.ok(single.events[0]?.prevKv?.value === contentOf(5));
-  await members.untilLogged(0, /a watch is cancelled/);
+  await members.untilLogged(0, /a watch was cancelled/);
   client.close();
 });
 

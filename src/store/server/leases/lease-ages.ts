@@ -28,7 +28,7 @@ export class LeaseAges {
   #defaultRenewedMs = 0;
   /** The newest term whose leader is known to write renewals to the log. */
   #loggedTerm: number | null = null;
-  /** The leases whose age should be fetched from the leader. Null until `unsure` is first read. */
+  /** The leases whose age should be fetched from the leader. Null until `unknownAges` is first read. */
   #unsure: Set<Lease> | null = null;
 
   constructor(leases: LeaseReader, thresholds: Thresholds) {

@@ -193,7 +193,7 @@ export class LeaseClock {
     if (timing.endMs !== expiring) timing.endMs = this.#nowMs + 1000 * timing.lease.ttl;
   }
 
-  /** The time that a lease has left, in whole seconds; -1 if there is no such lease. */
+  /** A lease's remaining TTL, in whole seconds; -1 if there is no such lease. */
   remaining(id: bigint): number {
     const timing = this.#timingOf(id);
     if (timing === undefined) return -1;

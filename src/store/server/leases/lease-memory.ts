@@ -17,9 +17,9 @@ export function leaseMemoryCheck(
     if (bytes <= maxBytes) return;
     problems.note('leases', {
       what: 'new leases are refused, because there are too many',
-      cause: `${size} leases and the names of their keys take all ${maxBytes} bytes that the memory budget allows for leases`,
+      cause: `${size} leases and their key names exceed the lease memory budget of ${maxBytes} bytes`,
       remedy:
-        'let clients revoke their leases or choose shorter ones, or give all members more memory',
+        'have clients revoke their leases or use shorter TTLs, or give all members more memory',
     });
     throw new GrpcError(codes.resourceExhausted, 'too many leases, or keys with a lease');
   };

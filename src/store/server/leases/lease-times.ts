@@ -14,7 +14,7 @@ export interface LeaseTimesOptions extends LeaseResponderOptions {
   readonly firstNumber: number;
 }
 
-/** The leader's answer for one lease. */
+/** The leader's response for one lease. */
 export interface LeaseTime {
   /** The lease's remaining TTL: see `LeaseClock.renew` and `LeaseClock.remaining`. */
   readonly seconds: number;
@@ -68,7 +68,7 @@ export class LeaseTimes {
     return this.#responder.renewedCount;
   }
 
-  /** A member that has restarted asks the leader how old the long leases are. */
+  /** Fetches the ages of long leases from the leader, after a restart or a snapshot install. */
   #learnAges(): void {
     const { member, leaseClock } = this.#options;
     const { leader } = member.replica;

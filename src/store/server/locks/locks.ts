@@ -53,7 +53,7 @@ export interface LocksOptions {
 export interface Candidacy {
   readonly key: string;
   readonly lease: bigint;
-  /** The revision that has created the key. */
+  /** The key's create revision. */
   readonly revision: number;
 }
 

@@ -100,7 +100,7 @@ async function openNow({ volume, mode, makesDirectory }: OpenFile): Promise<Open
   const handle = await open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_NOCTTY, mode);
   try {
     const stats = await handle.stat();
-    // This user may be allowed to write the file, and not to read it.
+    // The file may be writable but not readable.
     const isCutOff = await endsWithinLine(path, stats).catch(() => false);
     return { volume, mode, handle, stats, isCutOff };
   } catch (error) {

@@ -15,7 +15,7 @@ export interface LogOutputOptions {
   /** `stdout`, `stderr`, `systemd/journal`, or the absolute path of a file. */
   readonly logOutputs: readonly string[];
   readonly logFormat: LogFormat;
-  /** Null: files grow, unless another program rotates them. */
+  /** Null disables rotation: files grow unless another program rotates them. */
   readonly logRotation: Rotation | null;
 }
 
@@ -56,8 +56,8 @@ export async function openLogOutputs(
     }
   } catch (error) {
     await close();
-    const remedy = 'name a file that this user may write, in a directory that exists';
-    throw new Error(`--log-outputs cannot be opened (${messageOf(error)}): ${remedy}`);
+    const remedy = 'specify a writable file in an existing directory';
+    throw new Error(`cannot open --log-outputs (${messageOf(error)}): ${remedy}`);
   }
   return {
     write(line, level) {

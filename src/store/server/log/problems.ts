@@ -17,11 +17,11 @@ export interface Problem {
   readonly inEtcd?: string;
   /** The name of the other member that the problem concerns. */
   readonly peer?: string;
-  /** More fields of the log line. */
+  /** Additional fields for the log line. */
   readonly details?: { readonly [name: string]: unknown };
 }
 
-/** A problem whose texts are worded for the operator. */
+/** An ongoing problem, with its cause and remedy rendered as strings for the operator. */
 export interface OpenProblem extends Problem {
   readonly cause: string;
   readonly remedy: string;

@@ -14,7 +14,7 @@ export function noteRepairedFile(problems: Pick<Problems, 'note'>, damage: FileD
   problems.note(`repaired:${damage.where}`, repairedFile(damage));
 }
 
-/** Logs a repair during the start, when there are no `Problems` yet. */
+/** Logs a repair during startup, before `Problems` exists. */
 export function logRepairedFile(log: Log, damage: FileDamage): void {
   const { what, cause, remedy } = repairedFile(damage);
   log('warn', what, { cause, remedy });

@@ -66,8 +66,7 @@ export class Rotator {
     this.tidied = this.tidied.then(async () => {
       this.fault = await this.#tidy().then(
         () => null,
-        (error: unknown) =>
-          `its rotated files cannot be compressed or deleted: ${messageOf(error)}`,
+        (error: unknown) => `cannot compress or delete rotated files: ${messageOf(error)}`,
       );
     });
   }

@@ -78,6 +78,6 @@ export const accessChanges: { readonly [method: string]: Change } = {
 /** @throws Error when there is no such change */
 export function accessChangeOf(command: Uint8Array): Change {
   const found = Object.values(accessChanges).find(({ kind }) => kind === command[0]);
-  if (found === undefined) throw new Error(`an auth change has the unknown kind ${command[0]}`);
+  if (found === undefined) throw new Error(`unknown auth change kind ${command[0]}`);
   return found;
 }

@@ -107,7 +107,7 @@ function split(bytes: Uint8Array, start: number): Uint8Array[] {
   const cursor = { bytes, at: start };
   while (cursor.at < bytes.length) {
     const length = readLeb128(cursor);
-    if (!(length <= bytes.length - cursor.at)) throw new Error('a batch is truncated');
+    if (!(length <= bytes.length - cursor.at)) throw new Error('truncated batch');
     parts.push(bytes.subarray(cursor.at, cursor.at + length));
     cursor.at += length;
   }

@@ -41,7 +41,7 @@ export function checkCommand(command: Uint8Array): void {
 
 function checkWrite(command: Uint8Array): void {
   const check = checks.get(command[0]);
-  if (check === undefined) throw new Error(`a command has the unknown kind ${command[0]}`);
+  if (check === undefined) throw new Error(`unknown command kind ${command[0]}`);
   check(command.subarray(1));
 }
 

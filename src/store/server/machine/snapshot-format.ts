@@ -144,7 +144,9 @@ export class SnapshotReader {
       const found = text(reader);
       const [revision, compactRevision] = [number(reader), number(reader)];
       if (!formats.some((format) => format === found))
-        throw new Error('this is not a snapshot of a store, or a newer version has written it');
+        throw new Error(
+          'unknown snapshot format: not a store snapshot, or written by a newer version',
+        );
       this.#hasBegun = true;
       return this.#keyspace.restore(revision, compactRevision);
     }
@@ -186,7 +188,7 @@ export class SnapshotReader {
       case tags.rewritten:
         return this.#keyspace.deferred.noteCreated(text(reader));
       default:
-        throw new Error(`a snapshot has the unknown entry tag ${tag}`);
+        throw new Error(`unknown snapshot entry tag ${tag}`);
     }
   }
 }

@@ -160,9 +160,9 @@ export class StoreMachine
   }
 
   /**
-   * Checks the rights of a command's user, and returns the command without the user.
+   * Checks the permissions of a command's user, and returns the command without the user.
    *
-   * @throws RefusedRequest when the user lacks the rights
+   * @throws RefusedRequest when permission is denied
    */
   #permitted(command: Uint8Array): Uint8Array {
     const kind = command[0] ?? 0;
@@ -264,7 +264,7 @@ export class StoreMachine
       case commandKinds.token:
         return this.#announce({ kind: 'token', note: tokenNote.decode(request) });
       default:
-        throw new Error(`a command has the unknown kind ${kind}: a newer version has written it`);
+        throw new Error(`unknown command kind ${kind}: written by a newer version`);
     }
   }
 
@@ -281,7 +281,7 @@ export class StoreMachine
     return result;
   }
 
-  /** @throws RefusedRequest when the user lacks the rights */
+  /** @throws RefusedRequest when permission is denied */
   #checkRights(rights: Authorizer, command: Uint8Array): void {
     const request = command.subarray(1);
     switch (command[0]) {

@@ -26,7 +26,7 @@ export function encodeUserCommand({ identity, command }: UserCommand): Uint8Arra
 export function decodeUserCommand(bytes: Uint8Array): UserCommand {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const end = 2 + view.readUInt16BE();
-  if (view.length <= end + sinceBytes) throw new Error('a user command is truncated');
+  if (view.length <= end + sinceBytes) throw new Error('truncated user command');
   const since = view.readDoubleBE(end) || null;
   const identity = { user: view.toString('utf8', 2, end), since };
   return { identity, command: view.subarray(end + sinceBytes) };

@@ -313,7 +313,7 @@ function registerLinks(registry: Registry, member: Member, peers: MeasuredParts[
   registry.collectCounter(
     {
       name: 'raftwright_link_failures_total',
-      help: 'Connections to another member that have broken or could not be made.',
+      help: 'Number of broken or failed connections to another member.',
       labels: ['peer_id'],
     },
     () => peers.links.map(({ node, failures }) => ({ labels: [idOf(node)], value: failures })),
@@ -321,7 +321,7 @@ function registerLinks(registry: Registry, member: Member, peers: MeasuredParts[
   registry.collectGauge(
     {
       name: 'raftwright_link_up',
-      help: 'Whether the connection to another member works: 1 or 0.',
+      help: 'Whether the connection to another member is up: 1 or 0.',
       labels: ['own_id', 'peer_id'],
     },
     () =>
@@ -394,12 +394,12 @@ function registerSpace(registry: Registry, { volumes }: MeasuredServices['space'
 
 function registerBackups(registry: Registry, backups: BackupSchedule): void {
   const { gauge, counter } = collectorsOf(registry);
-  gauge('raftwright_backup_age_seconds', 'The age of the last good backup, if there is one.', () =>
+  gauge('raftwright_backup_age_seconds', 'The age of the last successful backup, if any.', () =>
     backups.ageMs === null ? undefined : Math.round(backups.ageMs) / 1000,
   );
   gauge(
     'raftwright_backup_interval_seconds',
-    'How often a backup is due.',
+    'The interval between scheduled backups.',
     () => backups.intervalMs / 1000,
   );
   counter(
@@ -420,7 +420,7 @@ function registerCoordination(
   gauge('raftwright_watches', 'Number of active watches on this member.', () => hub.watchCount);
   gauge(
     'raftwright_slow_watches',
-    'Watches that read the history, because they are behind.',
+    'Number of watches that are behind and catching up from history.',
     () => hub.behindCount,
   );
   counter(

@@ -340,7 +340,7 @@ export class Member {
    * Read-your-writes: calls `read` once the local state includes every write that this member has acknowledged. Without
    * a leader, it calls `read` immediately.
    *
-   * @param fail is called instead if there is a leader, and the copy does not catch up in time. Default: `read`
+   * @param fail is called instead if there is a leader, and the local state does not catch up in time. Default: `read`
    */
   queryOwn(read: () => void, timeoutMs: number, fail: RequestContext['fail'] = read): void {
     if (this.replica.leader === null || this.hasAcknowledged) return read();

@@ -1,4 +1,4 @@
-/** The errors with which a member that is out of service sends its clients to other members. */
+/** The errors that an out-of-service member returns so that its clients fail over to other members. */
 
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';

@@ -10,5 +10,5 @@ export const hasOwnCopy = ({ hasCaughtUp, machine }: Member): boolean =>
   hasCaughtUp && !machine.isRestorePending;
 
 export const noOwnCopy: string =
-  'this member has not reached a majority since its start, so a backup would be incomplete. ' +
+  'this member has not reached a majority since it started, so a backup would be incomplete. ' +
   'If the majority is lost, stop the member and run "raftwright restore" on its data directory';

@@ -59,7 +59,7 @@ const stallRoundTrips = 4;
  */
 const bufferFillPolls = 2;
 
-/** The limit on a connection's pending requests, because other clients' requests queue behind them. */
+/** The limit on a connection's pending requests. It exists because other clients' requests queue behind them. */
 const maxRequests = 10_000;
 
 class RequestShare extends Share {

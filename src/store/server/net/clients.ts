@@ -254,7 +254,7 @@ export class Clients {
       if (bytes <= allowedBytes) return;
       bytes -= client.blockedBytes;
       problems.note('stalled-client', {
-        what: 'a client is disconnected, because it has stalled',
+        what: 'a stalled client was disconnected',
         cause:
           'the client does not read its responses or finish its requests, and other clients need the memory that it holds',
         remedy: 'check whether the client is paused or overloaded, and its network',

@@ -79,7 +79,7 @@ export function noteRefusal(problems: Problems, socket: TLSSocket, fault: Fault)
   const code = codeOf(fault);
   const [kind, , remedy] = kinds.find(([, codes]) => codes.some((it) => it === code)) ?? other;
   problems.note(`client-tls:${kind}`, {
-    what: 'the TLS handshake of a client has failed',
+    what: 'a client TLS handshake failed',
     inEtcd: 'rejected connection on client endpoint',
     cause: `${fault.reason} (a client at ${hostOf(socket)})`,
     remedy,

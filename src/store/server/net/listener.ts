@@ -47,14 +47,14 @@ export interface ListenerOptions
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers?: boolean;
   readonly onRequest: (exchange: HttpExchange, openStreams: OpenStreams, account: Account) => void;
-  /** gRPC connections get no answer until this resolves, so that their clients use other members. */
+  /** gRPC connections get no response until this resolves, so that their clients use other members. */
   readonly ready: Promise<void>;
 }
 
 export interface Listener {
   /** The port that the listener is bound to; 0 for a Unix socket. */
   readonly port: number;
-  /** Uses other certificates for new connections. */
+  /** Replaces the certificates used for new connections. */
   renewTls(tls: Certificates): void;
   /**
    * Closes all connections gracefully. Streams end at once, so that their clients fail over. Other calls get `graceMs`
@@ -66,7 +66,7 @@ export interface Listener {
 /** A connection is closed after this time without its first request, in milliseconds. */
 const silenceMs = 30_000;
 
-/** The first byte of a TLS connection. No request of HTTP begins with it. */
+/** The first byte of a TLS connection. No HTTP request begins with it. */
 const tlsHandshake = 0x16;
 
 /**

@@ -40,7 +40,7 @@ export class SecureServer extends Server {
     });
   }
 
-  /** Uses other certificates for new connections. */
+  /** Replaces the certificates used for new connections. */
   renew(tls: Certificates): void {
     this.setSecureContext(optionsOf(tls));
     this.#tls = tls;

@@ -45,7 +45,7 @@ export function grpcErrorOf(error: unknown): GrpcError {
   const damage = damageOf(error);
   const fileError = damage === null ? readFailureOf(error)?.message : damageText(damage);
   // Report storage errors as UNAVAILABLE, which makes clients try another member.
-  if (fileError) return new GrpcError(codes.unavailable, `${fileError}; ask another member`);
+  if (fileError) return new GrpcError(codes.unavailable, `${fileError}; try another member`);
   const isMalformed = error instanceof ProtobufFault;
   const what = isMalformed ? 'grpc: error unmarshalling request' : 'internal error';
   return new GrpcError(codes.internal, `${what}: ${messageOf(error)}`);

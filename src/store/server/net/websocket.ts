@@ -24,7 +24,7 @@ export const isWebSocket = ({ method, headers }: IncomingMessage): boolean =>
 
 const closeCodes = { normal: 1000, protocolError: 1002 } as const;
 
-/** A ping gets no pong while this many bytes wait for the client. */
+/** Pongs are withheld while more than this many bytes are buffered for the client. */
 const maxWaitingBytes = 4 * 1024 * 1024;
 
 export class WebSocketExchange implements HttpExchange {
@@ -43,7 +43,7 @@ export class WebSocketExchange implements HttpExchange {
   #leftBytes = 0;
   /** Whether all remaining writes are sent as fragments of a single WebSocket message. */
   #isInFragments = false;
-  /** The payload of the last ping that has no answer yet. */
+  /** The payload of the last unanswered ping. */
   #ping: Buffer | null = null;
 
   constructor(request: IncomingMessage, socket: Socket) {
@@ -69,6 +69,7 @@ export class WebSocketExchange implements HttpExchange {
   }
 
   upgrade(): void {
+    // The GUID is fixed by RFC 6455, section 1.3.
     const key = `${this.header('sec-websocket-key')}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`;
     const hasToken = this.header('sec-websocket-protocol')?.startsWith('Bearer');
     this.#writeHead(101, {

@@ -1,5 +1,5 @@
 /**
- * Blowfish, as far as bcrypt needs it. (Schneier, "Description of a New Variable-Length Key, 64-Bit
+ * The subset of Blowfish that bcrypt needs. (Schneier, "Description of a New Variable-Length Key, 64-Bit
  * Block Cipher (Blowfish)", 1993)
  */
 

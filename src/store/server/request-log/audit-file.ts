@@ -20,10 +20,9 @@ export interface AuditFileOptions extends Pick<LineFileOptions, 'file' | 'clock'
 /** @throws Error that names the flag, when the file cannot be opened */
 export function openAuditFile(path: string): Promise<OpenFile> {
   return openFile(path, 0o600).catch((error: unknown) => {
-    const remedy =
-      'name a file that this user may write, in a directory that exists, or a pipe that has a reader';
+    const remedy = 'specify a writable file in an existing directory, or a pipe that has a reader';
     throw new PhrasedError(
-      phrase`${setting('audit-log')} cannot be opened (${messageOf(error)}): ${remedy}`,
+      phrase`cannot open ${setting('audit-log')} (${messageOf(error)}): ${remedy}`,
       { cause: error },
     );
   });

@@ -231,7 +231,7 @@ export class AuditLog {
 
   #noteLoss(): void {
     this.#options.problems.note('audit-log-gap', {
-      what: 'the audit log loses lines',
+      what: 'the audit log is dropping lines',
       cause: 'the audit log file cannot be written, or is written more slowly than lines arrive',
       remedy:
         'put the audit log on a fast disk with free space. Lines with LinesLost mark the gaps',

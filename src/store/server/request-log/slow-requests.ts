@@ -69,11 +69,11 @@ const causes = {
   },
   everything: {
     cause: 'the request reads the whole history',
-    remedy: phrase`compact the history more often, for example by ${setting('auto-compaction-retention')}`,
+    remedy: phrase`compact the history more often, for example with ${setting('auto-compaction-retention')}`,
   },
   load: {
-    cause: 'many requests wait at this member',
-    remedy: 'spread the clients over all members, or let them send fewer requests at once',
+    cause: 'many requests are pending on this member',
+    remedy: 'spread the clients over all members, or reduce their concurrency',
   },
   distance: {
     cause: 'the request waited for round trips to other members, which are far away',

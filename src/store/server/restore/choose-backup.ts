@@ -124,7 +124,7 @@ function chooseCluster(
   if (current.length > 1) {
     const lines = current.map(({ backups: [newest] }) => `\n  ${described(newest)}`);
     throw new DataFault(
-      `${directory} has backups of ${current.length} clusters. Name the file to restore. The newest of each are:${lines.join('')}`,
+      `${directory} has backups of ${current.length} clusters. Specify the file to restore. The newest backup of each cluster:${lines.join('')}`,
     );
   }
   for (const cluster of clusters.filter((one) => !current.includes(one))) {

@@ -121,7 +121,7 @@ function summarizeSource(
       return withNewestBackup(options, summarizeFile);
     case 'member':
       throw new DataFault(
-        `${source} is the directory of a member of the store, which --dry-run cannot read: ` +
+        `${source} is a member's data directory, which --dry-run cannot read: ` +
           'check a backup of it instead',
       );
     case 'etcd':
@@ -146,7 +146,7 @@ function dataFinding({ revision, etcd, choice }: Source): Finding {
   return finding(
     'data',
     'ok',
-    isRunning ? `${end}. etcd still runs: stop it before the restore` : end,
+    isRunning ? `${end}. etcd is still running: stop it before the restore` : end,
   );
 }
 
@@ -192,7 +192,7 @@ function certificateFindings(
       finding(
         'certificates',
         'ok',
-        hasAny ? 'the store can use the certificates' : 'no address has TLS',
+        hasAny ? 'the store can use the certificates' : 'no address uses TLS',
       ),
     ];
   }

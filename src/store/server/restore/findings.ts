@@ -71,14 +71,14 @@ export function* userFindings(
   }
   for (const { name, password } of users) {
     if (password === '' || canCheck(password)) continue;
-    const text = `the store cannot check the password of ${name}: give this user a new one`;
+    const text = `unsupported password hash for user ${name}: set a new password`;
     yield finding('users', isEnabled ? 'failure' : 'warning', text);
   }
   const isAdmin = ({ roles, password }: (typeof users)[number]): boolean =>
     roles.includes(root) && (hasCertificateUsers || canCheck(password));
   if (isEnabled && !users.some(isAdmin)) {
     const text =
-      'no user with the role root can log in by password. Set --client-cert-auth, and log in by ' +
+      'no user with the root role can log in with a password. Set --client-cert-auth, and log in with a ' +
       'certificate, or give root a new password in etcd';
     yield finding('users', 'failure', text);
   }

@@ -71,7 +71,7 @@ function* pathFaults(flags: MemberFlags): Iterable<string> {
     try {
       if (path !== null) accessSync(path, constants.W_OK);
     } catch (error) {
-      yield `--${flag} cannot be written (${messageOf(error)}): correct the flag, or the permissions`;
+      yield `cannot write to --${flag} (${messageOf(error)}): correct the flag, or the permissions`;
     }
   }
 }
@@ -101,7 +101,7 @@ async function listeningFaults(flags: MemberFlags): Promise<string[]> {
     const server = createServer((socket) => socket.destroy());
     await once(server.listen({ host: systemHost(host), port: 0 }), 'listening').then(
       () => server.close(),
-      () => faults.push(`a member cannot listen at ${url}: name an address of this machine`),
+      () => faults.push(`cannot listen at ${url}: specify an address of this machine`),
     );
   }
   return faults;

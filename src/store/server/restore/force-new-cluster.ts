@@ -62,7 +62,11 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
       advance(dataDir, 'writing', 'complete');
       const remedy =
         'restart all clients: if the other members had more writes, their revision numbers will be reused';
-      log('warn', 'this member is now a cluster of its own', { cluster, revision: from, remedy });
+      log('warn', 'this member is now a single-member cluster', {
+        cluster,
+        revision: from,
+        remedy,
+      });
     } finally {
       removeAll(dataDir, [progressNames.writing]);
     }

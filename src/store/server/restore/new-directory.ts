@@ -37,7 +37,7 @@ export function checkIsNew(path: string): void {
   if (namesIn(path).every((name) => name === 'lost+found')) return;
   checkNotInterrupted(path);
   throw new DataFault(
-    `${path} is not empty, and nothing is ever overwritten: name another directory with --data-dir, ` +
+    `${path} is not empty, and will not be overwritten: specify another directory with --data-dir, ` +
       'or move this one away',
   );
 }
@@ -64,7 +64,7 @@ export function checkHasOnlyEtcd(path: string): void {
   const present = isInterrupted(path) ? '' : memberFiles(path);
   if (present === '') return;
   throw new DataFault(
-    `${path} has the files of a member of the store already, and nothing is ever overwritten. ` +
+    `${path} already contains a member's files, which will not be overwritten. ` +
       `To migrate etcd's data again, move these files away: ${present}`,
   );
 }

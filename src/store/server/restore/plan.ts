@@ -1,4 +1,4 @@
-/** The plan that a restore makes before it writes: how it reads its source, and who the members are. */
+/** Plans a restore before anything is written: how to read the source, and the new cluster's membership. */
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -70,7 +70,7 @@ export function kindOf(source: string, dataDir: string): 'file' | 'etcd' | 'memb
   if (hasStore(source) && !files.includes(membersFile) && !files.includes(stateDirectory)) {
     throw new DataFault(
       `${source} is not a data directory of the key-value store: it has neither ${membersFile} nor ` +
-        `${stateDirectory}/. If startNode wrote it, pass it as the option backup: see docs/library/recovery.md`,
+        `${stateDirectory}/. If startNode wrote it, pass it as the backup option: see docs/library/recovery.md`,
     );
   }
   // A backup may have the same file extension as a member's snapshots.
@@ -90,7 +90,7 @@ export function planFromFlags({ bumpRevision = null }: RestoreOptions, flags: Me
   if (flags.discovery === null) return { initialCluster: flags.initialCluster, bumpRevision };
   // Reject discovery flags: without the full member list, each member would be restored as a separate cluster.
   throw new DataFault(
-    'a restore cannot use discovery for its members: name them in --initial-cluster',
+    'a restore cannot use discovery for its members: list them in --initial-cluster',
   );
 }
 
@@ -132,11 +132,13 @@ export async function withNewestBackup<Report>(
     );
   }
   if (options.skipHashCheck) {
-    throw new DataFault('--skip-hash-check would hide which backups are damaged: name one file');
+    throw new DataFault(
+      '--skip-hash-check would hide which backups are damaged: specify a single file',
+    );
   }
   for (const used of among) {
     const report = await use(used.path).catch(skipIfBad(onSkipped));
     if (report !== null) return { ...report, choice: { used, among } };
   }
-  throw new DataFault(`${source} has no good backup of its cluster`);
+  throw new DataFault(`${source} has no valid backup of its cluster`);
 }

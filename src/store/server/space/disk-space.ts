@@ -53,7 +53,7 @@ export class DiskSpace implements Owner {
     this.intake = new Intake(options);
   }
 
-  /** Starts polling free space. This object must already be registered as the volumes' `Owner`. */
+  /** Starts polling free space. This object must already be registered as the volumes' `VolumeOwner`. */
   begin(): void {
     this.#step();
     this.pollSoon();

@@ -1,4 +1,4 @@
-/** The reserve: ballast files ("pieces") that hold disk space so that other programs cannot use it. */
+/** The reserve: ballast files that hold disk space so that other programs cannot use it. */
 
 import type { Disk } from '../../../persistence/index.ts';
 import type { Host } from '../host.ts';

@@ -1,6 +1,6 @@
 /**
  * The ports at which a member serves clients. A port that the system has chosen stays the same while the process runs,
- * so that clients find the member again after it has healed.
+ * so that clients find the member again after a repair.
  */
 
 import { once } from 'node:events';

@@ -142,7 +142,7 @@ function withoutSpace(error: unknown, { flags }: IncarnationsOptions): Problem {
   const needed = sizeText(2 * segmentBytes + memtableBytes);
   return {
     what: 'the member waits for disk space',
-    cause: `the member cannot write its files, and serves nothing: ${messageOf(systemErrorOf(error))}`,
+    cause: `the member cannot write its files, and serves no requests: ${messageOf(systemErrorOf(error))}`,
     remedy: `add at least ${needed}: ${systemRemedy(error)}. The member resumes automatically`,
     details: { 'data-dir': flags.dataDir, 'wal-dir': flags.walDir ?? undefined },
   };

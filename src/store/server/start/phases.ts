@@ -121,7 +121,7 @@ export async function createStorage(
   return { state, logStore, disk: diskOf(dataDir), volumes, files };
 }
 
-/** Phase 3: the bookkeeping for connections with clients and with other members. No socket is open yet. */
+/** Startup phase 3: creates the bookkeeping for connections with clients and with other members. No socket is open yet. */
 export function createNetwork(
   setup: Setup,
   lifetime: Lifetime,
@@ -171,7 +171,7 @@ export function createNetwork(
   return { clients, peers, leadership: new Leadership({ clock: timers, log, peers }) };
 }
 
-/** Phase 4: loads the log and the state, opens the peer port, and starts the replica. */
+/** Startup phase 4: loads the log and the state, opens the peer port, and starts the replica. */
 export async function startRaft(
   { flags, bootstrap, host, observer = {}, wrapNetwork }: Setup,
   lifetime: Lifetime,
@@ -347,7 +347,7 @@ export function watchFiles(
   });
 }
 
-/** Phase 6: accepts clients, and publishes the member's addresses to the cluster. */
+/** Startup phase 6: accepts clients, and publishes the member's addresses to the cluster. */
 export async function openFrontend(
   { flags, log, host, frontend, onReady }: Setup,
   lifetime: Lifetime,

@@ -20,7 +20,7 @@ import {
 import { smallFilesOf } from './scrubbing.ts';
 import type { LateBoundServices, Serving, Setup } from './setup.ts';
 
-/** A member that has started. */
+/** One run of a member, from its start until it stops or restarts in-process. */
 export interface Running
   extends Readonly<Pick<Lifetime, 'ended' | 'failure' | 'wrongCluster' | 'next'>> {
   readonly problems: Problems;

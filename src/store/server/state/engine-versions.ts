@@ -58,7 +58,7 @@ export class EngineVersions implements Versions, SharedEngine {
     this.live = new CountedMap(this, 'l', this.keys, counts);
   }
 
-  /** Loads the leased keys, which a keyspace needs before it can use these versions. Begins to count all keys. */
+  /** Loads the leased keys, which a keyspace needs before it can use these versions. Starts the key count. */
   *begin(): Steps<void> {
     const { view, release } = this.viewOf(this.leased);
     try {

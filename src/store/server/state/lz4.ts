@@ -1,5 +1,5 @@
 /**
- * Compresses byte strings in the block format of LZ4. The zlib of Node.js packs tighter, but takes five times as long
+ * Compresses byte strings in the LZ4 block format. Node.js's zlib compresses better, but takes five times as long
  * for a few kilobytes.
  *
  * A block is a list of sequences. Each has some literal bytes, and then a match: a copy of earlier bytes.
@@ -75,7 +75,7 @@ function createCompression(): (input: string | Uint8Array) => Uint8Array {
 
   return (input) => {
     const end = input.length;
-    if (end > maxInputBytes) throw new RangeError('the input is too long for one LZ4 block');
+    if (end > maxInputBytes) throw new RangeError('input is too long for one LZ4 block');
     if (typeof input === 'string') plain.write(input, 0, 'latin1');
     else plain.set(input);
     positions.fill(0);

@@ -50,7 +50,7 @@ const restoreGraceMs = 500;
 /** The pace when writes wait for the background work, or soon will. */
 const urgentPace: Pace = { workMs: 4, restMs: 0 };
 
-/** Thresholds that are left out have their defaults. */
+/** Omitted thresholds take their default values. */
 export interface StateOptions extends Partial<Thresholds> {
   /** See `EngineOptions`. */
   readonly onDamage?: (damage: FileDamage) => void;
@@ -280,7 +280,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     return this.#versions.dirtyBytes;
   }
 
-  /** False once a snapshot of the leader has begun to replace this keyspace. */
+  /** False once a snapshot from the leader has begun to replace this keyspace. */
   #isCurrent({ versions }: Keyspace): boolean {
     return !this.#isOpening && versions === this.#versions;
   }

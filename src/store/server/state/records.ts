@@ -42,6 +42,7 @@ export const newestFormat: RecordFormat<Version> = {
 export const oldFormat: RecordFormat<Version> = {
   encode: encodeVersion,
   decode: (at, bytes) => {
+    // Strip the key's two-byte delimiter and the eight-byte revision.
     const key = at.slice(0, -10);
     const plain = key.includes('\0') ? key.replaceAll('\0\xff', '\0') : key;
     return decodeVersion(plain, asBuffer(bytes), 0);

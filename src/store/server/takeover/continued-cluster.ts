@@ -53,7 +53,7 @@ export function continuedCluster(
   }
   if (cluster.has('')) {
     throw refusal(
-      phrase`One voter has never started: remove it in etcd, or name it in ${setting('initial-cluster')}`,
+      phrase`One voter has never started: remove it in etcd, or list it in ${setting('initial-cluster')}`,
     );
   }
   if (cluster.size < voters.length) {

@@ -1,4 +1,4 @@
-/** Finds the data of etcd, so that a member never starts empty in its place. */
+/** Detects existing etcd data, so that a member never starts empty in its place. */
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -27,14 +27,14 @@ export function checkEtcdData(flags: MemberFlags, log: Log): void {
   if (directory !== undefined) {
     throw new PhrasedError(
       joined([
-        `${directory} has the data of etcd. To start without it, move ${join(directory, 'member')} away.`,
-        phrase`To migrate that data, stop all members of etcd, and run: ${commandFor(directory, flags)}`,
+        `${directory} contains etcd data. To start without it, move ${join(directory, 'member')} away.`,
+        phrase`To migrate that data, stop all etcd members, and run: ${commandFor(directory, flags)}`,
       ]),
     );
   }
   throw new PhrasedError(
     joined([
-      `${walDir} has the log of etcd, but ${etcdDataDir} does not have its database.`,
+      `${walDir} contains etcd's log, but ${etcdDataDir} does not contain its database.`,
       phrase`Correct ${setting('data-dir')}. To start without that data, move the log away`,
     ]),
   );

@@ -62,7 +62,7 @@ export async function readEtcdDirectory<Result>(
   const [main, newest] = [join(snapDirectory, 'db'), segments.at(-1)];
   if (newest === undefined) {
     throw new DataFault(
-      `${path} does not have etcd's log. If etcd has a --wal-dir, pass the same flag. ${otherSource}`,
+      `${path} does not contain etcd's log. If etcd uses --wal-dir, pass the same flag. ${otherSource}`,
     );
   }
   if (!existsSync(main)) {
@@ -71,7 +71,9 @@ export async function readEtcdDirectory<Result>(
   const isRunning = watchEtcd(main, newest);
   const checkIsStopped = (): void => {
     if (!isRunning()) return;
-    throw new DataFault(`etcd still runs in ${path}. Stop it, and keep it from being restarted`);
+    throw new DataFault(
+      `etcd is still running in ${path}. Stop it, and keep it from being restarted`,
+    );
   };
   if (!mayRun) checkIsStopped();
   // Read the log first, so that the database of a running etcd is not older than a snapshot in the log.

@@ -80,7 +80,7 @@ export class EtcdLog {
   readonly #segments: readonly string[];
   readonly #onProgress: OnProgress;
   readonly #isGrowing: () => boolean;
-  /** The log truncations: at each `place`, the entries from `index` onwards were dropped. */
+  /** The log truncations: at each `logOffset`, the entries from `index` onwards were dropped. */
   readonly #truncations: { readonly place: number; readonly index: number }[] = [];
   /** The index ranges of consecutive non-empty entries with the same term. */
   #runs: { readonly term: number; readonly first: number; index: number }[] = [];
@@ -138,7 +138,7 @@ export class EtcdLog {
       else if (type === recordTypes.state) this.commit = hardState.decode(data).commit;
       else if (type === recordTypes.snapshot) snapshots.push(snapshot.decode(data));
       else if (type === recordTypes.entry) this.#append(entry.decode(data), place);
-      else throw new DataFault(`etcd's log has a record of the unknown type ${type}`);
+      else throw new DataFault(`unknown record type ${type} in etcd's log`);
       const newest = snapshots.at(-1) ?? this.snapshot;
       if (newest.index > this.snapshot.index && newest.index <= this.commit) {
         this.snapshot = newest;

@@ -51,8 +51,8 @@ export async function membersOf(records: EtcdRecords): Promise<MemberList> {
     if (!(error instanceof MissingEntry)) throw error;
     if (agrees(stored, configuration)) return replayed(stored, log, applied);
     throw new DataFault(
-      `${snapDirectory} lacks the snapshot that etcd's log needs, or it is damaged, so the members are ` +
-        `not certain. ${otherSource}`,
+      `${snapDirectory} lacks the snapshot that etcd's log needs, or it is damaged, so the members ` +
+        `cannot be determined. ${otherSource}`,
     );
   }
   for (const [id, { peerURLs }] of minorVersion === 6 ? stored.members : []) {

@@ -210,7 +210,7 @@ export class EtcdRequests {
         return reason ?? commandOf(commandKinds.leaseRevoke, request);
       }
       default:
-        throw new UncertainEntry(index, `a request of the unknown kind ${field}`);
+        throw new UncertainEntry(index, `a request of unknown kind ${field}`);
     }
   }
 

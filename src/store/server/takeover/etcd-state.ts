@@ -103,7 +103,7 @@ async function replay(
 function checkNotCorrupt({ isCorrupt }: EtcdRequests): void {
   if (!isCorrupt) return;
   throw new DataFault(
-    'etcd has the alarm CORRUPT: the keys of its members differ. Choose a member that you ' +
+    'etcd has a CORRUPT alarm: its members have different keys. Choose a member that you ' +
       'trust, and restore its member/snap/db with --skip-hash-check on each machine',
   );
 }

@@ -45,7 +45,7 @@ export function parseMember(json: string): MemberJson {
       isPromote: isPromote === true,
     };
   } catch {
-    throw new DataFault("etcd's list of members is damaged");
+    throw new DataFault("etcd's member list is damaged");
   }
 }
 
@@ -71,7 +71,7 @@ export class MemberList {
   apply(entry: EtcdEntry): void {
     if (entry.type === 1) return this.#change(entry);
     if (entry.type !== 0) {
-      throw new DataFault(`entry ${entry.index} of etcd's log has the unknown type ${entry.type}`);
+      throw new DataFault(`entry ${entry.index} of etcd's log has unknown type ${entry.type}`);
     }
     const parts = partsOf(entry);
     const [write, published] = [v2WriteOf(parts), parts.get(fields.memberAttributes)];

@@ -107,8 +107,8 @@ function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: numb
   if (nowMs < fromMs) {
     const problem = {
       what: 'a certificate is not valid yet',
-      cause: `${named} is valid from ${dateText(fromMs)} on, but the current time is ${dateText(nowMs)}`,
-      remedy: 'correct the clock of this machine, or of the one that has issued the certificate',
+      cause: `${named} is valid from ${dateText(fromMs)}, but the current time is ${dateText(nowMs)}`,
+      remedy: 'correct the clock of this machine, or of the one that issued the certificate',
     };
     return [{ file, rank: ranks.invalid, problem }];
   }
@@ -158,7 +158,7 @@ function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[]
   }
   // Only a peer certificate can be reported as untrusted, because the CAs that clients trust are unknown.
   if (fault?.kind !== 'untrusted' || side === 'client' || files.ca === null) return [];
-  const remedy = `append its intermediate CAs to ${cert}, or add its CA to ${files.ca} at all members`;
+  const remedy = `append its intermediate CAs to ${cert}, or add its CA to ${files.ca} on all members`;
   return [likelyRejection(cert, `${cert} ${fault.text} in ${files.ca}`, remedy)];
 }
 
@@ -167,7 +167,7 @@ function nameProblems({ side, files, cert, chain }: CertificateUse): Finding[] {
   if (fault === null) return [];
   const flag = setting(`peer-cert-allowed-${files.rules.hosts.length > 0 ? 'hostname' : 'cn'}`);
   return [
-    likelyRejection(cert, `${cert} ${fault.text}`, phrase`add its name to ${flag} at all members`),
+    likelyRejection(cert, `${cert} ${fault.text}`, phrase`add its name to ${flag} on all members`),
   ];
 }
 
@@ -224,7 +224,7 @@ function hostProblems(use: CertificateUse): Finding[] {
 
 export const unusableCrlProblem = ({ message }: Error): Problem => ({
   what: 'a revocation list cannot be used',
-  cause: `${message}. So every certificate is refused`,
+  cause: `${message}. As a result, every certificate is refused`,
   remedy:
     'put a complete revocation list at that path, readable by the member. No restart is needed',
 });

@@ -109,7 +109,7 @@ class Side {
       // Report only a repeated failure, because a certificate and its key are not replaced atomically.
       if (this.#hasFailed)
         this.#problem = {
-          what: 'the earlier certificate stays in use',
+          what: 'the previous certificate remains in use',
           cause: messageOf(error),
           remedy,
         };

@@ -135,7 +135,7 @@ const readerOf =
   (file, take) => {
     try {
       const contents = renewal?.texts.get(file) ?? readFileSync(file, 'utf8');
-      if (renewal && isCutOff(contents)) throw new Error('it ends within a PEM block');
+      if (renewal && isCutOff(contents)) throw new Error('truncated PEM block');
       return take(contents);
     } catch (error) {
       throw new Error(`cannot use ${file}: ${messageOf(error)}`, { cause: error });
@@ -167,7 +167,7 @@ function readPair(files: KeyPair, ciphers: string, read: Read): Identity {
 /** @throws Error when the key cannot be used */
 function checkedKey(contents: string): string {
   const key = keyIn(contents);
-  if (/[ ,]ENCRYPTED\b/.test(key)) throw new Error('the key must not need a password');
+  if (/[ ,]ENCRYPTED\b/.test(key)) throw new Error('password-protected keys are not supported');
   createPrivateKey(key);
   return key;
 }

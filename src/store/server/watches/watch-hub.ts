@@ -280,7 +280,9 @@ export class WatchHub {
     this.#failures++;
     if (this.#failures === 2) {
       const { log } = this.#options;
-      log('error', 'watches wait, because the disk cannot be read', { error: messageOf(error) });
+      log('error', 'watches are paused, because the disk cannot be read', {
+        error: messageOf(error),
+      });
     }
     return null;
   }

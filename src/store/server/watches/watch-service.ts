@@ -133,7 +133,7 @@ class WatchStream implements MessageReceiver {
       return 'mvcc: duplicate watch ID provided on the WatchStream';
     }
     const { account } = this.#call;
-    if (this.#options.hub.watchCount >= maxWatches) return 'too many watches at this member';
+    if (this.#options.hub.watchCount >= maxWatches) return 'too many watches on this member';
     return account.calls.hasCapacity(bytesOfWatch(request)) ? null : account.refuse().message;
   }
 

@@ -78,7 +78,7 @@ test('a failing log file does not block other outputs, and later reports how man
   const [good, bad] = [join(directory, 'good'), join(directory, 'gone', 'bad')];
   const clock = new VirtualClock();
   const options = { logOutputs: [good, bad], logFormat: 'json', logRotation: null } as const;
-  await assert.rejects(openLogOutputs(options, clock), /--log-outputs cannot be opened.*gone/);
+  await assert.rejects(openLogOutputs(options, clock), /cannot open --log-outputs.*gone/);
   fs.mkdirSync(join(directory, 'gone'));
   const output = await openLogOutputs(options, clock);
   const until = async (holds: () => boolean): Promise<void> => {

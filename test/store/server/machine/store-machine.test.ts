@@ -70,7 +70,7 @@ test('the state machine awaits each asynchronous storage read while applying com
 
 test('an unknown command kind stops the node', () => {
   const machine = new StoreMachine(keyspaceInMemory);
-  assert.throws(() => machine.apply(Uint8Array.of(99)), /a newer version has written it/);
+  assert.throws(() => machine.apply(Uint8Array.of(99)), /written by a newer version/);
 });
 
 /**

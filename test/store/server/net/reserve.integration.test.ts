@@ -82,6 +82,6 @@ for (const scheme of ['http', 'https']) {
     await assert.rejects(put, CallNotStarted);
     const get = call('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'a' }));
     await assert.rejects(get, CallNotStarted);
-    assert.doesNotMatch(members.logOf(0), /EMFILE|handshake of a client/);
+    assert.doesNotMatch(members.logOf(0), /EMFILE|client TLS handshake/);
   });
 }

@@ -117,7 +117,7 @@ test('a stalled audit log uses bounded memory, raises a warning, and records the
   await until(() => problems.open.length === 2);
   assert.deepEqual(problems.open.map(({ what }) => what).sort(), [
     'the audit log cannot be written',
-    'the audit log loses lines',
+    'the audit log is dropping lines',
   ]);
 
   answer();

@@ -210,5 +210,5 @@ test('a member whose audit log cannot be opened does not start', async () => {
   const members = await Members.start(1);
   await members.kill(0);
   members.setFlags(0, '--audit-log', join(directory, 'missing', 'file'));
-  assert.match(await members.refusal(0), /cannot start.*--audit-log cannot be opened \(ENOENT/);
+  assert.match(await members.refusal(0), /cannot start.*cannot open --audit-log \(ENOENT/);
 });

@@ -68,8 +68,8 @@ test('a restore dry run reports each invalid flag', async () => {
     [['--quota-backend-bytes=100'], /^failure quota: .* puts will be refused/],
     [[`--data-dir=${directoryWith({ file: '' })}`], /^failure directory: .* is not empty/m],
     [tls, /^failure certificates: .*missing/],
-    [[`--audit-log=${missing}`], /^failure flags: --audit-log cannot be written/],
-    [[`--log-outputs=${missing}`], /^failure flags: --log-outputs cannot be written/],
+    [[`--audit-log=${missing}`], /^failure flags: cannot write to --audit-log/],
+    [[`--log-outputs=${missing}`], /^failure flags: cannot write to --log-outputs/],
     [[`--auth-token=jwt,sign-method=HS256,priv-key=${missing}`], /^failure flags: .*missing/],
     [
       ['--auto-compaction-mode=revision', '--auto-compaction-retention=1h'],
@@ -120,7 +120,7 @@ test('a restore dry run lists the users in a backup who would be unable to log i
   assert.match(await complaints(backupWith('$9$'), target), /^failure users: .* password of root/);
   assert.match(
     await complaints(backupWith(''), target),
-    /^failure users: no user with the role root/,
+    /^failure users: no user with the root role/,
   );
   assert.doesNotMatch(await complaints(backupWith(''), target, '--client-cert-auth'), /^failure/m);
 });

@@ -32,7 +32,7 @@ test('restore and the first start warn about a clock that is behind, and followi
   const seen = revisionAt(Date.now());
   await store.replace(backup);
   await members.restart(0, undefined, late);
-  await members.untilLogged(0, /the clock is behind, so the revisions .* may have moved back/);
+  await members.untilLogged(0, /the clock is behind, so the .* revision may have gone backwards/);
   assert.ok((await store.put('a', '1')) < seen);
   await store.restore(await store.backup());
   assert.ok((await store.put('a', '2')) > seen);

@@ -112,7 +112,7 @@ test('restoring from a directory without a valid backup fails, and leaves no fil
   const directory = new Directory();
   await assert.rejects(directory.restore(), /has no backups, and is not the data directory/);
   directory.damage(await directory.scheduled('a', 1, 2));
-  await assert.rejects(directory.restore(), /has no good backup/);
+  await assert.rejects(directory.restore(), /has no valid backup/);
   await assert.rejects(directory.restore(true), /--skip-hash-check would hide/);
   assert.ok(!existsSync(directory.target));
   directory.write('0000000001.wal', '');

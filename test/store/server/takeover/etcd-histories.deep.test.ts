@@ -91,7 +91,7 @@ for (const [version, etcd] of Object.entries(releases)) {
       for (let round = 0; round < 2 || acknowledged.length < 1000; round++) {
         const { status, stdout, stderr } = await etcdCluster.dryRun('a');
         assert.equal(status, 0, stdout + stderr);
-        assert.match(stdout, /etcd still runs/);
+        assert.match(stdout, /etcd is still running/);
       }
       const { served } = await etcdCluster.compare({ isBusy: true });
       await ended;

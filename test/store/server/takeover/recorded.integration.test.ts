@@ -71,5 +71,5 @@ test("migration skips a corrupt etcd snapshot, and without any snapshot requires
   assert.equal(listOf(await takenOver(damaged)), damaged.served.voters.join());
   const agreeing = withoutSnapshots('grown-3.5.37');
   assert.equal(listOf(await takenOver(agreeing)), agreeing.served.voters.join());
-  await assert.rejects(takenOver(withoutSnapshots('grown-3.5.16')), /members are not certain/);
+  await assert.rejects(takenOver(withoutSnapshots('grown-3.5.16')), /members cannot be determined/);
 });

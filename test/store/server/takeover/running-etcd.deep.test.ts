@@ -37,5 +37,5 @@ test('restore refuses to migrate an etcd that is still running in another PID na
     "$2" restore merged/etcd --data-dir merged/etcd`;
   const { status, stdout, stderr } = await run('unshare', inNamespaces(script));
   assert.equal(status, 0, stdout + stderr);
-  assert.equal(stdout.match(/etcd still runs/g)?.length, 2, stdout);
+  assert.equal(stdout.match(/etcd is still running/g)?.length, 2, stdout);
 });

@@ -22,7 +22,7 @@ test("migration replays etcd's WAL with the same result as an etcd restart", {
   await client.put('first', 'in the database');
   const first = (await client.backup()).subarray(0, -32);
   await sendEveryKind(port);
-  await assert.rejects(restored(data, '--data-dir', newDirectory()), /etcd still runs/);
+  await assert.rejects(restored(data, '--data-dir', newDirectory()), /etcd is still running/);
   const checked = await run(program, ['restore', data, '--dry-run', ...own]);
   assert.equal(checked.status, 0, checked.stdout + checked.stderr);
   await killed(etcd);
@@ -90,7 +90,7 @@ test('a member starts directly on a directory restored by etcdutl, unless etcd h
   await restoring(used);
   await killed(await started('etcd', [...own, '--data-dir', used]));
   const { stderr } = await run(program, ['serve', ...own, '--data-dir', used]);
-  assert.match(stderr, /has the data of etcd/);
+  assert.match(stderr, /contains etcd data/);
 });
 
 for (const count of [1, 3]) {

@@ -43,7 +43,7 @@ for (const version of ['3.4', '3.6']) {
     assert.deepEqual(readFileSync(join(data, firstSegment)), fixture('wal', version));
     assert.deepEqual(readFileSync(join(data, 'member/snap/db')), fixture('first.db', version));
     await prepared('--data-dir', data);
-    await assert.rejects(restored(data, '--data-dir', data), /nothing is ever overwritten/);
+    await assert.rejects(restored(data, '--data-dir', data), /will not be overwritten/);
   });
 }
 
@@ -52,10 +52,13 @@ test('a member refuses to start empty next to etcd data, and prints the restore 
   const command = `raftwright restore ${data} --name=default --data-dir=${data}$`;
   await assert.rejects(prepared('--data-dir', data), new RegExp(command));
   for (const path of [firstSegment, 'member/snap/db']) {
-    await assert.rejects(prepared('--data-dir', directoryWith({ [path]: '' })), /data of etcd/);
+    await assert.rejects(
+      prepared('--data-dir', directoryWith({ [path]: '' })),
+      /contains etcd data/,
+    );
   }
   const wal = ['--wal-dir', join(data, 'member/wal')];
-  await assert.rejects(prepared('--data-dir', newDirectory(), ...wal), /has the log of etcd/);
+  await assert.rejects(prepared('--data-dir', newDirectory(), ...wal), /contains etcd's log/);
 
   const before = process.cwd();
   process.chdir(directoryWith({ [`a b.etcd/${firstSegment}`]: '' }));
@@ -70,7 +73,7 @@ test('a member refuses to start empty next to etcd data, and prints the restore 
     await prepared('--name', 'a b', '--data-dir', 'raftwright.data');
     await restored(data, '--name', 'other');
     await prepared('--name', 'other');
-    await assert.rejects(prepared('--name', 'a b'), /a b.etcd has the data of etcd/);
+    await assert.rejects(prepared('--name', 'a b'), /a b.etcd contains etcd data/);
     // Members on one host get separate default data directories, unless raftwright.data already exists.
     const local = ['--name=x', '--initial-cluster=x=http://127.0.0.1:1,y=http://localhost:2'];
     assert.equal(parseMemberFlags(local, {}).dataDir, 'raftwright.data');
@@ -87,7 +90,7 @@ test('an interrupted migration from etcd can be repeated, and the error does not
   const data = etcdDirectory();
   for (const name of [interruptedMarker, 'members.json', '0000000001.wal'])
     writeFileSync(join(data, name), '');
-  await assert.rejects(prepared('--data-dir', data), /data of etcd/);
+  await assert.rejects(prepared('--data-dir', data), /contains etcd data/);
   assert.throws(() => checkNotInterrupted(data), /repeat the migration of etcd's data/);
   await restored(data, '--data-dir', data);
   assert.ok(!existsSync(join(data, interruptedMarker)));
@@ -214,11 +217,11 @@ test('migration from etcd drops a torn last write, but rejects other corruption 
     [continuedBy(segment(1, [])[0]), /does not follow the file before/],
     [continued(put(term, next + 1, '+after a gap')), new RegExp(`lacks entry ${next}`)],
     [continued(entry(term, next, encoded([77, 'new']))), /unknown kind 77/],
-    [continued(entry(term, next, encoded([10, encoded([1, 1], [3, 2])]))), /alarm CORRUPT/],
+    [continued(entry(term, next, encoded([10, encoded([1, 1], [3, 2])]))), /CORRUPT alarm/],
     [continued(snapshot(term, next + 9), committed(next + 9)), /older than the snapshot/],
     [continued([1, encoded([1, 7], [2, 7])]), /belongs to 7, which is not a member/],
     [continued(noSpace, nested), /only some releases of etcd refuse/],
-    [withoutLog, /If etcd has a --wal-dir, pass the same flag/],
+    [withoutLog, /If etcd uses --wal-dir, pass the same flag/],
   ] as const) {
     await assert.rejects(restored(data, '--data-dir', data), cause);
     assert.deepEqual(readdirSync(data), ['member']);

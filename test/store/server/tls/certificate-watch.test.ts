@@ -114,7 +114,7 @@ test('unusable certificate files are reported, unless they are valid again at th
   await clock.advance(5000);
   assert.equal(aboutCert(), '');
   await clock.advance(5000);
-  assert.match(aboutCert(), /stays in use.*ENOENT/);
+  assert.match(aboutCert(), /remains in use.*ENOENT/);
   write(valid(-1, 400));
   await clock.advance(5000);
   assert.equal(aboutCert(), '');
@@ -129,7 +129,7 @@ test('a failed certificate reload does not hide the expiry warning of the certif
       .map(({ what }) => what)
       .sort()
       .join(),
-    /expires soon.*stays in use/,
+    /expires soon.*remains in use/,
   );
 });
 

@@ -96,7 +96,7 @@ test('a running member does not load certificate files that are empty, truncated
   const key = String(privateKey.export(pkcs8));
   assert.throws(() => read({ key }), /the key in .* does not match the certificate/);
   const secret = { ...pkcs8, cipher: 'aes-256-cbc', passphrase: 'secret' };
-  assert.throws(() => read({ key: String(privateKey.export(secret)) }), /must not need a password/);
+  assert.throws(() => read({ key: String(privateKey.export(secret)) }), /password-protected keys/);
 });
 
 test('with auto-TLS, members generate certificates, and reuse them until they expire', async () => {

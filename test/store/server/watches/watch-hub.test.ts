@@ -262,7 +262,7 @@ test('a watch continues after a disk read error clears, and the error and recove
   await watch(5);
   assert.equal(failures, 6);
   assert.deepEqual(messages, [
-    'error: watches wait, because the disk cannot be read',
+    'error: watches are paused, because the disk cannot be read',
     'info: the disk can be read again, so watches continue',
   ]);
 });

@@ -57,7 +57,7 @@ export function watchRestoreClock(
 }
 
 const lateClock = (cause: string): Problem => ({
-  what: 'the clock is behind, so the restored cluster's revision may have gone backwards',
+  what: "the clock is behind, so the restored cluster's revision may have gone backwards",
   cause,
   remedy:
     'set the clock. Then restart all clients, or take a backup and restore it, which raises the revision',

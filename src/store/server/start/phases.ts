@@ -121,7 +121,7 @@ export async function createStorage(
   return { state, logStore, disk: diskOf(dataDir), volumes, files };
 }
 
-/** Startup phase 3: creates the bookkeeping for connections with clients and with other members. No socket is open yet. */
+/** Startup phase 3: sets up the tracking of client and peer connections. No socket is open yet. */
 export function createNetwork(
   setup: Setup,
   lifetime: Lifetime,

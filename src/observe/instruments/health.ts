@@ -59,7 +59,7 @@ function whyStopped({ haltReason }: RaftStatus): string | null {
 function whyNotMember({ id, membership }: RaftStatus): string | null {
   const { voters, outgoing, learners } = membership;
   if ([...voters, ...outgoing, ...learners].includes(id)) return null;
-  return `${id} is not a member of the cluster of ${voters.join(', ')}`;
+  return `${id} is not a member of the cluster (voters: ${voters.join(', ')})`;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** All metrics of a replica, whatever state machine it has. */
+/** Registers all replica metrics that are independent of the state machine. */
 
 import type { NodeId } from '../../raft/index.ts';
 import { type Clock, type Observer, realClock } from '../../replica/index.ts';

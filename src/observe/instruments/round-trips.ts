@@ -2,7 +2,7 @@
  * Measures how long followers take to answer their leader.
  *
  * At most one request for each follower is measured at a time. A request that may have been sent
- * twice is not measured, because the answer does not tell which one it belongs to. (Karn and
+ * twice is not measured, because the response could belong to either copy. (Karn and
  * Partridge, "Improving Round-Trip Time Estimates in Reliable Transport Protocols", 1987)
  */
 

@@ -3,7 +3,7 @@
 import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
 
-/** Receives events from the store and its disk. */
+/** Receives events from the log store and its disk. */
 export interface WalObserver {
   /** Called when the log store is created. `usage` returns the WAL's disk usage, or null until the WAL is loaded. */
   onOpen?(usage: () => WalUsage | null): void;
@@ -13,7 +13,7 @@ export interface WalObserver {
   onRepair?(repair: { readonly kind: 'tornTail' }): void;
 }
 
-/** The disk space of a log. */
+/** The disk usage of a WAL. */
 export interface WalUsage {
   readonly segments: number;
   readonly bytes: number;

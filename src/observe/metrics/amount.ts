@@ -12,6 +12,6 @@ export function amountOf(family: string, value: unknown): number {
   const isPlain = ['bigint', 'boolean', 'string'].includes(typeof value) && value !== '';
   if (isPlain && !Number.isNaN(Number(value))) return Number(value);
   throw new TypeError(
-    `${family} takes a number, not ${describeValue(value)}. If it has labels, call labels(…) first`,
+    `${family}: the value must be a number, got ${describeValue(value)}. If it has labels, call labels(…) first`,
   );
 }

@@ -1,6 +1,6 @@
 import { amountOf } from './amount.ts';
 
-/** A total that only grows, from 0 when the process starts: requests, bytes, seconds spent. */
+/** A monotonically increasing total, such as requests, bytes or seconds spent. It starts at 0. */
 export class Counter {
   readonly #family: string;
   #value = 0;

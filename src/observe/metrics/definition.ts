@@ -97,7 +97,7 @@ const promClientNames = {
   collect: 'collectGauge or collectCounter',
 };
 
-/** @throws TypeError when a part of the definition is missing, or would be ignored */
+/** @throws TypeError when a required option is missing, or an option would be ignored */
 function checkNames(type: FamilyType, definition: object): void {
   checkOptionsOf(`a ${type}`, definition, kinds);
   for (const [foreignName, own] of Object.entries(promClientNames)) {
@@ -106,7 +106,7 @@ function checkNames(type: FamilyType, definition: object): void {
   }
   const needed = ['name', 'help', ...(type === 'histogram' ? ['upperBounds'] : [])];
   if (needed.every((name) => name in definition)) return;
-  throw new TypeError(`a ${type} needs { ${needed.join(', ')} }`);
+  throw new TypeError(`a ${type} requires the options { ${needed.join(', ')} }`);
 }
 
 function problemOfName(type: FamilyType, name: string): string | undefined {
@@ -120,7 +120,7 @@ function problemOfName(type: FamilyType, name: string): string | undefined {
 }
 
 function problemOfUnit(name: string, unit: string): string | undefined {
-  if (!snakeCase.test(unit)) return `the unit "${unit}" must be snake_case, or left out`;
+  if (!snakeCase.test(unit)) return `the unit "${unit}" must be snake_case, or omitted`;
   if (!baseName(name).endsWith(`_${unit}`)) {
     return `the unit "${unit}" must be the suffix of the name (before _total)`;
   }
@@ -128,14 +128,14 @@ function problemOfUnit(name: string, unit: string): string | undefined {
 }
 
 function problemOfLabels(labels: readonly string[]): string | undefined {
-  if (labels.length === 0) return 'the list of labels is empty; leave it out instead';
+  if (labels.length === 0) return 'the list of labels is empty; omit it instead';
   for (const label of labels) {
     if (!snakeCase.test(label)) {
       return `the label "${label}" must be snake_case (a-z, 0-9, single underscores)`;
     }
     if (reservedLabels.includes(label)) return `the label "${label}" is reserved`;
   }
-  if (new Set(labels).size !== labels.length) return `a label occurs twice in ${labels.join(', ')}`;
+  if (new Set(labels).size !== labels.length) return `duplicate label in ${labels.join(', ')}`;
   return undefined;
 }
 

@@ -47,7 +47,7 @@ export function defineProbe(name: ProbeName, checks: readonly HealthCheck[]): Pr
         `${name}: check "${check.name}" must have a name of lower-case words, like "disk-space"`,
       );
     }
-    if (seen.has(check.name)) throw new Error(`${name}: there are two checks "${check.name}"`);
+    if (seen.has(check.name)) throw new Error(`${name}: duplicate check "${check.name}"`);
     seen.add(check.name);
   }
   return { name, checks: [...checks] };

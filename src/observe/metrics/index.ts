@@ -1,6 +1,6 @@
 /**
- * Metrics of a process: instruments, the text formats of Prometheus and OpenMetrics, and an HTTP
- * server that shows them with the process's health.
+ * Process metrics: counters, gauges and histograms, the Prometheus and OpenMetrics text formats, and an HTTP server
+ * that exposes the metrics and health checks.
  *
  * ```ts
  * import { Registry, registerProcessFamilies, serveMetrics } from 'raftwright/metrics';

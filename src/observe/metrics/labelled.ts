@@ -73,7 +73,7 @@ export class Labelled<Instrument, Names extends readonly string[]> {
     const { family, names, create, combinationsMax, onRefused } = this.#options;
     if (values.length !== names.length || values.some((value) => typeof value !== 'string')) {
       throw new TypeError(
-        `${family}: the labels (${names.join(', ')}) need one string each, but got ${JSON.stringify(values)}`,
+        `${family}: expected one string for each label (${names.join(', ')}), got ${JSON.stringify(values)}`,
       );
     }
     const labels = values.map(normalizeLabelValue);

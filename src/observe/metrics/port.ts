@@ -14,8 +14,7 @@ export interface BindOptions {
 
 /**
  * Binds the server to `basePort + position`. If that port is in use, out of range or not permitted,
- * it uses any free one, and logs that. Later errors of the server are logged too, and have no other
- * effect.
+ * it logs that and falls back to any free port. Later server errors are only logged.
  *
  * @returns the port, or null when no port could be used, which is logged too. Never throws, because
  * a node must not fail because of its metrics.
@@ -30,7 +29,7 @@ export async function bindWithFallback(
   const bound = typeof first === 'number' ? first : await bind(server, 0, host);
   if (typeof bound !== 'number') {
     log(
-      `metrics: cannot listen on ${host} at all (${messageOf(bound)}); continuing without a metrics server`,
+      `metrics: cannot listen on any port of ${host} (${messageOf(bound)}); continuing without a metrics server`,
     );
     return null;
   }

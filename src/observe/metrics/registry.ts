@@ -34,7 +34,7 @@ export interface RegistryOptions {
    * Called when a `collectGauge` or `collectCounter` callback throws. That scrape then omits the metric's samples.
    */
   readonly onReadError?: (family: string, error: unknown) => void;
-  /** The clock for exemplars, in seconds since the Unix epoch. Default: the time of day. */
+  /** The clock for exemplars, in seconds since the Unix epoch. Default: the system clock. */
   readonly nowSeconds?: () => number;
 }
 
@@ -170,7 +170,7 @@ export class Registry {
    */
   alias(name: string, original: string, labels?: readonly string[]): void {
     const known = this.#entries.find(({ family }) => family.name === original);
-    if (known === undefined) throw new Error(`there is no metric family "${original}"`);
+    if (known === undefined) throw new Error(`metric family "${original}" not found`);
     const renamed = { name, labels: labels ?? known.family.labels };
     this.#register({ ...known.family, ...renamed }, () => ({ ...known.collect(), ...renamed }));
   }
@@ -293,5 +293,5 @@ function valuesOf(table: Table<Counter | Gauge>): readonly Sample[] {
  */
 function checkRead({ name }: Family, read: unknown): void {
   if (typeof read === 'function' && read.constructor.name !== 'AsyncFunction') return;
-  throw new TypeError(`${name} needs a synchronous function that returns its value`);
+  throw new TypeError(`${name}: the read callback must be a synchronous function`);
 }

@@ -21,13 +21,13 @@ export interface Site {
   readonly routes: ReadonlyMap<string, Route>;
 }
 
-/** Answers a GET. `origin` is the request's Origin header, or empty. */
+/** Handles a GET request. `origin` is the request's Origin header, or empty. */
 export type Route = (request: {
   readonly query: URLSearchParams;
   readonly origin: string;
 }) => Reply | Promise<Reply>;
 
-/** The headers that replies depend on. */
+/** The request headers that affect a response. */
 interface Headers {
   readonly accept?: string | undefined;
   readonly origin?: string | undefined;
@@ -178,7 +178,7 @@ function parseTarget(target: string): Target | undefined {
     const segments = url.pathname.slice(1).split('/').map(decodeURIComponent);
     return { segments, query: url.searchParams };
   } catch {
-    return undefined; // not a URL, or a percent sign that encodes nothing
+    return undefined; // not a URL, or invalid percent-encoding
   }
 }
 

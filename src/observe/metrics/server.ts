@@ -95,7 +95,7 @@ export async function serveMetrics(options: ServeOptions): Promise<RunningServer
   return await serveWithRoutes(new Map(), options);
 }
 
-/** Like `serveMetrics`, with further routes. */
+/** Like `serveMetrics`, with additional routes. */
 export async function serveWithRoutes(
   routes: ReadonlyMap<string, Route>,
   options: ServeOptions,
@@ -153,7 +153,8 @@ function checkServeOptions(options: ServeOptions): void {
   if (options.limits)
     checkOptionsOf('limits of serveMetrics', options.limits, kindsLike(defaultLimits));
   for (const name of ['registry', 'basePort'] as const) {
-    if (options[name] === undefined) throw new TypeError(`serveMetrics needs the option ${name}`);
+    if (options[name] === undefined)
+      throw new TypeError(`serveMetrics: the option ${name} is required`);
   }
 }
 
@@ -205,7 +206,7 @@ function answerOr500(
   { method = '', url = '', headers }: IncomingMessage,
 ): Reply | Promise<Reply> {
   const fail = (error: unknown): Reply => {
-    log(`metrics: a request could not be answered: ${String(error)}`);
+    log(`metrics: cannot handle request: ${String(error)}`);
     return text(500, 'internal error\n');
   };
   try {

@@ -1,6 +1,6 @@
 /**
- * The chapters of docs/learn/guide that the cluster's page and the report link to, as one page. A
- * browser does not render Markdown, and the pages must work without a network.
+ * Renders the chapters of docs/learn/guide that the cluster page and the report link to as one HTML page, because
+ * browsers do not render Markdown, and the pages must work offline.
  */
 
 import { readFileSync } from 'node:fs';
@@ -39,7 +39,7 @@ function lessonOf(name: string): string {
     const text = readFileSync(new URL(name, folder), 'utf8').replaceAll('\r\n', '\n');
     return text.split(/^## (?:Where implementations went wrong|Files)$/m)[0] ?? '';
   } catch {
-    return `This installation lacks \`${name}\`.`;
+    return `\`${name}\` is missing from this installation.`;
   }
 }
 

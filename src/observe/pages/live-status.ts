@@ -1,7 +1,7 @@
 /**
- * A node's JSON answer at `/status`: the data of its live page, apart from the metrics. Times are
- * milliseconds since 1970 by the node's clock. The clock starts at the system's time and is monotonic,
- * so differences stay right when the system's clock is set.
+ * A node's JSON response at `/status`: all data for the node page except the metrics. Times are Unix milliseconds by
+ * the node's clock. That clock starts at the system time and is monotonic, so durations stay correct when the system
+ * clock is adjusted.
  */
 
 import type { RoleChangeReason, RoleKind } from '../../raft/index.ts';

@@ -1,7 +1,6 @@
 /**
- * A node's own page, at `/node`: the cluster as that node sees it. The page asks its node for
- * `/recent` once, and for `/status` (live-status.ts) and `/metrics` each second. The page has no data
- * of its own, so it is the same text on all nodes.
+ * The node page at `/node`, which shows the cluster as that node sees it. The page fetches `/recent` once, and
+ * `/status` (live-status.ts) and `/metrics` every second. The HTML embeds no data, so it is identical on all nodes.
  */
 
 import { renderPage } from './page.ts';
@@ -65,7 +64,7 @@ const body = `
 <main>
 <section id="answer">
 <div id="head"><h1>raftwright</h1></div>
-<p id="silence" role="status">Waiting for the node’s first answer.</p>
+<p id="silence" role="status">Waiting for the node’s first response.</p>
 </section>
 <section class="columns">
 <div><h2>The cluster, as this node sees it</h2><svg id="cluster" role="img"

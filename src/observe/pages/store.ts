@@ -20,7 +20,7 @@ const style = `
 .well { --tone: var(--ok); } .attention { --tone: var(--candidate); } .broken { --tone: var(--down); }
 .note, .unknown { --tone: var(--soft); } #login { --tone: var(--accent); }
 .stale #tiles, .stale #plots, .stale table:not(#members) { opacity: .45; }
-[aria-busy=true] > h2::after { content: ' are being read …'; color: var(--soft); font-weight: 400; }
+[aria-busy=true] > h2::after { content: ' (loading …)'; color: var(--soft); font-weight: 400; }
 form { display: flex; flex-wrap: wrap; gap: .5rem; align-items: center; }
 [role=alert] { color: var(--down); } p:empty, section:has(#members:empty, #round-trips:empty) { display: none; }
 .state { color: var(--tone); font-weight: 600; }
@@ -49,7 +49,7 @@ ${plotStyle}`;
 
 const body = `
 <h1>raftwright store</h1>
-<section id="verdict" class="unknown" role="status"><p>Waiting for the member’s first answer.</p></section>
+<section id="verdict" class="unknown" role="status"><p>Waiting for the member’s first response.</p></section>
 <form id="login" hidden><label>User <input id="user" autocomplete="username" required></label>
 <label>Password <input id="password" type="password" autocomplete="current-password"></label>
 <button>Log in</button> <span id="fault" role="alert"></span></form>

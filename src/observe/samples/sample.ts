@@ -33,7 +33,7 @@ export interface NodeSample extends NodeState {
   readonly roleChanges: Counts;
   /** The Raft messages that were sent, by kind. */
   readonly messages: Counts;
-  /** The lines that were sent to other nodes. Maelstrom counts each as one message. */
+  /** The number of JSON lines sent to other nodes. Maelstrom counts each as one message. */
   readonly lines: number;
   /** The bytes sent directly to, and received directly from, each peer. */
   readonly sentBytes: Counts;
@@ -47,7 +47,7 @@ export interface NodeSample extends NodeState {
   readonly heapBytes: number;
 }
 
-/** The samples of each node, in the order of time. */
+/** The samples of each node, in chronological order. */
 export type SamplesByNode = ReadonlyMap<string, readonly NodeSample[]>;
 
 /** The role and the log of a node. */

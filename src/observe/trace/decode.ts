@@ -3,7 +3,7 @@
 import { type TraceEvent, type TraceHeader, traceFormat, traceVersion } from './format.ts';
 import { eventFault, headerFault, isKnownKind } from './schema.ts';
 
-/** A file is not a trace, cannot be read, or has a malformed line. The message says where. */
+/** Thrown if a file is not a trace, cannot be read, or has a malformed line. The message gives the location. */
 export class TraceFault extends Error {
   override readonly name: string = 'TraceFault';
 }
@@ -39,7 +39,7 @@ export function decodeEvent(line: string): TraceEvent | null {
   const event = parse(line);
   if (event === null) throw new TraceFault(`not a JSON object: ${shortened(line)}`);
   const { kind } = event;
-  if (typeof kind !== 'string') throw new TraceFault(`an event without a kind: ${shortened(line)}`);
+  if (typeof kind !== 'string') throw new TraceFault(`event has no kind: ${shortened(line)}`);
   if (!isKnownKind(kind)) return null;
   const fault = eventFault(event);
   if (fault !== null) throw new TraceFault(fault);

@@ -1,8 +1,8 @@
 /**
  * The format of traces, which record what happened in a run, as newline-delimited JSON. The first
  * line is a `TraceHeader`. Each other line is one `TraceEvent`, in order of time. docs/testing/reports.md
- * describes the format for readers in other languages. All tools here that draw, replay or explain
- * a run read it.
+ * specifies the format for tools in other languages. It is the input of every command that draws, replays or explains
+ * a run.
  */
 
 import type { Effect, HardState, Input, Membership, SnapshotMeta } from '../../raft/index.ts';
@@ -165,7 +165,7 @@ export interface BrokenEvent {
   readonly detail: string;
 }
 
-/** An event without its time. */
+/** A trace event without its timestamp. */
 export type Happening = NodeEvent | NetworkEvent | ClientEvent | FaultTraceEvent | BrokenEvent;
 
 /**

@@ -22,7 +22,7 @@ const maxRemembered = 200_000;
 /** @throws TraceFault when the traces do not belong to one run */
 export function mergeTraces(traces: readonly PlacedTrace[]): PlacedTrace {
   const [only, ...more] = traces;
-  if (only === undefined) throw new TraceFault('there is no trace to merge');
+  if (only === undefined) throw new TraceFault('no traces to merge');
   if (more.length === 0) return only;
   const headers = traces.map(({ header }) => header);
   const base = baseOf(headers);
@@ -40,7 +40,7 @@ function baseOf(headers: readonly TraceHeader[]): TraceHeader {
     throw new TraceFault(`cannot merge two traces that each cover a whole run: ${names}`);
   }
   if (headers.some(({ startedAtMs }) => startedAtMs === null)) {
-    throw new TraceFault('a trace on virtual time cannot be merged with another trace');
+    throw new TraceFault('cannot merge a trace that uses virtual time with another trace');
   }
   return whole[0] ?? headers.reduce((a, b) => (startOf(a) <= startOf(b) ? a : b));
 }

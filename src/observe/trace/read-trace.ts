@@ -7,7 +7,7 @@ import type { TraceEvent, TraceHeader } from './format.ts';
 export interface Trace {
   readonly header: TraceHeader;
   /**
-   * The events in order of time. They are read from the file at each iteration. A malformed line
+   * The events in chronological order. Each iteration reads the file again. A malformed line
    * throws a TraceFault with file and line.
    */
   readonly events: Iterable<TraceEvent>;
@@ -47,7 +47,7 @@ function* eventsOf(events: Iterable<PlacedEvent>): Generator<TraceEvent, void, u
 
 function readHeader(path: string): TraceHeader {
   for (const line of readLines(path)) return at(path, line, () => decodeHeader(line.text));
-  throw new TraceFault(`${path}: not a trace: it is empty`);
+  throw new TraceFault(`${path}: not a trace: the file is empty`);
 }
 
 function* readEvents(path: string): Generator<PlacedEvent, void, undefined> {
@@ -103,7 +103,7 @@ function* readLines(path: string): Generator<FileLine, void, undefined> {
     parts.push(first);
     length += first.length;
     if (length > maxLineLength) {
-      throw new TraceFault(`${path}:${number}: longer than ${maxLineLength} characters`);
+      throw new TraceFault(`${path}:${number}: line is longer than ${maxLineLength} characters`);
     }
     for (const next of more) {
       yield { text: parts.join(''), number: number++, isWhole: true };

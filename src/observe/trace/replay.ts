@@ -99,7 +99,7 @@ export class CoreReplay {
     try {
       return act();
     } catch (error) {
-      throw new ReplayDifference(`${this.#node} fails: ${(error as Error).message}`);
+      throw new ReplayDifference(`${this.#node} failed during replay: ${(error as Error).message}`);
     }
   }
 
@@ -109,7 +109,7 @@ export class CoreReplay {
       const wanted = recorded[name as keyof StateSummary];
       if (wanted === value) continue;
       throw new ReplayDifference(
-        `${this.#node} has ${name} ${value}, and had ${String(wanted)} in the trace`,
+        `${this.#node} has ${name} ${value}, but had ${String(wanted)} in the trace`,
       );
     }
   }

@@ -5,7 +5,7 @@
 
 import type { Happening } from './format.ts';
 
-/** A validator for one field. `should` describes the allowed values, for error messages. */
+/** A validator for one field. `expected` describes the allowed values, for error messages. */
 interface Shape {
   readonly should: string;
   readonly accepts: (value: unknown) => boolean;
@@ -166,10 +166,10 @@ export const innerSchema: { readonly state: Fields; readonly core: Fields } = {
 /** Describes what is wrong with an event of a known kind, or returns null. */
 export function eventFault(event: { readonly [name: string]: unknown }): string | null {
   const { timeMs } = event;
-  if (typeof timeMs !== 'number' || !Number.isFinite(timeMs)) return 'timeMs is not a number';
+  if (typeof timeMs !== 'number' || !Number.isFinite(timeMs)) return 'timeMs must be a number';
   const kind = event['kind'] as Happening['kind'];
   for (const [name, { should, accepts }] of Object.entries<Shape>(schema[kind])) {
-    if (!accepts(event[name])) return `${name} of a ${kind} is not ${should}`;
+    if (!accepts(event[name])) return `invalid ${kind} event: ${name} must be ${should}`;
   }
   return null;
 }
@@ -195,7 +195,7 @@ const headerFields: Fields = {
 /** Describes what is wrong with a header of this version, or returns null. */
 export function headerFault(header: { readonly [name: string]: unknown }): string | null {
   for (const [name, { should, accepts }] of Object.entries(headerFields)) {
-    if (!accepts(header[name])) return `${name} of the header is not ${should}`;
+    if (!accepts(header[name])) return `invalid header: ${name} must be ${should}`;
   }
   return null;
 }

@@ -93,7 +93,7 @@ function isOwn(event: TraceEvent): event is OwnEvent {
 }
 
 class VectorClocks {
-  /** The receiver of each message that is on its way. */
+  /** The receiver of each in-flight message, by message ID. */
   readonly hosts = new Map<number, string>();
   readonly #clocks = new Map<string, Clock>();
   /**
@@ -124,7 +124,7 @@ class VectorClocks {
     return { host, clock: this.#advance(host, heard ?? {}) };
   }
 
-  /** Merges the vector clock `heard` into the host's clock, and increments the host's own component. */
+  /** Merges the vector clock `senderClock` into the host's clock, and increments the host's own component. */
   #advance(host: string, heard: Clock): Clock {
     const known = this.#clocks.get(host) ?? {};
     const name = hostName(host);

@@ -36,6 +36,7 @@ export function writeAll(file: number, text: string): void {
   for (let at = 0; at < bytes.length; ) at += writeSync(file, bytes, at);
 }
 
+/** Buffered lines are written once they reach this many characters. */
 const pieceLength = 64 * 1024;
 
 export class TraceWriter {

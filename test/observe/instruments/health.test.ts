@@ -67,7 +67,7 @@ test('a halted node fails liveness and readiness checks with a one-line reason',
 
 test('a node outside the membership is not ready', () => {
   const membership = { voters: ['n0', 'n2'], outgoing: [], learners: [] };
-  const member = 'n1 is not a member of the cluster of n0, n2';
+  const member = 'n1 is not a member of the cluster (voters: n0, n2)';
   assert.deepEqual(failures('readyz', { membership }), { member });
   assert.deepEqual(failures('readyz', { id: 'n2' }), {}, 'until the change is over it is one');
 });

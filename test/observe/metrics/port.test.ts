@@ -65,7 +65,7 @@ test('a host that cannot be bound disables the metrics server without throwing',
   });
   assert.equal(server, null);
   assert.equal(logged.length, 1);
-  assert.match(logged[0] ?? '', /cannot listen on 203\.0\.113\.1 at all .*EADDRNOTAVAIL/);
+  assert.match(logged[0] ?? '', /cannot listen on any port of 203\.0\.113\.1 .*EADDRNOTAVAIL/);
 });
 
 test("metrics base port 0 selects any free port, regardless of the node's index", async (t) => {

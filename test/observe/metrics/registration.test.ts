@@ -26,14 +26,17 @@ test('an invalid metric definition is rejected with a message that names the rul
     [() => new Registry().gauge({ name: 'kv_keys', help, labels: ['__name'] }), /label "__name"/],
     [() => new Registry().gauge({ name: 'kv_keys', help, labels: ['le'] }), /"le" is reserved/],
     [() => new Registry().gauge({ name: 'kv_keys', help, labels: ['quantile'] }), /is reserved/],
-    [() => new Registry().gauge({ name: 'kv_keys', help, labels: ['op', 'op'] }), /occurs twice/],
+    [
+      () => new Registry().gauge({ name: 'kv_keys', help, labels: ['op', 'op'] }),
+      /duplicate label/,
+    ],
   ];
   for (const [register, message] of refused) assert.throws(register, message);
 });
 
 test('a metric with an empty list of labels is rejected', () => {
   const definition = { name: 'kv_keys', help, labels: [] } as unknown as Definition;
-  assert.throws(() => new Registry().gauge(definition), /leave it out/);
+  assert.throws(() => new Registry().gauge(definition), /omit it instead/);
 });
 
 test('histogram bounds must be finite and ascending', () => {
@@ -113,5 +116,8 @@ test('a metric family can have an alias with different label names', () => {
     ['etcd_reads_total', ['To'], [{ labels: ['a'], value: 2 }]],
   );
   assert.throws(() => registry.alias('kv_reads_total', 'etcd_reads_total'), /name is taken/);
-  assert.throws(() => registry.alias('more_total', 'none_total'), /no metric family "none_total"/);
+  assert.throws(
+    () => registry.alias('more_total', 'none_total'),
+    /metric family "none_total" not found/,
+  );
 });

@@ -254,16 +254,14 @@ test('the metrics server logs an internal error and returns 500', async (t) => {
   const { port, logged } = await serve(t, { registry });
   const { status, body } = await request(port, 'GET', '/metrics');
   assert.deepEqual([status, body], [500, 'internal error\n']);
-  assert.deepEqual(logged, [
-    'metrics: a request could not be answered: Error: the log is gone, too',
-  ]);
+  assert.deepEqual(logged, ['metrics: cannot handle request: Error: the log is gone, too']);
   assert.equal((await request(port, 'GET', '/livez')).status, 200);
 });
 
 test('a health check whose name is not unique and URL-safe is rejected', async () => {
   const start = (...readyz: readonly HealthCheck[]) =>
     serveMetrics({ registry: new Registry(), basePort: 0, position: 0, readyz, log: () => {} });
-  await assert.rejects(start(good('leader'), good('leader')), /readyz: there are two .*"leader"/);
+  await assert.rejects(start(good('leader'), good('leader')), /readyz: duplicate check "leader"/);
   await assert.rejects(start(good('has leader')), /"has leader"/);
   await assert.rejects(start(good('')), /""/);
 });

@@ -106,7 +106,7 @@ test('a link inferred to be cut in one direction stays cut between retries, unti
       (step) => step === 16,
     ),
   );
-  assert.deepEqual(faults, ['partition 1000-8000 nothing arrives on n0 → n1']);
+  assert.deepEqual(faults, ['partition 1000-8000 messages are lost on n0 → n1']);
 });
 
 test('a link is no longer shown as cut if no node has sent on it for a while', () => {
@@ -116,7 +116,7 @@ test('a link is no longer shown as cut if no node has sent on it for a while', (
       () => false,
     ),
   );
-  assert.deepEqual(faults, ['partition 1000-4500 nothing arrives on n0 → n1']);
+  assert.deepEqual(faults, ['partition 1000-4500 messages are lost on n0 → n1']);
 });
 
 test('no partition is inferred from a message that arrives seconds late, or is counted one sample early', () => {

@@ -218,7 +218,7 @@ test('a file that is not a trace is rejected with its name and line', () => {
   assert.match(faultOf(''), /^FILE:1: not a trace: it does not begin with \{"format"/);
   assert.match(faultOf('{"time":1,"event":"send"}'), /^FILE:1: not a trace/);
   assert.match(faultOf('[]'), /^FILE:1: not a trace/);
-  assert.throws(() => readTrace(fileOf([], '')), /: not a trace: it is empty/);
+  assert.throws(() => readTrace(fileOf([], '')), /: not a trace: the file is empty/);
   assert.throws(() => readTrace(directory), /cannot be read/);
   assert.throws(() => readTrace(`${directory}/none`), /none cannot be read: ENOENT/);
 });
@@ -236,22 +236,25 @@ test('a trace of a newer version is rejected with a clear error', () => {
 
 const wrongLines: readonly (readonly [line: string, fault: RegExp])[] = [
   ['7', /^FILE:2: not a JSON object: 7$/],
-  ['{"timeMs":1}', /^FILE:2: an event without a kind/],
-  ['{"kind":"crash","node":"n1"}', /^FILE:2: timeMs is not a number$/],
-  ['{"timeMs":1,"kind":"crash"}', /^FILE:2: node of a crash is not a string$/],
+  ['{"timeMs":1}', /^FILE:2: event has no kind/],
+  ['{"kind":"crash","node":"n1"}', /^FILE:2: timeMs must be a number$/],
+  ['{"timeMs":1,"kind":"crash"}', /^FILE:2: invalid crash event: node must be a string$/],
   [
     '{"timeMs":1,"kind":"receive","id":-1}',
-    /^FILE:2: id of a receive is not a non-negative integer$/,
+    /^FILE:2: invalid receive event: id must be a non-negative integer$/,
   ],
   [
     '{"timeMs":1,"kind":"drain","node":"n1","effects":[{"kind":"send"}]}',
-    /^FILE:2: effects of a drain is not a list of Raft core effects$/,
+    /^FILE:2: invalid drain event: effects must be a list of Raft core effects$/,
   ],
   [
     '{"timeMs":1,"kind":"fault","fault":"kill","phase":"middle","nodes":[],"text":""}',
-    /^FILE:2: phase of a fault is not one of begin, end, moment$/,
+    /^FILE:2: invalid fault event: phase must be one of begin, end, moment$/,
   ],
-  ['{"timeMs":1,"kind":"step","node":"n1","input":{"kind":"tick"}}', /^FILE:2: state of a step/],
+  [
+    '{"timeMs":1,"kind":"step","node":"n1","input":{"kind":"tick"}}',
+    /^FILE:2: invalid step event: state /,
+  ],
 ];
 
 for (const [line, fault] of wrongLines) {
@@ -263,6 +266,6 @@ for (const [line, fault] of wrongLines) {
 test('a trace header with a missing field is rejected', () => {
   for (const name of ['source', 'level', 'nodes', 'startedAtMs', 'about']) {
     const { [name as 'about']: _left, ...rest } = header;
-    assert.match(faultOf(JSON.stringify(rest)), new RegExp(`^FILE:1: ${name} of the header`));
+    assert.match(faultOf(JSON.stringify(rest)), new RegExp(`^FILE:1: invalid header: ${name} `));
   }
 });

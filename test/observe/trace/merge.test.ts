@@ -146,7 +146,7 @@ test('traces that cannot belong to the same run are not merged', () => {
   const simulation = traceOf({ source: 'simulation', startedAtMs: null }, []);
   assert.throws(() => mergeTraces([bench, bench]), /each cover a whole run: bench and bench/);
   assert.throws(() => mergeTraces([simulation, traceOf({}, [])]), /virtual time/);
-  assert.throws(() => mergeTraces([]), /no trace to merge/);
+  assert.throws(() => mergeTraces([]), /no traces to merge/);
 });
 
 test('merging reports a malformed line with the name of its trace file', () => {

@@ -239,6 +239,6 @@ test('a replay mismatch reports both the actual and the traced effect', async ()
   const state = { ...start.state, term: 9 };
   assert.throws(
     () => replay.step({ input: { kind: 'tick' }, state }),
-    new ReplayDifference('n1 has term 0, and had 9 in the trace'),
+    new ReplayDifference('n1 has term 0, but had 9 in the trace'),
   );
 });

@@ -1,4 +1,4 @@
-/** The script of the cluster's page (src/observe/pages/cluster.ts). */
+/** The browser script of the cluster page (src/observe/pages/cluster.ts). */
 
 import { sampleIntervalMs } from '../../samples/sample.ts';
 import type { ClusterHead } from '../cluster/answer.ts';

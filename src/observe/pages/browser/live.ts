@@ -1,4 +1,4 @@
-/** The script of a node's own page: polls the node each second, and draws its state (src/observe/pages/live.ts). */
+/** The browser script of the node page: polls the node each second, and draws its state (src/observe/pages/live.ts). */
 
 import type { LiveMember, LiveStatus, PastScrape } from '../live-status.ts';
 import { clock, duration, reasonWords, roleWords } from '../words.ts';

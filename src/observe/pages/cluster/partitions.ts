@@ -92,5 +92,5 @@ function cutsText(nodes: readonly string[], marks: readonly string[]): string {
   const names = nodes.flatMap((from, sender) =>
     nodes.filter((_, receiver) => marks[sender]?.[receiver] === cut).map((to) => `${from} → ${to}`),
   );
-  return `nothing arrives on ${names.length > namedLinksMax ? `${names.length} links` : names.join(', ')}`;
+  return `messages are lost on ${names.length > namedLinksMax ? `${names.length} links` : names.join(', ')}`;
 }

@@ -31,7 +31,7 @@ export function withRelaying(history: ClusterHistory): ClusterHistory {
   return { ...history, story: [...story, ...sentences].sort((a, b) => a.atMs - b.atMs) };
 }
 
-/** The times in which a node can exchange messages with a majority only through other nodes. */
+/** The periods in which a node can exchange messages with a majority only through other nodes. */
 function spansNeedingRelays(links: readonly LinkStates[], node: number): Span[] {
   const needsRelays = links.map(({ marks }) => {
     const isOpen = (from: number, to: number): boolean => marks[from]?.[to] !== cut;

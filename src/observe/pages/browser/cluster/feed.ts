@@ -70,7 +70,7 @@ export class Feed {
     const [first = '', ...lines] = (await response.text()).split('\n');
     const head = JSON.parse(first) as ClusterHead;
     if (identityOf(head) !== (this.#head && identityOf(this.#head))) {
-      if (base !== '') throw new Error('the port belongs to another cluster now');
+      if (base !== '') throw new Error('the port now belongs to another cluster');
       this.#samples = new Map(head.members.map(({ node }) => [node, []]));
       this.#zeroMs = null;
       this.#home = head.servedBy;

@@ -23,7 +23,7 @@ export function graphPlots(
     const keys = curves.map(({ name, colour }) =>
       legendKey({ class: 'line', style: `color:var(--${colour})` }, name),
     );
-    // With a fixed height, the page does not jump while the canvas is drawn again.
+    // A fixed height prevents layout shifts while the canvas is redrawn.
     const canvas = {
       'data-plot': title,
       role: 'img',

@@ -12,6 +12,7 @@ const left = 52;
 const top = 20;
 const rowHeight = 27;
 const cellHeight = 19;
+/** The approximate width of one character of a label. */
 const letterPx = 6.5;
 
 export function logsHeight(nodes: number): number {

@@ -1,4 +1,4 @@
-/** Reads Prometheus' text format, 0.0.4, as far as a page needs it: names, labels and values. */
+/** Parses the subset of the Prometheus text format 0.0.4 that the pages need: names, labels and values. */
 
 export interface Sample {
   readonly labels: { readonly [name: string]: string };

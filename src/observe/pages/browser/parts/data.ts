@@ -8,6 +8,6 @@ export function readData<Data>(): Data {
 /** Returns the element that matches `selector`, or throws if there is none. */
 export function element<E extends Element = HTMLElement>(selector: string): E {
   const found = document.querySelector<E>(selector);
-  if (found === null) throw new Error(`the page has no ${selector}`);
+  if (found === null) throw new Error(`element ${selector} not found`);
   return found;
 }

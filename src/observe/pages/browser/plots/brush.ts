@@ -71,6 +71,7 @@ export class Brush {
     context.restore();
   }
 
+  /** Draws a labelled horizontal grid line at a fraction of the plot's height. */
   level(share: number, label: string): void {
     const { context } = this;
     const y = Math.round(this.y(share)) + 0.5;

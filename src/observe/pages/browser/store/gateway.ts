@@ -10,6 +10,7 @@ export class GatewayError extends Error {
 
   /** Whether the user must log in first. */
   get needsUser(): boolean {
+    // 16 is the gRPC status UNAUTHENTICATED.
     return this.code === 16 || /user name is empty/.test(this.message);
   }
 }
@@ -21,7 +22,7 @@ interface ErrorBody {
 
 /** A human-readable reason for a failed call. */
 export function reasonOf(error: unknown): string {
-  if (!(error instanceof GatewayError)) return 'The member does not answer.';
+  if (!(error instanceof GatewayError)) return 'The member is not responding.';
   return error.needsUser ? 'Log in to see this.' : error.message;
 }
 
@@ -32,7 +33,7 @@ export class Gateway {
   /**
    * Calls a unary RPC.
    *
-   * @throws GatewayFault for an error response, or another error if the member is unreachable
+   * @throws GatewayError for an error response, or another error if the member is unreachable
    */
   async call<Answer>(
     method: string,

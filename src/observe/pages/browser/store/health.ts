@@ -165,7 +165,7 @@ function silence(sinceMs: number, others: readonly Member[]): Banner {
     .map((other) => linkTo(other, nameOf(other)));
   return {
     tone: 'broken',
-    title: '✗ This member does not answer',
+    title: '✗ This member is not responding',
     text:
       `No response since ${clock(sinceMs)}: the member is stopped or paused, or this browser cannot reach it. ` +
       'The state of the cluster is unknown, and the metrics below are stale. The page keeps retrying.',

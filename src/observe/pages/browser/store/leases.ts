@@ -27,7 +27,7 @@ interface Lease {
  */
 export async function showLeases(gateway: Gateway, all: number): Promise<void> {
   if (all === 0) return drawLeases([], 'No leases.');
-  if (all > maxLeases) return drawLeases([], `${count(all)} leases are too many to list.`);
+  if (all > maxLeases) return drawLeases([], `Too many leases to list (${count(all)}).`);
   try {
     const { leases = [] } = await gateway.call<{ leases?: readonly Lease[] }>('lease/leases');
     const first = await Promise.all(

@@ -36,7 +36,7 @@ export class Space {
           continue;
         }
         measured.textContent =
-          `At revision ${count(Number(header?.revision))}, the keys that you may read take ` +
+          `At revision ${count(Number(header?.revision))}, the keys that you can read use ` +
           `${size(total.bytes)} of the quota, ${size(total.history_bytes)} of it as history.`;
         drawUsages(total, largest);
       }

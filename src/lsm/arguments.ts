@@ -38,10 +38,12 @@ export function checkRead(range: KeyRange, limit: number, isReverse: boolean): v
   checkRange(range);
   if (typeof limit === 'number' && !Number.isNaN(limit) && typeof isReverse === 'boolean') return;
   const given = `${describeValue(limit)} and ${describeValue(isReverse)}`;
-  throw new TypeError(`read(range, limit, isReverse) needs a number and a boolean, got ${given}`);
+  throw new TypeError(
+    `read(range, limit, isReverse) requires a number and a boolean, got ${given}`,
+  );
 }
 
 export function checkDisk(disk: Disk): void {
   if (typeof disk?.acquire === 'function') return;
-  throw new TypeError(`an engine needs a disk, such as nodeDisk(path), got ${describeValue(disk)}`);
+  throw new TypeError(`disk must be a Disk, such as nodeDisk(path), got ${describeValue(disk)}`);
 }

@@ -15,13 +15,13 @@ import { compareKeys } from './bytes.ts';
 import { bytesOf, overlapping, sumOf, type Tables } from './levels.ts';
 import type { Table } from './table.ts';
 
-/** How large the levels may be. */
+/** The size limits of the levels. */
 export interface LevelLimits {
   /** Level 0 is merged when it has this many tables. */
   readonly level0Tables: number;
   /** The size of level 1, in bytes. */
   readonly level1Bytes: number;
-  /** Each further level may be larger than the one before by this factor. */
+  /** The size ratio between each deeper level and the one above it. */
   readonly growth: number;
 }
 

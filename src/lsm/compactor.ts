@@ -107,7 +107,7 @@ export class Compactor {
     this.#options.onProgress();
   };
 
-  /** Begins to compact, unless that is under way or not necessary. */
+  /** Starts the compaction loop, unless it is already running. */
   start(): void {
     this.#running ??= Promise.resolve().then(() => this.#run());
   }
@@ -129,7 +129,7 @@ export class Compactor {
     this.#reclaimQueue.clear();
   }
 
-  /** Resolves when no compaction is under way. */
+  /** Resolves when no compaction is running. */
   async ended(): Promise<void> {
     while (this.#running !== null) await this.#running;
   }

@@ -12,7 +12,7 @@ import { latestWatermark, type MemtableView, StoredView } from './view.ts';
 export interface ContentsOptions {
   readonly cache: BlockCache;
   readonly levels: DurableLevels;
-  /** The present memtables, the newest first. */
+  /** The current memtables, newest first. */
   memtables(): readonly Memtable[];
   /** Yields to the event loop. */
   pause(): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * An ordered key-value engine on disk: a log-structured merge tree. (O'Neil and others, 1996; this
- * form is LevelDB's, Dean and Ghemawat, 2011)
+ * An ordered key-value engine on disk: a log-structured merge tree. (O'Neil et al., 1996; the design
+ * follows LevelDB, Dean and Ghemawat, 2011)
  *
  * Writes go to a sorted in-memory buffer, the memtable. When it is full, it is flushed to an SSTable (a "table" in this
  * module), so the disk sees only large sequential writes. Background compactions merge the tables, so that reads do not

@@ -6,7 +6,7 @@ import { problemText } from '../persistence/file-damage.ts';
 export type EngineProblem =
   /** A file is corrupt or truncated. */
   | 'damaged'
-  /** A file that the manifest names is gone. */
+  /** A file listed in the manifest is missing. */
   | 'missing'
   /** A file was written by a newer version. */
   | 'newerFormat'
@@ -20,6 +20,7 @@ export class EngineFault extends Error {
   readonly problem: EngineProblem;
   /** The file, and the position in it if that is known. */
   readonly where: string;
+  /** The description of the error, without the location. */
   readonly what: string;
 
   constructor(problem: EngineProblem, where: string, what: string, cause?: unknown) {

@@ -87,7 +87,7 @@ export class Flusher {
     return this.#running;
   }
 
-  /** Resolves when no flush is under way, also after a failure. */
+  /** Resolves when no flush is running, even if it failed. */
   async ended(): Promise<void> {
     await this.#running?.catch(() => {});
   }

@@ -45,19 +45,19 @@ export interface Needs {
 /** Prefetched keys and ranges, which can be read synchronously. Reads also see later writes. */
 export interface Loaded {
   /**
-   * The present value of a key.
+   * The current value of a key.
    *
    * @throws Error when it was not loaded
    */
   get(key: Uint8Array): Uint8Array | undefined;
   /**
-   * Present entries of a range: see `View.read`.
+   * The current entries of a range: see `View.read`.
    *
    * @throws Error when it was not loaded
    */
   read(range: KeyRange, limit: number, isReverse?: boolean): Entries;
   /**
-   * The present number of keys in a range.
+   * The current number of keys in a range.
    *
    * @throws Error when it was not loaded
    */
@@ -86,7 +86,7 @@ export interface Snapshot {
    * first chunk is returned, and again before its last.
    *
    * @throws RangeError when the snapshot has no such file
-   * @throws EngineFault when the file is damaged
+   * @throws EngineFault when the file is corrupt
    */
   read(name: string, offset: number, length: number): Promise<Uint8Array>;
   /** Releases the snapshot, so that obsolete files can be deleted. */

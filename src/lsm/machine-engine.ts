@@ -15,7 +15,7 @@ import type { Receiving, Snapshot } from './handles.ts';
 import { manifestName } from './manifest.ts';
 import { type EngineOptions, withDefaults } from './options.ts';
 
-/** The engine of a replicated state machine: give it to the machine as `files`. */
+/** The engine of a replicated state machine. Set it as the state machine's `files` property. */
 export class MachineEngine {
   readonly #disk: Disk;
   readonly #options: EngineOptions;

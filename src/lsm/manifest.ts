@@ -97,9 +97,9 @@ export function encodeManifest({ nextNumber, position, levels }: Manifest): Uint
 /** @throws RangeError when the bytes are not a valid manifest */
 export function decodeManifest(encoded: Uint8Array): Manifest {
   if (encoded.length < headerBytes) throw new RangeError('the file is truncated');
-  if (readUint32(encoded, 0) !== format) throw new RangeError('the format is unknown');
+  if (readUint32(encoded, 0) !== format) throw new RangeError('unknown format');
   if (readUint32(encoded, 4) !== crc32c(encoded, headerBytes)) {
-    throw new RangeError('the checksum is wrong');
+    throw new RangeError('checksum mismatch');
   }
   let at = headerBytes;
   const take = (length: number): number => {
@@ -145,7 +145,7 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
 /**
  * Reads the manifest of a directory. Returns null for a new directory.
  *
- * @throws EngineFault when it is missing or damaged
+ * @throws EngineFault when it is missing or corrupt
  */
 export async function readManifest(disk: Disk, names: readonly string[]): Promise<Manifest | null> {
   const where = pathIn(disk.path, manifestName);

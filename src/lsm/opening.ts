@@ -14,7 +14,7 @@ export interface OpenedFiles {
 }
 
 /**
- * @param kept the manifest of a snapshot to open: see `DurableLevels.open`
+ * @param snapshotManifest the manifest of a snapshot to open: see `DurableLevels.open`
  * @throws EngineFault if a file is missing or corrupt. No files are modified in that case
  */
 export async function openFiles(

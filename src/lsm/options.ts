@@ -35,12 +35,13 @@ export const maxImmutableMemtables = 1;
 
 /** @throws RangeError when an entry is too large */
 export function checkSize(bytes: number): void {
-  if (bytes > maxEntryBytes) throw new RangeError(`an entry of ${bytes} bytes is too large`);
+  if (bytes > maxEntryBytes)
+    throw new RangeError(`entry of ${bytes} bytes is too large (max ${maxEntryBytes})`);
 }
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => inNextTurn(resolve));
 
-/** @throws TypeError when an option is misspelt, or cannot be used */
+/** @throws TypeError when an option is misspelt or invalid */
 export function withDefaults(options: EngineOptions): Required<EngineOptions> {
   const kinds = {
     memtableBytes: 'number',

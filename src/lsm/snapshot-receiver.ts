@@ -26,7 +26,7 @@ export interface EarlierFiles {
 
 /** The parts of the engine that a snapshot receiver uses. */
 export interface ReceivedFiles {
-  /** The engine's present tables. */
+  /** The engine's current tables. */
   readonly tables: readonly TableInfo[];
   readonly earlier: EarlierFiles;
   /** Renames the received files to table names of this engine. `parts` lists them in manifest order. */
@@ -130,7 +130,7 @@ export class SnapshotReceiver implements Receiving {
 
   async write(name: string, offset: number, data: Uint8Array): Promise<void> {
     const part = this.#parts.get(name);
-    if (part === undefined) throw new RangeError(`the snapshot has no file ${name}`);
+    if (part === undefined) throw new RangeError(`file ${name} not found in the snapshot`);
     const { info, received, isOwn } = part;
     if (isOwn) return;
     if (offset !== received || offset + data.length > info.bytes) {

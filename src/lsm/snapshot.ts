@@ -39,7 +39,7 @@ export class StoredSnapshot implements Snapshot {
 
   async read(name: string, offset: number, length: number): Promise<Uint8Array> {
     const table = this.tables.find(({ info }) => tableName(info.number) === name);
-    if (table === undefined) throw new RangeError(`the snapshot has no file ${name}`);
+    if (table === undefined) throw new RangeError(`file ${name} not found in the snapshot`);
     const { bytes } = table.info;
     const data = await readRequiredFile(this.#disk, name, offset, length).catch(
       (error: unknown) => error as Error,

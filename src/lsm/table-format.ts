@@ -59,9 +59,9 @@ export const footerChecksum = (footer: Uint8Array): number => readUint32(footer,
 export function decodeFooter(bytes: Uint8Array): Footer {
   if (bytes.length !== footerBytes) throw new RangeError('the file has the wrong length');
   if (crc32c(bytes, 0, footerBytes - 4) !== footerChecksum(bytes)) {
-    throw new RangeError("the footer's checksum is wrong");
+    throw new RangeError('footer checksum mismatch');
   }
-  if (readUint32(bytes, 0) !== format) throw new RangeError('the format is unknown');
+  if (readUint32(bytes, 0) !== format) throw new RangeError('unknown format');
   const [filterAt, indexAt] = [readUint32(bytes, 4), readUint32(bytes, 8)];
   if (filterAt >= indexAt) throw new RangeError('invalid offsets in the footer');
   return { filterAt, indexAt, entries: readUint32(bytes, 12), checksum: readUint32(bytes, 16) };

@@ -23,7 +23,7 @@ import {
 
 /** A block ends when its entries have this many bytes. */
 const blockBytes = 4096;
-/** How much is written to the disk at a time. */
+/** The approximate size of each disk write. */
 const chunkBytes = 256 * 1024;
 /** The number of keys to add to the Bloom filter before yielding to the event loop. */
 const sliceKeys = 10_000;

@@ -64,7 +64,7 @@ export class Table {
     this.#lastReads = new Uint32Array(metadata.index.block.count);
   }
 
-  /** @throws EngineFault when the file is missing, or not what the manifest says */
+  /** @throws EngineFault when the file is missing, or does not match the manifest */
   static async open(
     disk: Disk,
     info: TableInfo,
@@ -209,7 +209,7 @@ export class Table {
     if (bytes.length === length && crc32c(bytes) === checksum) return new Block(bytes);
     const what =
       bytes.length === length
-        ? `the checksum of a block of ${length} bytes is wrong`
+        ? `checksum mismatch in a block of ${length} bytes`
         : 'the file is truncated';
     throw this.#fault('damaged', at, what);
   }
@@ -292,7 +292,7 @@ async function readMetadata(
     throw new RangeError('the table does not match the manifest');
   }
   const tail = await file.read(footer.filterAt, bytes - footerBytes - footer.filterAt);
-  if (crc32c(tail) !== footer.checksum) throw new RangeError('the checksum of the index is wrong');
+  if (crc32c(tail) !== footer.checksum) throw new RangeError('index checksum mismatch');
   const filterBytes = footer.indexAt - footer.filterAt;
   const index = new BlockIndex(new Block(tail.subarray(filterBytes)));
   return { filter: tail.subarray(0, filterBytes), index };

@@ -55,7 +55,7 @@ export async function faultOf(
  * Verifies a table. The file is reopened by name, because an existing handle would still work after the file was
  * deleted or replaced.
  *
- * @throws EngineFault when it is missing or damaged
+ * @throws EngineFault when it is missing or corrupt
  */
 export async function* checkTable(
   disk: Disk,

@@ -240,7 +240,7 @@ export class Writer {
     return snapshot;
   }
 
-  /** Resolves when nothing is under way in the background. */
+  /** Resolves when no flush or compaction is running. */
   async #ended(): Promise<void> {
     await this.#flusher.ended();
     await this.compactor.ended();

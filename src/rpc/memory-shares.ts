@@ -36,8 +36,8 @@ export class Share {
   }
 
   /**
-   * Whether a small allocation is allowed. It may exceed the connection's share, and may exceed the pool's limit by 25
-   * %, so that small allocations need not wait behind large ones.
+   * Whether a small allocation is allowed. It may exceed the connection's share, and may exceed the pool's limit by
+   * 25 %, so that small allocations need not wait behind large ones.
    */
   hasCapacityForSmall(bytes: number): boolean {
     return this.hasCapacity(bytes) || this.pool.heldBytes + bytes <= 1.25 * this.pool.limitBytes;
@@ -80,7 +80,7 @@ export class Share {
   }
 }
 
-/** The memory that a server spends on one connection. */
+/** The server's memory accounting for one connection. */
 export interface Account {
   /** The memory used by open calls and their associated state. */
   readonly calls: Share;
@@ -90,7 +90,7 @@ export interface Account {
   readonly requests: Share;
   /** The memory used by responses that are being built, or that the client has not read. */
   readonly answers: Share;
-  /** After this time without progress, the client has stalled. */
+  /** The time without progress after which the client counts as stalled. */
   readonly stalledMs: number;
   /** Charges the bytes of a sent response to this connection until the client has read them. */
   sent(bytes: number): void;

@@ -139,7 +139,7 @@ test('a gRPC error reaches the client with its status code and message', async (
 test('a gRPC call fails when its deadline expires', async () => {
   const client = await clientOf(await serve());
   const call = client.unary('/test.Test/Silent', Buffer.alloc(0), { timeoutMs: 20 });
-  await assert.rejects(call, fails(codes.deadlineExceeded, /no answer in time/));
+  await assert.rejects(call, fails(codes.deadlineExceeded, /no response before the deadline/));
 });
 
 test('a gRPC call on a lost connection fails immediately', async () => {

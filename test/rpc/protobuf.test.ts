@@ -74,7 +74,7 @@ test('the protobuf decoder rejects malformed input', () => {
     nested = { requestTxn: txnRequest.create({ success: [nested as RequestOp] }) };
   }
   const bytes = txnRequest.encode({ success: [nested as RequestOp] });
-  assert.throws(() => txnRequest.decode(bytes), /nested too deep/);
+  assert.throws(() => txnRequest.decode(bytes), /nested too deeply/);
 });
 
 test("the protobuf JSON mapping matches etcd's gRPC gateway", () => {

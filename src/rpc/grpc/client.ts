@@ -185,7 +185,9 @@ export class GrpcClient {
       finish(new GrpcError(code, message));
     };
     if (hasDeadline) {
-      cancelTimer = after(timeoutMs, () => cancel(codes.deadlineExceeded, 'no answer in time'));
+      cancelTimer = after(timeoutMs, () =>
+        cancel(codes.deadlineExceeded, 'no response before the deadline'),
+      );
     }
     return {
       send: (message) => sendMessage(stream, [message]),

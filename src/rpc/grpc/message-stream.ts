@@ -103,7 +103,7 @@ export class MessageStream {
     this.#reservedBytes = 0;
   }
 
-  /** Reports messages that are too long, or compressed in an unknown way. */
+  /** Reports a gRPC error, such as an oversized message or an unsupported compression. Rethrows other errors. */
   #report(error: unknown): void {
     if (!(error instanceof GrpcError)) throw error;
     this.#options.onFault(error);
@@ -154,7 +154,7 @@ export class MessageStream {
 
   #inflate(flag: number, message: Buffer): void {
     const { encoding, maxMessageBytes } = this.#options;
-    if (flag !== 1) throw new GrpcError(codes.internal, `a message has the unknown flag ${flag}`);
+    if (flag !== 1) throw new GrpcError(codes.internal, `invalid compression flag ${flag}`);
     if (encoding !== 'gzip') {
       const text = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`;
       throw new GrpcError(codes.unimplemented, text);
@@ -162,7 +162,7 @@ export class MessageStream {
     const options = { maxOutputLength: maxMessageBytes };
     const fault = new GrpcError(
       codes.resourceExhausted,
-      'a message cannot be decompressed, or is too long',
+      'cannot decompress message: invalid data or too large',
     );
     if (message.length <= maxSyncInflateBytes) {
       let inflated: Buffer;

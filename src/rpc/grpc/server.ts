@@ -1,4 +1,4 @@
-/** The server side of gRPC calls, on streams of HTTP/2. */
+/** The server side of gRPC calls over HTTP/2 streams. */
 
 import { after } from '../../common/timers.ts';
 import type { Headers } from '../http2/header-table.ts';
@@ -9,7 +9,7 @@ import { type Account, unlimited } from '../memory-shares.ts';
 import { beginMessage, MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 
-/** Called once when a call ends. The error is null on success, and `cancellation` if the client has gone. */
+/** Called once when a call ends. The error is null on success, and `cancellation` if the client went away. */
 export type OnCallEnd = (
   error: { readonly code: number; readonly message: string } | null,
   durationMs: number,

@@ -155,7 +155,7 @@ export class Connection implements StreamConnection {
     return stream;
   }
 
-  /** Handles a chunk from the other side. */
+  /** Handles a chunk from the peer. */
   receive(chunk: Buffer): void {
     if (this.#isEnded) return;
     try {
@@ -345,7 +345,7 @@ export class Connection implements StreamConnection {
     this.#removeStream(stream);
     stream.receiver?.onReset(code);
     if (this.#options.isServer && this.#cancelled.add()) {
-      throw new ConnectionFault(errors.enhanceYourCalm, 'too many streams are cancelled');
+      throw new ConnectionFault(errors.enhanceYourCalm, 'too many cancelled streams');
     }
   }
 
@@ -429,7 +429,7 @@ export class Connection implements StreamConnection {
     this.#socket.end();
   }
 
-  /** Ends the connection at once. */
+  /** Closes the connection immediately. */
   destroy(): void {
     this.#socket.destroy();
   }

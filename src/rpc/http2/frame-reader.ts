@@ -27,7 +27,7 @@ export class FrameReader {
   /** The total size of the partially received frame, or the header size until the header is complete. */
   #neededBytes = 0;
 
-  /** @param hasPreface whether the other side is a client */
+  /** @param hasPreface whether the peer is a client */
   constructor(hasPreface: boolean) {
     this.#prefaceLeft = hasPreface ? preface : '';
   }

@@ -1,4 +1,4 @@
-/** Limits for the other side of a connection, which may be hostile. */
+/** The limits imposed on an HTTP/2 peer, which may be hostile. */
 
 /** The maximum number of concurrent streams per connection. */
 export const maxStreams: number = 50_000;
@@ -31,10 +31,10 @@ export const maxTurnBytes: number = 64 * 1024;
 /** The maximum number of consecutive frames per second that carry neither headers nor data. */
 export const maxIdleFrames: number = 10_000;
 
-/** How many streams the other side may cancel within a second. Clients end watches in this way. */
+/** The maximum number of streams that the peer may cancel per second. Clients end watches by cancelling them. */
 export const maxCancelled: number = 10_000;
 
-/** How long the other side has to close a connection that has failed, in milliseconds. */
+/** How long the peer has to close a connection that has failed, in milliseconds. */
 export const closeTimeoutMs: number = 1000;
 
 /** How many reset streams to remember, so that their in-flight frames can be ignored. */

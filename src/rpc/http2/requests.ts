@@ -46,7 +46,7 @@ export function checkRequest(headers: Headers): number | null {
     if (headers[at + 1] === '' && bit !== 8) throw malformed(`${headers[at]} is empty`);
     seen |= bit;
   }
-  if ((seen & 7) !== 7) throw malformed('a request needs :method, :scheme and :path');
+  if ((seen & 7) !== 7) throw malformed('missing :method, :scheme or :path');
   checkNames(headers, at);
   const length = headerOf(headers, 'content-length');
   if (length === undefined) return null;
@@ -68,7 +68,7 @@ export function checkNames(headers: Headers, from: number): void {
     const name = headers[at] as string;
     if (isCommonName(name) || (name === 'te' && headers[at + 1] === 'trailers')) continue;
     if (name.startsWith(':') || name === '') throw malformed(`unexpected header ${name}`);
-    if (/[A-Z]/.test(name)) throw malformed(`header name ${name} has capital letters`);
+    if (/[A-Z]/.test(name)) throw malformed(`header name ${name} must be lowercase`);
     if (forbidden.has(name)) throw malformed(`${name} is not allowed in HTTP/2`);
     if (name === 'te') throw malformed('the te header must have the value "trailers"');
   }

@@ -52,7 +52,7 @@ export class StreamIds {
     return (id % 2 === 0) === this.#isServer;
   }
 
-  /** Whether a side has ever opened this stream. */
+  /** Whether either side has ever opened this stream. */
   wasOpened(id: number): boolean {
     return this.isOwn(id) ? id < this.#next : id <= this.#lastRemote;
   }

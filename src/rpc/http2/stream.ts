@@ -8,7 +8,7 @@ import type { Headers } from './header-table.ts';
 import { errors, maxFrameBytes, maxWindowBytes, StreamFault } from './protocol.ts';
 import type { SendWindow } from './send-window.ts';
 
-/** Receives what the other side sends on a stream. */
+/** Receives the peer's headers and data on a stream. */
 export interface StreamReceiver {
   /** Called with response headers or trailers. */
   onHeaders?(headers: Headers): void;

@@ -7,7 +7,7 @@ import { Reader } from './reader.ts';
 /** The approximate number of message bytes that are converted per step. */
 const stepBytes = 64 * 1024;
 
-/** A field whose value is a long message. */
+/** A field whose value is a large nested message. */
 interface LongField {
   readonly name: string;
   readonly isRepeated: boolean;

@@ -1,5 +1,5 @@
 /**
- * Protobuf messages as JSON, as gateways for gRPC write them: bytes are base64, 64-bit integers are
+ * Protobuf messages as JSON, as gRPC gateways encode them: bytes are base64, 64-bit integers are
  * strings, enums are names, and fields with their default value are left out.
  */
 
@@ -47,10 +47,10 @@ function valueToJson({ kind, names, type }: Field, value: unknown): Json {
  * Reads a message. Field names may be spelled as in the .proto file or in camelCase. Unknown ones
  * are ignored, and so are unknown names of an enum's values.
  *
- * @throws ProtobufFault saying which field has a wrong value
+ * @throws ProtobufFault that names the field with an invalid value
  */
 export function fromJson<T extends object>(type: MessageType<T>, json: unknown, depth = 0): T {
-  if (depth > maxDepth) throw new ProtobufFault('messages are nested too deep');
+  if (depth > maxDepth) throw new ProtobufFault('messages are nested too deeply');
   if (typeof json !== 'object' || json === null || Array.isArray(json)) {
     throw new ProtobufFault('expected a JSON object');
   }
@@ -66,7 +66,7 @@ export function fromJson<T extends object>(type: MessageType<T>, json: unknown, 
       chosen = name ?? '';
     }
     if (field.isRepeated) {
-      if (!Array.isArray(value)) throw new ProtobufFault(`${name} is not an array`);
+      if (!Array.isArray(value)) throw new ProtobufFault(`${name} must be an array`);
       message[field.name] = value.flatMap(
         (item) => valueFromJson(field, item, name ?? '', depth) ?? [],
       );
@@ -84,21 +84,22 @@ function valueFromJson(
   name: string,
   depth: number,
 ): unknown {
-  const wrong = (what: string): ProtobufFault => new ProtobufFault(`${name} is ${what}`);
+  const wrong = (what: string): ProtobufFault => new ProtobufFault(`${name} ${what}`);
   switch (kind) {
     case 'bytes':
     case 'view': {
       // Accept standard and URL-safe base64, with or without padding and line breaks.
       const digits = typeof value === 'string' ? value.replace(/[\r\n]/g, '') : '?';
       const isBase64 = /^[\w+/-]*={0,2}$/.test(digits);
-      if (!isBase64 || digits.replace(/=+$/, '').length % 4 === 1) throw wrong('not in base64');
+      if (!isBase64 || digits.replace(/=+$/, '').length % 4 === 1)
+        throw wrong('must be valid base64');
       return Buffer.from(digits, 'base64').toString('latin1');
     }
     case 'text':
-      if (typeof value !== 'string') throw wrong('not a string');
+      if (typeof value !== 'string') throw wrong('must be a string');
       return value;
     case 'bool':
-      if (typeof value !== 'boolean') throw wrong('neither true nor false');
+      if (typeof value !== 'boolean') throw wrong('must be a boolean');
       return value;
     case 'uint32':
     case 'int':
@@ -106,10 +107,10 @@ function valueFromJson(
     case 'long':
     case 'unsigned': {
       const number = integerOf(value);
-      if (number === null) throw wrong('not an integer');
+      if (number === null) throw wrong('must be an integer');
       const isSigned = kind !== 'unsigned' && kind !== 'uint32';
       if (BigInt[isSigned ? 'asIntN' : 'asUintN'](kind === 'uint32' ? 32 : 64, number) !== number) {
-        throw wrong('too large');
+        throw wrong('is out of range');
       }
       if (kind === 'long' || kind === 'unsigned') return number;
       return kind === 'exact' && !Number.isSafeInteger(Number(number)) ? number : Number(number);
@@ -118,7 +119,7 @@ function valueFromJson(
       if (typeof value === 'string')
         return names.includes(value) ? names.indexOf(value) : undefined;
       if (typeof value === 'number' && (value | 0) === value) return value;
-      throw wrong(`not one of ${names.join(', ')}`);
+      throw wrong(`must be one of ${names.join(', ')}`);
     case 'message':
       return type === null ? undefined : fromJson(type(), value, depth + 1);
   }

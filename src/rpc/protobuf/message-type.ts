@@ -50,7 +50,7 @@ interface NamedField extends Field {
   /** The field's name as spelled in the .proto file. */
   readonly protoName: string;
   readonly tag: number;
-  /** The field's value in a message that leaves it out. */
+  /** The field's default value, used when a message omits it. */
   readonly empty: Value;
 }
 
@@ -101,7 +101,7 @@ export class MessageType<T extends object> {
     return { ...this.#empty, ...fields } as T;
   }
 
-  /** @throws ProtobufFault when the bytes are not such a message */
+  /** @throws ProtobufFault when the bytes are not a valid message of this type */
   decode(bytes: Uint8Array, start = 0): T {
     const reader = new Reader(bytes);
     reader.at = start;
@@ -117,12 +117,12 @@ export class MessageType<T extends object> {
 
   /** @param depth the nesting depth of the message */
   read(reader: Reader, end: number, depth: number): T {
-    if (depth > maxDepth) throw new ProtobufFault('messages are nested too deep');
+    if (depth > maxDepth) throw new ProtobufFault('messages are nested too deeply');
     const message = { ...this.#empty };
     while (reader.at < end) {
       const tag = reader.uint32(end);
       const field = this.#byNumber[tag >>> 3];
-      if (tag >>> 3 === 0) throw new ProtobufFault('a field has the number 0');
+      if (tag >>> 3 === 0) throw new ProtobufFault('invalid field number 0');
       if (field === undefined) reader.skip(tag, end);
       else if (tag === field.tag) {
         const value = readValue(reader, field, end, depth);
@@ -133,7 +133,7 @@ export class MessageType<T extends object> {
           const value = readValue(reader, field, packedEnd, depth);
           message[field.name] = appendValue(message[field.name], value);
         }
-      } else throw new ProtobufFault(`the field ${field.protoName} has the wrong wire type`);
+      } else throw new ProtobufFault(`wrong wire type for field ${field.protoName}`);
     }
     return message as T;
   }

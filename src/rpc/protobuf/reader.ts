@@ -3,7 +3,7 @@
 import { asBuffer, latin1 } from '../../common/latin1.ts';
 import { bigLeb128At, readLeb128 } from '../../common/leb128.ts';
 
-/** The bytes are not a protobuf message. */
+/** Thrown when the input is not a valid protobuf message. */
 export class ProtobufFault extends Error {
   override readonly name: string = 'ProtobufFault';
 }
@@ -97,12 +97,12 @@ export class Reader {
       case wireTypes.groupStart:
         return this.#skipGroup(tag, end, depth);
       default:
-        throw new ProtobufFault(`a field has the unknown wire type ${tag & 7}`);
+        throw new ProtobufFault(`unknown wire type ${tag & 7}`);
     }
   }
 
   #skipGroup(tag: number, end: number, depth: number): void {
-    if (depth > 50) throw new ProtobufFault('groups are nested too deep');
+    if (depth > 50) throw new ProtobufFault('groups are nested too deeply');
     for (;;) {
       const next = this.uint32(end);
       if ((next & 7) === wireTypes.groupEnd) {

@@ -29,10 +29,10 @@ const numberOf: ReadonlyMap<string, number> = new Map(names.map((name, at) => [n
 const major = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, other: 7 } as const;
 const simple = { false: 20, true: 21, null: 22, byte: 24, double: 27 } as const;
 
-/** Values may be nested this deep. */
+/** The maximum nesting depth of a decoded value. */
 const maxDepth = 40;
 
-/** A value that CBOR can carry here. Fields that are undefined are left out. */
+/** A value that this CBOR subset can encode. Undefined fields are omitted. */
 export type CborValue =
   | null
   | boolean
@@ -222,7 +222,7 @@ class CborReader {
       case 27: {
         const at = this.#take(8);
         const value = buffer.readUInt32BE(at) * 2 ** 32 + buffer.readUInt32BE(at + 4);
-        if (!Number.isSafeInteger(value)) throw fault('a number is too large');
+        if (!Number.isSafeInteger(value)) throw fault('integer is too large');
         return value;
       }
       default:
@@ -232,7 +232,7 @@ class CborReader {
   }
 
   value(depth: number): CborValue {
-    if (depth > maxDepth) throw fault('the CBOR data is nested too deep');
+    if (depth > maxDepth) throw fault('the CBOR data is nested too deeply');
     const first = this.#buffer[this.#take(1)] as number;
     const type = first >>> 5;
     if (first === ((major.other << 5) | simple.double)) {

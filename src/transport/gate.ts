@@ -31,7 +31,7 @@ export interface Checkpoint {
   /**
    * Validates the peer's identity handshake, which is null if the peer sent none.
    *
-   * @throws Error saying why the peer is refused
+   * @throws Error with the reason for rejecting the peer
    */
   hear(greeting: string | null): void;
   /** The connection has ended. */

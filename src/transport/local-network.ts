@@ -28,7 +28,7 @@ export class LocalNetwork implements Network {
 
   async open(place: NetworkPlace): Promise<Links> {
     const { id } = place;
-    if (this.#endpoints.has(id)) throw new Error(`there is a node ${id} in this network already`);
+    if (this.#endpoints.has(id)) throw new Error(`node ${id} already exists in this network`);
     if (this.#stoppedVolatileNodes.has(id)) {
       throw new Error(
         `${id} was in this network before, and has lost its term, vote and log: an in-memory ` +

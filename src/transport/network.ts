@@ -1,7 +1,6 @@
 /**
- * The interface of networks, which carry messages as bytes from one node to another. There are two
- * implementations: within one process (local-network.ts) and over TCP (tcp-network.ts). Any other
- * one must fulfil the contract of `Links`.
+ * The network interface, which carries messages as bytes between nodes. There are two implementations: in-process
+ * (local-network.ts) and TCP (tcp-network.ts). A custom implementation must fulfil the contract of `Links`.
  */
 
 import type { Random } from '../raft/index.ts';
@@ -10,7 +9,7 @@ import type { Gate } from './gate.ts';
 
 /** Carries messages between nodes. Each process has its own object, or all its nodes share one. */
 export interface Network {
-  /** The longest message that can be sent, in bytes. */
+  /** The maximum message size, in bytes. */
   readonly maxMessageBytes: number;
   /**
    * Adds a node to the network.
@@ -30,7 +29,7 @@ export interface NetworkPlace {
   readonly clock: Clock;
   /** The random number generator for jittered delays. It must be seeded differently on each node. */
   readonly random: Random;
-  /** Checks the identity of peers, for a node with a directory. A network may ignore it. */
+  /** Checks the identity of peers, if the node has a data directory. A network may ignore it. */
   readonly gate?: Gate;
   /** A message has arrived. The network has verified `from` as far as it can. */
   receive(from: string, message: Uint8Array): void;
@@ -66,7 +65,7 @@ export interface Links {
   send(to: string, message: Uint8Array, lane?: Lane): void;
   /** The measurements of the link with a peer; null if there are none yet. */
   measures?(peer: string): LinkMeasures | null;
-  /** Closes all connections. Resolves when nothing of the network keeps the process alive. */
+  /** Closes all connections. Resolves when the network no longer keeps the process alive. */
   close(): Promise<void>;
 }
 

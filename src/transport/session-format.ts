@@ -68,7 +68,7 @@ class EncodingCache<Command> {
   }
 }
 
-/** Whether these bytes are a command in this form, and not in the JSON of older logs. */
+/** Whether a command uses this binary encoding, rather than the JSON of older logs. */
 export const isBinaryCommand = (bytes: Uint8Array): boolean => bytes[0] === binaryCommandTag;
 
 /** A scratch buffer for the tag and fields of the command that is being encoded. */
@@ -104,22 +104,22 @@ function addField(at: number, field: number, value: number): number {
   return writeLeb128(header, at + 1, value);
 }
 
-const invalidCommand = (what: string): TypeError => new TypeError(`a command ${what}`);
+const invalidCommand = (what: string): TypeError => new TypeError(`invalid command: ${what}`);
 
 function decodeCommand<Command>(
   bytes: Uint8Array,
   format: BinaryFormat<Command, unknown>,
 ): SessionCommand<Command> {
-  if (!isBinaryCommand(bytes)) throw invalidCommand('has an unknown encoding');
+  if (!isBinaryCommand(bytes)) throw invalidCommand('unknown encoding');
   const values: number[] = [];
   const cursor = { bytes, at: 1 };
   for (let field = bytes[cursor.at++]; field !== 0; field = bytes[cursor.at++]) {
-    if (field === undefined) throw invalidCommand('is truncated');
+    if (field === undefined) throw invalidCommand('truncated');
     if (field > fields.node)
-      throw invalidCommand(`has the unknown field ${field}: a newer version wrote it`);
+      throw invalidCommand(`unknown field ${field}: written by a newer version`);
     const value = readLeb128(cursor);
-    if (Number.isNaN(value)) throw invalidCommand('is truncated');
-    if (!Number.isSafeInteger(value)) throw invalidCommand('has a number that is too large');
+    if (Number.isNaN(value)) throw invalidCommand('truncated');
+    if (!Number.isSafeInteger(value)) throw invalidCommand('integer is too large');
     values[field] = value;
   }
   const rest = bytes.subarray(cursor.at);
@@ -127,12 +127,12 @@ function decodeCommand<Command>(
   if (life !== undefined) {
     const node = Buffer.from(rest.buffer, rest.byteOffset, rest.length).toString();
     if (node === '' || rest.length !== values[fields.node])
-      throw invalidCommand('has an invalid node name');
+      throw invalidCommand('malformed node name');
     return { kind: 'openSession', owner: { node, life } };
   }
   const { 1: session = 0, 2: sequence = 0, 3: firstOpen = 0 } = values;
   if (session < 1 || firstOpen < 1 || firstOpen > sequence)
-    throw invalidCommand('has an invalid session ID or sequence number');
+    throw invalidCommand('session ID or sequence number out of range');
   return { kind: 'command', session, sequence, firstOpen, command: format.command.decode(rest) };
 }
 

@@ -32,8 +32,7 @@ interface OpenNode {
 }
 
 /**
- * A network over TCP, for the one node of this process. Without `tls` it is not protected: everyone
- * who can reach the port can claim to be a node.
+ * A TCP network for this process's node. Without `tls`, anyone who can reach the port can impersonate a node.
  */
 export class TcpNetwork implements Network {
   readonly maxMessageBytes: number;
@@ -52,26 +51,24 @@ export class TcpNetwork implements Network {
     if (observer) checkOptionsOf('observer of TcpNetwork', observer, tcpObserverKinds);
     if (!addresses) {
       throw new TypeError(
-        "TcpNetwork needs addresses, which say where each node listens: { a: '10.0.0.1:7000' }",
+        "TcpNetwork requires the option addresses, such as { a: '10.0.0.1:7000' }",
       );
     }
     if (isMap(addresses)) {
-      throw new TypeError(
-        'addresses must be an object, and not a Map: use Object.fromEntries(map)',
-      );
+      throw new TypeError('addresses must be an object, not a Map: use Object.fromEntries(map)');
     }
     const { maxMessageBytes, maxWaitingBytes } = { ...defaultTcpLimits, ...options };
     if (!(maxMessageBytes > 0 && maxMessageBytes <= maxFrameBytes)) {
       throw new TypeError(
-        `maxMessageBytes must be above 0, and at most ${maxFrameBytes}: ${maxMessageBytes}`,
+        `maxMessageBytes must be above 0 and at most ${maxFrameBytes}, got ${maxMessageBytes}`,
       );
     }
     if (!(maxWaitingBytes > 0)) {
-      throw new RangeError(`maxWaitingBytes must be above 0: ${maxWaitingBytes}`);
+      throw new RangeError(`maxWaitingBytes must be above 0, got ${maxWaitingBytes}`);
     }
     const { maxConnections } = options;
     if (maxConnections !== undefined && !(maxConnections >= 2)) {
-      throw new RangeError(`maxConnections must be at least 2: ${maxConnections}`);
+      throw new RangeError(`maxConnections must be at least 2, got ${maxConnections}`);
     }
     this.#options = options;
     this.#tls = tls;
@@ -98,7 +95,9 @@ export class TcpNetwork implements Network {
     const known = this.#addresses.get(node);
     if (known === address) return;
     if (known !== undefined) {
-      throw new Error(`${node} is at ${known}; to move it to ${address}, call moveNode`);
+      throw new Error(
+        `${node} already has the address ${known}; to move it to ${address}, call moveNode`,
+      );
     }
     this.#addresses.set(node, address);
     for (const open of this.#open) open.added(node);

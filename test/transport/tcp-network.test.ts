@@ -379,7 +379,7 @@ test('a peer added with addNode is dialed, and its connections are accepted', as
   await until('both are connected', () =>
     [a.events.includes('connected c'), c.events.includes('connected a')].every(Boolean),
   );
-  assert.throws(() => a.network.addNode('c', atB), /c is at .*; to move it/);
+  assert.throws(() => a.network.addNode('c', atB), /c already has the address .*; to move it/);
 });
 
 test('TcpNetwork reports an address that is in use, missing or malformed', async (t) => {

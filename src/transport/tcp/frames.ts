@@ -111,7 +111,7 @@ export function parsePong(body: Uint8Array): Pong | null {
   return { receivedBytes, isSlow: body[countBytes] === 1 };
 }
 
-/** The other side has broken the protocol, so the connection cannot be used any more. */
+/** Thrown when the peer violates the framing protocol. The connection is unusable afterwards. */
 export class FrameFault extends Error {
   override readonly name: string = 'FrameFault';
 }

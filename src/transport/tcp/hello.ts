@@ -82,7 +82,7 @@ export function helloBody(
   return new TextEncoder().encode(JSON.stringify(whole));
 }
 
-/** @throws Error saying why this is not the hello of a compatible node */
+/** @throws Error if the hello frame is malformed, or comes from an incompatible node */
 export function parseHello(body: Uint8Array): Hello {
   let value: unknown;
   try {

@@ -7,7 +7,7 @@ import type { OptionKinds } from '../../common/options.ts';
 export interface TcpNetworkOptions {
   /**
    * The address of each node, including this one, as host:port. One that begins with `tcp://` is used
-   * without `tls`, so that nodes can turn TLS on one after the other. A Unix socket is `unix://PATH`,
+   * without `tls`, so that TLS can be enabled one node at a time. A Unix socket is `unix://PATH`,
    * or `unixs://PATH` to use `tls`.
    */
   readonly addresses: { readonly [node: string]: string };
@@ -19,9 +19,9 @@ export interface TcpNetworkOptions {
   /**
    * The keys and certificates for both directions, as in node:tls: `key`, `cert` and `ca`. Both
    * sides must present a certificate signed by that CA. Its name is not compared with the node's.
-   * With `rejectUnauthorized: false`, any certificate will do. So connections are encrypted, but
-   * everyone who can reach the port can still claim to be a node.
-   * Default: no encryption, and everyone who can reach the port can claim to be a node.
+   * With `rejectUnauthorized: false`, any certificate is accepted: connections are encrypted, but
+   * anyone who can reach the port can still impersonate a node.
+   * Default: no encryption, and anyone who can reach the port can impersonate a node.
    */
   readonly tls?: Pick<
     TlsOptions,
@@ -55,7 +55,7 @@ export interface TcpNetworkOptions {
      */
     readonly verifier?: Verifier;
   };
-  /** The longest message, in bytes. Default: 16 MiB. */
+  /** The maximum message size, in bytes. Default: 16 MiB. */
   readonly maxMessageBytes?: number;
   /**
    * The maximum number of bytes buffered in each of the two connections to a node. Further messages are dropped. A
@@ -87,7 +87,7 @@ export interface Verifier {
   ofCalled(socket: TLSSocket, host: string): string | null;
 }
 
-/** Events of connections, for logs and metrics. Called after each event. They must not throw. */
+/** Callbacks for connection events, for logs and metrics. Each is called after its event, and must not throw. */
 export interface TcpObserver {
   /** This node is connected to a peer. Messages to it arrive from now on. */
   onConnected?(peer: string): void;

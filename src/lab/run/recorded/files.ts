@@ -8,14 +8,14 @@ import { RunFileError } from './run-file-error.ts';
 export class RunFiles {
   readonly directory: string;
 
-  /** @throws RunFileError when there is no such directory */
+  /** @throws RunFileError when the directory does not exist */
   constructor(directory: string) {
     this.directory = directory;
     let isDirectory: boolean;
     try {
       isDirectory = statSync(directory).isDirectory();
     } catch {
-      throw new RunFileError(`${directory}: there is no such directory`);
+      throw new RunFileError(`${directory}: no such directory`);
     }
     if (!isDirectory) throw new RunFileError(`${directory} is not a directory`);
   }

@@ -141,7 +141,8 @@ export function factsOf(
   if (historyVerdict !== null) facts.push(['Maelstrom’s verdict on the history', historyVerdict]);
   facts.push(['raftwright’s verdict on the history', checkResult?.verdict ?? 'none']);
   const fraction = numberIn(at(form, 'availability', 'ok-fraction'));
-  if (fraction !== undefined) facts.push(['Maelstrom’s availability', `${fraction} ended ok`]);
+  if (fraction !== undefined)
+    facts.push(['Maelstrom’s availability', `${fraction} (fraction of ok operations)`]);
   const ok = numberIn(at(form, 'stats', 'ok-count'));
   const fail = numberIn(at(form, 'stats', 'fail-count'));
   const info = numberIn(at(form, 'stats', 'info-count'));

@@ -165,7 +165,7 @@ function withPathInError<T>(path: string, workload: string, act: () => T): T {
     return act();
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error;
-    throw new RunFileError(`${path} is not a history of ${workload}: ${error.message}`);
+    throw new RunFileError(`${path} is not a valid ${workload} history: ${error.message}`);
   }
 }
 

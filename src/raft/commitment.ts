@@ -72,7 +72,7 @@ export function takeApply<Command>(
   };
 }
 
-/** The driver reports that its state machine has applied everything up to `index`. */
+/** Records that the driver's state machine has applied everything up to `index`. */
 export function recordApplied(state: RaftState<unknown>, index: LogIndex): void {
   if (index < state.appliedIndex || index > state.applyingIndex) {
     violated(

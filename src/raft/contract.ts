@@ -16,8 +16,8 @@ import type {
 /** An event that the driver passes to `step`: a tick, a message, a request, or the result of an effect. */
 export type Input<Command> =
   /**
-   * One unit of time has passed. The driver chooses its length. `lateTicks` says by how many units
-   * the tick is late, because the process was stalled.
+   * One unit of time has passed. The driver chooses its length. `lateTicks` is the number of
+   * ticks by which a process stall delayed this one.
    */
   | { readonly kind: 'tick'; readonly lateTicks?: number }
   | { readonly kind: 'receive'; readonly message: Message<Command> }
@@ -132,7 +132,7 @@ export type Effect<Command> =
       readonly requestIds: readonly (RequestId | null)[];
     }
   /**
-   * Replace the state machine's state by this received snapshot, which is durable. Report `applied`
+   * Replace the state machine's state with this received snapshot, which is durable. Report `applied`
    * with its index.
    */
   | { readonly kind: 'restore'; readonly snapshot: SnapshotMeta }
@@ -158,7 +158,7 @@ export type Effect<Command> =
   | { readonly kind: 'readReady'; readonly requestId: RequestId; readonly index: LogIndex }
   | { readonly kind: 'refuse'; readonly requestId: RequestId; readonly refusal: Refusal }
   | RoleChange
-  /** A message was ignored. The reason is for metrics and diagnostics. */
+  /** A message was dropped. The reason is for metrics and diagnostics. */
   | {
       readonly kind: 'drop';
       readonly from: NodeId;
@@ -224,7 +224,7 @@ export interface RoleChange {
  * stays undecided until the log shows the outcome.
  */
 export type Refusal =
-  /** Only a leader can do this. `leader` is the leader that this node follows, if any. */
+  /** This node is not the leader. `leader` is the leader that it follows, if any. */
   | { readonly kind: 'notLeader'; readonly definite: true; readonly leader: NodeId | null }
   /** Too many requests are waiting. This one was not started. */
   | { readonly kind: 'overloaded'; readonly definite: true }
@@ -244,7 +244,7 @@ export type Refusal =
    * may have left an unfinished change that is missing from this log. (Ongaro, raft-dev, July 2015)
    */
   | { readonly kind: 'termNotCommitted'; readonly definite: true }
-  /** The request is not valid; `problem` says why. */
+  /** The request is invalid. `problem` describes why. */
   | { readonly kind: 'invalid'; readonly definite: true; readonly problem: string }
   /** A new voter did not catch up with the log; it stays a learner. (Dissertation 4.2.1) */
   | { readonly kind: 'learnerTooSlow'; readonly definite: true; readonly learner: NodeId }

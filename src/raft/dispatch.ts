@@ -124,6 +124,7 @@ export function receive<Command>(state: RaftState<Command>, message: Message<Com
   drop(state, message, 'stale');
 }
 
+/** Whether to ignore a vote request, because this node has a live leader or a leader's lease may still be valid. */
 function protectsLeader(state: RaftState<unknown>, request: VoteRequest): boolean {
   if (request.isTransfer || request.term < state.currentTerm) return false;
   if (isBoundByLease(state)) return true;

@@ -98,7 +98,7 @@ export function sendWithNextWrite<Command>(
  * index when they complete, because the log may hold different entries at those indices by then.
  */
 export function truncate(state: RaftState<unknown>, from: LogIndex): void {
-  assert(from > state.commitIndex, 'a committed entry is never truncated');
+  assert(from > state.commitIndex, 'a committed entry must not be truncated');
   const { durability } = state;
   const kept = asLogIndex(from - 1);
   truncateLog(state.log, from);
@@ -120,8 +120,8 @@ function capDurableIndex(durability: Durability, index: LogIndex): void {
 }
 
 /**
- * Discards unsent acknowledgements of entries after index `kept`, because those entries were deleted. Acknowledgements
- * addressed to an earlier term's leader would be harmless, but are discarded too.
+ * Discards unsent acknowledgements of entries after `lastKeptIndex`, because those entries were deleted.
+ * Acknowledgements addressed to an earlier term's leader would be harmless, but are discarded too.
  */
 function withdrawAcknowledgements({ outbox }: RaftState<unknown>, kept: LogIndex): void {
   outbox.gated = outbox.gated.filter((message) => acknowledgedIndex(message) <= kept);

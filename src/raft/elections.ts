@@ -7,7 +7,7 @@
  * term has at most one leader, because each voter grants at most one vote per term and remembers it
  * on disk.
  *
- * The first part of this file is Figure 2. The second part is the pre-vote, which the paper lacks.
+ * The first part of this file implements Figure 2. The rest adds extensions, such as pre-vote.
  */
 
 import { assert } from './assert.ts';
@@ -54,7 +54,7 @@ import { asTerm, type NodeId } from './types.ts';
 /** Handles a request for this node's vote, in the two steps of Figure 2. (Paper 5.2, 5.4.1) */
 export function handleVoteRequest(state: RaftState<unknown>, message: VoteRequest): void {
   // 1. Reject a request of an older term. `receive` in dispatch.ts has done this already.
-  assert(message.term === state.currentTerm, 'a vote belongs to the current term');
+  assert(message.term === state.currentTerm, 'a vote request must be from the current term');
 
   // 2. Grant the vote if this node has not voted for another candidate and the candidate's log is up to date.
   const granted =
@@ -158,7 +158,7 @@ export function handleVoteResponse(
 
 /** Counts the candidate's vote for itself, but only once that vote has been persisted. */
 export function countOwnVote(state: RaftState<unknown>, role: Candidate): void {
-  assert(state.votedFor === state.id, 'a candidate has voted for itself');
+  assert(state.votedFor === state.id, 'a candidate must have voted for itself');
   if (!isHardStateDurable(state)) return;
   addOnce(role.granted, state.id);
   countVotes(state, role);

@@ -1,5 +1,5 @@
 /**
- * The follower's side of replication: making its own log equal to the leader's. (Paper 5.3,
+ * The follower's side of replication: making its log match the leader's. (Paper 5.3,
  * Figure 2, "AppendEntries RPC, receiver implementation")
  */
 

@@ -66,21 +66,21 @@ function checkInvariants(state: RaftState<unknown>, before: PreviousState): void
   const termOfLast = lastTerm(log);
 
   // Invariants that compare the state before and after the step.
-  assert(currentTerm >= before.currentTerm, 'the term never decreases');
+  assert(currentTerm >= before.currentTerm, 'the term must not decrease');
   if (currentTerm === before.currentTerm) {
     const isVoteKept = before.votedFor === null || votedFor === before.votedFor;
     assert(isVoteKept, 'a vote must not change within a term');
     const isLeaderKept = before.termLeader === null || termLeader === before.termLeader;
-    assert(isLeaderKept, 'within a term there is one leader');
+    assert(isLeaderKept, 'the leader must not change within a term');
     const isLogKept = !before.isLeader || last >= before.lastIndex;
-    assert(isLogKept, 'a leader never deletes from its log');
+    assert(isLogKept, 'a leader must not delete entries from its log');
   }
-  assert(commitIndex >= before.commitIndex, 'the commit index never decreases');
+  assert(commitIndex >= before.commitIndex, 'the commit index must not decrease');
   assert(
     applyingIndex >= before.applyingIndex,
     'an entry must not be passed to the state machine twice',
   );
-  assert(appliedIndex >= before.appliedIndex, 'the applied index never decreases');
+  assert(appliedIndex >= before.appliedIndex, 'the applied index must not decrease');
   const isDurableIndexKept =
     durableIndex >= before.durableIndex || durableIndex >= before.commitIndex;
   assert(isDurableIndexKept, 'a committed, durable entry must remain durable');
@@ -93,7 +93,7 @@ function checkInvariants(state: RaftState<unknown>, before: PreviousState): void
   assert(durableIndex <= last, 'the durable index must not exceed the last index');
   assert(durability.submittedIndex <= last, 'the submitted index must not exceed the last index');
   assert(termOfLast <= currentTerm, 'the last log term must not exceed the current term');
-  assert(latestMembership(state).index <= last, 'the membership in effect is in the log');
+  assert(latestMembership(state).index <= last, 'the membership in effect must be in the log');
 
   // A snapshot covers all compacted entries, and only committed ones.
   const { latest, installing } = snapshots;
@@ -106,10 +106,10 @@ function checkInvariants(state: RaftState<unknown>, before: PreviousState): void
 
   // Role-specific invariants.
   if (role.kind === 'leader' || role.kind === 'candidate') {
-    assert(votedFor === state.id, 'a candidate or leader has voted for itself');
+    assert(votedFor === state.id, 'a candidate or leader must have voted for itself');
   }
   if (role.kind === 'leader') {
-    assert(termOfLast === currentTerm, 'a leader has an entry of its own term');
-    assert(role.termStart <= last, 'a leader never truncates its own log');
+    assert(termOfLast === currentTerm, "a leader's last entry must be from its own term");
+    assert(role.termStart <= last, 'a leader must not truncate its own log');
   }
 }

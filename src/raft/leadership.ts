@@ -23,8 +23,8 @@ import { asLogIndex, type LogIndex, type NodeId, type RequestId } from './types.
 
 /** Becomes leader, after a majority has voted for this node. (Paper 5.2) */
 export function becomeLeader(state: RaftState<unknown>, candidate: Candidate): void {
-  assert(state.votedFor === state.id, 'a leader has voted for itself');
-  assert(state.termLeader === null, 'a term has one leader');
+  assert(state.votedFor === state.id, 'a leader must have voted for itself');
+  assert(state.termLeader === null, 'a term must have at most one leader');
   state.termLeader = state.id;
   const leader = createLeader(state, candidate);
   changeRole(state, leader, 'electionWon');
@@ -101,7 +101,7 @@ export function propose<Command>(
   trackProposal(state, requestId);
 }
 
-/** Whether too many entries wait to be committed, or to be written to this node's disk. */
+/** Whether too many entries are waiting to be committed, or to be written to this node's disk. */
 function isOverloaded(state: RaftState<unknown>, leader: Leader): boolean {
   const { settings } = state;
   return (

@@ -66,7 +66,7 @@ export function entriesBetween<Command>(
   from: LogIndex,
   to: LogIndex,
 ): Entry<Command>[] {
-  assert(from > log.baseIndex && to <= lastIndex(log), 'only entries that exist can be read');
+  assert(from > log.baseIndex && to <= lastIndex(log), 'the range to read must be within the log');
   return sliceEntries(log, from - log.baseIndex - 1, to - log.baseIndex);
 }
 
@@ -90,7 +90,7 @@ export function entriesFrom<Command>(
   maxEntries: number,
   maxBytes: number,
 ): Entry<Command>[] {
-  assert(from > log.baseIndex, 'only entries that exist can be sent');
+  assert(from > log.baseIndex, 'the entries to send must not be compacted');
   const start = from - log.baseIndex - 1;
   const limit = Math.min(log.entries.length, start + maxEntries);
   let end = start;
@@ -103,8 +103,8 @@ export function entriesFrom<Command>(
 }
 
 export function appendOne<Command>(log: Log<Command>, entry: Entry<Command>): void {
-  assert(entry.index === lastIndex(log) + 1, 'a log has no gaps');
-  assert(entry.term >= lastTerm(log), 'terms in a log never decrease');
+  assert(entry.index === lastIndex(log) + 1, 'the log must have no gaps');
+  assert(entry.term >= lastTerm(log), 'terms in the log must never decrease');
   log.entries.push(entry);
 }
 
@@ -169,7 +169,7 @@ export function compactTo(log: Log<unknown>, index: LogIndex): void {
 
 /** Empties the log, so that it continues after a snapshot that ends at this position. */
 export function replaceBySnapshot(log: Log<unknown>, index: LogIndex, term: Term): void {
-  assert(index > log.baseIndex, 'a snapshot never rewinds a log');
+  assert(index > log.baseIndex, 'a snapshot must end after the last compacted entry');
   log.entries.length = 0;
   log.baseIndex = index;
   log.baseTerm = term;
@@ -223,11 +223,11 @@ export function lastWithTermAtMost(
   while (low < high) {
     const middle = asLogIndex(Math.ceil((low + high) / 2));
     const middleTerm = termAt(log, middle);
-    assert(middleTerm !== null, 'a position inside the log has a term');
+    assert(middleTerm !== null, 'an index within the log must have a term');
     if (middleTerm <= term) low = middle;
     else high = asLogIndex(middle - 1);
   }
   const found = termAt(log, low);
-  assert(found !== null, 'a position inside the log has a term');
+  assert(found !== null, 'an index within the log must have a term');
   return { index: low, term: found };
 }

@@ -2,7 +2,7 @@
  * Changing the members of a cluster. (Paper 6, dissertation 4)
  *
  * A change of voters goes through a *joint* membership, in which the old and the new voters decide
- * together. So two separate majorities can never make different decisions:
+ * together, so that two disjoint majorities can never make conflicting decisions:
  *
  * ```
  *   {a b c}  ->  {a b c d} learners d  ->  joint {a b d | a b c}  ->  {a b d}

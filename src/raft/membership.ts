@@ -18,7 +18,7 @@ import type { Entry, LogIndex, Membership, MembershipAt } from './types.ts';
 /** The membership in effect, and the index of the entry that set it. */
 export function latestMembership(state: RaftState<unknown>): MembershipAt {
   const latest = state.memberships[state.memberships.length - 1];
-  assert(latest !== undefined, 'a log begins with a membership');
+  assert(latest !== undefined, 'the list of memberships must not be empty');
   return latest;
 }
 
@@ -33,14 +33,14 @@ export function membershipInEffect(state: RaftState<unknown>): Membership {
  */
 export function committedMembership(state: RaftState<unknown>): Membership {
   const known = state.memberships.findLast((it, at) => at === 0 || it.index <= state.commitIndex);
-  assert(known !== undefined, 'a log begins with a membership');
+  assert(known !== undefined, 'the list of memberships must not be empty');
   return known.membership;
 }
 
 /** The membership in effect at an index, for a snapshot that ends there. */
 export function membershipAt(state: RaftState<unknown>, index: LogIndex): MembershipAt {
   const at = state.memberships.findLast((it) => it.index <= index);
-  assert(at !== undefined, 'a membership is known for every index of the log');
+  assert(at !== undefined, 'a membership must be known for every index of the log');
   return at;
 }
 

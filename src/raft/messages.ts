@@ -33,7 +33,7 @@ export interface PreVoteRequest extends Envelope {
   readonly lastLogTerm: Term;
 }
 
-/** Says whether its sender would vote for the pre-candidate now. (Dissertation 9.6) */
+/** Reports whether the sender would vote for the pre-candidate now. (Dissertation 9.6) */
 export interface PreVoteResponse extends Envelope {
   readonly kind: 'preVoteResponse';
   /** The responder's current term. A pre-candidate with an older term adopts it. */
@@ -57,7 +57,7 @@ export interface VoteRequest extends Envelope {
   readonly isTransfer: boolean;
 }
 
-/** The results of RequestVote, sent once the vote is durable. (Paper 5.2, Figure 2) */
+/** The RequestVote response, sent once the vote is durable. (Paper 5.2, Figure 2) */
 export interface VoteResponse extends Envelope {
   readonly kind: 'voteResponse';
   /** The campaign's term. */
@@ -158,9 +158,9 @@ export interface HeartbeatResponse extends Envelope {
 }
 
 /**
- * A commit hint tells a follower that the leader is alive and how far the log is committed. The
- * leader sends it when it had nothing else to send for an interval. Unlike a heartbeat, it has no
- * response. The paper has no such message.
+ * A keep-alive that carries the leader's commit index. The leader sends it when it has sent a
+ * follower nothing else for a keep-alive interval. Unlike a heartbeat, it gets no response. The
+ * paper has no such message.
  */
 export interface CommitHint extends Envelope {
   readonly kind: 'commitHint';
@@ -190,7 +190,7 @@ export type SnapshotResult =
   /** The follower's log is durable and equal to the leader's up to the snapshot's end. */
   | { readonly kind: 'installed' };
 
-/** The results of InstallSnapshot. Figure 13 has only `term`. */
+/** The InstallSnapshot response. Figure 13 has only `term`. */
 export interface SnapshotResponse extends Envelope {
   readonly kind: 'snapshotResponse';
   readonly term: Term;

@@ -32,11 +32,12 @@ export function send<Command>(state: RaftState<Command>, message: Message<Comman
   state.outbox.effects.push({ kind: 'send', message });
 }
 
+/** Reports to the driver that its request was rejected. */
 export function refuse(state: RaftState<unknown>, requestId: RequestId, refusal: Refusal): void {
   state.outbox.effects.push({ kind: 'refuse', requestId, refusal });
 }
 
-/** Reports that a message is ignored. */
+/** Reports to the driver that a received message was dropped. */
 export function drop(
   state: RaftState<unknown>,
   message: Message<unknown>,

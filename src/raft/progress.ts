@@ -3,7 +3,7 @@
  *
  * The leader *probes* a follower while it does not know where the logs agree: it sends one append
  * at a time. Once an append is accepted, it *replicates*: it sends appends without waiting for
- * answers, within a window of messages and bytes. (Paper 5.3; dissertation 10.2.2) If the follower
+ * responses, within a window of messages and bytes. (Paper 5.3; dissertation 10.2.2) If the follower
  * lacks entries that the leader has compacted, it first gets a *snapshot*, chunk by chunk. (Paper 7)
  */
 
@@ -105,10 +105,10 @@ export interface Progress {
   toldElectionTicks: number;
   /** The append whose round trip is being measured: its last entry, and when it was sent. */
   timedAppend: { readonly lastIndex: LogIndex; readonly ticks: number } | null;
-  /** The mean of the latest round trips in ticks, or null before the first. */
+  /** The smoothed round-trip time in ticks, or null before the first sample. */
   roundTrip: number | null;
 
-  // Changes of membership and of leadership.
+  // Membership changes and leadership transfer.
   /**
    * Whether the peer was removed from the cluster. The leader keeps replicating to it until it has sent the peer a
    * commit index that covers the removal.
@@ -168,7 +168,7 @@ export function canSendAppend(progress: Progress, settings: Settings): boolean {
 /** Records a sent append. Unless it is a probe, `nextIndex` advances optimistically, before the acknowledgement. */
 export function recordSent(progress: Progress, sent: InflightAppend, round: number): void {
   const { mode } = progress;
-  assert(sent.prevIndex === progress.nextIndex - 1, 'appends are sent in the order of the log');
+  assert(sent.prevIndex === progress.nextIndex - 1, 'appends must be sent in log order');
   if (mode.kind === 'probe') {
     mode.sentRound = round;
     progress.ticksSinceAccept = 0;
@@ -181,7 +181,7 @@ export function recordSent(progress: Progress, sent: InflightAppend, round: numb
   progress.nextIndex = asLogIndex(sent.lastIndex + 1);
 }
 
-/** Whether an append or a snapshot chunk still waits for its response. */
+/** Whether an append or a snapshot chunk is still unacknowledged. */
 export function hasUnacknowledged({ mode }: Progress): boolean {
   switch (mode.kind) {
     case 'probe':
@@ -204,7 +204,7 @@ export function recordMatch(progress: Progress, matchIndex: LogIndex, round: num
   if (progress.mode.kind === 'replicate') dropInflight(progress.mode, matchIndex);
 }
 
-/** The logs agree up to `matchIndex`, so the leader changes from probing to replicating. */
+/** Switches to pipelined replication, now that the logs are known to match up to `matchIndex`. */
 export function becomeReplicate(progress: Progress, matchIndex: LogIndex): void {
   if (progress.mode.kind === 'replicate') return;
   progress.mode = { kind: 'replicate', inflight: [], inflightBytes: 0, grownBytes: 0 };
@@ -230,7 +230,7 @@ export function probeAfterSuspectedLoss(progress: Progress): void {
   else becomeProbe(progress, asLogIndex(matchIndex + 1));
 }
 
-/** The follower needs entries that the leader's log no longer has, so it gets a snapshot. */
+/** Switches to sending a snapshot, typically because the follower needs entries that the leader has compacted. */
 export function becomeSnapshot(progress: Progress, snapshot: SnapshotMeta): void {
   progress.mode = {
     kind: 'snapshot',

@@ -34,7 +34,7 @@ import {
 export function trackProposal(state: RaftState<unknown>, requestId: RequestId): void {
   const index = lastIndex(state.log);
   const term = termAt(state.log, index);
-  assert(term === state.currentTerm, 'a leader proposes in its own term');
+  assert(term === state.currentTerm, 'a new proposal must be from the current term');
   const run = state.proposals.at(-1);
   // Extend the last group of proposals if this index directly follows it. There can be a gap, because the leader
   // appends some membership entries without a request.
@@ -58,7 +58,7 @@ export function settleProposals(
   const settled = noRequests(to - from + 1);
   if (state.proposals.length === 0) return settled;
   for (const run of state.proposals) {
-    assert(run.firstIndex >= from, 'proposals are decided in the order of the log');
+    assert(run.firstIndex >= from, 'proposals must be settled in log order');
     let index = run.firstIndex;
     for (const requestId of takeUpTo(run, to)) {
       if (termAt(state.log, index) === run.term) {

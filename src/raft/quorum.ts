@@ -39,7 +39,7 @@ export function membersOf(membership: Membership): readonly NodeId[] {
   return [...new Set([...membership.voters, ...membership.outgoing, ...membership.learners])];
 }
 
-/** Whether two lists name the same nodes, in any order. */
+/** Whether two lists contain the same nodes, in any order. */
 export function isSameGroup(a: readonly NodeId[], b: readonly NodeId[]): boolean {
   return a.length === b.length && a.every((node) => b.includes(node));
 }

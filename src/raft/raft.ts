@@ -1,11 +1,11 @@
 /**
  * The consensus core: Raft for one node, as a deterministic state machine.
  *
- * Raft keeps copies of a log equal on several nodes. It tells each node which entries are
- * *committed*: these are never lost or changed while a majority of the nodes survives.
+ * Raft replicates a log to several nodes, and determines which entries are *committed*. Those
+ * entries are never lost or changed while a majority of the nodes survives.
  *
  * Time is divided into *terms*. Each term has at most one *leader*, elected by a majority
- * (elections.ts). Only the leader adds to the log (leadership.ts). It makes the other logs equal to
+ * (elections.ts). Only the leader appends new entries (leadership.ts). It makes the other logs match
  * its own (replication.ts on the leader, follower.ts on the followers). An entry is committed when
  * a majority has it on disk (commitment.ts).
  *
@@ -13,8 +13,8 @@
  * candidate whose log is at least as up to date as its own, and a candidate needs votes from a
  * majority.
  *
- * The core does no I/O. Inputs go in by `step`, effects come out by `drain` (contract.ts), and a
- * driver executes them. One table says how each role handles each message (dispatch.ts), and one
+ * The core does no I/O. `step` takes inputs, `drain` returns effects (contract.ts), and a
+ * driver executes them. One table defines how each role handles each message (dispatch.ts), and one
  * plain structure holds the whole state (state.ts).
  *
  * The names are those of Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm
@@ -292,7 +292,7 @@ function createLogAfter<Command>(
   // The log must know the term that precedes its first entry. That term is not stored, so treat the first stored entry
   // as compacted and use its index and term as the log's base.
   const log = createLog(rest, first);
-  assert(termAt(log, snapshot.index) === snapshot.term, 'the log agrees with the snapshot');
+  assert(termAt(log, snapshot.index) === snapshot.term, 'the stored log must match the snapshot');
   return log;
 }
 
@@ -371,7 +371,7 @@ function tick(state: RaftState<unknown>, lateTicks: number): void {
   else tickElection(state, state.role);
 }
 
-/** The number of ticks until a follower may campaign or ask for a read index again. */
+/** The number of ticks until a follower may campaign or retransmit its read index request. */
 function idleTicksOf(state: RaftState<unknown>, follower: Follower): number {
   // Do not skip ticks while no leader is known, because a sole voter starts its election on the next tick.
   if (follower.leader === null) return 1;

@@ -5,8 +5,8 @@
  *
  * 1. The leader has committed an entry of its own term, so it knows what is committed.
  * 2. The leader has saved its commit index after the read arrived. This is the read index.
- * 3. A quorum has answered a round that *began after the read arrived*. So no later leader can have
- *    committed anything before the read arrived.
+ * 3. A quorum has acknowledged a heartbeat round that *began after the read arrived*. So no later
+ *    leader can have committed anything before the read arrived.
  * 4. The state machine has applied the read index. The driver ensures this: in each drain, `apply`
  *    comes before `readReady`.
  *
@@ -21,10 +21,10 @@
  * for, and only if the follower is a voter (in a joint membership, in each group that has it as a voter). If the leader
  * and this follower do not form a quorum, other voters must still acknowledge.
  *
- * With a *lease*, a clock replaces condition 3: a quorum has answered a round that began less than
- * an election timeout ago, and a voter that has answered elects no other leader for that long. The
+ * With a *lease*, a clock replaces condition 3: a quorum has acknowledged a round that began less than
+ * an election timeout ago, and each of those voters refuses to vote for that long. The
  * lease counts from when the round *began*, and ends a little before the timeout, because clocks
- * drift. It is invalid once the leader has told another node to campaign. (6.4.1)
+ * drift. It is invalid once the leader has sent TimeoutNow to transfer leadership. (6.4.1)
  */
 
 import { hasCommittedInTerm } from './commitment.ts';

@@ -1,8 +1,8 @@
 /**
- * The leader's side of replication: making the other logs equal to its own. (Paper 5.3)
+ * The leader's side of replication: making the followers' logs match its own. (Paper 5.3)
  *
- * Appends are built when the core is drained. So everything proposed since the last drain travels
- * in one message to each follower.
+ * Appends are built when the core is drained, so everything proposed since the last drain is batched
+ * into one message per follower.
  */
 
 import { assert } from './assert.ts';
@@ -350,14 +350,14 @@ export function handleSnapshotResponse(
   }
 }
 
-/** The transport reports that messages on their way to a peer may be lost. */
+/** Handles the transport's report that messages in flight to a peer may have been lost. */
 export function handlePeerUnreachable(leader: Leader, peer: NodeId): void {
   const progress = progressOf(leader, peer);
   if (progress !== null) probeAfterSuspectedLoss(progress);
 }
 
 /**
- * Advances the timers of each follower. Entries that were not answered for an election timeout may
+ * Advances the timers of each follower. Entries that are unacknowledged for an election timeout may
  * be lost. Without this check, a window full of lost appends would stay full forever.
  */
 export function tickProgress(state: RaftState<unknown>, leader: Leader, lateTicks: number): void {

@@ -1,5 +1,5 @@
 /**
- * Moving between terms and roles. (Paper 5.1, Figure 4)
+ * Term changes and role transitions. (Paper 5.1, Figure 4)
  *
  * ```
  *   follower -> preCandidate -> candidate -> leader     timeout, pre-vote won, vote won
@@ -111,7 +111,7 @@ export function createFollower(leader: NodeId | null): Follower {
 
 /** Any node that learns of a higher term adopts it and becomes a follower. (Paper 5.1) */
 export function adoptTerm(state: RaftState<unknown>, term: Term): void {
-  assert(term > state.currentTerm, 'terms never decrease');
+  assert(term > state.currentTerm, 'an adopted term must exceed the current term');
   enterTerm(state, term, null);
   becomeFollower(state, null, 'higherTerm');
 }
@@ -136,7 +136,7 @@ export function recordLeaderContact(state: RaftState<unknown>, leader: NodeId): 
   const isFirst = state.termLeader === null;
   assert(
     role.kind !== 'leader' && (isFirst || state.termLeader === leader),
-    'a term has one leader',
+    'a term must have at most one leader',
   );
   state.termLeader = leader;
   if (role.kind !== 'follower' || role.leader === null) {

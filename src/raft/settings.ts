@@ -1,4 +1,4 @@
-/** The settings of a core, their defaults and their checks. */
+/** The core's settings, with their defaults and validation. */
 
 import { assert } from './assert.ts';
 
@@ -59,14 +59,14 @@ export interface Settings {
   readonly priority: number;
   /**
    * Whether reads may use the leader's lease. It must be the same on all nodes, and is safe only if
-   * the speed of their ticks differs by less than an eighth. Before each read, the driver must make
-   * up for ticks missed while its process did not run.
+   * their tick rates differ by less than one eighth. Before each read, the driver must deliver any
+   * ticks that it missed while its process was stalled.
    */
   readonly leaseReads: boolean;
   /**
-   * Whether followers are notified immediately that entries are committed, also when the leader has nothing
-   * else to send. This costs a message, and helps clients that wait for changes at a follower.
-   * Default: they learn it from the next message.
+   * Whether the leader sends a new commit index to its followers immediately, even if it has nothing else
+   * to send. This costs a message, and helps clients that wait for changes at a follower.
+   * Default: false, so followers learn the commit index from the next message.
    */
   readonly promptCommits?: boolean;
 }

@@ -1,15 +1,15 @@
 /**
  * A node's own snapshots, and those that a leader sends to its followers. (Paper 7, dissertation 5)
  *
- * The core knows only where a snapshot ends and the membership there. The driver knows the content.
+ * The core tracks only a snapshot's last index, term and membership. The driver handles its content.
  * The core asks the driver for a snapshot when enough entries were applied. Once it is durable, the
  * core compacts the log, but keeps some entries before the snapshot's end for followers that are a
  * little behind.
  *
- * A follower receives a snapshot in chunks, and answers each chunk once it is durable. After the last
- * chunk, the snapshot replaces the log. If the log already has the snapshot's last entry, it also
- * has everything before that (log matching property). Then nothing is replaced, and later entries
- * stay.
+ * A follower receives a snapshot in chunks, and acknowledges each chunk once it is durable. After
+ * the last chunk, the snapshot replaces the log. If the log already has the snapshot's last entry, it
+ * also has everything before that (log matching property). Then nothing is replaced, and later entries
+ * are kept.
  *
  * The leader reads one chunk through its driver, sends it, and waits for the response before it reads
  * the next. So a slow follower delays no other follower and no heartbeat. Each response names the
@@ -124,7 +124,7 @@ export function takeSnapshot(
 export function recordSnapshotTaken(state: RaftState<unknown>, index: LogIndex): void {
   const { snapshots, settings, log } = state;
   const { taking } = snapshots;
-  assert(taking?.index === index, `a snapshot at ${index} was not asked for`);
+  assert(taking?.index === index, `no snapshot was requested at index ${index}`);
   snapshots.taking = null;
   // A snapshot received from the leader in the meantime may be newer.
   if (snapshots.latest !== null && snapshots.latest.index >= index) return;
@@ -140,7 +140,7 @@ export function recordSnapshotTaken(state: RaftState<unknown>, index: LogIndex):
 
 export function recordSnapshotFailed(state: RaftState<unknown>, index: LogIndex): void {
   const { snapshots } = state;
-  assert(snapshots.taking?.index === index, `a snapshot at ${index} was not asked for`);
+  assert(snapshots.taking?.index === index, `no snapshot was requested at index ${index}`);
   snapshots.taking = null;
 }
 
@@ -271,7 +271,7 @@ export function requestChunk(state: RaftState<unknown>, progress: Progress): voi
   });
 }
 
-/** The driver has read a chunk. Sends it if it is still needed. */
+/** Sends a snapshot chunk that the driver has read, if the follower still needs it. */
 export function sendChunk(
   state: RaftState<unknown>,
   leader: Leader,

@@ -30,7 +30,7 @@ export interface Follower {
   readonly kind: 'follower';
   /** The leader of the current term, or null until a message from it arrives. */
   leader: NodeId | null;
-  /** This node's reads that wait for a read index from the leader; see reads.ts. */
+  /** This node's reads that are waiting for a read index from the leader; see reads.ts. */
   readonly reads: FollowerRead[];
   /** Ticks since the latest read index request was first sent. */
   ticksSinceReadRequest: number;
@@ -85,7 +85,7 @@ export interface Leader {
   hintDue: boolean;
 
   // Pending reads, and the heartbeat rounds that confirm leadership for them; see reads.ts.
-  /** Reads that wait for confirmation, in order of arrival. */
+  /** Reads that are waiting for confirmation, in order of arrival. */
   readonly reads: PendingRead[];
   /**
    * The heartbeat round counter. A response that echoes round r proves that its sender still accepted this leader after
@@ -111,8 +111,8 @@ export interface Leader {
   /** Ticks since the election timeout and `intervalTicks` were last chosen. */
   ticksSinceAdapted: number;
 
-  // Changes of membership and of leadership.
-  /** The membership change that waits for new voters to catch up; see membership-change.ts. */
+  // Membership changes and leadership transfer.
+  /** The membership change that is waiting for new voters to catch up; see membership-change.ts. */
   change: MembershipChange | null;
   /** The leadership transfer in progress, or null; see transfer.ts. */
   transfer: Transfer | null;

@@ -1,5 +1,5 @@
 /**
- * The vocabulary of the protocol: terms, indices, node ids, log entries.
+ * The protocol's basic types: terms, indices, node IDs and log entries.
  *
  * Numbers that mean different things are branded, so that the compiler rejects a term where an
  * index is meant. A brand costs nothing at run time.
@@ -19,8 +19,8 @@ export type LogIndex = number & { readonly [brand]: 'LogIndex' };
 export type NodeId = string & { readonly [brand]: 'NodeId' };
 
 /**
- * Identifies one request that a driver handed to its core. The driver chooses the id and the core only
- * returns it. An id must not be used again while its first request is undecided.
+ * Identifies one request that a driver submitted to its core. The driver chooses the ID, and the core
+ * only echoes it. An ID must not be reused while its request is pending.
  */
 export type RequestId = number & { readonly [brand]: 'RequestId' };
 

@@ -37,7 +37,7 @@ test('Raft.explain reports that an older-term entry is waiting for a current-ter
 test('Raft.explain lists the votes that a campaigning node is missing', () => {
   const node = new TestNode('n1', three);
   node.timeOut();
-  assert.match(node.raft.explain(), /has 1 of the 2 pre-votes it needs, from n1; not from n2 n3/);
+  assert.match(node.raft.explain(), /has 1 of the 2 pre-votes it needs, from n1; missing: n2 n3/);
   const learner = new TestNode('n4', three, { learners: ['n4'] });
   assert.match(learner.raft.explain(), /not a voter: it never campaigns/);
 });
@@ -61,12 +61,15 @@ test('Raft.explain reports what blocks a membership change or a leadership trans
   world.isolate('n4');
   leader.changeMembership([...three, 'n4']);
   world.settle();
-  assert.match(leader.raft.explain(), /a change of membership waits for n4 \(to 1\) to catch up/);
+  assert.match(
+    leader.raft.explain(),
+    /a membership change is waiting for n4 \(to index 1\) to catch up/,
+  );
   const other = TestCluster.of(three);
   other.elect('n1').transfer('n2');
   assert.match(
     other.node('n1').raft.explain(),
-    /transferring leadership to n2, which was told to campaign/,
+    /transferring leadership to n2, which was sent TimeoutNow/,
   );
 });
 

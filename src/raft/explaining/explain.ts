@@ -60,7 +60,7 @@ function explainCommit(state: RaftState<unknown>, index: LogIndex): string[] {
   if (index > lastIndex(log)) return [`index ${index} is not in the log; nothing waits to commit`];
   const subject = `index ${at(index, termAt(log, index) ?? 0)} is not committed`;
   if (role.kind !== 'leader')
-    return [`${subject}: only a leader decides, and ${describeLeader(role)}`];
+    return [`${subject}: only a leader can commit it, and ${describeLeader(role)}`];
   const lines = [subject];
   if (index < role.termStart) {
     lines.push(
@@ -97,8 +97,8 @@ function describeReplication(
 }
 
 function describeLeader(role: Exclude<Role, Leader>): string {
-  if (role.kind !== 'follower') return 'this node is looking for one';
-  return role.leader === null ? 'none is known' : `${role.leader} leads`;
+  if (role.kind !== 'follower') return 'this node is campaigning';
+  return role.leader === null ? 'none is known' : `the leader is ${role.leader}`;
 }
 
 function explainElection(
@@ -115,11 +115,13 @@ function explainElection(
     const silent = voters.filter((voter) => !role.granted.includes(voter));
     return (
       `has ${granted.length} of the ${pluralize(majority(voters.length), phase)} it needs` +
-      `${granted.length > 0 ? `, from ${granted.join(' ')}` : ''}; not from ${silent.join(' ')}`
+      `${granted.length > 0 ? `, from ${granted.join(' ')}` : ''}; missing: ${silent.join(' ')}`
     );
   });
   if (role.kind === 'candidate' && role.refused.length > 0) {
-    lines.push(`refused by ${role.refused.join(' ')}: they have voted, or their logs are longer`);
+    lines.push(
+      `denied by ${role.refused.join(' ')}: they voted for another node, or their logs are more up to date`,
+    );
   }
   if (role.kind === 'candidate' && isVoter(membership, state.id)) {
     const isWaiting = !role.granted.includes(state.id);
@@ -130,10 +132,10 @@ function explainElection(
 
 function explainFollower(state: RaftState<unknown>, role: Follower, time: FormatTicks): string {
   const left = state.electionTimeoutTicks - state.electionElapsedTicks;
-  const next = `it will campaign in ${time(Math.max(0, left))} if it hears nothing`;
-  if (role.leader === null) return `knows no leader; ${next}`;
+  const next = `it will campaign in ${time(Math.max(0, left))} unless a leader contacts it`;
+  if (role.leader === null) return `no leader is known; ${next}`;
   const silence = state.ticks - state.leaderHeardTicks;
-  return `heard its leader ${role.leader} ${time(silence)} ago; ${next}`;
+  return `last heard from leader ${role.leader} ${time(silence)} ago; ${next}`;
 }
 
 function explainLeader(state: RaftState<unknown>, leader: Leader, time: FormatTicks): string[] {
@@ -146,14 +148,16 @@ function explainLeader(state: RaftState<unknown>, leader: Leader, time: FormatTi
     lines.push(`${pluralize(length, 'read')} ${length === 1 ? 'waits' : 'wait'} for ${cause}`);
   }
   if (leader.change !== null) {
-    const waiting = leader.change.catchUps.map(({ peer, roundEnd }) => `${peer} (to ${roundEnd})`);
+    const waiting = leader.change.catchUps.map(
+      ({ peer, roundEnd }) => `${peer} (to index ${roundEnd})`,
+    );
     const cause =
       waiting.length > 0 ? `${waiting.join(', ')} to catch up` : 'the previous change to commit';
-    lines.push(`a change of membership waits for ${cause}`);
+    lines.push(`a membership change is waiting for ${cause}`);
   }
   if (leader.transfer !== null) {
     const { target, ticksSinceTold } = leader.transfer;
-    const cause = ticksSinceTold === null ? 'is still catching up' : 'was told to campaign';
+    const cause = ticksSinceTold === null ? 'is still catching up' : 'was sent TimeoutNow';
     lines.push(
       `transferring leadership to ${target}, which ${cause}; proposals are refused meanwhile`,
     );
@@ -173,12 +177,12 @@ function explainPeer(state: RaftState<unknown>, progress: Progress, time: Format
   switch (mode.kind) {
     case 'probe':
       return mode.sentRound === null
-        ? `${has}: about to be asked whether it has index ${nextIndex - 1}`
+        ? `${has}: about to be probed at index ${nextIndex - 1}`
         : `${has}: gets no entries until it answers whether it has index ${nextIndex - 1}`;
     case 'replicate':
       if (!canSendAppend(progress, state.settings)) {
         const window = `${pluralize(mode.inflight.length, 'append')} of ${pluralize(mode.inflightBytes, 'byte')}`;
-        return `${has}: its window is full with ${window} unanswered`;
+        return `${has}: its window is full with ${window} unacknowledged`;
       }
       return mode.inflight.length > 0
         ? `${has}: ${pluralize(mode.inflight.length, 'append')} in flight`

@@ -219,7 +219,10 @@ const maxNodes = 1000;
 
 function nodes(fields: Fields, name: string): readonly NodeId[] {
   const value = fields[name];
-  check(Array.isArray(value) && value.length <= maxNodes, `${name} is not a list of nodes`);
+  check(
+    Array.isArray(value) && value.length <= maxNodes,
+    `${name} must be an array of at most ${maxNodes} node IDs`,
+  );
   return value.map((node: unknown) => {
     check(typeof node === 'string' && node !== '', `${name} contains an invalid node ID`);
     return asNodeId(node);
@@ -320,7 +323,7 @@ function entry<Command>(fields: Fields, format: MessageFormat<Command>): Entry<C
       return { kind: 'command', index, term, command, bytes: count(fields, 'bytes') };
     }
     default:
-      throw new FieldFault('an entry has an unknown kind');
+      throw new FieldFault('entry has an unknown kind');
   }
 }
 

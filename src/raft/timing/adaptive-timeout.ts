@@ -1,5 +1,5 @@
 /**
- * Adapts T, the shortest election timeout, to the network and the machine. The paper has a fixed
+ * Adapts T, the base election timeout, to the network and the machine. The paper has a fixed
  * timeout instead (5.6; dissertation 9.1–9.3). Safety does not depend on this file.
  *
  * T should be just long enough that a delay is rarely mistaken for a failure. The leader chooses T

@@ -11,7 +11,7 @@ import { nextInteger } from '../random.ts';
 import type { RaftState } from '../state.ts';
 import { backoffFactor } from './backoff.ts';
 
-/** Election timeouts are drawn from [T, (1 + spread) T). */
+/** Election timeouts are drawn from [T, (1 + waitSpread) T). */
 const waitSpread = 1 / 3;
 
 /** Restarts the timer with a new random timeout of at least `electionTicks`. */

@@ -5,7 +5,7 @@
  * restarts the follower's election timer, and has no response. A *heartbeat* also
  * asks for a response, so that the leader knows that the follower is reachable.
  *
- * The intervals grow with T, the shortest election timeout (adaptive-timeout.ts).
+ * The intervals grow with T, the base election timeout (adaptive-timeout.ts).
  */
 
 import { hasUnacknowledged, type Progress } from '../progress.ts';

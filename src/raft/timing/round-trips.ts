@@ -71,7 +71,7 @@ export function timeAppend(
   progress.timedAppend ??= { lastIndex, ticks: state.ticks };
 }
 
-/** Measures the round trip of an accepted append. Appends that were sent again are not measured. */
+/** Measures the round trip of an accepted append. Retransmitted appends are not measured. */
 export function recordAppendRoundTrip(
   state: RaftState<unknown>,
   progress: Progress,

@@ -242,7 +242,7 @@ export class Applier<Command, Query, Result> {
       return this.#nextPart(task);
     } catch (cause) {
       this.#snapshotTask = null;
-      task.done(new Error('the machine cannot produce a snapshot', { cause }));
+      task.done(new Error('the state machine failed to produce a snapshot', { cause }));
       return null;
     }
   }

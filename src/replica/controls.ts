@@ -1,5 +1,5 @@
 /**
- * An operator's requests to a replica: membership changes and transfers of leadership. Unlike
+ * An operator's requests to a replica: membership changes and leadership transfers. Unlike
  * client operations they are not forwarded. Only the leader accepts them.
  */
 
@@ -18,7 +18,7 @@ export class Controls {
   /** The next admin request ID. These IDs are negative, so that they never collide with client request IDs. */
   #nextId = -1;
 
-  /** Allocates a request ID and calls `ask` to submit the request. Resolves when the core reports the outcome. */
+  /** Allocates a request ID and passes it to `submit`. Resolves when the core reports the outcome. */
   open(submit: (requestId: RequestId) => void): Promise<ControlOutcome> {
     const requestId = asRequestId(this.#nextId--);
     return new Promise((resolve) => {

@@ -35,7 +35,8 @@ export class DirectTransport<Message extends Addressed, Payload> {
   /** @throws Error when the sender uses relaying; it must be enabled on all nodes of a cluster or on none */
   receive(from: NodeId, packet: Packet<Payload>): void {
     if (this.#isStopped) return;
-    if (packet.kind !== 'direct') throw new Error(`${from} uses relaying, and this node does not`);
+    if (packet.kind !== 'direct')
+      throw new Error(`relaying is enabled on ${from}, but not on this node`);
     const message = this.#wiring.decode(from, packet.payload);
     if (message !== null) this.#wiring.deliver(message);
   }

@@ -125,7 +125,7 @@ export class Effects<Command, Query, Result> {
   #restore(snapshot: SnapshotMeta): void {
     this.#applier.restore(snapshot, (isRestored) => {
       if (isRestored) this.#owner.step({ kind: 'applied', index: snapshot.index });
-      else this.#owner.halt(`the log store has lost the snapshot at ${snapshot.index}`);
+      else this.#owner.halt(`snapshot at index ${snapshot.index} not found in the log store`);
     });
   }
 

@@ -44,7 +44,7 @@ interface ForwardedRequest {
   deadlineMs: number;
 }
 
-/** The longest time to keep a forwarded request, in milliseconds, whatever its sender asks. */
+/** Caps the timeout that the sender of a forwarded request may specify, in milliseconds. */
 const maxForwardMs = 60_000;
 
 const maxAttempts = 8;
@@ -148,7 +148,7 @@ export class ForwardedRequests<Command, Result> {
     }
   }
 
-  /** Ends all requests, because the replica stops. */
+  /** Ends all requests when the replica stops. */
   stop(): void {
     for (const request of [...this.#open.keys()]) this.#giveUp(request, 'stopped');
   }

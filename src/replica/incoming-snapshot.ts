@@ -61,7 +61,7 @@ export class IncomingSnapshot {
     this.known = this.#skippableRange(chunk.snapshot.index);
     if (!chunk.isLast) return null;
     if (this.#receiving === null || this.#expected.length > 0) {
-      throw new Error('a snapshot from the leader ends before its last file');
+      throw new Error('invalid snapshot from the leader: it ends before its last file');
     }
     const tail = trailerOf(await this.#receiving.keep());
     const data = Buffer.concat([this.#state, tail]);
@@ -86,7 +86,7 @@ export class IncomingSnapshot {
     while (this.#offset !== offset) {
       const file = this.#expected.shift();
       if (file === undefined || this.#needed.has(file.name))
-        throw new Error('a chunk of a snapshot from the leader is missing');
+        throw new Error('invalid snapshot from the leader: a chunk is missing');
       this.#offset += file.bytes - this.#received;
       this.#received = 0;
     }
@@ -102,7 +102,7 @@ export class IncomingSnapshot {
     const read = async (at: number, bytes: number): Promise<Uint8Array> =>
       data.subarray(at, at + bytes);
     const { stateBytes, manifest } = await partsOf({ bytes: data.length, read });
-    if (manifest === null) throw new Error('a snapshot from the leader has no file manifest');
+    if (manifest === null) throw new Error('invalid snapshot from the leader: no file manifest');
     this.#state = data.subarray(0, stateBytes);
     this.#receiving = await this.#files.receive(manifest);
     this.#expected = [...this.#receiving.files];
@@ -114,7 +114,7 @@ export class IncomingSnapshot {
   async #consumeFile(part: Uint8Array): Promise<Uint8Array> {
     const [file] = this.#expected;
     if (file === undefined)
-      throw new Error('a snapshot from the leader has data after its last file');
+      throw new Error('invalid snapshot from the leader: data after its last file');
     const { name, bytes } = file;
     const data = part.subarray(0, bytes - this.#received);
     if (this.#needed.has(name)) await this.#receiving?.write(name, this.#received, data);

@@ -13,7 +13,7 @@ import type {
 import type { Operation, Outcome } from './operation.ts';
 import type { PeerMessage } from './transport.ts';
 
-/** The initial state of a core. */
+/** The initial state of a core, as passed to `Observer.onLoaded`. */
 export interface Beginning {
   /** The options that the core was created from. */
   readonly options: RaftOptions<unknown>;
@@ -37,7 +37,7 @@ export interface Observer {
   onSent?(message: PeerMessage<unknown, unknown>): void;
   /** A message has arrived. It is processed next. */
   onReceived?(message: PeerMessage<unknown, unknown>): void;
-  /** The core has ignored a message. */
+  /** The core has dropped a message. */
   onDropped?(kind: MessageKind, from: NodeId, reason: DropReason): void;
   /** Called when an operation submitted to this node completes, with its outcome and latency. */
   onAnswered?(

@@ -1,5 +1,5 @@
 /**
- * A replica's session with the cluster. It numbers its clients' commands, so that a retried command
+ * A replica's client session. It assigns sequence numbers to commands, so that a retried command
  * takes effect only once. A node opens a new session after each start. (Dissertation 6.3; the state
  * machine's side is machine/sessions.ts)
  */

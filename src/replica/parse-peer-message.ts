@@ -26,7 +26,7 @@ function parseSnapshotData(value: unknown): Uint8Array {
   if (isUint8Array(value)) return value;
   check(typeof value === 'string', 'snapshot data must be bytes or a base64 string');
   const data = Buffer.from(value, 'base64');
-  check(data.toString('base64') === value, 'snapshot data is not in base64');
+  check(data.toString('base64') === value, 'snapshot data is not valid base64');
   return data;
 }
 

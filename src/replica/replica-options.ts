@@ -80,7 +80,7 @@ export interface ReplicaOptions<Command, Query, Result> {
   readonly store: LogStore<SessionCommand<Command>>;
   /** Sends messages to other nodes. Pass messages from them to `Replica.receive`. */
   readonly transport: Transport<SessionCommand<Command>, SessionResult<Result>>;
-  /** `realClock`, or your own clock on virtual time. */
+  /** `realClock`, or a custom clock that runs on virtual time. */
   readonly clock: Clock;
   /** Receives events, for metrics, logs and traces. */
   readonly observer?: Observer;

@@ -47,10 +47,10 @@ const largeEntryPollMs = 1000;
 
 /**
  * One node of a replicated state machine. It owns a core, a state machine and their open requests,
- * and connects them with the store, the transport and the clock that it was given.
+ * and connects them to the store, the transport and the clock in its options.
  *
  * Each event is passed to the core at once. The effects are drained later, once for all events that
- * happened together (`Clock.defer`). So a busy node puts more into each write and message.
+ * happened together (`Clock.defer`). A busy node therefore batches its writes and messages.
  */
 export class Replica<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
@@ -157,7 +157,7 @@ export class Replica<Command, Query, Result> {
     return this.#core.view.appliedIndex >= this.#dispatcher.firstSessionIndex;
   }
 
-  /** The number of requests that wait for a response, including forwarded ones. */
+  /** The number of pending requests, including those forwarded by other nodes. */
   get openRequests(): number {
     return this.#dispatcher.size + this.#forwarded.size + (this.#shedder?.size ?? 0);
   }
@@ -302,7 +302,7 @@ export class Replica<Command, Query, Result> {
     return membership !== undefined && hasQuorum(membership, reaches);
   }
 
-  /** Handles a message from another node. Its fields must already be checked. */
+  /** Handles a message from another node. Its fields must already be validated; see `parsePeerMessage`. */
   receive(message: ReplicaMessage<Command, Result>): void {
     if (this.#isStopped) return;
     const { id, clock, observer, hasRoomFor = () => true } = this.#options;
@@ -424,7 +424,7 @@ export class Replica<Command, Query, Result> {
     try {
       this.#options.observer?.onHalted?.(reason, during, cause);
     } finally {
-      this.stop(reason); // also when an observer throws
+      this.stop(reason); // even if an observer throws
     }
   }
 }

@@ -136,7 +136,7 @@ export class Requests<Command, Query, Result> {
     }
   }
 
-  /** Settles all requests, because the replica stops. */
+  /** Settles all requests when the replica stops. */
   stop(): void {
     for (const request of this.all) {
       this.settle(

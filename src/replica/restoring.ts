@@ -6,7 +6,7 @@ import type { LogIndex } from '../raft/index.ts';
 import { type RestorableSnapshot, StoreWithFiles } from './log-store-with-files.ts';
 import type { Observer } from './observer.ts';
 
-/** The number of bytes to restore before other work may run. */
+/** The number of bytes to restore before yielding to the event loop. */
 const partBytes = 1024 * 1024;
 
 type Machine = Pick<
@@ -46,7 +46,7 @@ export async function load<Command>({
   if (log.snapshot === null) return log;
   const snapshot = await openSnapshot(store, machine, log.snapshot.index);
   if (snapshot === null)
-    throw new Error(`the log store has lost the snapshot at ${log.snapshot.index}`);
+    throw new Error(`snapshot at index ${log.snapshot.index} not found in the log store`);
   observer.onSnapshotLoaded?.(snapshot.bytes);
   await restoreParts(machine, snapshot);
   return log;

@@ -26,7 +26,9 @@ export type MergeResult =
   | 'old'
   /** A later link probe has begun, and this node now takes part in it. */
   | 'joined'
+  /** The message added links or participants to the current probe. */
   | 'more'
+  /** The message contained nothing new. */
   | 'nothing';
 
 export class LinkProbe {
@@ -39,7 +41,7 @@ export class LinkProbe {
   #factCount = 0;
   /**
    * For each peer, the largest number of participants plus links that it has reported. Every report is merged into
-   * `#heard`, so a peer whose count equals `#facts` knows everything that this node knows.
+   * `#heard`, so a peer whose count equals `#factCount` knows everything that this node knows.
    */
   readonly #factCountByNode = new Map<NodeId, number>();
   /** The cached outgoing message, or null if it must be rebuilt. */

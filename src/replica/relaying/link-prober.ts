@@ -69,7 +69,7 @@ export class LinkProber {
   /** The number of update batches that this node has sent in the current probe. */
   #batchesSent = 0;
   #intervalMs = intervalMs.first;
-  /** The links that the previous link probe has found. */
+  /** The working links found by the previous link probe. */
   #previousLinks = '';
   /**
    * An estimate of network congestion. It is incremented after each probe during which messages from earlier probes

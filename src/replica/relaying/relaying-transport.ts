@@ -255,7 +255,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const late = peers.filter(
       ({ detector: { suspectAtMs } }) => suspectAtMs !== null && suspectAtMs <= nowMs,
     );
-    // A peer that is known to be out of reach needs no new link probe.
+    // A peer that is known to be unreachable needs no new link probe.
     const isNew = late.some((peer) => !peer.isSuspected || this.#isReachable(peer));
     for (const peer of late) {
       peer.detector.clearPendingRequests();

@@ -51,13 +51,13 @@ export const counterKit: MachineKit<AddDelta, ReadCounter, CounterResult, number
     create: () => new CounterMachine(),
     parseCommand(value) {
       const { kind, delta } = objectOf(value, 'a command');
-      if (kind !== 'add') throw new TypeError('a command has an unknown kind');
+      if (kind !== 'add') throw new TypeError('invalid command: unknown kind');
       return { kind, delta: integerOf(delta, 'delta') };
     },
     parseResult(value) {
       const { kind } = objectOf(value, 'a result');
       if (kind === 'added' || kind === 'outOfRange') return { kind };
-      throw new TypeError('a result has an unknown kind');
+      throw new TypeError('invalid result: unknown kind');
     },
     sizeOfResult: () => 0,
     snapshots: jsonFormat((value) => integerOf(value, 'the value')),

@@ -25,14 +25,14 @@ export function stringOf(value: unknown, name: string): string {
 /** @throws TypeError when `value` is not a safe integer */
 export function integerOf(value: unknown, name: string): number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value)) {
-    throw new TypeError(`${name} is not an integer up to 2^53 - 1`);
+    throw new TypeError(`${name} is not an integer in the safe range (up to 2^53 - 1)`);
   }
   return value;
 }
 
 /** @throws TypeError when `value` is not a non-negative integer */
 export function countOf(value: unknown, name: string): number {
-  if (integerOf(value, name) < 0) throw new TypeError(`${name} is below 0`);
+  if (integerOf(value, name) < 0) throw new TypeError(`${name} must not be negative`);
   return value as number;
 }
 

@@ -30,7 +30,7 @@ export function parseKeyValueCommand(value: unknown): KeyValueCommand {
       return { kind: 'cas', key, from, to, createIfNotExists };
     }
     default:
-      throw new TypeError('a command has an unknown kind');
+      throw new TypeError('invalid command: unknown kind');
   }
 }
 
@@ -47,14 +47,14 @@ export function parseKeyValueResult(value: unknown): KeyValueResult {
     case 'mismatch':
       return { kind: 'mismatch', actual: required(fields, 'actual') };
     default:
-      throw new TypeError('a result has an unknown kind');
+      throw new TypeError('invalid result: unknown kind');
   }
 }
 
 /** A snapshot as JSON in UTF-8, with one key-value pair per line. */
 export const keyValueSnapshotFormat: SnapshotFormat<KeyValueSnapshot> = linesFormat(
   (snapshot) => snapshot,
-  (items) => items.map((item) => pairOf(item, 'an item of a snapshot')),
+  (items) => items.map((item) => pairOf(item, 'a snapshot item')),
 );
 
 /** The format of a result in a snapshot: JSON in UTF-8. */

@@ -34,7 +34,7 @@ export type KeyValueSnapshot = readonly Item[];
 type Item = readonly [key: Json, value: Json];
 
 /**
- * A key-value store with compare-and-set, as Maelstrom's lin-kv workload needs it. Keys and values
+ * A key-value store with compare-and-set, for Maelstrom's lin-kv workload. Keys and values
  * are any JSON, compared as JSON values: 1 and 1.0 are equal, 1 and "1" are not.
  */
 export class KeyValueMachine

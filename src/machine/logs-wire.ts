@@ -34,7 +34,7 @@ function parseCommand(value: unknown): LogsCommand {
     case 'commit':
       return { kind: 'commit', offsets: arrayOf(fields['offsets'], 'offsets').map(parseOffset) };
     default:
-      throw new TypeError('a command has an unknown kind');
+      throw new TypeError('invalid command: unknown kind');
   }
 }
 
@@ -46,7 +46,7 @@ function parseOffset(value: Json): KeyOffset {
 function parseResult(value: unknown): LogsResult {
   const { kind, offset } = objectOf(value, 'a result');
   if (kind === 'sent') return { kind, offset: countOf(offset, 'offset') };
-  if (kind !== 'done') throw new TypeError('a result has an unknown kind');
+  if (kind !== 'done') throw new TypeError('invalid result: unknown kind');
   return { kind };
 }
 
@@ -66,7 +66,7 @@ function fromItems(items: readonly Json[]): LogsSnapshot {
       committed.push(parseOffset(item));
       continue;
     }
-    const fields = objectOf(item, 'an item of a snapshot');
+    const fields = objectOf(item, 'a snapshot item');
     const key = stringOf(fields['key'], 'key');
     const log = logs.get(key) ?? [];
     if (log.push(required(fields, 'message')) === 1) logs.set(key, log);

@@ -107,7 +107,7 @@ export interface StateMachine<Command, Query, Result, Snapshot> {
    * reflect the state at the time of the call. Without this function, the snapshot is one part.
    */
   snapshotParts?(): Iterable<Snapshot>;
-  /** Replaces the state by a snapshot, from this node or another one. */
+  /** Replaces the state with a snapshot, from this node or another one. */
   restore(snapshot: Snapshot): void;
   /**
    * Like `restore`, in parts, for a snapshot so large that it should not be in memory twice. The

@@ -172,7 +172,7 @@ class Reader {
     const cursor = { bytes: this.#data, at: this.#at };
     const value = readLeb128(cursor);
     if (Number.isNaN(value)) throw new TruncatedSnapshotError('the snapshot is truncated');
-    if (!Number.isSafeInteger(value)) throw new TypeError('a number in the snapshot is too long');
+    if (!Number.isSafeInteger(value)) throw new TypeError('invalid snapshot: varint is too long');
     this.#at = cursor.at;
     return value;
   }

@@ -27,7 +27,7 @@ export function parseSessionCommand<Command>(
       return { kind: 'command', session, sequence, firstOpen, command };
     }
     default:
-      throw new TypeError('a session command has an unknown kind');
+      throw new TypeError('invalid session command: unknown kind');
   }
 }
 
@@ -51,7 +51,7 @@ export function parseSessionResult<Result>(
     case 'forgotten':
       return { kind };
     default:
-      throw new TypeError('a session result has an unknown kind');
+      throw new TypeError('invalid session result: unknown kind');
   }
 }
 

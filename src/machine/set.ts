@@ -50,7 +50,7 @@ export const setKit: MachineKit<AddElement, ReadSet, SetResult, readonly Json[],
   create: () => new SetMachine(),
   parseCommand(value) {
     const fields = objectOf(value, 'a command');
-    if (fields['kind'] !== 'add') throw new TypeError('a command has an unknown kind');
+    if (fields['kind'] !== 'add') throw new TypeError('invalid command: unknown kind');
     return { kind: 'add', element: required(fields, 'element') };
   },
   parseResult(value) {

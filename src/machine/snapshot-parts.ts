@@ -104,8 +104,8 @@ function allocated(bytes: number): Uint8Array {
     return new Uint8Array(bytes);
   } catch (error) {
     const message =
-      `a snapshot of ${bytes} bytes does not fit into memory in one piece: give the machine a ` +
-      'restoreParts method, and a format that decodes parts, such as bytesFormat';
+      `a snapshot of ${bytes} bytes does not fit in a single buffer: implement restoreParts ` +
+      'in the state machine, and use a format that decodes parts, such as bytesFormat';
     throw new RangeError(message, { cause: error });
   }
 }

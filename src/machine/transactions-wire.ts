@@ -38,7 +38,7 @@ function parseOperation(value: Json): MicroOperation {
   const key = required(fields, 'key');
   if (kind === 'read') return { kind, key };
   if (kind !== 'append' && kind !== 'write') {
-    throw new TypeError('a micro-operation has an unknown kind');
+    throw new TypeError('invalid micro-operation: unknown kind');
   }
   return { kind, key, value: required(fields, 'value') };
 }
@@ -46,9 +46,9 @@ function parseOperation(value: Json): MicroOperation {
 function parseResult(value: unknown): TransactionResult {
   const { kind, reads, reason } = objectOf(value, 'a result');
   if (kind === 'committed') return { kind, reads: arrayOf(reads, 'reads') };
-  if (kind !== 'aborted') throw new TypeError('a result has an unknown kind');
+  if (kind !== 'aborted') throw new TypeError('invalid result: unknown kind');
   if (reason !== 'notAList' && reason !== 'tooLarge') {
-    throw new TypeError('an aborted transaction has an unknown reason');
+    throw new TypeError('invalid result: unknown abort reason');
   }
   return { kind, reason };
 }
@@ -59,7 +59,7 @@ function* itemsOf(snapshot: TransactionsSnapshot): Iterable<unknown> {
 }
 
 function parseItem(item: Json): Item {
-  const fields = objectOf(item, 'an item of a snapshot');
+  const fields = objectOf(item, 'a snapshot item');
   const [key, value] = [required(fields, 'key'), required(fields, 'value')];
   return { kind: 'value', key, value, weight: countOf(fields['weight'], 'weight') };
 }

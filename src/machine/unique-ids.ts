@@ -38,7 +38,7 @@ export const uniqueIdsKit: MachineKit<GenerateId, never, GeneratedId, number, Un
   create: () => new UniqueIdsMachine(),
   parseCommand(value) {
     if (objectOf(value, 'a command')['kind'] !== 'generate') {
-      throw new TypeError('a command has an unknown kind');
+      throw new TypeError('invalid command: unknown kind');
     }
     return { kind: 'generate' };
   },

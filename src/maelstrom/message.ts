@@ -1,10 +1,10 @@
-/** Maelstrom's messages: one JSON object for each line. */
+/** Maelstrom's messages: one JSON object per line. */
 
 import { isJsonObject, type Json, stringifyJson } from '../machine/json.ts';
 import { malformed } from './errors.ts';
 import { quoteName } from './quoted-names.ts';
 
-/** The body of a message. `type` is its kind, and the other fields depend on it. */
+/** The body of a message. */
 export interface Body {
   /** The kind of the message. The other fields depend on it. */
   readonly type: string;

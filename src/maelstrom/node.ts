@@ -185,7 +185,7 @@ export class MaelstromNode {
     return this.#requireIdentity().isRestarted;
   }
 
-  /** The `id` that Maelstrom's network has given to the message `init`; 0 if it has none. */
+  /** The `id` that Maelstrom's network assigned to the `init` message, or 0 if it has none. */
   get initId(): number {
     return this.#initId;
   }
@@ -222,14 +222,14 @@ export class MaelstromNode {
     this.#log(`${this.id}: ${line}`);
   }
 
-  /** Sends a message without waiting for an answer. */
+  /** Sends a message without waiting for a reply. */
   send(dest: string, body: Body): void {
     this.#observer.onSent?.(body.type);
     this.#writer.push({ src: this.id, dest, body });
   }
 
   /**
-   * Sends a request and waits for its answer.
+   * Sends a request and waits for its reply.
    *
    * Rejects with an RpcError: the other node's error, or code 0 after the timeout. If the signal is
    * aborted, it rejects with the signal's reason. After a timeout or an abort, the request may
@@ -254,7 +254,7 @@ export class MaelstromNode {
         reject: fail,
       });
       const onTimeout = (): void =>
-        fail(new RpcError(errorCodes.timeout, `no answer from ${dest} in ${timeoutMs} ms`));
+        fail(new RpcError(errorCodes.timeout, `no reply from ${dest} within ${timeoutMs} ms`));
       cleanUps.push(this.#clock.after(timeoutMs, onTimeout));
       if (signal !== undefined) cleanUps.push(onAbort(signal, () => fail(signal.reason)));
       this.send(dest, { ...body, msg_id: msgId });

@@ -1,6 +1,6 @@
 /**
- * Writes protocol lines, and nothing else, to the output: one write for each turn of the event
- * loop, or more when there is much to write.
+ * Writes protocol lines, and nothing else, to the output: one write per event loop iteration,
+ * or more if the buffer fills up.
  *
  * Maelstrom stops reading from a node after the first line that is not a message. So while a node
  * runs, `process.stdout.write`, and with it `console.log`, writes to stderr.

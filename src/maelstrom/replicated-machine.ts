@@ -139,7 +139,8 @@ export class ReplicatedMachine<
   }
 
   #requireRunning(): Running<Command, Query, Result, Machine> {
-    if (this.#running === null) throw new RpcError(errorCodes.temporarilyUnavailable, 'starting');
+    if (this.#running === null)
+      throw new RpcError(errorCodes.temporarilyUnavailable, 'the node is still starting');
     return this.#running;
   }
 }

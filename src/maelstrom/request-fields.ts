@@ -11,7 +11,7 @@ import type { Body } from './message.ts';
  */
 export function field(body: Body, name: string): Json {
   const value = body[name];
-  if (value === undefined) throw malformed(`${body.type} has no ${name}`);
+  if (value === undefined) throw malformed(`${body.type} request is missing the field "${name}"`);
   return value;
 }
 
@@ -44,7 +44,7 @@ export function integerField(body: Body, name: string): number {
 export function asInteger(value: Json, name: string): number {
   const number = value instanceof ExactNumber ? asDouble(value) : value;
   if (typeof number === 'number' && Number.isSafeInteger(number)) return number;
-  throw malformed(`${name} is not an integer up to 2^53 - 1`);
+  throw malformed(`${name} is not an integer in the safe range (up to 2^53 - 1)`);
 }
 
 export function asString(value: Json, name: string): string {

@@ -9,8 +9,8 @@ import { errorCodes, RpcError } from './errors.ts';
 import { type MaelstromNode, type RpcOptions, rpcOptionKinds } from './node.ts';
 
 /**
- * A key-value service. `lin-kv` is linearizable. `seq-kv` is sequentially consistent: an answer may
- * be old, but each client sees a consistent order. `lww-kv` is eventually consistent: the last
+ * A key-value service. `lin-kv` is linearizable. `seq-kv` is sequentially consistent: a read may
+ * be stale, but each client sees a consistent order. `lww-kv` is eventually consistent: the last
  * write wins.
  */
 export class KeyValueService {
@@ -60,7 +60,7 @@ export class TimestampService {
   /**
    * Returns the next timestamp.
    *
-   * @throws RpcError as `MaelstromNode.rpc` does, and with code 13 when the answer has no number
+   * @throws RpcError as `MaelstromNode.rpc` does, and with code 13 when the reply has no timestamp
    */
   async next(options?: RpcOptions): Promise<number> {
     const { ts } = await this.#node.rpc('lin-tso', { type: 'ts' }, options);

@@ -274,7 +274,7 @@ test('with --in-memory, a node writes nothing, and warns after a restart', async
   const tmp = temporary();
   const jvm = await withValue(t, 7, { TMPDIR: tmp }, [...linKv, '--in-memory']);
   assert.equal(await jvm.valueAfterKill(), 'error 20');
-  await jvm.logs(/WARNING: restarted with a store in memory/);
+  await jvm.logs(/WARNING: restarted with an in-memory store/);
   assert.deepEqual(readdirSync(tmp), []);
 });
 

@@ -81,6 +81,9 @@ for (const { name, requests: own } of workloads) {
 test('a request that belongs to no workload gets no --machine hint', async () => {
   const { ask, log } = await start('lin-kv');
   assert.equal((await ask({ type: 'dance' }))?.['text'], 'unknown type: dance');
-  assert.equal((await ask({ type: 'write', key: 1 }))?.['text'], 'write has no value');
+  assert.equal(
+    (await ask({ type: 'write', key: 1 }))?.['text'],
+    'write request is missing the field "value"',
+  );
   assert.deepEqual(log, []);
 });

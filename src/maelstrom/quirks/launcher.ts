@@ -19,7 +19,7 @@ export interface Launcher {
   readonly kind: 'maelstrom' | 'bench' | 'program' | 'script' | 'unknown';
 }
 
-/** The facts used to identify the launcher, the ancestor process that starts and restarts the nodes of a test. */
+/** The information used to identify the launcher, the ancestor process that starts and restarts the nodes of a test. */
 export interface Origin {
   /** The ancestor processes, starting with the parent. Empty if the process table cannot be read. */
   readonly ancestors: Iterable<Ancestor>;

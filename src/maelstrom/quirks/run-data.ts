@@ -16,7 +16,7 @@ import { isProcess } from '../../persistence/directory-lock.ts';
 
 export interface Run {
   readonly launcherPid: number;
-  /** The name that the test harness gave to the run, or empty. */
+  /** The run's name as set by the test harness, or an empty string. */
   readonly name: string;
 }
 

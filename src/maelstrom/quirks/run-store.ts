@@ -61,7 +61,7 @@ export function givenStore<Command>(
 ): OpenedStore<Command> {
   if (store instanceof MemoryStore && isKnownRestart(node, launcher)) {
     node.log(
-      'WARNING: restarted with a store in memory, so term, vote and log are lost, and answers may be wrong',
+      'WARNING: restarted with an in-memory store, so the term, vote and log are lost, and replies may be incorrect',
     );
   }
   return { store, mayHaveData: false };

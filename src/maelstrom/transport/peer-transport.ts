@@ -3,7 +3,7 @@
  *
  *     PacingTransport      delays and merges messages while the node is busy    pacing.ts
  *       RelayingTransport  routes around broken links                           replica/relaying
- *         PeerLinks        writes one line for each peer and turn               peer-links.ts
+ *         PeerLinks        bundles each peer's packets into one line            peer-links.ts
  *
  * An incoming message is unpacked, and passes only the relaying layer. None of this is part of
  * Raft, to which these layers are only a network with delays.

@@ -29,8 +29,7 @@ export function counter(name: string, mayShrink: boolean): CounterWorkload {
       add: {
         toOperation(body) {
           const delta = integerField(body, 'delta');
-          if (delta < 0 && !mayShrink)
-            throw malformed(`delta is ${delta}: it must not be negative`);
+          if (delta < 0 && !mayShrink) throw malformed(`delta must not be negative: ${delta}`);
           return { kind: 'command', command: { kind: 'add', delta } };
         },
         toReply: (result) => toReply(result, 'add_ok'),

@@ -51,7 +51,7 @@ export function transactions(name: string, writeFunction: 'append' | 'w'): Trans
 
 function parseOperation(value: Json, name: string, writeFunction: 'append' | 'w'): MicroOperation {
   if (!Array.isArray(value) || value.length !== 3) {
-    throw malformed(`${name} is not an array of function, key and value`);
+    throw malformed(`${name} must be an array of the form [function, key, value]`);
   }
   const [f, key, operand]: readonly Json[] = value;
   if (key === undefined || operand === undefined)
@@ -61,7 +61,7 @@ function parseOperation(value: Json, name: string, writeFunction: 'append' | 'w'
     return { kind: 'read', key };
   }
   if (f !== writeFunction)
-    throw malformed(`the function of ${name} is neither "r" nor "${writeFunction}"`);
+    throw malformed(`the function of ${name} must be "r" or "${writeFunction}"`);
   return { kind: writeFunction === 'w' ? 'write' : 'append', key, value: operand };
 }
 

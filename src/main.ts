@@ -18,8 +18,8 @@ const help = `Usage: raftwright COMMAND [flags]
   trace      show, merge and check traces; explain what a node was waiting for
   diagram    draw a trace as a space-time diagram
   serve      run a key-value store that speaks the etcd v3 API
-  ctl        read and change a store; see its members; take backups
-  restore    make a data directory for serve from a backup
+  ctl        read and write a store's keys, manage its members, and take backups
+  restore    create a data directory for serve from a backup
   wal        inspect, verify and repair a node's data directory
 
 raftwright COMMAND --help describes a command. raftwright --version prints the version.
@@ -27,7 +27,7 @@ raftwright COMMAND --help describes a command. raftwright --version prints the v
 
 type Run = (args: readonly string[]) => Promise<number> | number;
 
-/** The code of a command is loaded when it runs. */
+/** Each command's module is loaded lazily, when the command runs. */
 const commands: ReadonlyMap<string, () => Promise<Run>> = new Map<string, () => Promise<Run>>([
   ['course', async () => (await import('./lab/cli/course-command.ts')).courseCommand],
   ['test', async () => (await import('./lab/cli/test-command.ts')).testCommand],
@@ -49,7 +49,7 @@ export async function main(args: readonly string[]): Promise<number> {
   tuneGarbageCollector();
   endOnUnhandledSignals();
   const [command, ...rest] = args;
-  // `raftwright … | head` reads a part of the output. The exit status still tells what came of it.
+  // `raftwright … | head` closes the pipe early. Ignore EPIPE, so that the exit status still reports the result.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
   });

@@ -8,7 +8,7 @@ import { systemTimers, type Timers } from './system-timers.ts';
 
 /** A file system call has timed out. */
 export class Hanging extends Error {
-  override readonly name: string = 'Hanging';
+  override readonly name: string = 'VolumeTimeoutError';
 }
 
 export interface AuxiliaryVolumeOptions {
@@ -69,7 +69,7 @@ export class AuxiliaryVolume {
   /**
    * Queues file system work with a deadline. Work still queued at the deadline is not started.
    *
-   * @throws Hanging
+   * @throws VolumeTimeoutError
    */
   call<Result>(work: () => Promise<Result>): Promise<Result> {
     return this.withDeadline(() =>
@@ -80,7 +80,7 @@ export class AuxiliaryVolume {
   /**
    * Applies the deadline to work queued with `run`.
    *
-   * @throws Hanging after the deadline, or immediately while earlier work is overdue
+   * @throws VolumeTimeoutError after the deadline, or immediately while earlier work is overdue
    */
   async withDeadline<Result>(begin: () => Promise<Result>): Promise<Result> {
     if (this.#overdueCalls > 0) throw this.timeoutError();
@@ -100,7 +100,7 @@ export class AuxiliaryVolume {
     const { budget, limitMs } = this.#options;
     const what =
       budget.heldBy(this.#lane) > 0
-        ? `the volume of ${this.path} has not answered`
+        ? `the volume of ${this.path} has not responded`
         : `I/O on ${this.path} has been blocked by other unresponsive volumes`;
     return new Hanging(`${what} for more than ${limitMs / 1000} seconds`);
   }

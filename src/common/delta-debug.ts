@@ -1,4 +1,4 @@
-/** Delta debugging, after Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002. */
+/** Delta debugging; see Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002. */
 
 /**
  * Minimizes a failing input by trying to remove halves of it, then quarters, and finally single items.

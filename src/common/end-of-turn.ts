@@ -34,17 +34,17 @@ class Phase {
 /** Phase 1: requests that arrived together are grouped into one operation. */
 export const grouping: Phase = new Phase();
 
-/** Phase 2: the replica carries out its effects. */
+/** Phase 2: the replica executes its effects. */
 export const working: Phase = new Phase();
 
-/** Writes to sockets and files. This phase runs before `working`, which may take long, and again after it. */
+/** Writes to sockets and files. This phase runs before phase 2, which may be slow, and again after it. */
 export const writing: Phase = new Phase();
 
 let isDue = false;
 
 /**
  * Defers `write` to the write phase at the end of this event loop iteration. If no phases are scheduled, passes `write`
- * to the fallback scheduler `otherwise`.
+ * to the scheduler `fallback`.
  */
 export function withOtherWrites(write: Action, otherwise: (write: Action) => void): void {
   if (isDue) writing.add(write);

@@ -1,4 +1,4 @@
-/** How much memory this process may use. */
+/** Determines this process's memory limit. */
 
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';

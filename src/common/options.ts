@@ -29,7 +29,7 @@ export function kindsLike<Options extends object>(all: Options): OptionKinds<Opt
 }
 
 /**
- * @param of the name of the function that takes the options, such as `startNode`, for error messages
+ * @param functionName the name of the function that takes the options, such as `startNode`, for error messages
  * @throws TypeError naming an option that is misspelt or has a value of the wrong type
  */
 export function checkOptionsOf<Options extends object>(
@@ -104,7 +104,7 @@ function kindOf(value: unknown): Kind {
   return (typeof value) in kinds ? (typeof value as Kind) : 'any';
 }
 
-/** A value as text for an error message. */
+/** Describes a value for an error message. */
 export function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value.slice(0, 100));
   if (typeof value === 'function')
@@ -132,7 +132,7 @@ function isMisspelling(name: string, known: string): boolean {
   return b.length >= 4 && editDistance(a, b) <= (b.length >= 8 ? 2 : 1);
 }
 
-/** The number of letters to insert, delete, replace or swap with the next to change a into b. */
+/** The number of insertions, deletions, substitutions and adjacent transpositions that change `a` into `b`. */
 function editDistance(a: string, b: string): number {
   let before: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, at) => at);

@@ -36,7 +36,7 @@ export class Phrase {
     this.parts = parts;
   }
 
-  /** @param word renders a mention of a setting or a command */
+  /** @param renderMention renders a mention of a setting or a command */
   render(word: (mention: Mention) => string): string {
     return this.parts.map((part) => (typeof part === 'string' ? part : word(part))).join('');
   }

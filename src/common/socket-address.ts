@@ -20,14 +20,14 @@ export interface SocketAddress {
 /** The wildcard host: all IPv4 addresses of this machine, and all IPv6 addresses if it has any. */
 export const everyHost = '*';
 
-/** The longest path of a socket, in bytes (unix(7)). Node.js would silently truncate a longer one. */
+/** The maximum length of a socket path, in bytes (unix(7)). Node.js would silently truncate a longer one. */
 const maxPathBytes = process.platform === 'linux' ? 107 : 103;
 
 /**
  * Parses a Unix socket URL: `unix://PATH` or `unixs://PATH`, where `//` is optional. As in etcd,
  * `unix://localhost:2379` names the file `localhost:2379`, with the host `localhost`. Returns null for other schemes.
  *
- * @throws TypeError when no socket can have this path
+ * @throws TypeError when the path is not valid for a Unix socket
  */
 export function unixAddress(url: string): (SocketAddress & { readonly path: string }) | null {
   const [, escaped] = /^unixs?:(?:\/\/)?(.*)$/is.exec(url) ?? [];

@@ -6,26 +6,26 @@ import { isError } from './realm.ts';
 
 const dnsRemedy = 'correct the host name, or its entry in DNS or /etc/hosts';
 const accessRemedy =
-  'give the user of this process access to this path ("namei -l" shows owners and modes), or run it as the owner';
+  'grant this process\'s user access to this path ("namei -l" shows owners and modes), or run the process as the owner';
 const diskRemedy = 'check the disk: "dmesg" shows its errors';
 const pathRemedy = 'correct the path';
 
 const remedies: { readonly [code: string]: string } = {
   EADDRINUSE:
-    'stop the process that listens at this address ("ss -ltnp" shows it), or use another port',
-  EADDRNOTAVAIL: 'listen at an address that this machine has, or at 0.0.0.0',
+    'stop the process that is listening on this address ("ss -ltnp" shows it), or use another port',
+  EADDRNOTAVAIL: "listen on one of this machine's addresses, or on 0.0.0.0",
   ENOTFOUND: dnsRemedy,
   EAI_AGAIN: dnsRemedy,
   EMFILE: 'raise the limit of open files of this process: "ulimit -n", or LimitNOFILE in systemd',
   ENFILE: 'raise the limit of open files of this machine: the sysctl fs.file-max',
   ENOSPC:
-    'enlarge the file system, or move files of other programs away ("df -h" and "df -i" show what is full). Keep all files of the data directory',
-  EDQUOT: 'raise the disk quota of the user of this process',
+    'enlarge the file system, or move other programs\' files elsewhere ("df -h" and "df -i" show what is full). Keep all files in the data directory',
+  EDQUOT: "raise the disk quota of this process's user",
   EFBIG: 'raise the file size limit: "ulimit -f", or LimitFSIZE in systemd',
   EACCES: accessRemedy,
   EPERM: accessRemedy,
   EROFS:
-    'remount the file system read-write. If it has become read-only by itself, "dmesg" says why',
+    'remount the file system read-write. If it became read-only unexpectedly, "dmesg" shows why',
   ENOMEM: 'give the process more memory',
   ENOTDIR: pathRemedy,
   EISDIR: pathRemedy,

@@ -9,9 +9,9 @@ import { StringDecoder } from 'node:string_decoder';
 import { gunzipSync } from 'node:zlib';
 import { messageOf } from './message-of.ts';
 
-/** A file that cannot be read as text. The message names the file, the cause and the solution. */
+/** A file that cannot be read as text. The message names the file, the cause and the remedy. */
 export class TextFileFault extends Error {
-  override readonly name: string = 'TextFileFault';
+  override readonly name: string = 'TextFileError';
 }
 
 /** The maximum file size, in bytes, so that the contents fit in a Node.js string. */
@@ -28,7 +28,7 @@ export function readTextFile(path: string): string {
   let length = 0;
   for (const piece of piecesOf(path)) {
     length += piece.length;
-    if (length > maxBytes) throw new TextFileFault(`${path} has more than ${maxBytes} bytes`);
+    if (length > maxBytes) throw new TextFileFault(`${path} is larger than ${maxBytes} bytes`);
     parts.push(Buffer.from(piece));
   }
   return decodeText(Buffer.concat(parts, length), path);
@@ -112,7 +112,7 @@ function unpack(bytes: Buffer, path: string): Buffer {
     const { code, message } = error as NodeJS.ErrnoException;
     throw new TextFileFault(
       code === 'ERR_BUFFER_TOO_LARGE'
-        ? `${path} has more than ${maxBytes} bytes when it is unpacked`
+        ? `${path} is larger than ${maxBytes} bytes when decompressed`
         : `${path} is a corrupt gzip file: ${message}`,
     );
   }

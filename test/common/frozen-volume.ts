@@ -42,7 +42,7 @@ stores.push(await start('late'));
 for (const key of ['first', 'last'])
   for (const store of [...stores, { client }]) await store.client.put(key, 'v');
 await until(() => textOf(`${root}/audit-well`), /last/);
-await until(() => logged, /^late .*the volume of \S+side\/audit-late has not answered/m);
+await until(() => logged, /^late .*the volume of \S+side\/audit-late has not responded/m);
 await until(() => textOf(`${root}/log`), /log lines cannot be written.*stderr: the volume/);
 await Promise.all(stores.splice(0, 5).map((store) => store.stop()));
 await using again = await start('a');

@@ -42,6 +42,7 @@ export type LocalStep =
     }
   | { readonly kind: 'broken'; readonly rule: string; readonly detail: string };
 
+/** The maximum number of distinct inputs. The key of a cached transition is `node * inputLimit + input`. */
 const inputLimit = 2 ** 24;
 
 export class Automaton {
@@ -64,7 +65,7 @@ export class Automaton {
     this.#renamedInputs = renamings.map(() => []);
   }
 
-  /** The number of distinct node states (`memories`) and of cached transitions (`steps`). */
+  /** The number of distinct node states (`nodeStates`) and of cached transitions (`steps`). */
   get size(): { readonly memories: number; readonly steps: number } {
     return { memories: this.#nodeStates.size, steps: this.#steps.size };
   }
@@ -75,7 +76,7 @@ export class Automaton {
 
   addInput(input: LocalInput): number {
     const number = this.#inputs.numberOf(JSON.stringify(input));
-    if (number >= inputLimit) throw new RangeError('too many different messages');
+    if (number >= inputLimit) throw new RangeError(`too many distinct inputs (max ${inputLimit})`);
     return number;
   }
 

@@ -25,7 +25,8 @@ export function describeCounterexample(
   let row = space.initial;
   for (const action of path) {
     const step = space.take(row, action);
-    if (step.kind !== 'to') throw new Error('the path contains a step that leads to no state');
+    if (step.kind !== 'to')
+      throw new Error('invalid counterexample path: a step has no successor state');
     row = step.row;
     steps.push(`${describe(space, action)} -> ${describeNode(space.factsOf(row)[action.place])}`);
   }

@@ -10,7 +10,7 @@ import { firstDifference, logFacts } from './entry-key.ts';
 
 /** Thrown when the model checker finds an invariant violation. The message names the invariant and gives details. */
 export class BrokenRule extends Error {
-  override readonly name: string = 'BrokenRule';
+  override readonly name: string = 'ViolationError';
   readonly rule: string;
 
   constructor(rule: string, detail: string) {
@@ -56,7 +56,7 @@ export function checkSentMessage(
   if (currentTerm < term) {
     throw new BrokenRule(
       'the term is persisted before the node responds in that term',
-      `${from} answers in term ${term}, but its disk has term ${currentTerm}`,
+      `${from} responds in term ${term}, but its disk has term ${currentTerm}`,
     );
   }
   return promised;

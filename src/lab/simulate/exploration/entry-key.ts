@@ -17,7 +17,7 @@ export function entryKey(entry: Entry<unknown>): EntryKey {
   }
 }
 
-/** A log prepared for comparing entries: `keys[i]` and its JSON, `codes[i]`, describe the entry at base + 1 + i. */
+/** A log prepared for comparison: `keys[i]` and its JSON, `encodedKeys[i]`, describe the entry at base + 1 + i. */
 export interface LogFacts {
   readonly base: number;
   readonly codes: readonly string[];

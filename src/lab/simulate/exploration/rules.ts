@@ -79,7 +79,7 @@ function noteLeader(
     if (!hasQuorum(membership, (voter) => voters.includes(voter))) {
       throw new BrokenRule(
         'a leader has the votes of a majority',
-        `${id} leads term ${term}; ${voters.join(' and ') || 'nobody'} may have voted for it`,
+        `${id} leads term ${term}; nodes that may have voted for it: ${voters.join(', ') || 'none'}`,
       );
     }
     return [...leaders, { term, leader: id }].sort((x, y) => x.term - y.term);

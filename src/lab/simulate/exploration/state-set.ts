@@ -2,7 +2,7 @@
  * All visited states in order, each a short row of numbers.
  *
  * Rows are stored and compared completely, so two states are never confused, which can happen in
- * checkers that store only hashes. A row needs four bytes for each number, and about 24 more.
+ * checkers that store only hashes. A row takes four bytes per number, plus about 24 bytes of overhead.
  */
 
 const chunkLength = 1 << 20;
@@ -79,7 +79,7 @@ export class StateSet {
 
   #chunkOf(start: number): Int32Array {
     const chunk = this.#chunks[Math.floor(start / chunkLength)];
-    if (chunk === undefined) throw new RangeError(`nothing is stored at ${start}`);
+    if (chunk === undefined) throw new RangeError(`row offset ${start} is out of range`);
     return chunk;
   }
 

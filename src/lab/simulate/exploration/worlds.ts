@@ -58,7 +58,7 @@ const electionWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'late-votes',
-    aim: 'Votes of an earlier campaign arrive in a later one.',
+    aim: 'Votes from an earlier election arrive during a later one.',
     ids: abc,
     budgets: { timeouts: 3 },
     mayTimeOut: [a, b],
@@ -269,7 +269,7 @@ const membershipWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'replacement',
-    aim: 'One voter takes the place of another, which has a slow disk and may crash.',
+    aim: 'One voter replaces another, which has a slow disk and may crash.',
     ids: [a, b],
     voters: [a],
     slowDisks: [a],

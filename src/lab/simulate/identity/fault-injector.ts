@@ -118,7 +118,7 @@ export class FaultInjector {
 
   #partition(addresses: readonly string[]): void {
     const { hosts, log } = this.#world;
-    log(`${addresses.join(', ')}: cut off`);
+    log(`${addresses.join(', ')}: partitioned from the other hosts`);
     hosts.partition(addresses);
     this.#later(() => {
       log('the partition ends');
@@ -185,7 +185,7 @@ export class FaultInjector {
   #restoreOriginal(machine: Machine, original: SimulatedDisk): void {
     if (this.#losses.get(machine)?.original !== original) return;
     machine.stop();
-    this.#world.log(`${machine.address} gets its own directory back`);
+    this.#world.log(`${machine.address} gets its original data directory back`);
     this.#losses.delete(machine);
     machine.disk = original;
     machine.hasForgotten = false;
@@ -238,7 +238,9 @@ export class FaultInjector {
       this.#stopForAWhile(machine);
       log(`${machine.address} quarantines its files`);
       this.#losses.set(machine, { original: null, generation });
-      Object.assign(machine, { disk, hasForgotten: true, mayRejoin: true });
+      machine.disk = disk;
+      machine.hasForgotten = true;
+      machine.mayRejoin = true;
     });
   }
 

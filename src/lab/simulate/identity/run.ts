@@ -160,7 +160,9 @@ class Run {
     for (const machine of stuck) machine.stop();
     for (const machine of stuck) {
       this.#log(`an operator wipes ${machine.address}`);
-      Object.assign(machine, { disk: machine.newDisk(), hasForgotten: true, mayRejoin: true });
+      machine.disk = machine.newDisk();
+      machine.hasForgotten = true;
+      machine.mayRejoin = true;
       machine.start();
     }
   }
@@ -217,7 +219,7 @@ class Run {
     this.#positions.set(write, known);
     if (known === place) return;
     const detail = `${address} applies ${write} after ${place}, and another node after ${known}`;
-    this.#fail('two histories never mix', detail);
+    this.#fail('diverged logs are never combined', detail);
   }
 
   #pick<Item>(items: readonly Item[]): Item {

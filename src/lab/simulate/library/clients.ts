@@ -9,7 +9,7 @@ import type { Action, Command, Result } from './machine.ts';
 import type { SimulatedNode } from './server.ts';
 import type { World } from './world.ts';
 
-/** The cluster to which a node belongs. */
+/** The cluster that a request is sent to. */
 interface Target {
   readonly options: { readonly cluster: string };
   readonly audit: Audit;

@@ -9,13 +9,13 @@ import type { Plan } from './plan.ts';
 export const rules = {
   version: "a command's version never decreases",
   ready: 'a ready node has caught up',
-  running: 'a check never stops a correct node',
+  running: 'no correct node is stopped by a failed self-check',
   warned: 'a skipped check or snapshot is reported',
   wrong: 'a node with a diverged state does not serve',
   once: 'all nodes apply each command once, in the same order',
   recovery: 'a restore keeps the data and excludes the old nodes',
   linearizable: 'the history is linearizable',
-  live: 'the cluster serves when the faults have ended',
+  live: 'the cluster serves requests after the faults end',
 } as const;
 
 export type Rule = keyof typeof rules;
@@ -58,7 +58,7 @@ export class World {
     return this.clock.advance(this.rng.below(ms));
   }
 
-  /** Advances the clock until a condition holds. @throws Aborted after a minute */
+  /** Advances the clock until a condition holds. @throws RunAbortedError after a minute */
   async until(rule: Rule, what: string, condition: () => boolean): Promise<void> {
     const endMs = this.clock.now() + timeoutMs;
     while (!condition()) {

@@ -143,7 +143,7 @@ export class FaultInjector<Command, B extends AnyBody> {
     else this.limit('relief', faults.capacity ?? 0);
   }
 
-  /** Begins or ends an overload: the network now carries this many messages a second. */
+  /** Begins or ends an overload: the network now carries this many messages per second. */
   limit(fault: 'overload' | 'relief', capacity: number): void {
     const { network, onFault } = this.#options;
     network.limit(capacity);
@@ -231,7 +231,7 @@ export class FaultInjector<Command, B extends AnyBody> {
   #pick(): SimulatedNode<Command, B> {
     const { random, nodes } = this.#options;
     const node = nodes[nextInteger(random, 0, nodes.length)];
-    if (node === undefined) throw new Error('there are no nodes');
+    if (node === undefined) throw new Error('cannot pick a node: the cluster is empty');
     return node;
   }
 }

@@ -107,7 +107,7 @@ export const noFaults: Required<Faults> = {
 };
 
 /**
- * Draws the faults of a run by swarm testing: each fault is on in about half of the runs, and
+ * Generates the faults of a run by swarm testing: each fault is on in about half of the runs, and
  * some of them are extreme. Runs with all faults at once would hide the effects of single ones.
  * (Groce and others, "Swarm Testing", 2012)
  *

@@ -98,7 +98,7 @@ export class LogStoreModel<Command> {
   #problemWith(state: StoredContents<Command>, loaded: StoredState<Command>): string | null {
     const { hardState, snapshot: installed, entries } = state;
     if (!isSameValue(loaded.hardState, hardState)) {
-      return `term and vote are ${text(loaded.hardState)}, not ${text(hardState)}`;
+      return `the loaded term and vote are ${text(loaded.hardState)}, expected ${text(hardState)}`;
     }
     const known = [installed, ...this.#saves.map(({ snapshot }) => snapshot)];
     if (!known.some((it) => isSameSnapshot(it, loaded.snapshot)) && loaded.snapshot !== null) {
@@ -137,7 +137,7 @@ function problemOfEntries<Command>(
     // Compacted entries do not matter.
     if (index < firstWanted) continue;
     if (!isSameValue(entry, wanted[index - firstWanted])) {
-      return `entry ${index} is not what was written`;
+      return `loaded entry ${index} differs from the entry that was written`;
     }
   }
   return null;

@@ -31,7 +31,7 @@ export class MachineComparison {
     if (known === undefined) {
       if (ordinal !== this.#applied.length + 1) {
         this.#onBroken(
-          'machines carry out every command',
+          'state machines apply every command',
           node,
           `command ${ordinal} was applied after a gap`,
         );
@@ -44,7 +44,7 @@ export class MachineComparison {
       const detail =
         `command ${ordinal} is ${showValue(command)} on this node, ` +
         `but was ${showValue(known.command)} on ${known.node}`;
-      this.#onBroken('machines carry out the same commands', node, detail);
+      this.#onBroken('state machines apply the same commands', node, detail);
     } else if (!isSameValue(known.result, result)) {
       const detail =
         `command ${ordinal}, ${showValue(command)}, returned ${showValue(result)} on this node, ` +
@@ -62,7 +62,7 @@ export class MachineComparison {
     if (name === null) return;
     if (this.#names.has(name)) {
       const detail = `command ${ordinal}: ${showValue(command)}`;
-      this.#onBroken('a command is carried out once', node, detail);
+      this.#onBroken('a command is applied only once', node, detail);
     }
     this.#names.add(name);
   }

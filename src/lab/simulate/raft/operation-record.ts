@@ -124,7 +124,7 @@ export class OperationRecord<C, Q, R>
         const detail =
           `operation ${number} was acknowledged at index ${ending.outcome.index}, ` +
           `but takes effect at ${place}`;
-        throw new Contradiction('what was answered is committed', detail);
+        throw new Contradiction('an acknowledged command is committed', detail);
       }
     }
     return places;
@@ -175,7 +175,7 @@ export class OperationRecord<C, Q, R>
     const outcome = this.#operations.get(operation)?.ending?.outcome;
     if (outcome?.kind !== 'done' || isSameValue(outcome.result, result)) return;
     const detail = `operation ${operation} at index ${index} returned ${showValue(outcome.result)}, expected ${showValue(result)}`;
-    throw new Contradiction('answers are those of the machine', detail);
+    throw new Contradiction('results match those of the state machine', detail);
   }
 
   /**

@@ -26,7 +26,7 @@ const pollIntervalMs = 100;
 /** The maximum backlog, expressed as the time needed to drain it at normal capacity. */
 const maxBacklogMs = 5000;
 
-/** A cluster is calm (idle) when it has sent only heartbeats and their responses for this long. */
+/** A cluster is idle when it has sent only heartbeats and their responses for this long. */
 const calmMs = 2000;
 
 /**
@@ -80,7 +80,7 @@ export class OverloadCheck {
     const backlogMs = this.#backlogMs;
     if (backlogMs > maxBacklogMs) {
       const detail = `${congestion} messages are queued, and the network delivers ${capacity} per second`;
-      return this.#fail('delay causes no storm of messages', detail);
+      return this.#fail('network delay does not cause a message storm', detail);
     }
     if (this.#recovery === null || this.isCalm) return;
     if (!this.#hasRecovered) this.#expectRecovery(this.#recovery, backlogMs);
@@ -122,7 +122,7 @@ export class OverloadCheck {
     this.isCalm = now - before <= maxMessages;
     if (this.isCalm || idleMs <= this.#limitMs) return;
     const detail = `${now - before} messages were sent in ${calmMs} ms, but heartbeats need at most ${maxMessages}`;
-    this.#fail('a cluster at rest sends only heartbeats and their answers', detail);
+    this.#fail('an idle cluster sends only heartbeats and their responses', detail);
   }
 
   #fail(rule: string, detail: string): void {

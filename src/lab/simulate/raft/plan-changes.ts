@@ -7,7 +7,7 @@ import { drawPlan, maxNodes, type Plan, type PlanChanges } from './plan.ts';
 
 /** Thrown for a plan override that cannot be parsed. */
 export class BadChange extends Error {
-  override readonly name: string = 'BadChange';
+  override readonly name: string = 'PlanChangeError';
 }
 
 interface Range {
@@ -163,7 +163,7 @@ function parseNumber(text: string, value: string, { min, max, isWhole }: Range):
   const number = Number(value);
   const isIn = value.trim() !== '' && number >= min && number <= max;
   if (isIn && (!isWhole || Number.isInteger(number))) return number;
-  const what = isWhole ? 'a whole number' : 'a number';
+  const what = isWhole ? 'an integer' : 'a number';
   throw new BadChange(`${text}: must be ${what} from ${min} to ${max}`);
 }
 

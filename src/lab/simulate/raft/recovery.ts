@@ -114,7 +114,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
       void failures.push({ net: 'liveness', rule, detail: this.describeNodes() });
     const { isServing } = this;
     const isLeaderless = nodes.every(({ view }) => view?.role.kind !== 'leader');
-    if (isLeaderless && !isServing) fail('a leader emerges');
+    if (isLeaderless && !isServing) fail('a leader is elected');
     if (!isServing) fail('every node serves its clients');
     const isAnswered = nodes.every(({ openRequests }) => openRequests.size === 0);
     if (!this.#isLoadOver || !isAnswered) fail('every request is answered');
@@ -122,7 +122,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
     const machines = new Set(nodes.map(({ process }) => process?.machineState()));
     if (failures.length === 0 && machines.size > 1) {
       const detail = [...machines].map((state) => String(state).slice(0, 500)).join('\n\n');
-      failures.push({ net: 'machine', rule: 'machines at the same index are equal', detail });
+      failures.push({ net: 'machine', rule: 'state machines at the same index are equal', detail });
     }
     return failures;
   }

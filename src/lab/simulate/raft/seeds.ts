@@ -51,7 +51,7 @@ export async function runSeeds<Task, Result>(
   }
 }
 
-/** Runs one seed after the other on one worker. */
+/** Runs seeds sequentially on one worker thread. */
 function work<Task, Result>(
   program: URL,
   take: () => Task | null,

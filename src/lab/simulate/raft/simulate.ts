@@ -71,10 +71,12 @@ export async function simulate<Command, Query, Result, Snapshot>(
   const { machine, workload, snapshotFormat } = options;
   const plan = planOf(options);
   if (machine === undefined && workload !== undefined)
-    throw new TypeError('a workload needs a machine');
+    throw new TypeError('machine is required when workload is set');
   if (machine === undefined) return await runPlan(plan, options);
   if (workload === undefined)
-    throw new TypeError('a machine needs a workload that generates client requests');
+    throw new TypeError(
+      'workload is required when machine is set: it generates the client requests',
+    );
   const system = machineSystem({
     createMachine: machine,
     nextOperation: workload,
@@ -101,7 +103,7 @@ function planOf({
   plan = {},
 }: Pick<SimulateOptions<never, never, never, never>, 'seed' | 'faults' | 'plan'>): Plan {
   if (!Number.isInteger(seed) || seed < 0 || seed > maxSeed) {
-    throw new TypeError(`seed must be a whole number from 0 to ${maxSeed}: ${seed}`);
+    throw new TypeError(`seed must be an integer from 0 to ${maxSeed}, got ${seed}`);
   }
   checkOptionalsOf<PlanChanges>('plan', plan, kindsLike(drawPlan(seed)));
   if (faults !== 'none') checkOptionsOf('faults', faults, kindsLike(noFaults));

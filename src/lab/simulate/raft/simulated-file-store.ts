@@ -101,7 +101,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     const { witness, onBroken } = this.#options;
     const found = this.#model.find(loaded);
     if (found.kind === 'wrong') {
-      return onBroken('a store comes back with what it has acknowledged', found.problem);
+      return onBroken('a store recovers every acknowledged write', found.problem);
     }
     for (const part of found.parts) witness.onDurable(part);
     this.#model.restart(loaded, found.parts);
@@ -114,7 +114,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
       this.#inThisIncarnation((failure) => {
         if (failure !== null) return done(this.#explain(failure));
         if (this.#model.acknowledge() !== write) {
-          this.#options.onBroken('writes are acknowledged in their order', '');
+          this.#options.onBroken('writes are acknowledged in order', '');
         }
         this.#options.witness.onDurable(write);
         done(null);
@@ -188,7 +188,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   /** Reports a violation unless an injected disk fault explains the error. */
   #explain(failure: Error): Error {
     if (this.#disk.hasFailed || this.#isCorrupted) return new Error(writeFailure);
-    this.#options.onBroken('a store fails only with its disk', failure.message);
+    this.#options.onBroken('a store fails only after a disk fault', failure.message);
     return failure;
   }
 }

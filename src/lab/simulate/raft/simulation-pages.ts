@@ -117,6 +117,6 @@ function factsOf(plan: Plan, result: SimulationResult): (readonly [string, strin
     ['elections won', String(counts.elections)],
     ['entries committed', String(counts.committed)],
     ['trace hash', traceHash],
-    ['to repeat it', describePlan(plan)],
+    ['to reproduce', describePlan(plan)],
   ];
 }

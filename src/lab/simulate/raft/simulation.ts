@@ -208,7 +208,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         },
       },
       onMalformedReply: (node, fault) =>
-        this.#broken('node', 'nodes answer what was asked', node, fault),
+        this.#broken('node', 'a reply matches its request', node, fault),
     });
   }
 
@@ -338,7 +338,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         drains = nowMs === drainedMs ? drains + 1 : 1;
         drainedMs = nowMs;
         if (drains > maxDrainsAtOnce) {
-          this.#broken('liveness', 'a node comes to an end of what it does', name, '');
+          this.#broken('liveness', 'a node does not loop forever', name, '');
           // Throwing halts the replica, which ends the loop.
           throw new Error(`${name} drained its effects ${drains} times without time advancing`);
         }

@@ -23,7 +23,7 @@ interface Observation {
 export class Timeliness {
   readonly #limitTicks: number;
   /**
-   * The longest time that a leader may stay in office without hearing from a quorum. It probes a peer after
+   * The longest time that a leader may remain leader without hearing from a quorum. It probes a peer after
    * `quietTicks` of silence, and then waits for two election timeouts.
    */
   readonly #silenceTicks: number;

@@ -93,7 +93,7 @@ export class ScenarioChecker {
     try {
       return act();
     } catch (error) {
-      // The script is at fault, not the core.
+      // An error in the script is not a violation by the core.
       if (error instanceof ScriptError) throw error;
       const rule = error instanceof InvariantViolation ? error.message : String(error);
       this.#report({ by: 'core', rule, node, detail: '' });

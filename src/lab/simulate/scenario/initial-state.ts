@@ -32,7 +32,7 @@ export function snapshotOf(
   if (snapshotIndex === 0) return null;
   const covered = log.slice(0, snapshotIndex);
   const last = covered.at(-1);
-  ensure(last?.index === snapshotIndex, `the log has no index ${snapshotIndex}`);
+  ensure(last?.index === snapshotIndex, `snapshot index ${snapshotIndex} is not in the log`);
   let membership: MembershipAt = { index: asLogIndex(0), membership: firstMembership };
   for (const entry of covered) {
     if (entry.kind === 'membership') membership = entry;

@@ -328,7 +328,7 @@ export class ScenarioNode {
   /** Completes the oldest pending write. */
   sync(): void {
     const [write] = this.#disk.pending;
-    ensure(write !== undefined, `the disk of ${this.id} has nothing to write`);
+    ensure(write !== undefined, `${this.id} has no pending write to sync`);
     if (this.#disk.mode === 'failing') return this.failDisk('the write failed');
     this.#world.journal.enclose({ kind: 'synced', node: this.id, write }, () => {
       this.#driver.sync();
@@ -344,7 +344,7 @@ export class ScenarioNode {
 
   /** Discards the node's memory and pending writes, except for the first `keptParts` parts. */
   crash(keptParts: number): void {
-    ensure(this.#raft !== null, `${this.id} is down already`);
+    ensure(this.#raft !== null, `${this.id} is already down`);
     this.#disk.crash(keptParts);
     this.#raft = null;
     this.#world.checker.crashed(this.id);

@@ -3,7 +3,7 @@
  *
  * Comments (`#`) and commands start at the left margin. Indented lines are the trace of the
  * command above them, and an update replaces them. If the whole script is indented, as in a page
- * or a mail, that indentation is ignored. The comments at the top have named fields: the rule that the
+ * or an email, that indentation is ignored. The comments at the top have named fields: the rule that the
  * scenario shows, its source, and the functions that implement it. The rest of the first block of
  * comments is free text. A script that is only run does not need these fields.
  */
@@ -134,8 +134,8 @@ function parseSources(path: string, values: readonly string[]): readonly string[
   if (sources.length === 0 || wrong !== undefined) {
     const forms = knownSources.map(({ usage }) => `"${usage}"`).join(', ');
     throw new ScriptError(
-      `${path}:1: "# source: ${wrong ?? ''}" must name its source, like ${forms}; several are ` +
-        'separated by semicolons',
+      `${path}:1: "# source: ${wrong ?? ''}" must name its source, like ${forms}; ` +
+        'separate multiple sources with semicolons',
     );
   }
   return sources;

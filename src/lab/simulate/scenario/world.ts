@@ -79,7 +79,7 @@ export class World {
   }
 
   get nodes(): readonly ScenarioNode[] {
-    ensure(this.#nodes.length > 0, 'there is no cluster yet: begin with "cluster n1 n2 n3"');
+    ensure(this.#nodes.length > 0, 'no cluster has been created: begin with "cluster n1 n2 n3"');
     return this.#nodes;
   }
 

@@ -56,7 +56,7 @@ export async function explainFailure(
   const kinds = { maxRuns: 'number', seedsPerPlan: 'number', maxScriptLines: 'number' } as const;
   checkOptionalsOf('explainFailure', options, kinds);
   const failure = await run(plan);
-  if (failure.violation === null) throw new RangeError('this plan does not fail');
+  if (failure.violation === null) throw new RangeError('cannot explain a plan that does not fail');
   const shrunk = await shrinkPlan(failure, run, options);
   const recording = new Recording();
   await run(shrunk.plan, { onEvent: recording.onEvent });

@@ -46,7 +46,7 @@ type Simplification = (plan: Plan) => readonly Plan[];
  * Searches for the smallest plan that still fails with the same violation.
  *
  * @param failure the result of the failing run
- * @param run has to give the same result for the same plan
+ * @param run must return the same result for the same plan
  */
 export async function shrinkPlan(
   failure: SimulationResult,

@@ -49,6 +49,8 @@ const ignoring = <Response extends Answer>(
   decode: (bytes) => response.decode(bytes),
 });
 
+/** The value of `AlarmType.CORRUPT` in etcd's API. */
+const corruptAlarm = 2;
 const defragmentation = plainCall('Maintenance/Defragment', new Uint8Array(0), headerResponse);
 
 export class Audit {
@@ -181,7 +183,7 @@ export class Audit {
     if (world.violation === null) begin();
     await this.#waitFor(
       () => isDone,
-      () => `${machine.name} does not finish ${what}`,
+      () => `${what} timed out on ${machine.name}`,
     );
     cancel();
   }
@@ -204,7 +206,9 @@ export class Audit {
       () => `${unhealthy()[0]?.name} does not recover`,
     );
     for (const machine of machines)
-      await this.#retryAt(machine, 'the check for a CORRUPT alarm', (root) => hasNoAlarm(root, 2));
+      await this.#retryAt(machine, 'the check for a CORRUPT alarm', (root) =>
+        hasNoAlarm(root, corruptAlarm),
+      );
     if (machines.every(({ health }) => health.hasHealed)) world.reach('all members have healed');
   }
 
@@ -396,7 +400,7 @@ export class Audit {
         for (const { release } of views) release();
         if (`${counts}` === '0,1,0,0') return true;
         const detail = `${machine.name} has ${counts.join(', ')} entries in the maps "old", "changes", "values" and "leased"`;
-        world.fail('a compaction leaves nothing behind', detail);
+        world.fail('a compaction removes all obsolete entries', detail);
         return true;
       });
     }

@@ -337,7 +337,7 @@ function difference<Response extends Answer>(
   reply: Reply<Response>,
   outcome: Outcome,
 ): string {
-  if ('refusal' in outcome) return `the model says "${apiError(outcome.refusal).message}"`;
+  if ('refusal' in outcome) return `the model expects "${apiError(outcome.refusal).message}"`;
   const shown = (answer: Answer): string =>
     show(operation.response.decode(bodyOf(operation, answer)));
   const [actual, expected] = [shown(reply.answer ?? {}), shown(outcome.answer)];
@@ -345,5 +345,5 @@ function difference<Response extends Answer>(
   while (at < actual.length && actual[at] === expected[at]) at++;
   const part = (text: string): string =>
     (at > 80 ? '…' : '') + text.slice(Math.max(0, at - 80), at + 160);
-  return `the response is ${part(actual)} and the model's is ${part(expected)}`;
+  return `the response is ${part(actual)} but the model expects ${part(expected)}`;
 }

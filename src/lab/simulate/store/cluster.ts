@@ -105,7 +105,7 @@ export class Cluster {
     return victims === 'none' || 2 * (lacking.length + 1) < initialMembers;
   }
 
-  /** Whether the cluster would still have a quorum of running voters without the members in `some`. */
+  /** Whether the cluster would still have a quorum of running voters without the members in `excluded`. */
   isMinority(some: readonly Machine[]): boolean {
     const voters = [...new Set([...this.machines, this.spare])].filter(({ isVoter }) => isVoter);
     const others = this.machines.filter((it) => it.isVoter && !it.isHeld && !some.includes(it));
@@ -188,7 +188,7 @@ export class Cluster {
     const { name, volume } = machine;
     const part = fault === 'readFailure' ? 'files' : rng.chance(0.7) ? 'tables' : 'log';
     const code = part !== 'files' && rng.chance(0.5) ? 'ENOSPC' : 'EIO';
-    this.#world.log(`the disk with the ${part} of ${name} has a fault: ${fault} with ${code}`);
+    this.#world.log(`disk fault on ${name} (${part}): ${fault} with ${code}`);
     if (part === 'files') volume.failReads(rng.pick([0.02, 0.2, 1]));
     else volume[part].faults = { ...volume[part].faults, [fault]: 0.2, code };
     const endFault = this.activeFaults.begin(name);
@@ -240,7 +240,7 @@ export class Cluster {
     const { name, process } = rng.pick(this.machines);
     const machine = process?.frontend?.machine;
     if (!process || !machine?.keyspace.sizes.isMeasured) return;
-    this.#world.log(`${name} forgets its size`);
+    this.#world.log(`${name} discards its measured database size`);
     machine.keyspace.sizes.restore(machine.keyspace.bytes, undefined);
     process.frontend?.services.garbage.start();
   }

@@ -6,7 +6,7 @@ import { corruptFile } from './corrupt-file.ts';
 import type { Machine } from './machine.ts';
 import { Rng } from './rng.ts';
 
-/** How often to check for members that have healed, in milliseconds. */
+/** How often to check for members that have been repaired, in milliseconds. */
 const pollIntervalMs = 20;
 
 export class Corruption {

@@ -53,6 +53,6 @@ export class Elections {
       this.#formerLeader !== null && this.#activeFaults.has(this.#formerLeader.name);
     if (isFailover && !this.#informed.has(first)) return void this.#world.excuse('unheardWinner');
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
-    this.#world.fail('no needless election', detail);
+    this.#world.fail('no unnecessary election is held', detail);
   }
 }

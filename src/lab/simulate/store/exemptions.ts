@@ -1,6 +1,6 @@
 /**
  * All cases in which a check tolerates something that would otherwise fail the run. Each use is counted by
- * `World.excuse`. An exemption for a member or a link applies only to that member or link.
+ * `World.recordExemption`. An exemption for a member or a link applies only to that member or link.
  */
 
 export const exemptions = {

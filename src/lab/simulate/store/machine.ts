@@ -36,7 +36,7 @@ export interface MachineOptions {
   readonly diskMs: number;
   readonly flags: readonly string[];
   readonly thresholds: DrawnThresholds;
-  /** Called with the effects that the replica is about to carry out. */
+  /** Called with the effects that the replica is about to execute. */
   readonly onEffects: (effects: readonly Effect<unknown>[]) => void;
   /** Called with the cluster's ID when the cluster accepts this member. */
   readonly onAdmitted?: (cluster: string) => void;

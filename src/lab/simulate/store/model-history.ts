@@ -152,10 +152,10 @@ export class ModelHistory {
   #tagged(request: Uint8Array, user: string | undefined): readonly [string, Write] {
     const { tag } = tagField.decode(request);
     const sent = this.#sent[tag - 1];
-    if (sent === undefined) throw new Error('the log has a write that no client has sent');
+    if (sent === undefined) throw new Error('the log contains a write that no client sent');
     const { write } = sent;
     if (sent.isApplied) this.#world.fail('a write takes effect once', write.text);
-    if (sent.isRefused) this.#world.fail('a refused write takes no effect', write.text);
+    if (sent.isRefused) this.#world.fail('a rejected write has no effect', write.text);
     if (user !== undefined && user !== sent.user)
       this.#world.fail(
         'a write is logged for the user who sent it',
@@ -165,7 +165,7 @@ export class ModelHistory {
     return [`write ${tag}`, write];
   }
 
-  /** @throws Refused if authentication is enabled, and the user is missing, has a stale token or lacks permission */
+  /** @throws RejectedError if auth is enabled, and the user is missing, has a stale token or lacks permission */
   #checkPermissions(write: Write, identity: UserCommand['identity'] | null): void {
     const { state } = this.model;
     if (!state.users.isEnabled) return;

@@ -51,7 +51,7 @@ export class Model {
     pairsBytes: 0,
   };
 
-  /** Returns a transaction's response and writes in a given state, without applying them. @throws Refused */
+  /** Returns a transaction's response and writes in a given state, without applying them. @throws RejectedError */
   evaluate(request: TxnRequest, state: State): ReturnType<typeof transact> {
     const outcome = transact(request, this.timeline, state.revision + 1);
     for (const { requestRange, requestPut } of outcome.taken) {
@@ -67,12 +67,12 @@ export class Model {
     return outcome;
   }
 
-  /** @throws Refused if the put refers to a lease that does not exist */
+  /** @throws RejectedError if the put refers to a lease that does not exist */
   checkLease({ lease }: PutRequest): void {
     if (lease !== 0n && !this.state.leases.has(lease)) throw new Refused('leaseNotFound');
   }
 
-  /** Applies a transaction, and returns its response. @throws Refused if the store must reject it */
+  /** Applies a transaction, and returns its response. @throws RejectedError if the store must reject it */
   transact(request: TxnRequest): TxnResponse {
     const { response, writes } = this.evaluate(request, this.state);
     this.#commit(writes);
@@ -91,7 +91,7 @@ export class Model {
     this.state = { ...this.state, revision, pairsBytes };
   }
 
-  /** Compacts the history. @throws Refused if the revision is already compacted, or in the future */
+  /** Compacts the history. @throws RejectedError if the revision is already compacted, or in the future */
   compact(revision: number): void {
     if (revision <= this.state.compactRevision) throw new Refused('compacted');
     if (revision > this.state.revision) throw new Refused('futureRevision');
@@ -101,13 +101,13 @@ export class Model {
     this.state = { ...this.state, compactRevision: revision, pairsBytes };
   }
 
-  /** Grants a lease. @throws Refused if the lease ID is in use */
+  /** Grants a lease. @throws RejectedError if the lease ID is in use */
   grant(id: bigint, ttl: number): void {
     if (this.state.leases.has(id)) throw new Refused('leaseExists');
     this.state = { ...this.state, leases: new Map(this.state.leases).set(id, ttl) };
   }
 
-  /** Revokes a lease, and deletes its keys. @throws Refused if the lease does not exist */
+  /** Revokes a lease, and deletes its keys. @throws RejectedError if the lease does not exist */
   revoke(id: bigint): void {
     const leases = new Map(this.state.leases);
     if (!leases.delete(id)) throw new Refused('leaseNotFound');

@@ -49,7 +49,7 @@ export const timerFlags = ({ electionMs }: Network): string[] =>
 export function describe(network: Network): string[] {
   const names = new Map<string, string[]>();
   for (const [name, { roundTripMs, bitsPerSecond, loss }] of network.links) {
-    const kind = `${roundTripMs} ms of round trip, ${bitsPerSecond / 1e6} Mbit/s, ${100 * loss} % lost`;
+    const kind = `${roundTripMs} ms round-trip time, ${bitsPerSecond / 1e6} Mbit/s, ${100 * loss}% packet loss`;
     names.set(kind, [...(names.get(kind) ?? []), name]);
   }
   const lines = [...names].map(([kind, all]) => `${all.join(', ')}: ${kind}`);

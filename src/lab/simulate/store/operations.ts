@@ -35,7 +35,7 @@ export interface Operation<Response extends Answer = Answer> {
 
 export interface Read<Response extends Answer = Answer> extends Operation<Response> {
   readonly isSerializable: boolean;
-  /** Returns the expected response in the given model state. @throws Refused if an error is expected */
+  /** Returns the expected response in the given model state. @throws RejectedError if an error is expected */
   answer(model: Model, state: State): Partial<Response>;
 }
 
@@ -50,7 +50,7 @@ export interface Write<Response extends Answer = Answer> extends Operation<Respo
   readonly revokes?: bigint;
   /** Identifies the write in the log if the member re-encodes the request, which drops the simulator's `tagField`. */
   readonly name?: string;
-  /** Applies the write to the model, and returns the expected response. @throws Refused if an error is expected */
+  /** Applies the write to the model. Returns the expected response. @throws RejectedError if an error is expected */
   apply(model: Model): Partial<Response>;
 }
 

@@ -73,6 +73,7 @@ export function addMember(
 /** Disarms the NOSPACE alarm, if it is active. */
 export function disarm(client: Client): Promise<Reply<unknown>> {
   const memberID = client.connection.frontend.member.id;
+  // In etcd's API, action 2 is DEACTIVATE, and alarm 1 is NOSPACE.
   const request = api.alarmRequest.encode({ action: 2, alarm: 1, memberID });
   const operation = plainCall('Maintenance/Alarm', request, api.alarmResponse);
   return client.call(operation, ({ reply: { answer }, since }) => {

@@ -200,7 +200,10 @@ export class Recovery {
       isDone = !(await root.call(update)).error;
       return isDone;
     });
-    await this.#waitFor(rules.replacement, () => !isDone && `${machine.name} gets no new address`);
+    await this.#waitFor(
+      rules.replacement,
+      () => !isDone && `the peer URL of ${machine.name} is not updated`,
+    );
   }
 
   #awaitReadiness(): Promise<void> {

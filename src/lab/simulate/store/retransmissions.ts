@@ -46,7 +46,8 @@ export class RetransmissionCheck {
       if (isSmallRelayed) this.#world.excuse('shortDetour');
       else if (this.#refused.delete(name)) this.#world.excuse('refusedCommand');
       else if (ignoredMs > sentMs - gapMs) this.#world.excuse('ignoredMessage');
-      else this.#world.fail('nothing large is sent twice', `${from} sends ${name} to ${to} again`);
+      else
+        this.#world.fail('no large payload is sent twice', `${from} sends ${name} to ${to} again`);
     }
   }
 }

@@ -83,7 +83,7 @@ export function changeUsers(before: Users, change: UsersChange): Users | ApiErro
       roles.set(role, others);
       return others.length === before.roles.get(role)?.length ? 'permissionNotGranted' : after;
     default:
-      throw new Error(`the model has no method ${method}`);
+      throw new Error(`unknown Auth method "${method}"`);
   }
 }
 

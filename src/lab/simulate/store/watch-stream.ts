@@ -220,6 +220,6 @@ export class WatchStream {
   }
 
   #fail(detail: string): void {
-    this.client.context.world.fail('a watch gets the events of the model', detail);
+    this.client.context.world.fail('watch events match the model', detail);
   }
 }

@@ -297,7 +297,7 @@ export class Workload {
   }
 }
 
-/** Puts one key after the other, so that commands interleave with the background work that is under way. */
+/** Puts keys sequentially, so that commands interleave with the background work that is under way. */
 async function keepWriting({ rng, requests, root }: StepContext): Promise<void> {
   for (let left = rng.between(5, 30); left > 0 && root.connection.isOpen; left--) {
     const { error } = await root.write(operations.put(requests.put()));

@@ -62,7 +62,7 @@ export interface Violation {
 
 export const dayMs: number = 24 * 3600_000;
 
-/** Longer lines are cut, because keys and values may be very long. */
+/** Longer lines are truncated, because keys and values may be very long. */
 const maxLineLength = 1500;
 
 export class World {
@@ -165,7 +165,10 @@ export class World {
   }
 
   noteThrown(error: unknown): void {
-    this.fail('nothing throws', error instanceof Error ? `${error.stack}` : String(error));
+    this.fail(
+      'no unexpected exception is thrown',
+      error instanceof Error ? `${error.stack}` : String(error),
+    );
   }
 }
 

@@ -78,7 +78,7 @@ test('the simulator detects a file format that alters commands', async () => {
   const decode = (): LoggedCommand => ({ kind: 'openSession', owner: { node: 'n9', life: 9 } });
   const system = { ...linKvSystem, commandFormat: { encode, decode } };
   const { rule } = await findViolation(system, { faults: { files: 1 } });
-  assert.equal(rule, 'a store comes back with what it has acknowledged');
+  assert.equal(rule, 'a store recovers every acknowledged write');
 });
 
 test('the simulator detects a disk that loses the vote', async () => {
@@ -161,7 +161,7 @@ test('the simulator detects a response of the wrong type', async () => {
   const { net, rule } = await findViolation(
     withMessages((body) => (body.type === 'write_ok' ? { ...body, type: 'cas_ok' } : body)),
   );
-  assert.deepEqual([net, rule], ['node', 'nodes answer what was asked']);
+  assert.deepEqual([net, rule], ['node', 'a reply matches its request']);
 });
 
 test('the simulator detects a missing or duplicate response', async () => {
@@ -228,7 +228,7 @@ test('the simulator detects a node in an infinite loop', async () => {
     },
   };
   const { rule } = await findViolation(looping);
-  assert.equal(rule, 'a node comes to an end of what it does');
+  assert.equal(rule, 'a node does not loop forever');
 });
 
 test('the simulator detects a state machine that applies two commands at one position', async () => {

@@ -20,7 +20,7 @@ test('MachineComparison detects a command with a unique ID that is applied twice
   }
   assert.deepEqual(broken, []);
   machines.note('n2', 5, 7, 'done');
-  assert.deepEqual(broken, ['a command is carried out once']);
+  assert.deepEqual(broken, ['a command is applied only once']);
 });
 
 test('MachineComparison detects different commands, different results and gaps', () => {
@@ -30,8 +30,8 @@ test('MachineComparison detects different commands, different results and gaps',
   machines.note('n3', 1, 1, 'b');
   machines.note('n3', 3, 3, 'c');
   assert.deepEqual(broken, [
-    'machines carry out the same commands',
+    'state machines apply the same commands',
     'the same commands have the same results',
-    'machines carry out every command',
+    'state machines apply every command',
   ]);
 });

@@ -205,7 +205,7 @@ deepTest('explainFailure shrinks a failing run of a custom state machine', async
 test('simulate requires a workload and serializable snapshots for a custom state machine', async () => {
   await assert.rejects(
     simulate({ seed: 1, machine: () => new Bank() }),
-    /a machine needs a workload/,
+    /workload is required when machine is set/,
   );
   class WithMap extends Bank {
     override snapshot(): Accounts {

@@ -104,9 +104,9 @@ test('the history check compares each result with the state machine at that log 
     { answer: 1, result: 1, index: 1 },
   ];
   assert.equal(check([1, 2], events), 'valid');
-  assert.equal(check([2, 1], events), 'what was answered is committed');
+  assert.equal(check([2, 1], events), 'an acknowledged command is committed');
   const wrong = [...events.slice(0, 3), { answer: 1, result: 2, index: 1 }];
-  assert.equal(check([1, 2], wrong), 'answers are those of the machine');
+  assert.equal(check([1, 2], wrong), 'results match those of the state machine');
 });
 
 test('the history check rejects a command that takes effect twice', () => {
@@ -123,7 +123,7 @@ test('the history check applies a retried command once, but accepts the log inde
   assert.equal(check(log, [...ask, { answer: 1, result: 1, index: 3 }]), 'valid');
   assert.equal(
     check(log, [...ask, { answer: 1, result: 4, index: 3 }]),
-    'answers are those of the machine',
+    'results match those of the state machine',
   );
 });
 
@@ -137,7 +137,7 @@ test('the history check requires that acknowledged commands are in the log, and 
   const ask = { ask: 1, add: 1 };
   assert.equal(
     check([], [ask, { answer: 1, result: 1, index: 1 }]),
-    'what was answered is committed',
+    'an acknowledged command is committed',
   );
   assert.equal(check([1], [ask, { refuse: 1 }]), 'what was refused never takes effect');
   assert.equal(check([], [ask, { refuse: 1 }]), 'valid');

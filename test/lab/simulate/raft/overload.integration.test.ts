@@ -94,7 +94,7 @@ test('network overloads alternate with normal periods, and the fault phase ends 
 test('nodes that answer late messages with extra traffic fail the simulation only under overload', async () => {
   assert.equal((await run(impatient, planWith({ ...overloads, overloadMs: 0 }))).violation, null);
   const { violation } = await run(impatient, planWith(overloads));
-  assert.equal(violation?.rule, 'delay causes no storm of messages');
+  assert.equal(violation?.rule, 'network delay does not cause a message storm');
 });
 
 test('a message storm ends the simulation even if liveness is not checked', async () => {
@@ -128,7 +128,7 @@ test('the simulator detects a cluster that recovers too slowly from an overload'
 test('the simulator detects an idle cluster that sends more than heartbeats', async () => {
   const restless = repeating((event) => (event === 'tick' ? 1 : 0));
   const { violation } = await run(restless, planWith(overloads));
-  assert.equal(violation?.rule, 'a cluster at rest sends only heartbeats and their answers');
+  assert.equal(violation?.rule, 'an idle cluster sends only heartbeats and their responses');
 });
 
 test('25 nodes recover from a stall of 8 s on a network of 250 messages a second', async () => {

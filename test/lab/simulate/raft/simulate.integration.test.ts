@@ -173,7 +173,7 @@ test('serializing messages to text does not change a simulated run', async () =>
 test('simulate rejects a seed that is not an integer', async () => {
   await assert.rejects(
     simulate({ seed: 0.5 }),
-    /seed must be a whole number from 0 to 4294967295: 0.5/,
+    /seed must be an integer from 0 to 4294967295, got 0.5/,
   );
 });
 

@@ -29,7 +29,10 @@ test('the store makes progress with a 600 ms round trip, 1 Mbit/s and 2 % packet
   const plan = planWith({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 }, 300_000);
   const { violation, trace: story, reached } = await simulatePlan(directedPlan(plan));
   assert.equal(violation, null);
-  assert.match(story[0] ?? '', /n1-n2, n1-n3, n2-n3: 600 ms of round trip, 1 Mbit\/s, 2 % lost/);
+  assert.match(
+    story[0] ?? '',
+    /n1-n2, n1-n3, n2-n3: 600 ms round-trip time, 1 Mbit\/s, 2% packet loss/,
+  );
   assert.ok(reached.has('a packet is lost') && reached.has('a leader is replaced in time'));
 });
 
@@ -59,7 +62,10 @@ test('the store simulator detects an unnecessary election', async (t) => {
   t.mock.method(SteadyClients.prototype, 'keepWorking', function (this: SteadyClients) {
     void this.root.connection.frontend.member.replica.transferLeadership();
   });
-  assert.match(await firstViolation(planWith({})), /^no needless election: n\d begins term/);
+  assert.match(
+    await firstViolation(planWith({})),
+    /^no unnecessary election is held: n\d begins term/,
+  );
 });
 
 function sendAppendsTwice(t: TestContext): void {
@@ -73,7 +79,7 @@ function sendAppendsTwice(t: TestContext): void {
 
 test('the store simulator detects a large entry that is sent twice', async (t) => {
   sendAppendsTwice(t);
-  assert.match(await firstViolation(planWith({})), /^nothing large is sent twice: .* entry \d+/);
+  assert.match(await firstViolation(planWith({})), /^no large payload is sent twice: .* entry \d+/);
 });
 
 test('the store simulator detects a follower catch-up that sends too many bytes', async (t) => {

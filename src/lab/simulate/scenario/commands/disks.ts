@@ -26,7 +26,7 @@ export const disks: Commands = {
     run({ world }, words) {
       const node = takeNode(world, words);
       const count = words.optionalCount(node.disk.pending.length);
-      ensure(count > 0, `the disk of ${node.id} has nothing to write`);
+      ensure(count > 0, `${node.id} has no pending write to sync`);
       for (let done = 0; done < count; done++) node.sync();
       return undefined;
     },

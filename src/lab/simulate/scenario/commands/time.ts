@@ -26,7 +26,7 @@ export function timeOut(node: ScenarioNode): void {
   ensure(false, `${node.id} does not time out`);
 }
 
-/** Ticks the node until `holds` returns true. If that never happens, throws an error with the text `fault`. */
+/** Ticks the node until `holds` returns true. If that never happens, throws an error with the text `problem`. */
 export function tickUntil(node: ScenarioNode, holds: () => boolean, fault: string): void {
   for (let ticks = 0; !holds(); ticks++) {
     ensure(ticks < maxLoopIterations, `${node.id} ${fault}`);

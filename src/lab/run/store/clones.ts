@@ -29,7 +29,7 @@ export async function clone(context: FaultContext, span: FaultTiming): Promise<v
  * Runs a process on a copy of a member's data directory, and checks that it acknowledges no write. The process is
  * restarted whenever it exits.
  *
- * @param order if given, the real member is down while the clone runs
+ * @param restart if given, the real member is down while the clone runs
  */
 export async function runClone(
   context: FaultContext,

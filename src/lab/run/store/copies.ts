@@ -37,8 +37,7 @@ export async function examineCopy(path: string): Promise<Copy | null> {
 }
 
 /**
- * Whether all other members' data directories (`witnesses`) record a later log position for the copied member than the
- * copy has.
+ * Whether all other members' data directories record a later log position for the copied member than the copy has.
  */
 export async function isOutdated(copy: Copy, witnesses: readonly string[]): Promise<boolean> {
   const knows = async (directory: string): Promise<boolean> => {

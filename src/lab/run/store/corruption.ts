@@ -1,4 +1,4 @@
-/** The `corrupt` fault: flips a bit in a member's file, truncates it, or deletes it. The member must self-heal. */
+/** The `corrupt` fault: flips a bit in a member's file, truncates it, or deletes it. The member must repair itself. */
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -48,7 +48,7 @@ export async function corrupt(
     const corruption = {
       name,
       corruptionKind: context.pick(corruptionKinds),
-      // Self-healing needs --rejoin. If the member is running without it, stop it, so that it restarts with the flag.
+      // Self-repair needs --rejoin. If the member is running without it, stop it, so that it restarts with the flag.
       isStopped: !members.mayHeal(name) || context.pick([true, false, false]),
       choose: (files: readonly string[]) => pickFile(files, context.random),
     };
@@ -72,7 +72,7 @@ export async function corruptAndWait(
   const { members, clock } = context;
   const { name, corruptionKind, isStopped, choose } = corruption;
   const directory = members.dataOf(name);
-  // If the member has reached its self-healing limit, delete its quarantined files, as an operator is advised to.
+  // If the member has reached its self-repair limit, delete its quarantined files, as an operator is advised to.
   if (!(await new DamagedFiles(directory).mayHeal())) {
     rmSync(join(directory, damagedFolder), { recursive: true });
   }

@@ -15,7 +15,7 @@ type Remedy = (typeof remedies)[number];
 const remedyTexts: { readonly [remedy in Remedy]: string } = {
   putBack: 'its directory is restored later',
   rejoin: 'it is restarted with --rejoin later',
-  rejoinAtOnce: 'it has --rejoin',
+  rejoinAtOnce: 'it is started with --rejoin immediately',
 };
 
 export async function wipe(context: FaultContext, span: FaultTiming): Promise<void> {

@@ -7,7 +7,7 @@ import { filesIn } from './file-corruption.ts';
 export interface DiskLimit {
   readonly directory: string;
   readonly sizeBytes: number;
-  /** The disk space occupied by a simulated other program, in bytes. */
+  /** The disk space occupied by another (simulated) program, in bytes. */
   readonly takenBytes: number;
 }
 

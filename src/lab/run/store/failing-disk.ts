@@ -39,7 +39,7 @@ const data = new Set<number>();
 const durable = new Set<number>();
 /** The file descriptors that have lost a write. Their next sync fails, even if the disk works again by then. */
 const incomplete = new Set<number>();
-/** The descriptors in `data` that refer to log segments. */
+/** The descriptors in `writableFds` that refer to log segments. */
 const segments = new Set<number>();
 /** The descriptors of files with log entries. A failed write to these is fatal, unlike a failed snapshot write. */
 const logs = new Set<number>();

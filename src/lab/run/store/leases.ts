@@ -234,10 +234,10 @@ export class LeaseTimes {
   }
 }
 
-/** The most that a lease's measured age can grow between two polls, so that outages barely count towards it. */
+/** The maximum increase in a lease's measured age between two polls, so that outages barely count towards it. */
 const maxGapMs = 1000;
 
-/** How old a lease may become without a renewal, in milliseconds. */
+/** The maximum age of a lease since its last renewal, in milliseconds. */
 const allowedMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
 
 /**
@@ -269,7 +269,7 @@ export class LeaseAges {
       if (lease.ageMs <= allowedMs(lease.ttlSeconds)) continue;
       this.#leases.delete(id);
       const age = `${(lease.ageMs / 1000).toFixed(0)} s after its last renewal`;
-      this.faults.push(`the lease ${id} of ${lease.ttlSeconds} s still exists ${age}`);
+      this.faults.push(`lease ${id} with a TTL of ${lease.ttlSeconds} s still exists ${age}`);
     }
   }
 }

@@ -97,7 +97,7 @@ export function checkLocks(
     }
     const overlapMs = Math.min(last?.untilMs ?? 0, untilMs) - fromMs;
     if (last !== null && overlapMs > 0) {
-      faults.push(`${last.key} and ${key} both had the lock for ${overlapMs.toFixed(0)} ms`);
+      faults.push(`${last.key} and ${key} both held the lock for ${overlapMs.toFixed(0)} ms`);
     }
     if (last === null || untilMs > last.untilMs) last = hold;
   }

@@ -132,7 +132,7 @@ export class MaintenanceTest {
         this.faults.push(`the member at ${endpoint} still has ${left} expired leases`);
       }
     } catch (error) {
-      this.faults.push(`a backup cannot be read: ${(error as Error).message}`);
+      this.faults.push(`cannot read a backup: ${(error as Error).message}`);
     } finally {
       rmSync(file);
     }

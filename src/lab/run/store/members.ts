@@ -414,7 +414,7 @@ export class StoreMembers {
       const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
       // The exit status is null if Ctrl-C killed `wal verify`, which is not a violation.
       if (status !== 0 && status !== null)
-        this.#faults.push(`the files of ${name} are not intact:\n${stdout}${stderr}`);
+        this.#faults.push(`wal verify failed for ${name}:\n${stdout}${stderr}`);
     }
   }
 

@@ -33,7 +33,7 @@ const diskStates = ['full', 'failing', 'stalled', 'lost'] as const;
 /** The longest delay of a slow link, in milliseconds. */
 const maxDelayMs = 1000;
 
-/** How long to look for the leader, in milliseconds. */
+/** The timeout for finding the leader, in milliseconds. */
 const leaderLookupTimeoutMs = 300;
 
 export interface NemesisOptions extends FaultContextOptions {
@@ -185,7 +185,7 @@ export class Nemesis {
     return this.#context.pick([true, false]) ? await this.#findLeader() : '';
   }
 
-  /** The leader's name, or '' if no member says that it leads. */
+  /** The leader's name, or '' if no member reports itself as the leader. */
   async #findLeader(): Promise<string> {
     const { clock, names } = this.#options;
     const answers = this.#members.endpoints.map(async (endpoint, at): Promise<string> => {
@@ -208,7 +208,9 @@ export class Nemesis {
     const { links } = this.#members;
     const ms = nextInteger(this.#context.random, 10, maxDelayMs);
     links.slow({ member, ms });
-    return this.#note('slow', `${ms} ms from and to ${member}`, [], async () => links.slow(null));
+    return this.#note('slow', `${ms} ms delay to and from ${member}`, [], async () =>
+      links.slow(null),
+    );
   }
 
   /** Shifts a member's clock by between one second and twelve days, until the fault ends. */

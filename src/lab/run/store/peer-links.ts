@@ -66,7 +66,7 @@ export class PeerLinks {
     for (const link of this.#links) this.#applyPartition(link);
   }
 
-  /** Delays everything from and to a member by `ms`. Null removes the delay. */
+  /** Delays everything to and from a member by `ms`. Null removes the delay. */
   slow(slow: { readonly member: string; readonly ms: number } | null): void {
     this.#slow = slow;
   }

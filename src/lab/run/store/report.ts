@@ -72,7 +72,7 @@ export function writeReport(report: StoreReport): readonly string[] {
     checked: found?.checked ?? null,
     faults: report.injected.map((it): Fault => toFault(it, startMs)),
     roles: new Map(),
-    whyNoRoles: 'The roles of members are in their logs.',
+    whyNoRoles: "See the members' logs for their roles.",
     conditions: new Map(names.map((name) => [name, conditionsOf(name, report)])),
     sends: null,
     trace: null,

@@ -108,7 +108,7 @@ class StoreTest {
   readonly #hashChecker: HashChecker;
   readonly #expectedWrites: ExpectedWrites;
   readonly #nemesis: Nemesis;
-  /** `#isBroken` resolves, and `#broken` is aborted, as soon as a violation is detected during the run. */
+  /** `#violationDetected` resolves, and `#violationSignal` is aborted, at the first violation during the run. */
   readonly #isBroken: Promise<void>;
   readonly #broken: AbortSignal;
   /** Aborted when the test is interrupted or has detected a violation. */
@@ -235,7 +235,7 @@ class StoreTest {
     if (await resolvesInTime(this.#options.clock, promise, this.#isBroken)) return promise;
     this.#giveUp();
     if (this.#broken.aborted) return null;
-    this.#faults.push(`${fault}${this.#unfinished}, although all faults are over`);
+    this.#faults.push(`${fault}${this.#unfinished}, although all faults have ended`);
     return null;
   }
 
@@ -396,7 +396,7 @@ class StoreTest {
       startMs: this.#startMs,
       endMs: clock.now(),
       facts: [
-        ['program', bin ?? 'the store of this package'],
+        ['program', bin ?? 'raftwright serve'],
         ['clients', String(clients)],
         ['rate', `${rate} calls per second, for ${timeLimitSeconds} s${ending}`],
         ['faults', this.#options.faults.join(', ') || 'none'],

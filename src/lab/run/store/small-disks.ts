@@ -1,6 +1,6 @@
 /**
  * The `space` fault: some members have a small disk for the whole test. Clients repeatedly fill it, and then delete
- * keys and compact, as the store's warning advises. Sometimes a simulated other program also takes the remaining space.
+ * keys and compact, as the store's warning advises. Sometimes another (simulated) program takes the remaining space.
  * A member with a full disk can fall behind the majority. If it logs that it cannot catch up, the disks are enlarged.
  */
 
@@ -95,7 +95,7 @@ export class SmallDisks {
   }
 
   /**
-   * Applies the size limit to the small disks. With `isTaken`, a simulated other program occupies all space that is
+   * Applies the size limit to the small disks. With `isTaken`, another (simulated) program occupies all space that is
    * currently free.
    */
   #limit(isTaken: boolean): void {

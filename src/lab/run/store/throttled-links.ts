@@ -35,7 +35,7 @@ export async function throttleLinks(
   const { links, endpoints } = context.members;
   const rate = context.pick(megabits);
   const bytesPerSecond = rate * 125_000;
-  const noteEnd = context.recordFault('thin', `${rate} Mbit/s from and to ${member}`, []);
+  const noteEnd = context.recordFault('thin', `${rate} Mbit/s to and from ${member}`, []);
   const channels = endpoints.map((one) => new Channel(parseEndpoints([one], undefined)));
   const load = context.pick(loads) * bytesPerSecond;
   let isOver = false;

@@ -64,7 +64,9 @@ export class Watcher {
       const isOld = isRepeated(seen, key, revision);
       seen.push({ key, value, revision, ...(isKnown && { before }) });
       if (isOld)
-        return this.#end(`got the event for ${key} at revision ${revision} out of order, or twice`);
+        return this.#end(
+          `received the event for ${key} at revision ${revision} out of order, or twice`,
+        );
       this.revision = revision;
       onEvent?.({ key, value, revision });
       this.#wake();

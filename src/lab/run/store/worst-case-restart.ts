@@ -16,7 +16,7 @@ export class WorstCaseRestart {
   readonly #context: FaultContext;
   readonly #name: string;
   /**
-   * The other members, split into those that miss the test write (`#behind`) and those that store it (`#witnesses`).
+   * The other members, split into those that miss the test write (`#lagging`) and those that store it (`#upToDate`).
    */
   readonly #behind: readonly string[];
   readonly #witnesses: readonly string[];

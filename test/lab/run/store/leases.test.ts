@@ -70,7 +70,10 @@ test('the lease checker detects a lease far past its TTL, except after an outage
     return ages.faults.join();
   };
   assert.equal(judge(Array(14).fill(1)), '');
-  assert.match(judge(Array(15).fill(1)), /lease 7 of 4 s still exists 15 s after its last renewal/);
+  assert.match(
+    judge(Array(15).fill(1)),
+    /lease 7 with a TTL of 4 s still exists 15 s after its last renewal/,
+  );
   assert.equal(judge([1, 60, 1]), '');
   assert.equal(judge(Array(15).fill(1), 10), '');
 });

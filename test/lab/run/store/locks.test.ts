@@ -17,7 +17,7 @@ test('the lock checker requires mutual exclusion and FIFO order', () => {
   assert.deepEqual(checkLocks([second, first], events), []);
   assert.match(
     checkLocks([first, { ...second, fromMs: 25 }], events).join(),
-    /lock\/a and lock\/b both had the lock for 5 ms/,
+    /lock\/a and lock\/b both held the lock for 5 ms/,
   );
   for (const early of [
     { ...second, revision: 5 },

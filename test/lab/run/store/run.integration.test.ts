@@ -68,7 +68,7 @@ test('the store test reports members that never list their client URLs, and stop
     print: () => {},
     interrupt: new AbortController().signal,
   });
-  assert.deepEqual(faults, ['a member does not list all members, although all faults are over']);
+  assert.deepEqual(faults, ['a member does not list all members, although all faults have ended']);
   const asked = asking.mock.callCount();
   await sleep(realClock, 300);
   assert.equal(asking.mock.callCount(), asked);

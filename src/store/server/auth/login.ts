@@ -1,4 +1,4 @@
-/** `Auth/Authenticate`: checks a password, and answers with a new token. */
+/** `Auth/Authenticate`: checks a password, and responds with a new token. */
 
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
@@ -65,7 +65,7 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
   );
 }
 
-/** How often each connection has tried to log in while the member was isolated. */
+/** How many times each connection has tried to log in while the member was isolated. */
 const attempts = new WeakMap<Account, number>();
 const attemptsPerLocalLogin = 10;
 

@@ -64,9 +64,7 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
   const method = methods.get(name);
   if (method === undefined) {
     const names = [...methods.keys()].join(', ');
-    throw new PhrasedError(
-      phrase`${setting('auth-token')} needs a sign-method, which is one of ${names}`,
-    );
+    throw new PhrasedError(phrase`${setting('auth-token')} needs a sign-method: one of ${names}`);
   }
   const read = (option: string, file: string, parse: (bytes: Buffer) => KeyObject): KeyObject => {
     try {
@@ -102,13 +100,14 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
   return withKeys(method, privateKey, publicKey);
 }
 
-/** @throws Error when the key is not right for the method */
+/** @throws Error if the key's type or size does not suit the signing method */
 function check(name: string, { key: needed, minBits = 0 }: Method, key: KeyObject): void {
   const { namedCurve, modulusLength } = key.asymmetricKeyDetails ?? {};
   const found = namedCurve ?? key.asymmetricKeyType ?? 'secret';
-  if (found !== needed) throw new Error(`${name} needs a key of the type ${needed}, not ${found}`);
+  if (found !== needed) throw new Error(`${name} requires a key of type ${needed}, not ${found}`);
   const bits = modulusLength ?? 8 * (key.symmetricKeySize ?? 0);
-  if (bits < minBits) throw new Error(`${name} needs ${minBits} bits, but the key has ${bits}`);
+  if (bits < minBits)
+    throw new Error(`${name} needs at least ${minBits} bits, but the key has ${bits}`);
 }
 
 function withSecret({ hash }: Method, secret: KeyObject): Signer {

@@ -13,7 +13,7 @@ import type { Problem } from '../log/problems.ts';
 
 /** A new backup failed its checksum when it was read back. */
 export class Unverified extends Error {
-  override readonly name: string = 'Unverified';
+  override readonly name: string = 'BackupVerificationError';
 }
 
 export function failure(error: unknown, directory: string): Problem {
@@ -31,7 +31,7 @@ function remedyOf(error: unknown, directory: string): Text {
     return phrase`free up space on the disk of ${directory}, or lower ${setting('backup-keep')}: the disk needs room for that many backups plus one`;
   if (error instanceof Hanging || error instanceof Unverified)
     return phrase`check the disk or the file server of ${directory}, or choose another ${bareSetting('backup-dir')}`;
-  if (damageOf(error) !== null) return 'replace this member, whose own files are damaged';
+  if (damageOf(error) !== null) return 'replace this member, because its data files are damaged';
   if (code === 'EROFS')
     return `make ${directory} writable: mount it for writing, or add it to ReadWritePaths in systemd`;
   if (code === 'ENOENT')
@@ -43,8 +43,8 @@ function remedyOf(error: unknown, directory: string): Text {
 export function overdue(ageMs: number | null, intervalMs: number, delayReason: string): Problem {
   const last =
     ageMs === null
-      ? 'there is no good backup'
-      : `the last good backup is ${durationText(ageMs)} old`;
+      ? 'no valid backup exists'
+      : `the last valid backup is ${durationText(ageMs)} old`;
   return {
     what: 'a backup is overdue',
     cause: `${last}, and the interval is ${durationText(intervalMs)}: ${delayReason}`,
@@ -54,7 +54,7 @@ export function overdue(ageMs: number | null, intervalMs: number, delayReason: s
 
 export const damage = (paths: readonly string[]): Problem => ({
   what: 'a backup is damaged',
-  cause: `the contents do not match the SHA-256 at the end: ${paths.join(', ')}`,
+  cause: `SHA-256 checksum mismatch: ${paths.join(', ')}`,
   remedy:
     'check that disk, and delete the file. It does not count towards the number of retained backups',
 });

@@ -55,7 +55,7 @@ export class Catalog {
     return this.#entries[0];
   }
 
-  /** The age of the newest good backup, in milliseconds. Infinite if there is none, or its age is unknown. */
+  /** The age of the newest valid backup, in milliseconds. Infinite if there is none, or its age is unknown. */
   get ageMs(): number {
     const takenMs = this.#entries.find(({ check }) => check === null || check.isValid)?.takenMs;
     return this.#options.clock.now() - (takenMs ?? Number.NEGATIVE_INFINITY);
@@ -94,7 +94,7 @@ export class Catalog {
     return ageMs < -maxClockSkewMs ? Number.NEGATIVE_INFINITY : namedMs;
   }
 
-  /** Notes a backup that this member has just taken and verified. */
+  /** Records a backup that this member has just taken and verified. */
   async add(backup: NamedBackup, takenMs: number): Promise<void> {
     const { directory, clock } = this.#options;
     const stamp = (await directory.stamp(backup.name)) ?? '';
@@ -105,12 +105,12 @@ export class Catalog {
     });
   }
 
-  /** Verifies backups from newest to oldest, stopping at the first good one. */
+  /** Verifies backups from newest to oldest, stopping at the first valid one. */
   async checkNewest(): Promise<void> {
     for (const entry of this.#entries) if (await this.#isValid(entry)) return;
   }
 
-  /** Deletes the backups older than the newest `keep` good ones. Resolves to the deleted names. */
+  /** Deletes the backups older than the newest `keep` valid ones. Resolves to the deleted names. */
   async prune(keep: number): Promise<string[]> {
     const { directory } = this.#options;
     if (this.#entries.length <= keep) return [];

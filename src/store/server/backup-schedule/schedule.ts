@@ -95,7 +95,7 @@ export class BackupSchedule {
     return this.#options.flags.intervalMs;
   }
 
-  /** The age of the last good backup in the directory, in milliseconds. Null if none is known. */
+  /** The age of the last valid backup in the directory, in milliseconds. Null if none is known. */
   get ageMs(): number | null {
     const { ageMs } = this.#catalog;
     return Number.isFinite(ageMs) ? ageMs : null;

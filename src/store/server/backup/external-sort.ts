@@ -39,7 +39,7 @@ export class ExternalSort {
   #bytes = 0;
   #fileBytes = 0;
 
-  /** @param runBytes how much memory the strings may take */
+  /** @param runBytes the memory limit for buffered strings, in bytes */
   constructor(scratch: Scratch, runBytes: number) {
     this.#scratch = scratch;
     this.#runBytes = runBytes;

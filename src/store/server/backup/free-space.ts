@@ -8,7 +8,7 @@ import { DataFault } from '../directory/data-fault.ts';
 
 /** A file cannot be written, because its disk has too little free space. */
 class InsufficientSpace extends DataFault {
-  override readonly name: string = 'InsufficientSpace';
+  override readonly name: string = 'InsufficientSpaceError';
   /** With the code ENOSPC, a member that is restoring at startup waits for free space, as for any full disk. */
   readonly code = 'ENOSPC';
 }
@@ -16,7 +16,7 @@ class InsufficientSpace extends DataFault {
 /** Returns how many bytes may be written to a directory while leaving a safety margin free. May be negative. */
 export type AvailableSpace = (directory: string) => Promise<number>;
 
-/** The disk space that must stay free: the fraction `share` of the file system, but at most `bytes`. */
+/** The disk space that must stay free: a fraction of the file system's size, but at most `bytes`. */
 const reserve = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
 
 /** The free space is checked again after this many bytes, because other processes write too. */
@@ -33,7 +33,7 @@ function availableBytesOf(directory: string, found: StatsFs): number {
 export const availableOnDisk: AvailableSpace = async (directory) =>
   availableBytesOf(directory, await statfs(directory));
 
-/** @throws InsufficientSpace if `bytes` exceeds the available space, `spareBytes` */
+/** @throws InsufficientSpace if `bytes` exceeds `availableBytes` */
 export function checkFits(directory: string, bytes: number, availableBytes: number): void {
   if (bytes <= availableBytes) return;
   throw new InsufficientSpace(

@@ -62,7 +62,7 @@ export function* sortPairs(
   yield* sort.finish();
 }
 
-/** Calls `take` for each entry of the backup's `key` bucket. `sort` must have been filled by `sortPairs`. */
+/** Visits each entry of the backup's `key` bucket. `sort` must have been filled by `sortPairs`. */
 export function* visitKeyBucket(
   state: HistoryState,
   sort: ExternalSort,
@@ -142,7 +142,7 @@ class SortedPair implements LazyValue {
       return keyValue.encode(yield* pairOf(this.#state.values, version));
     }
     const kv = yield* versionAt(this.#state, this.key, this.revision);
-    if (kv === undefined) throw new Error('a version of a key has disappeared during the backup');
+    if (kv === undefined) throw new Error('a key version disappeared during the backup');
     return keyValue.encode(kv);
   }
 }

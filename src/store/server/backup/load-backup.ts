@@ -41,7 +41,7 @@ import { blockingScratch } from './scratch.ts';
 export interface LoadOptions {
   /** The directory in which to create the storage engine's files. */
   readonly directory: string;
-  /** Whether only the newest state is wanted, without its history. */
+  /** Whether to load only the latest revision, without the history. */
   readonly newestOnly: boolean;
   readonly onProgress: OnProgress;
   /** The buffer size of each external sort, in bytes. */

@@ -81,7 +81,7 @@ export function readChangingDatabase<Result>(
 }
 
 /**
- * The newest revision of a backup, and the ids of its members. It reads only a few pages, and checks no hash.
+ * Returns a backup's latest revision and member IDs. Reads only a few pages, and does not verify the checksum.
  *
  * @throws BadBackup
  */
@@ -115,7 +115,7 @@ async function withOpen<Result>(
       throw new ReadFailure(path, error as Error);
     if (!(error instanceof BoltFault || error instanceof ProtobufFault)) throw error;
     const cause = isBackupOfLibrary(file)
-      ? 'it is a backup of startNode. Pass it as the option backup: see docs/library/snapshots.md'
+      ? 'it is a library backup. Pass it to startNode as the backup option: see docs/library/snapshots.md'
       : error.message;
     throw new BadBackup(`${path} cannot be restored: ${cause}`);
   } finally {
@@ -188,9 +188,7 @@ async function verifyBackup(
 
 function checkHasKeys(path: string, { buckets }: BoltContents): void {
   if (buckets.includes('key')) return;
-  throw new BadBackup(
-    `${path} is a bbolt file, but not a backup of etcd: it has no bucket named key`,
-  );
+  throw new BadBackup(`${path} is a bbolt file, but not an etcd backup: it has no "key" bucket`);
 }
 
 function compactRevisionIn(meta: ReadonlyMap<string, Buffer>): number {
@@ -258,7 +256,7 @@ export class Backup {
     for (const entry of this.#reader.placedEntries('key')) {
       const parsed = parseRevisionKey(entry.key);
       if (parsed === null)
-        throw new BoltFault('its bucket named key has a key that is not a revision');
+        throw new BoltFault('its "key" bucket contains a key that is not a revision');
       const { main: revision, isDeletion } = parsed;
       this.#lastRevision = revision;
       const kv = keyValue.decode(entry.value);
@@ -284,7 +282,7 @@ export class Backup {
       const { ID, TTL } = storedLease.decode(value);
       // Each lease must be stored under its own ID. This rules out duplicate IDs, with which a member could not start.
       if (key !== number64(ID))
-        throw new BoltFault(`the lease ${ID} is stored under a different lease ID`);
+        throw new BoltFault(`lease ${ID} is stored under a different lease ID`);
       yield { id: ID, ttl: TTL };
     }
   }

@@ -1,6 +1,6 @@
 /**
  * Reads the state of a stopped member from its data directory. It copies the tables of the last snapshot, and applies
- * the log to the copy, as the member would at its start.
+ * the log to the copy, as the member would at startup.
  */
 
 import { copyFile, mkdir, open } from 'node:fs/promises';
@@ -34,7 +34,7 @@ export async function checkIsDataDirectory(path: string): Promise<void> {
   checkNotInterrupted(path);
   if ((await nodeDisk(path).list()).includes(identityFile)) return;
   throw new DataFault(
-    `${path} is not the data directory of a member: it has no ${identityFile}, and no member/snap of etcd`,
+    `${path} is not the data directory of a member: it has no ${identityFile}, and no etcd member/snap directory`,
   );
 }
 

@@ -57,7 +57,7 @@ export function blockingScratch(directory: string): Scratch {
 
 /** Thrown when a member cannot write a temporary file. */
 export class ScratchFault extends Error {
-  override readonly name: string = 'ScratchFault';
+  override readonly name: string = 'TempFileError';
 }
 
 /**

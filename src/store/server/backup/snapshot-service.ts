@@ -132,7 +132,7 @@ class Backups {
   }
 
   #reportNoSpace({ message: cause }: ScratchFault): GrpcError {
-    const what = 'a backup cannot be taken';
+    const what = 'cannot take a backup';
     const remedy = 'free up space on this disk, or take the backup from another member';
     this.#options.problems.note('backup-room', { what, cause, remedy });
     return new GrpcError(codes.resourceExhausted, `${what}: ${cause}; ${remedy}`);

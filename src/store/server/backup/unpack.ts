@@ -36,7 +36,8 @@ export async function openUnpacked(
   directory: string,
   onProgress: OnProgress,
 ): Promise<number> {
-  if (path === '-' && isatty(0)) throw new DataFault('- needs a backup on the standard input');
+  if (path === '-' && isatty(0))
+    throw new DataFault('cannot read the backup from "-": standard input is a terminal');
   // Pipes `input` through `decoder` into a temporary file, and closes the file that `input` reads.
   const copyOf = async (step: string, input: Readable, decoder: Transform): Promise<number> => {
     const copy = openUnlinked(directory);

@@ -50,7 +50,7 @@ function effectiveUrl(
   return urlOf(hostOf(url), isUniform ? first : isSecure(url));
 }
 
-/** The URLs of all members at the start. */
+/** Returns the peer URLs of all members at startup. */
 export function peerUrlsOf(bootstrap: Bootstrap, flags: MemberFlags): Map<string, string> {
   const configured = [...[...flags.initialCluster.values()].flat(), ...flags.listenPeerUrls];
   return new Map(
@@ -143,7 +143,7 @@ export class AddressBook {
   }
 
   /**
-   * Saves members.json. Must not throw, because it runs while a command is being applied. `tidy` retries a failed save.
+   * Saves members.json. Must not throw, because it runs while a command is being applied. `cleanUp` retries on failure.
    */
   #save(): void {
     const { problems } = this.#options;
@@ -153,7 +153,7 @@ export class AddressBook {
       problems.set('addresses', null);
     } catch (error) {
       this.#isSaved = false;
-      const what = 'the addresses of the members cannot be saved';
+      const what = 'cannot save the member addresses';
       problems.set('addresses', { what, cause: messageOf(error), remedy: remedyFor(error) });
     }
   }
@@ -260,14 +260,14 @@ export class AddressBook {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
     const { clock, log, end, status } = this.#options;
-    log('warn', 'this member is removed from the cluster');
+    log('warn', 'this member was removed from the cluster');
     const cancel = clock.every(pollMs, () => {
       // The member may still be starting.
       if (status() === null || (!this.#isOutsideMembership() && !this.#isRefused)) return;
       cancel();
       this.#hasLeft = true;
       this.#save();
-      log('error', 'this member stops, because it was removed from the cluster');
+      log('error', 'stopping, because this member was removed from the cluster');
       end();
     });
   }

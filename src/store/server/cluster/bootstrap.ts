@@ -1,6 +1,5 @@
 /**
- * The facts that a member needs before it can read its log: its Raft node id, and the addresses of the others. They are
- * stored in members.json.
+ * What a member needs before it can read its log: its Raft node ID and its peers' addresses. Stored in members.json.
  */
 
 import { join } from 'node:path';
@@ -69,7 +68,7 @@ export interface Bootstrap {
 export interface Published {
   readonly name: string;
   readonly peerURLs: readonly string[];
-  /** How often the member has rejoined with a new data directory. */
+  /** How many times the member has rejoined with a new data directory. */
   readonly generation: number;
   /** Set if the member published these details before its data directory was replaced, and has not published since. */
   readonly isInherited?: true;
@@ -87,7 +86,7 @@ export function saveBootstrap(
 }
 
 /**
- * Reads the bootstrap from the data directory, or derives it from the flags and the other members' answers.
+ * Reads the bootstrap from the data directory, or derives it from the flags and the other members' responses.
  *
  * @param callers additional addresses to query, besides those in the flags
  * @throws Error saying what the operator can do
@@ -130,7 +129,7 @@ async function searchCluster(
     // Only a joining member needs a response that a quorum has confirmed.
     const isAuthoritative = found?.isNewest === true || !isJoining;
     if (isAuthoritative && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
-      const cause = `${flags.name} has been a member of this cluster, and its data directory is empty`;
+      const cause = `${flags.name} has been a member of this cluster, but its data directory is empty`;
       throw lostData(cause, flags);
     }
     // Either no member knows the cluster yet, or the cluster is still bootstrapping.
@@ -257,7 +256,7 @@ function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlag
   if (here === undefined) return;
   throw new PhrasedError(
     joined([
-      `${dataDir} belongs to the member at ${owner}, and ${name} is the one at ${here}:`,
+      `${dataDir} belongs to the member at ${owner}, but ${name} is the member at ${here}:`,
       `two processes would vote as one member. Use the directory of ${name}.`,
       phrase`If that directory is lost, ${replacement(flags)}`,
     ]),

@@ -1,4 +1,4 @@
-/** Finds out when a member that has just started can answer its clients. */
+/** Detects when a member that has just started is ready to serve clients. */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';

@@ -31,7 +31,7 @@ export async function withDiscovered(
       ? membersInDns(discovery, flags.advertisePeerUrls)
       : membersAtService(discovery, flags, timers, new Problems(timers, log));
   const found = await finding.finally(() => timers.end());
-  log('info', 'the members were discovered', {
+  log('info', 'discovered the initial members', {
     members: [...found.initialCluster.values()].join(),
   });
   return { ...flags, ...found };

@@ -55,7 +55,7 @@ export async function membersInDns(
   }
   if (members.size === 0) {
     throw new PhrasedError(
-      phrase`${setting('discovery-srv')} finds no members in ${domain}: ${faults.map(messageOf).join(', ')}`,
+      phrase`${setting('discovery-srv')} found no members in ${domain}: ${faults.map(messageOf).join(', ')}`,
       { cause: faults[0] },
     );
   }
@@ -85,7 +85,7 @@ async function findOwnNode(
   if (own !== undefined && more.length === 0) return hostOf(own);
   throw new PhrasedError(
     joined([
-      phrase`${setting('discovery-srv')} finds ${urls.join()}, and ${own === undefined ? 'none' : 'more than one'} of them is this member,`,
+      phrase`${setting('discovery-srv')} found ${urls.join()}, but ${own === undefined ? 'none' : 'more than one'} of them is this member,`,
       phrase`which is at ${advertised.join()}: correct the SRV records or ${setting('initial-advertise-peer-urls')}`,
     ]),
   );

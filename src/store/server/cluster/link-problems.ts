@@ -57,9 +57,9 @@ const transientRemedies: Remedies = {
   silent: ({ other }) =>
     `check that the process of ${other} is not stopped or overloaded, and that no other program is using its port`,
   hungUp: ({ other, readdress }) =>
-    phrase`if ${other} listens at https, its address must begin with https: ${readdress}. If a proxy is in between, check that ${other} runs`,
+    phrase`if ${other} listens on https, its address must begin with https: ${readdress}. If a proxy is in between, check that ${other} is running`,
   tlsHungUp: ({ other }) =>
-    phrase`check that ${other} runs, that this is its peer port, and that its ${bareSetting('peer-trusted-ca-file')} contains the CA of this member's certificate`,
+    phrase`check that ${other} is running, that this is its peer port, and that its ${bareSetting('peer-trusted-ca-file')} contains the CA of this member's certificate`,
   noPeer: () =>
     phrase`add a new member with "${etcdctl} member add" before starting it. Stop the peer if it does not belong to this cluster`,
   removed: ({ holder }) => `stop ${holder}, because it is no longer a member`,
@@ -106,7 +106,7 @@ const persistentRemedies: Remedies = {
   callerHasTls: sameScheme,
   callerLacksTls: sameScheme,
   http: () =>
-    phrase`send clients to ${setting('listen-client-urls')}. Members of etcd itself cannot join this cluster`,
+    phrase`send clients to ${setting('listen-client-urls')}. etcd servers cannot join this cluster`,
   otherProtocol: ({ other, readdress }) =>
     phrase`this is not the peer port of a member, but may be a client port. Look up ${setting('listen-peer-urls')} of ${other}, and ${readdress}`,
   handshake: sameTls,
@@ -119,7 +119,7 @@ const persistentRemedies: Remedies = {
     phrase`an address leads to the wrong member: compare ${setting('listen-peer-urls')} of ${checker} with "${etcdctl} member list" and ${either({ operator: '--initial-cluster', programmer: 'that of the others' })}`,
   version: () => 'run the same version on all members',
   otherHistory: () =>
-    'check that the address is right, and that each member runs on its own, newest data directory: see docs/store/members.md',
+    'check that the address is right, and that each member uses its own, most recent data directory: see docs/store/members.md',
 };
 
 const remedyIn = (remedies: Remedies, fault: Fault): Remedies[FaultCode] => {
@@ -171,7 +171,7 @@ export function linkProblem(failure: Failure, other: OtherMember, hasTls: boolea
   if (isSecure(url) && !hasTls) {
     return {
       ...problem,
-      cause: `${url}: the address is https, and this member has no peer certificate`,
+      cause: `${url}: the address is https, but this member has no peer certificate`,
       remedy: phrase`start this member with ${peerTls}`,
     };
   }

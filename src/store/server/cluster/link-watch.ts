@@ -66,7 +66,7 @@ class Link {
 export class LinkWatch {
   readonly #options: LinkWatchOptions;
   readonly #links = new Map<string, Link>();
-  /** When the latest series of transient refusals began, and when its last refusal came. */
+  /** The times of the first and the last rejection in the latest series of transient rejections. */
   #transientRejections = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: LinkWatchOptions) {

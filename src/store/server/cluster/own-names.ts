@@ -40,9 +40,9 @@ export async function awaitOwnNames(
     const key = `name:${host}`;
     for (let fault = await faultAt(host); unresolvedCodes.includes(fault?.code); ) {
       problems.set(key, {
-        what: 'this member waits for its host name to resolve',
+        what: 'this member is waiting for its host name to resolve',
         cause: `${host} does not resolve to this machine (${messageOf(fault)})`,
-        remedy: 'correct the name, or its entry in DNS or /etc/hosts, or listen at 0.0.0.0',
+        remedy: 'correct the name, or its entry in DNS or /etc/hosts, or listen on 0.0.0.0',
       });
       await wait(clock, retryMs);
       fault = await faultAt(host);

@@ -42,7 +42,7 @@ export class PeerDiscovery {
   readonly #options: PeerDiscoveryOptions;
   /** The last reported address of each member, and when it was first reported. */
   readonly #advertised = new Map<string, { readonly url: string; readonly sinceMs: number }>();
-  /** For each member, the stored address at which it has answered this process. */
+  /** For each member, the stored address at which this process has reached it. */
   readonly #answered = new Map<string, string>();
   readonly #unknownPeers = new Set<string>();
   #nextRoundMs = 0;

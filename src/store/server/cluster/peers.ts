@@ -34,7 +34,7 @@ export interface PeersOptions {
   readonly peerTls: Certificates | null;
   /** The package version. */
   readonly version: string;
-  /** The limit of open files. */
+  /** The open file limit. */
   readonly maxFiles: number;
   /** The data directory. */
   readonly disk: Disk;
@@ -54,7 +54,7 @@ export interface PeersOptions {
   readonly rebootstrap: (url: string | null, next?: Bootstrap) => void;
 }
 
-/** How often to look for members that are missing or not needed any more, in milliseconds. */
+/** How often to check for missing and removed members, in milliseconds. */
 const pollMs = 250;
 
 /**
@@ -195,7 +195,7 @@ export class Peers {
     const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
     if (peerTls?.cert !== undefined && plain.length > 0) {
       problems.set('peer-tls', {
-        what: 'members connect without certificates at an http address',
+        what: 'an http peer address accepts connections without certificates',
         cause: `this member has a peer certificate, but anyone can connect at ${plain.join()}`,
         remedy:
           "when all members have certificates, change this member's peer URL to https: see docs/store/security.md",
@@ -335,7 +335,7 @@ export class Peers {
         if (!flags.isRejoining || this.guard.leadsAlone) {
           return fail(lostData(admissionStatus.reason, flags));
         }
-        return log('info', 'this member asks the others to replace its previous incarnation', {
+        return log('info', "requesting to replace this member's previous incarnation", {
           reason: admissionStatus.reason,
         });
     }
@@ -343,7 +343,7 @@ export class Peers {
 }
 
 const unsaved = (error: Error): Problem => ({
-  what: 'the identity of the cluster cannot be saved',
+  what: 'cannot save the cluster identity',
   cause: messageOf(error),
   remedy: systemRemedy(error) ?? 'check the disk of the data directory',
 });

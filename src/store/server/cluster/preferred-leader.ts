@@ -20,7 +20,7 @@ export interface PreferredLeaderOptions {
   };
   readonly flags: { readonly name: string; readonly preferredLeader: string | null };
   readonly clock: Clock;
-  /** Sends a request for leadership to `receive` of another member. It may be lost. */
+  /** Sends a leadership request to the leader, which handles it in `receive`. Delivery is not guaranteed. */
   readonly ask: (leader: string) => void;
   readonly isReady: () => boolean;
   readonly log: Log;
@@ -53,7 +53,7 @@ export class PreferredLeader {
   #wrongMs = 0;
   /** Whether this member has sent a leadership request that may still be granted. */
   #hasAsked = false;
-  /** The end of the log and the commit index at the last check, as far as this member knew them. */
+  /** The last log index and the commit index that this member knew at the previous poll. */
   #known = { last: 0, commit: 0 };
 
   constructor(options: PreferredLeaderOptions) {
@@ -82,7 +82,7 @@ export class PreferredLeader {
   noteMoved(): void {
     if (!this.#isPreferred || this.#intent !== 'lead') return;
     this.#intent = 'moved';
-    this.#options.log('info', 'the preferred leader stops asking for leadership', {
+    this.#options.log('info', 'the preferred leader stopped requesting leadership', {
       until: 'this member is elected again, or restarts',
     });
   }
@@ -151,8 +151,8 @@ export class PreferredLeader {
     const what = 'the preferred leader cannot lead';
     if (found === undefined) {
       const names = members.flatMap(({ name }) => name || []).join(', ');
-      const cause = phrase`${setting('preferred-leader')} is ${flags.preferredLeader ?? ''}, and no member has this name`;
-      return { what, cause, remedy: `name one of ${names}, or leave the flag out` };
+      const cause = phrase`${setting('preferred-leader')} is ${flags.preferredLeader ?? ''}, but no member has this name`;
+      return { what, cause, remedy: `name one of ${names}, or omit the flag` };
     }
     if (!found.isLearner) return null;
     const cause = phrase`${setting('preferred-leader')} is ${found.name}, which is a learner`;

@@ -22,6 +22,9 @@ export interface PublishOptions {
   readonly onReady: () => void;
 }
 
+/** The delay before a failed attempt to publish is retried, in milliseconds. */
+const retryMs = 100;
+
 /** Retries until publishing succeeds or the member stops. */
 export function publish(options: PublishOptions): void {
   const { member, flags, clock, log, hasEnded, whenReady, onReady } = options;
@@ -35,7 +38,7 @@ export function publish(options: PublishOptions): void {
     if (hasEnded()) return;
     const call = {
       timeoutMs: Number.POSITIVE_INFINITY,
-      fail: () => void clock.after(100, attempt),
+      fail: () => void clock.after(retryMs, attempt),
     };
     if (member.machine.isRestorePending) return queryAfterRestore(member, attempt, call);
     const ready = (): void => {

@@ -22,7 +22,7 @@ export interface Obstacle extends Pick<Problem, 'cause' | 'remedy'> {
 
 export const noAnswer: Obstacle = {
   code: 'NO_MAJORITY',
-  cause: phrase`no member of ${setting('initial-cluster')} answers`,
+  cause: phrase`no member of ${setting('initial-cluster')} responds`,
   remedy: 'start this member when the others are running and reachable',
 };
 

@@ -29,7 +29,7 @@ export interface RepairRequesterOptions {
 /** Limits the number of peers, because an inbound connection can claim any name. */
 const maxPeers = 64;
 
-/** @param urls is filled with the URL of each member, including members that connect later */
+/** @param urls an output map that receives the URL of each member, including members that connect later */
 export async function createRepairRequester(
   options: RepairRequesterOptions,
   urls: Map<string, string>,

@@ -1,4 +1,4 @@
-/** Reports why a member without data does not find its cluster. */
+/** Reports why a member without data cannot find its cluster, and decides when to give up. */
 
 import type { Text } from '../../../common/phrase.ts';
 import type { Clock } from '../../../replica/index.ts';

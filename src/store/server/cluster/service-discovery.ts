@@ -22,9 +22,9 @@ type Self = Pick<AddressFlags, 'name' | 'advertisePeerUrls'>;
 const pauseMs = 500;
 
 /**
- * Waits until all members have registered, as long as it takes.
+ * Waits, without a timeout, until all members have registered.
  *
- * @throws Error when the service refuses, has no size, or the cluster is full
+ * @throws Error if the service rejects a request, the cluster size is not set, or the cluster is full
  */
 export async function membersAtService(
   discovery: ServiceDiscovery,
@@ -46,7 +46,7 @@ export async function membersAtService(
         return { initialCluster: found };
       }
       problems.set('discovery', {
-        what: 'the members are not discovered yet',
+        what: 'discovery has not found all members yet',
         cause: found,
         remedy: phrase`start all members with this ${bareSetting('discovery-token')}, and check ${setting('discovery-endpoints')}`,
       });
@@ -79,7 +79,7 @@ async function register(
   const registry = posix.join('/_etcd/registry', token, '/');
   const size = Number(await store.get(`${registry}_config/size`));
   if (!Number.isInteger(size) || size < 1) {
-    throw new Error(`the discovery service needs the number of members in ${registry}_config/size`);
+    throw new Error(`the discovery service has no valid cluster size in ${registry}_config/size`);
   }
   const prefix = `${registry}members/`;
   // The key is deterministic, so that a restarted member does not register twice.
@@ -106,6 +106,6 @@ async function register(
   );
   if (members.size === size) return members;
   throw new PhrasedError(
-    phrase`members have registered under the same ${bareSetting('name')}: give each its own, and use a new ${bareSetting('discovery-token')}`,
+    phrase`members have registered under the same ${bareSetting('name')}: give each a unique name, and use a new ${bareSetting('discovery-token')}`,
   );
 }

@@ -21,7 +21,7 @@ export interface AddressFlags {
   readonly listenPeerUrls: readonly string[];
   /** Where the other members reach this one. */
   readonly advertisePeerUrls: readonly string[];
-  /** Whether the peer URL is a default, because no flag gives it. */
+  /** Whether the peer URL was auto-detected, because no flag specifies it. */
   readonly isPeerUrlGuessed: boolean;
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
@@ -52,14 +52,14 @@ export function addressesOf(given: RawFlags, dataDir: string): AddressFlags {
   const isStated = stated.size > 0 && !isDefault;
   let discovery = discoveryOf(given, isStated);
   if (isStated && !stated.has(name)) {
-    const reason = phrase`${setting('initial-cluster')} does not name this member, which is ${name}`;
+    const reason = phrase`${setting('initial-cluster')} does not contain this member's name, ${name}`;
     if (!existsSync(join(dataDir, 'members.json'))) throw new FlagFault(reason);
     discovery = { kind: 'impossible', reason };
   }
   const peers = urlsOf(given, 'initial-advertise-peer-urls');
   const advertisePeerUrls =
     peers.length > 0 ? peers : (stated.get(name) ?? listenPeerUrls.map(reachable));
-  // Only clients use these URLs, so any text is accepted.
+  // Only clients use these URLs, so any string is accepted.
   const clients = given.list('advertise-client-urls').map(normalizeUrl);
   return {
     name,
@@ -79,7 +79,7 @@ export function addressesOf(given: RawFlags, dataDir: string): AddressFlags {
   };
 }
 
-/** The `initialCluster` of a member that is the only one. */
+/** The `initialCluster` of a single-member cluster. */
 export const clusterOfOne = ({
   name,
   advertisePeerUrls,

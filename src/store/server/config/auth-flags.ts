@@ -21,7 +21,7 @@ export interface SigningFlags extends SigningKeys {
 }
 
 export interface AuthFlags {
-  /** How long a token of a user is valid after its last use, in milliseconds. */
+  /** How long a simple token is valid after its last use, in milliseconds. */
   readonly tokenTtlMs: number;
   /** The JWT settings. Null for simple tokens, which members keep in memory. */
   readonly signing: SigningFlags | null;

@@ -10,7 +10,7 @@ export interface BackupFlags {
   /** An absolute path. */
   readonly directory: string;
   readonly intervalMs: number;
-  /** How many good backups to keep. */
+  /** How many valid backups to keep. */
   readonly keep: number;
 }
 
@@ -44,7 +44,7 @@ export function backupsOf(
   const isManaged = managed.some((name) => isWithin(directory, join(dataDir, name)));
   if (isManaged || own.some((path) => resolve(path) === directory)) {
     throw new FlagFault(
-      phrase`${setting('backup-dir')} needs a directory of its own, and ${named} is for the member's data`,
+      phrase`${setting('backup-dir')} needs a directory of its own: ${named} holds the member's data`,
     );
   }
   if (own.some((path) => isWithin(directory, path))) {

@@ -15,7 +15,7 @@ const tls13Suites = [
 const ephemeral = (cipher: string): string[] =>
   ['ECDSA', 'RSA'].map((key) => `TLS_ECDHE_${key}_WITH_${cipher}`);
 
-/** Go's suites of TLS 1.2, the best first. As in Go, the order in the flag is ignored. */
+/** Go's TLS 1.2 suites, in order of preference. As in Go, the order in the flag is ignored. */
 const tls12Suites = [
   ...['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'CHACHA20_POLY1305_SHA256'].flatMap(ephemeral),
   ...['AES_128_CBC_SHA', 'AES_256_CBC_SHA'].flatMap(ephemeral),
@@ -47,7 +47,7 @@ export function protocolOf(given: RawFlags): Protocol {
   const maxVersion = versionOf('tls-max-version') === 'TLS1.2' ? 'TLSv1.2' : 'TLSv1.3';
   if (minVersion > maxVersion)
     throw new FlagFault(
-      phrase`${setting('tls-min-version')} is above ${setting('tls-max-version')}`,
+      phrase`${setting('tls-min-version')} must not be higher than ${setting('tls-max-version')}`,
     );
   const suites = given.list('cipher-suites').map((it) => it.replace(/POLY1305$/, '$&_SHA256'));
   if (suites.length === 0) return { minVersion, maxVersion };

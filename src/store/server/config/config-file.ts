@@ -93,7 +93,7 @@ function readSection(section: Mapping, prefix: string, file: string, reader: Fla
   for (const [key, { line, value }] of entries) {
     if (!/^[\w.-]+$/.test(key)) {
       const shown = JSON.stringify(key).replace(/[^ -~]/gu, encodeURIComponent);
-      throw new YamlFault(line, `${shown} is not the name of a setting`);
+      throw new YamlFault(line, `invalid setting name ${shown}`);
     }
     const path = prefix + key;
     const source = `${file}:${line}: ${path}`;
@@ -104,7 +104,7 @@ function readSection(section: Mapping, prefix: string, file: string, reader: Fla
   }
 }
 
-/** `<<: *name` as the first key brings in the settings of another section. */
+/** `<<: *name` as the first key merges in the settings of another section. */
 function mergedInto({ entries }: Mapping): readonly Entry[] {
   return entries.flatMap((entry, at) => {
     if (entry.key !== '<<') return [entry];
@@ -143,9 +143,7 @@ function flagValue(name: string, node: YamlNode, source: string): string {
     return items.map((item) => flagValue('', item, source)).join();
   }
   if (node.kind !== 'scalar') {
-    throw new FlagFault(
-      `${source} cannot have a ${node.kind === 'list' ? 'list' : 'section'} here`,
-    );
+    throw new FlagFault(`${source} must not be a ${node.kind === 'list' ? 'list' : 'section'}`);
   }
   const text = node.text.trim();
   if (isDuration.test(name) && /^\d+$/.test(text)) return `${text}ns`;

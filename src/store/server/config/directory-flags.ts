@@ -1,4 +1,4 @@
-/** The flags that say where a member's data is. */
+/** The flags for a member's data directories. */
 
 import { readdirSync } from 'node:fs';
 import { identityFile } from '../../../persistence/identity.ts';
@@ -12,7 +12,7 @@ export interface DirectoryFlags {
   readonly etcdDataDir: string;
   /** The directory of the Raft log. Null: the data directory. */
   readonly walDir: string | null;
-  /** The member leaves its cluster, and becomes a cluster of one. */
+  /** Whether the member leaves its cluster and becomes a single-member cluster. */
   readonly forcesNewCluster: boolean;
 }
 

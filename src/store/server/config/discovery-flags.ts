@@ -1,4 +1,4 @@
-/** The flags that say how a member without data finds the others, if --initial-cluster does not name them. */
+/** The discovery flags, with which a member without data finds its peers if --initial-cluster does not list them. */
 
 import { phrase, setting, type Text } from '../../../common/phrase.ts';
 import { FlagFault } from './flag-values.ts';
@@ -61,7 +61,7 @@ export function discoveryOf(given: RawFlags, isStated: boolean): Discovery | nul
     );
   }
   if (method === 'discovery') {
-    const reason = phrase`${setting('discovery')} needs the v2 API, which the store lacks: use ${setting('initial-cluster')}, ${setting('discovery-srv')} or ${setting('discovery-endpoints')}`;
+    const reason = phrase`${setting('discovery')} needs the v2 API, which the store does not support: use ${setting('initial-cluster')}, ${setting('discovery-srv')} or ${setting('discovery-endpoints')}`;
     return { kind: 'impossible', reason };
   }
   if (method !== 'discovery-srv') return null;

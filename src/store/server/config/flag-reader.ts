@@ -52,7 +52,7 @@ export class FlagReader {
   }
 
   /**
-   * Notes a variable or key that is not a flag. etcd ignores these, so existing deployments have them.
+   * Records a variable or key that is not a flag. etcd ignores these, so existing deployments have them.
    *
    * @param critical matches the flags for which a misspelling is an error
    */
@@ -63,7 +63,7 @@ export class FlagReader {
     this.remarks.push({ ...remark, fields: { ...remark.fields, 'did-you-mean': suggestion } });
   }
 
-  /** Refuses an unknown name that looks like a critical flag, unless that flag is set too. */
+  /** Rejects an unknown name that looks like a critical flag, unless that flag is set too. */
   checkSpelling(): void {
     const wrong = this.#misspellings.find(({ suggestion }) => !this.settings.has(suggestion));
     if (wrong)
@@ -100,7 +100,7 @@ export class FlagReader {
           if ('flag' in each && !this.settings.has(each.flag)) this.take(each.flag, value, source);
         }
       } else if (gate === undefined) {
-        throw new FlagFault(`${source} has the unknown feature gate ${name}`);
+        throw new FlagFault(`${source}: unknown feature gate ${name}`);
       } else if ('flag' in gate) this.take(gate.flag, value, source);
       else this.remarks.push(withoutEffect(`${source} ${name}`, gate.reason));
     }

@@ -4,12 +4,12 @@ import { phrase, setting } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
 
 export class FlagFault extends PhrasedError {
-  override readonly name: string = 'FlagFault';
+  override readonly name: string = 'FlagError';
 }
 
 export const unitsMs = { h: 3_600_000, m: 60_000, s: 1000, ms: 1, us: 1e-3, ns: 1e-6 } as const;
 
-/** A duration as Go writes it, such as 1m30s, in milliseconds. */
+/** Parses a Go duration, such as 1m30s, into milliseconds. */
 export function duration(name: string, text: string, minMs = 100): number {
   const part = /(\d+\.?\d*|\.\d+)(ms|us|ns|h|m|s)/gy;
   const parts = text.replace(/^\+/, '').replace(/[µμ]/g, 'u');
@@ -26,8 +26,8 @@ export function duration(name: string, text: string, minMs = 100): number {
 }
 
 /**
- * A number as Go and its YAML read it: 010 is 8, and 0x10, 1_000 and 8.5e+09 are numbers too. NaN if the text is not a
- * number.
+ * Parses a number as Go and its YAML library do: 010 is 8, and 0x10, 1_000 and 8.5e+09 are valid too. Returns NaN for
+ * an invalid number.
  */
 export function numberOf(text: string): number {
   const [, sign, digits = ''] = /^([+-]?)(\d.*)$/.exec(text.replaceAll('_', '')) ?? [];
@@ -36,7 +36,7 @@ export function numberOf(text: string): number {
   return sign === '-' ? 0 - number : number;
 }
 
-/** A size in bytes, or with a unit. As in systemd and Docker, each unit is a power of 1,024: 2G, 2Gi and 2GiB are 2^31. */
+/** Parses a size into bytes. As in systemd and Docker, each unit is a power of 1,024: 2G, 2Gi and 2GiB are 2^31. */
 export function size(name: string, text: string, min: number, max: number): number {
   const [, count, unit] = /^(.*?)(?:([kmgt])i?b?)?$/is.exec(text) ?? [];
   const power = unit === undefined ? 0 : 1 + 'kmgt'.indexOf(unit.toLowerCase());

@@ -22,7 +22,7 @@ export interface MemberFlags
     AuthFlags,
     LogFlags {
   readonly clusterToken: string;
-  /** If this member has lost its data, it rejoins under the same name. */
+  /** Whether this member rejoins under the same name if it has lost its data. */
   readonly isRejoining: boolean;
   /** Whether to reject membership changes that would leave no working majority. */
   readonly isReconfigChecked: boolean;
@@ -40,7 +40,7 @@ export interface MemberFlags
   readonly socketMode?: number;
   /** True if only the embedding program connects to the client address. That program does not verify the host name. */
   readonly isForOwnClient?: boolean;
-  /** Whether a client's certificate names its user. */
+  /** Whether a client certificate identifies the user. */
   readonly hasCertificateUsers: boolean;
   /** The number of members that `--local` starts; 0 to run a single member. */
   readonly local: number;

@@ -1,6 +1,6 @@
-/** The flags of etcd 3.4 to 3.7 that tune a part which the store lacks, and why they have no effect. */
+/** The flags of etcd 3.4 to 3.7 that have no effect in this store, each with the reason. */
 
-const engine = 'it tunes the storage engine of etcd, which the store does not use';
+const engine = "it tunes etcd's storage engine, which the store does not use";
 const pace = 'election and network timeouts adapt automatically';
 const log = 'the log is kept as long as a member needs it';
 const leases = 'leases longer than a minute always keep their remaining TTL across elections';
@@ -9,7 +9,7 @@ const tracing = 'the store does not support distributed tracing';
 const v2 = 'the store has no v2 API';
 const discovery = 'the client of the discovery service has fixed timeouts';
 const gateway = 'the JSON gateway calls the member in-process, without a connection';
-const retired = 'etcd has no such setting any more';
+const retired = 'etcd has removed this setting';
 
 type Reasons = { readonly [name: string]: string };
 
@@ -80,7 +80,7 @@ export const ignoredValues: Reasons = {
   'peer-election-timeout': retired,
 };
 
-/** etcd's feature gates: the switch that each stands for, or why it has no effect. */
+/** etcd's feature gates: the boolean flag that each maps to, or why it has no effect. */
 export const gates: { readonly [name: string]: { flag: string } | { reason: string } } = {
   InitialCorruptCheck: { flag: 'initial-corrupt-check' },
   CompactHashCheck: { flag: 'compact-hash-check-enabled' },

@@ -31,7 +31,11 @@ interface RaftFlags {
   readonly thresholds: Thresholds;
 }
 
-/** A snapshot is due after about `snapshotCount` entries, or `logBytes`. @param seed a random whole number */
+/**
+ * A snapshot is due after 70% to 100% of `snapshotCount` entries, or of `logBytes`.
+ *
+ * @param seed a random non-negative integer
+ */
 export function raftSettings(flags: RaftFlags, seed: number): Settings {
   const { snapshotCount, electionTimes: times } = flags;
   const { logBytes, snapshotChunkBytes } = flags.thresholds;

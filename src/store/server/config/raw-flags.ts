@@ -54,7 +54,7 @@ export class RawFlags {
     return this.text(name) === 'true';
   }
 
-  /** The parts between commas, without empty ones. */
+  /** Splits a comma-separated value, and drops empty items. */
   list(name: ValueName): string[] {
     const parts = this.text(name).split(',');
     return parts.map((part) => part.trim()).filter((part) => part !== '');

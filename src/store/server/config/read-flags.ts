@@ -62,12 +62,12 @@ function* flagsIn(args: readonly string[], reader: FlagReader): Generator<RawSet
         `the store has no ${arg} command: use the etcd command of that name, which works with the store`,
       );
     }
-    if (asGiven === undefined) throw new FlagFault(`${arg} is not a flag`);
+    if (asGiven === undefined) throw new FlagFault(`unexpected argument "${arg}": expected a flag`);
     const [name, source] = [stableName(asGiven), `--${asGiven}`];
     if (!isFlag(name)) {
       const suggestion = suggestFlag(name);
       throw new FlagFault(
-        `${source} is unknown${suggestion ? `: did you mean --${suggestion}?` : ''}`,
+        `unknown flag ${source}${suggestion ? `: did you mean --${suggestion}?` : ''}`,
       );
     }
     const value = given ?? (isSwitch(name) ? 'true' : args[++at]);

@@ -19,7 +19,7 @@ export interface TuningFlags {
   readonly electionTimes: ElectionTimes | null;
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
-  /** How large the state may become, in bytes. */
+  /** The maximum state size, in bytes. */
   readonly quotaBytes: number;
   /** Null: the history is not compacted regularly. */
   readonly retention: Retention | null;
@@ -31,7 +31,7 @@ export interface TuningFlags {
   readonly corruptCheckMs: number;
   /** Whether to run a corruption check at startup. */
   readonly hasInitialCorruptCheck: boolean;
-  /** A request that takes longer is logged. In milliseconds. */
+  /** The threshold above which a request is logged as slow, in milliseconds. */
   readonly slowMs: number;
   readonly thresholds: Thresholds;
 }
@@ -53,7 +53,7 @@ export function tuningOf(given: RawFlags): TuningFlags {
   const requestBytes = count('max-request-bytes');
   if (requestBytes > thresholds.longestRequestBytes) {
     const fields = { 'max-request-bytes': String(thresholds.longestRequestBytes) };
-    const msg = 'requests are limited to less than --max-request-bytes, to fit into the memory';
+    const msg = 'requests are limited to less than --max-request-bytes, to fit in memory';
     given.remarks.push({ level: 'warn', msg, fields });
   }
   const checksMs = [

@@ -30,10 +30,10 @@ export function socketAddressOf(url: string): SocketAddress {
   return { host: address.host, port: address.port ?? (isSecure(url) ? 443 : 80) };
 }
 
-/** Whether the system chooses the port. */
+/** Whether the URL has port 0, for which the OS chooses a free port. */
 export const hasAnyPort = (url: string): boolean => !isUnix(url) && url.endsWith(':0');
 
-/** Puts the port that the system has chosen in place of 0. */
+/** Replaces port 0 with the port that the OS has chosen. */
 export const withPort = (url: string, port: number): string =>
   hasAnyPort(url) ? url.replace(/0$/, String(port)) : url;
 
@@ -59,7 +59,7 @@ const listeningHosts = new Map([
   ['localhost', '127.0.0.1'],
 ]);
 
-/** One socket that listens, for one URL or several. */
+/** A listening socket, which serves one or more URLs. */
 export interface Binding {
   /** The first URL that this socket serves. */
   readonly url: string;

@@ -37,7 +37,7 @@ export function checkLevel(level: number): void {
   if (level <= ownLevel) return;
   throw new PhrasedError(
     `this version (${version}, feature level ${ownLevel}) is too old for the cluster (feature level ${level}): ` +
-      'start this member with the version of the others',
+      'start this member with the same version as the others',
     { code: 'VERSION_TOO_OLD' },
   );
 }

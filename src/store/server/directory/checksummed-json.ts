@@ -36,6 +36,6 @@ export function parseWithChecksum(
     const { checksum: _, ...fields } = JSON.parse(text);
     return fields;
   } catch {
-    throw damagedFile(path, 'it is not JSON');
+    throw damagedFile(path, 'it is not valid JSON');
   }
 }

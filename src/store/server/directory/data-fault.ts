@@ -1,6 +1,6 @@
 import { PhrasedError } from '../../../common/phrased-error.ts';
 
-/** Why a data directory or a backup cannot be used. The message names the cause and what to do. */
+/** Thrown when a data directory or a backup cannot be used. The message gives the cause and the remedy. */
 export class DataFault extends PhrasedError {
-  override readonly name: string = 'DataFault';
+  override readonly name: string = 'DataError';
 }

@@ -49,7 +49,7 @@ export function namesIn(directory: string): string[] {
 
 export const hasStore = (directory: string): boolean => existsSync(join(directory, identityFile));
 
-/** Whether a directory belongs to a member, even one that is healing or has lost store.json. */
+/** Whether a directory belongs to a member, even one that is being repaired or has lost store.json. */
 export const hasMember = (directory: string): boolean =>
   hasStore(directory) || existsSync(join(directory, stateFile));
 

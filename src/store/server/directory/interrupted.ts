@@ -16,6 +16,6 @@ export function checkNotInterrupted(path: string): void {
     ? "repeat the migration of etcd's data"
     : 'empty the directory, and restore again';
   throw new DataFault(
-    `${path} holds a restore that is not complete. If the restore is no longer running, ${remedy}`,
+    `${path} contains an incomplete restore. If the restore is no longer running, ${remedy}`,
   );
 }

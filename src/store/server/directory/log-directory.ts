@@ -112,7 +112,7 @@ function missingLog(dataDir: string, walDir: string): Error {
       phrase`Mount its disk, or start the member with the ${bareSetting('wal-dir')} that has it,`,
       `even if ${join(dataDir, logPointer)} is damaged.`,
       phrase`If the log is lost, start the member with ${rejoinSetting}`,
-      `after you have moved these files away: ${memberFiles(dataDir)}`,
+      `after moving these files away: ${memberFiles(dataDir)}`,
     ]),
   );
 }
@@ -251,7 +251,7 @@ function moveSegments(names: readonly string[], from: string, to: string): void 
   const isSame = copied.every((name) => read(from, name).equals(read(to, name)));
   if (!isSame || (present.length > 0 && copied.length === 0)) {
     throw new Error(
-      `both ${from} and ${to} have a log of this member. It last used the one in ${from}: ` +
+      `both ${from} and ${to} contain a log of this member. It last used the one in ${from}: ` +
         `move ${shellWord(to)}/??????????.wal away`,
     );
   }

@@ -59,7 +59,7 @@ export function quotaFindings(cluster: ClusterView, take: TakeProblems): Finding
       severity: over.length > 0 ? 'broken' : 'attention',
       what:
         over.length > 0
-          ? `${subject(over, 'has', 'have')} the alarm NOSPACE: puts and new leases are refused`
+          ? `${subject(over, 'has', 'have')} a NOSPACE alarm: puts and new leases are refused`
           : 'The quota is nearly used up',
       cause: `the state takes ${usageOf(fullest)}`,
       remedy:
@@ -114,7 +114,7 @@ export function corruptionFindings({ members }: ClusterView, take: TakeProblems)
       return [
         {
           severity,
-          what: `${name} has the alarm CORRUPT, and refuses clients`,
+          what: `${name} has a CORRUPT alarm, and refuses clients`,
           cause: 'its keys differ from those of a majority',
           remedy: `check its disk and memory. With --rejoin, it replaces itself. Otherwise run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
         },
@@ -125,7 +125,7 @@ export function corruptionFindings({ members }: ClusterView, take: TakeProblems)
       own?.what.replace('this member', name) ??
       `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'does not participate'}`;
     const defaultRemedy =
-      'check its disk ("dmesg"). With --rejoin, it heals itself as soon as an intact majority approves. Its log says what it waits for';
+      'check its disk ("dmesg"). With --rejoin, it repairs itself as soon as an intact majority approves. Its log says what it is waiting for';
     return [{ severity, what, cause: damage, remedy: own?.remedy ?? defaultRemedy }];
   });
 }
@@ -147,7 +147,7 @@ export function historyFindings(cluster: ClusterView): Finding[] {
       severity: isLarge || length >= longHistory.revisions ? 'attention' : 'note',
       what: isNever
         ? 'The history is never compacted'
-        : `The history was not compacted for ${since}`,
+        : `The history has not been compacted for ${since}`,
       cause: `the store keeps every version of every key, ${counted(length, 'revision')} so far, and grows with each write`,
       remedy:
         'start all members with --auto-compaction-retention 1h, or with the longest time by which your watches may lag',
@@ -171,12 +171,12 @@ function backupFacts(cluster: ClusterView): string[] {
   const { name, ageMs, intervalMs } = newest;
   const last =
     ageMs < 0
-      ? 'There is no good backup yet'
-      : `The last good backup, at ${name}, is ${durationText(ageMs)} old`;
+      ? 'There is no valid backup yet'
+      : `The last valid backup, at ${name}, is ${durationText(ageMs)} old`;
   return [`${last}, and the interval is ${durationText(intervalMs)}.`];
 }
 
-/** The facts that the doctor shows even if the cluster is healthy. */
+/** The summary lines that the doctor shows even if the cluster is healthy. */
 export function factsOf(cluster: ClusterView): string[] {
   const { main } = cluster;
   const size = `The state takes ${usageOf(fullestOf(cluster))}.`;

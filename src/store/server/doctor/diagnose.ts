@@ -122,7 +122,7 @@ function quorumText({ members, leader, voters, spareVoters }: ClusterView): stri
   if (spareVoters < 0) return `As far as ${reporters} can see, ${count}, which is not a quorum.`;
   if (leader === undefined) return `${count}, but there is no leader.`;
   const reserve = spareVoters === 0 ? 'no further failure' : counted(spareVoters, 'more failure');
-  return `${leader.name} leads, and ${count}. It survives ${reserve}.`;
+  return `${leader.name} leads, and ${count}. The cluster tolerates ${reserve}.`;
 }
 
 function healthOf(seen: MemberView): MemberHealth {

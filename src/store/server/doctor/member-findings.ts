@@ -82,13 +82,13 @@ export function absenceFindings(
       : {
           cause: one.isConnected
             ? `it accepts connections at ${addressOf(one)}, but sends nothing: it is paused, or cannot connect back`
-            : `no member answers at ${addressOf(one)}: it is stopped, paused or cut off`,
+            : `no member responds at ${addressOf(one)}: it is stopped, paused or partitioned`,
           remedy: `start it, or check its log, its machine and the network${lastResort}`,
         };
     const reasons = problems.length > 0 ? reasonsOf(problems) : defaults;
     return {
       severity: 'attention',
-      what: isAdded ? `${one.name} was added, and has not started` : `${one.name} is unreachable`,
+      what: isAdded ? `${one.name} was added, but has not started` : `${one.name} is unreachable`,
       cause: reasons.cause,
       remedy: isAdded ? defaults.remedy : reasons.remedy,
     };
@@ -129,7 +129,7 @@ export function linkFindings(cluster: ClusterView, take: TakeProblems): Finding[
     );
     const targets = [...new Set(links.map(({ to }) => addressOf(to)))];
     const defaults = {
-      cause: `these members run, but no connection to ${targets.join(' or ')} stays open`,
+      cause: `these members are running, but no connection to ${targets.join(' or ')} stays open`,
       remedy:
         'check the network, the firewall, and the peer addresses and certificates of both sides',
     };
@@ -166,17 +166,17 @@ export function progressFindings(cluster: ClusterView, take: TakeProblems): Find
     const isExplained = unlinked.has(one);
     if (report === undefined && !one.isEarlier && !isExplained) {
       return {
-        what: `${name} runs, but its report has not arrived`,
+        what: `${name} is running, but its report has not arrived`,
         cause:
-          'the member is overloaded or has just stopped, or its link to the member that was asked is cut',
+          'the member is overloaded or has just stopped, or its link to the queried member is down',
         remedy: 'retry. If it persists, check its log, its load and the network',
       };
     }
     if (report?.takesPart === false && !isExplained) {
       return {
-        what: `${name} runs, but is not admitted yet`,
+        what: `${name} is running, but is not admitted yet`,
         cause: 'a majority of the members has not admitted it, or it has lost data',
-        remedy: 'start a majority of the members. Its log says what it waits for',
+        remedy: 'start a majority of the members. Its log says what it is waiting for',
         ...logged,
       };
     }
@@ -269,7 +269,7 @@ export function versionFindings({ members }: ClusterView): Finding[] {
     return [
       {
         severity: 'note',
-        what: `${subject(brief, 'is', 'are')} only checked in part`,
+        what: `${subject(brief, 'is', 'are')} only partly checked`,
         cause:
           'etcd and raftwright 0.2.0 do not report on links, disks, certificates and the history',
         remedy: 'run raftwright 0.3.0 or newer on all members',
@@ -283,8 +283,7 @@ export function versionFindings({ members }: ClusterView): Finding[] {
       severity: 'attention',
       what: 'The members run different versions',
       cause: `${versions.join('; ')}${earlier.length > 0 ? unchecked : ''}`,
-      remedy:
-        'finish the upgrade, one member after the other: see "Upgrade" in docs/store/deploy.md',
+      remedy: 'finish the upgrade, one member at a time: see "Upgrade" in docs/store/deploy.md',
     },
   ];
 }

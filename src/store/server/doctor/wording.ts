@@ -12,7 +12,7 @@ export function namesOf(members: readonly Named[]): string {
   return names.length === 0 ? last : `${names.join(', ')} and ${last}`;
 }
 
-/** Names with the form of a verb that fits their number: `n1 is`, or `n1 and n2 are`. */
+/** Formats member names followed by a verb that agrees with them: `n1 is`, or `n1 and n2 are`. */
 export const subject = (members: readonly Named[], one: string, many: string): string =>
   `${namesOf(members)} ${members.length === 1 ? one : many}`;
 
@@ -20,7 +20,7 @@ export const subject = (members: readonly Named[], one: string, many: string): s
 export const counted = (count: number, one: string, many = `${one}s`): string =>
   `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`;
 
-/** A time in microseconds as `0.4 ms` or `120 ms`. */
+/** Formats a time in microseconds as `0.4 ms` or `120 ms`. */
 export const timeText = (micros: number): string =>
   `${(micros / 1000).toFixed(micros < 10_000 ? 1 : 0)} ms`;
 

@@ -87,13 +87,13 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     if (!inputs.stalls.isStalled) return null;
     const outage = outageOf(inputs);
     return {
-      what: 'this member is out of service, and sends its clients to the others',
+      what: 'this member is out of service, and redirects its clients to the others',
       cause: stallCauses[outage],
       remedy:
         'see the other warnings of this member, and check its disk and network. It serves clients again when it has caught up',
       fails: 'linearizable_read',
       outage,
-      // It is normal that a member catches up after its start.
+      // Catching up after startup is normal.
       quietMs: inputs.member.hasCaughtUp ? 0 : 60_000,
     };
   },
@@ -287,7 +287,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
 const stallCauses = {
   partitioned: 'the member has no leader, and the other voters may have one',
   diskFull: 'the member has no disk space for the log',
-  stalled: 'the member does not keep up with the log',
+  stalled: 'the member is not keeping up with the log',
 } as const;
 
 function outageOf({ status, space }: HealthInputs): keyof typeof stallCauses {

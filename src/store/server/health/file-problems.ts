@@ -22,13 +22,13 @@ export function remedyOf(repairability: Repairability, flags: MemberFlags): Text
   const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" reports which data is readable`;
   switch (repairability) {
     case 'heals':
-      return 'check its disk ("dmesg"). The member heals itself as soon as an intact majority approves';
+      return 'check its disk ("dmesg"). The member repairs itself as soon as an intact majority approves';
     case 'noOption':
       return phrase`start it with ${rejoinSetting}, so that it gets a new copy of the data from the other members. Check its disk ("dmesg"). ${verify}`;
     case 'tooOften':
       return (
-        `replace its disk, because it has healed ${healingsPerDay} times within 24 hours. ` +
-        `To let it heal again sooner, delete ${shellWord(join(dataDir, damagedFolder))}`
+        `replace its disk, because it has repaired itself ${healingsPerDay} times within 24 hours. ` +
+        `To allow another repair sooner, delete ${shellWord(join(dataDir, damagedFolder))}`
       );
     case 'alone':
       return phrase`keep its directory, because no other member has a copy. While it runs, take a backup. Check its disk ("dmesg"). ${verify}, and what a repair would lose. Only then restore a backup`;
@@ -59,12 +59,12 @@ export function awaitingApproval({ repairability, repairRequest }: DamageStatus)
     what: 'this member is waiting for an intact majority to approve its repair',
     cause: repairRequest.obstacle,
     remedy:
-      'start the members that do not answer. If no majority is intact, keep all files, and see docs/store/damage.md#when-no-majority-is-intact',
+      'start the members that do not respond. If no majority is intact, keep all files, and see docs/store/damage.md#when-no-majority-is-intact',
   };
 }
 
 export const unreadable = ({ message }: ReadFailure): Problem => ({
-  what: 'the disk fails to read a file',
+  what: 'cannot read a file from the disk',
   cause: message,
   remedy:
     'check the disk ("dmesg"), and keep all files. The member resumes when the file can be read. If that does not happen, see docs/store/damage.md#disk-io-errors',

@@ -41,7 +41,7 @@ export class Health {
       // Wait before transferring leadership: the other disks may be full too, with their space reports still in flight.
       fullMs = successors.length > 0 ? fullMs + pollMs : 0;
       if (fullMs > 1.5 * repeatMs) this.#transferLeadership('the disk is full', successors);
-      else if (logDisk.isBehindMajority) this.#transferLeadership('the disk stalls');
+      else if (logDisk.isBehindMajority) this.#transferLeadership('the disk has stalled');
       else if (stalls.isStalled && logDisk.slowness === null)
         this.#transferLeadership('this member has stalled in applying the log');
     });
@@ -83,7 +83,7 @@ export class Health {
 
   /**
    * The conditions that make it unsafe to stop the next member in a rolling restart. Read this after a linearizable
-   * read, because log replay passes through old configurations. Being a permanent learner is not an obstacle, because
+   * read, because log replay passes through old configurations. Being a permanent learner does not count, because
    * the quorum never needs one.
    */
   get obstacles(): Condition[] {

@@ -67,7 +67,7 @@ export class LogDisk {
         if (this.#slowSyncs >= slow.syncs) {
           const lastMs = Math.round(writeMs + syncMs);
           this.#note(
-            `${this.#slowSyncs} syncs of the log in a row were slow, and the last took ${lastMs} ms`,
+            `${this.#slowSyncs} consecutive log fsyncs were slow, and the last took ${lastMs} ms`,
           );
         }
         other.onPersisted?.(bytes, writeMs, syncMs);

@@ -42,13 +42,13 @@ export function refusedPuts(volume: Volume, peer: string): Problem {
   return {
     what,
     peer,
-    cause: `there is no space at ${peer}, and the other running voters do not form a quorum`,
+    cause: `no space is left on ${peer}, and the other running voters do not form a quorum`,
     remedy: phrase`give ${peer} more space, ${others}`,
   };
 }
 
 export const stalled = (volume: Volume): Problem => ({
-  what: 'the disk is full, and this member waits for space',
+  what: 'the disk is full, and this member is waiting for space',
   cause: `the member's reserved disk space is used up, and it ${needOf(volume)}`,
   remedy: `stop any program that fills the disk, and ${moreSpaceFor(volume)}. The member then resumes automatically`,
 });

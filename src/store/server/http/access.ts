@@ -38,7 +38,7 @@ export function checkOrigin(
   const origin = exchange.header('origin');
   if (origin === undefined || origins.has(origin) || isSameOrigin(origin, exchange)) return null;
   problems.note('origin', {
-    what: 'a request from a web page is refused',
+    what: 'a request from a web page was refused',
     cause: phrase`its origin is not in ${setting('cors')}`,
     remedy: phrase`add the origin to ${setting('cors')}, if this page should use the store`,
     details: { origin: origin.slice(0, 200), address: exchange.address },
@@ -69,7 +69,7 @@ export function checkHost(
   const host = hostNameOf(exchange.header('host') ?? '');
   if (hosts.has(host)) return null;
   problems.note('host', {
-    what: 'a request for an unknown host is refused',
+    what: 'a request for an unknown host was refused',
     cause: phrase`its Host header is not in ${setting('host-whitelist')}`,
     remedy: phrase`add the host to ${setting('host-whitelist')}, if it is a name of this member`,
     details: { host: host.slice(0, 200), address: exchange.address },

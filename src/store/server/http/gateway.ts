@@ -38,7 +38,7 @@ export function routeAt(path: string): Route | undefined {
 
 export interface GatewayOptions {
   readonly methods: ReadonlyMap<string, Method>;
-  /** The longest request, in bytes of protobuf. */
+  /** The maximum size of a protobuf-encoded request, in bytes. */
   readonly maxMessageBytes: number;
   /** Tracks the open calls of stream methods. */
   readonly openStreams?: OpenStreams;
@@ -48,7 +48,7 @@ export interface GatewayOptions {
   readonly account?: Account;
 }
 
-/** @param fields additional response headers */
+/** @param headers additional response headers */
 export async function answerJson(
   { methods, maxMessageBytes, openStreams, observer, account = unlimited }: GatewayOptions,
   path: string,

@@ -22,7 +22,7 @@ import { isShort, MessageWriter } from './message-writer.ts';
 
 type CallError = Pick<GrpcError, 'message'> & { readonly code: number };
 
-/** The HTTP status for each code of gRPC. */
+/** The HTTP status for each gRPC status code. */
 const statuses: { readonly [code: number]: number } = {
   [codes.cancelled]: 499,
   [codes.invalidArgument]: 400,

@@ -6,7 +6,7 @@ import { ReassemblyBuffer } from '../../../rpc/reassembly-buffer.ts';
 const [quote, backslash, open, close] = [...'"\\{}'].map((character) => character.charCodeAt(0));
 const space = 0x20;
 
-/** `JSON.parse` rounds numbers from this many digits on, such as the ids of leases. */
+/** Matches a number with enough digits that `JSON.parse` may round it, such as a lease ID. */
 const longNumber = /[\d.]{16}/;
 
 /** Matches JSON strings and numbers. */

@@ -91,7 +91,7 @@ export class Admission {
     member.thresholds.onMode?.('a write finds no space');
     if (!quota.isFull) {
       this.#options.problems.note('space:write', {
-        what: 'a write is too large for the disk space that is left',
+        what: 'a write is too large for the remaining disk space',
         cause: `the write may need ${sizeText(estimate.bytes + estimate.rangeBytes)} at a majority of the voters`,
         remedy: 'add space, compact the history, or split the write',
       });
@@ -141,7 +141,7 @@ export class Admission {
 }
 
 const deletionAdvice =
-  'this deletion needs more disk space than is left. Compact the history. Then delete fewer keys at a time, and compact after each part. Or add space';
+  'this deletion needs more disk space than is left. Compact the history. Then delete fewer keys at a time, and compact after each batch. Or add space';
 
 /** Charges a call's memory to its client during a wait. An error ends the call. */
 function hold(call: UnaryCall, bytes: number, wait: () => Promise<void>, next: () => void): void {

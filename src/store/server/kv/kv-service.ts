@@ -29,7 +29,7 @@ export interface KvLimits {
   readonly checkLeases: () => void;
 }
 
-/** The size that a request has in the log besides its own bytes, as etcd counts it. */
+/** The per-request overhead that etcd counts towards the maximum request size, in bytes. */
 const overheadBytes = 20;
 
 export function kvService(

@@ -5,7 +5,7 @@ import type { SpaceReports } from '../space/reports.ts';
 import type { SpaceCompaction } from './space-compaction.ts';
 
 export class Quota {
-  /** How large the database may become. */
+  /** The maximum database size. */
   readonly bytes: number;
   /** The last change of the NOSPACE alarm: a refused put has raised it, or a client has disarmed it. */
   alarm: 'raised' | 'disarmed' | null = null;
@@ -55,7 +55,7 @@ export class Quota {
 
   /**
    * Whether waiting would not change the database size. The size is too high until garbage collection has measured how
-   * much the last compaction has freed. Calls wait for that, so that all members answer alike.
+   * much the last compaction has freed. Calls wait for that, so that all members respond alike.
    */
   get isSettled(): boolean {
     return this.#member.machine.size.isSizeExact && this.isExceeded === this.isUsedUp;

@@ -21,10 +21,10 @@ import { encodeKvs, encodeRange, encodeTxn, maxEncodedBytes } from '../machine/r
 import type { Member } from '../member/member.ts';
 import type { ReadSlot, Reads } from './reads.ts';
 
-/** The longest message that etcd sends, in bytes. */
+/** The maximum size of a message that etcd sends, in bytes. */
 const maxResponseBytes = 2 ** 31 - 1;
 
-/** Answers a range request. Returns a promise only if the read must wait. */
+/** Serves a range request. Returns a promise only if the read must wait. */
 export function answerRange(
   member: Member,
   reads: Reads,

@@ -25,7 +25,7 @@ export interface SpaceCompactionOptions {
 
 const pollMs = 1000;
 
-/** The share of the quota at which compaction begins. The rest is headroom for writes that arrive meanwhile. */
+/** The fraction of the quota at which compaction begins. The rest is headroom for writes that arrive meanwhile. */
 export const compactedShare = 0.95;
 
 /** The fraction of the history that one compaction drops: proactively, and when a write is waiting for space. */

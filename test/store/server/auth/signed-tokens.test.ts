@@ -102,21 +102,21 @@ test('invalid JWT keys are rejected with the reason, without revealing the secre
   const weak = pairOf('weak', generateKeyPairSync('rsa', { modulusLength: 1024 }));
   const short = fileOf('short', 'hunter2');
   const wrong: [method: string, shared: string | null, own: string | null, reason: RegExp][] = [
-    ['', shared, own, /^--auth-token needs a sign-method, which is one of HS256, .*EdDSA$/],
+    ['', shared, own, /^--auth-token needs a sign-method: one of HS256, .*EdDSA$/],
     ['none', shared, own, /needs a sign-method/],
     ['RS256', null, null, /needs pub-key or priv-key for RS256$/],
     ['RS256', null, join(directory, 'nowhere'), /cannot use priv-key=.*nowhere: ENOENT/],
     ['RS256', short, null, /cannot use pub-key=.*short: /],
-    ['RS256', ed25519[0], null, /RS256 needs a key of the type rsa, not ed25519$/],
-    ['ES256', null, p384[1], /ES256 needs a key of the type prime256v1, not secp384r1$/],
-    ['PS256', null, weak[1], /PS256 needs 2048 bits, but the key has 1024$/],
-    ['RS256', weak[0], own, /RS256 needs 2048 bits/],
+    ['RS256', ed25519[0], null, /RS256 requires a key of type rsa, not ed25519$/],
+    ['ES256', null, p384[1], /ES256 requires a key of type prime256v1, not secp384r1$/],
+    ['PS256', null, weak[1], /PS256 needs at least 2048 bits, but the key has 1024$/],
+    ['RS256', weak[0], own, /RS256 needs at least 2048 bits/],
     ['EdDSA', pairOf('second', generateKeyPairSync('ed25519'))[0], ed25519[1], /do not match/],
     [
       'HS256',
       null,
       short,
-      /cannot use priv-key=.*short: HS256 needs 256 bits, but the key has 56$/,
+      /cannot use priv-key=.*short: HS256 needs at least 256 bits, but the key has 56$/,
     ],
     ['HS256', shared, secret, /needs priv-key and no pub-key for HS256/],
   ];

@@ -45,7 +45,7 @@ test('a scheduled backup equals the file from snapshot save, and its age is know
   const metrics = async () => (await fetch(`http://127.0.0.1:${members.ports[0]}/metrics`)).text();
   while (!age.test(await metrics())) await setTimeout(20);
   assert.match(await metrics(), /^raftwright_backup_interval_seconds 21600$/m);
-  assert.match(await doctor(members), /last good backup, at n0, is .* old, .* is 6 hours/);
+  assert.match(await doctor(members), /last valid backup, at n0, is .* old, .* is 6 hours/);
   const [backup, ...others] = backupsIn(directory);
   assert.deepEqual([backup?.revision, others], [24, []]);
   const path = join(directory, backup?.name ?? '');

@@ -76,7 +76,10 @@ test('peer TLS can be enabled by a rolling restart', async () => {
       cert,
     );
     await members.restart(at);
-    assert.match(members.logOf(at), /connect without certificates at an http address/);
+    assert.match(
+      members.logOf(at),
+      /an http peer address accepts connections without certificates/,
+    );
   }
   for (const at of [0, 1, 2]) {
     const url = members.peerUrlOf(at).replace('http', 'https');

@@ -60,8 +60,8 @@ test('DNS discovery applies the resolv.conf search list and --discovery-srv-name
 test('DNS discovery fails unless exactly one SRV record matches this member', async () => {
   const find = (url: string, hosts: string[]) =>
     membersInDns(dns, [url], names({ '_etcd-server._tcp.x': hosts }));
-  await assert.rejects(find('http://a:1', []), /finds no members in x: no _etcd-server-ssl/);
-  await assert.rejects(find('http://a:2', ['a']), /finds http:\/\/a:1, and none of them is this/);
+  await assert.rejects(find('http://a:1', []), /found no members in x: no _etcd-server-ssl/);
+  await assert.rejects(find('http://a:2', ['a']), /found http:\/\/a:1, but none of them is this/);
   await assert.rejects(find('https://a:1', ['a']), /none of them/);
   await assert.rejects(find('http://10.0.0.1:1', ['a', 'alias']), /more than one of them/);
 });
@@ -114,7 +114,7 @@ test('unusable bootstrap flags are ignored once the member has data', async () =
   rmSync(join(empty, 'members.json'));
   await assert.rejects(
     withDiscovered(others, realClock, () => {}),
-    /does not name this member/,
+    /does not contain this member's name/,
   );
 });
 
@@ -127,7 +127,7 @@ test('the first members to register with the discovery service form the cluster'
     );
   await assert.rejects(
     register('t', 'a', 1),
-    /number of members in \/_etcd\/registry\/t\/_config\/size/,
+    /no valid cluster size in \/_etcd\/registry\/t\/_config\/size/,
   );
   const store = connect({ endpoints: [endpoints], timeoutMs: hangMs });
   for (const token of ['t', 'u']) await store.put(`/_etcd/registry/${token}/_config/size`, '2');

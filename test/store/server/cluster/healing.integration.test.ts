@@ -150,7 +150,7 @@ test('the doctor reports quorum loss after members are wiped in quick succession
   await Promise.all([members.kill(1), members.kill(2)]);
   for (const at of [1, 2]) {
     renameSync(members.dataOf(at), `${members.dataOf(at)}.old`);
-    await members.restart(at, /asks the others to replace/);
+    await members.restart(at, /requesting to replace/);
   }
   await members.untilLogged(0, /too many voters have lost their data/);
   const { stdout } = await run(program, ['ctl', 'doctor', '--endpoints', members.endpoints]);

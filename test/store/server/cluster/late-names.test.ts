@@ -29,7 +29,7 @@ test('a member waits until its listen host name resolves to a local address', as
     },
   );
   await clock.advance(3 * minuteMs - 1);
-  assert.deepEqual(lines, ['this member waits for its host name to resolve']);
+  assert.deepEqual(lines, ['this member is waiting for its host name to resolve']);
   await clock.advance(1000);
   await waiting;
   assert.deepEqual(lines.slice(1), ['a problem has ended']);

@@ -111,7 +111,7 @@ test('adding a member cancels a concurrent feature level increase, because it ma
 
 const remedy = RegExp(
   `this version \\(${version}, feature level ${ownLevel}\\) is too old for the cluster \\(feature level ${ownLevel + 1}\\): ` +
-    'start this member with the version of the others',
+    'start this member with the same version as the others',
 );
 
 test('a member stops applying the log at a feature level that it does not support', () => {

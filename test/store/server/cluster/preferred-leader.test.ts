@@ -110,7 +110,7 @@ test('if two members both claim to be the preferred leader, the current leader s
 test('a warning is raised while --preferred-leader does not name a voter', async () => {
   const { clock, roster, problems } = setUp('c');
   await clock.advance(5000);
-  assert.equal(problems.open[0]?.remedy, 'name one of a, b, or leave the flag out');
+  assert.equal(problems.open[0]?.remedy, 'name one of a, b, or omit the flag');
   roster.change({ kind: 'add', node: '17', peerURLs: [], isLearner: true });
   roster.publish({ node: '17', name: 'c', clientURLs: [] });
   await clock.advance(60_000);
@@ -133,6 +133,6 @@ integrationTest(
     do {
       while ((await leader()) !== own) await setTimeout(20);
     } while ((await post(port, 'maintenance/transfer-leadership', { targetID })).status !== 200);
-    await members.untilLogged(2, /stops asking for leadership/);
+    await members.untilLogged(2, /stopped requesting leadership/);
   },
 );

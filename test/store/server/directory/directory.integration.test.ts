@@ -87,7 +87,7 @@ test('moving the log to --wal-dir resumes after a crash, but never overwrites an
   }
   const data = member();
   const older = directoryWith({ [segment]: readFileSync(join(data, segment)).subarray(0, 400) });
-  await assert.rejects(prepared(data, '--wal-dir', older), /both .* have a log/);
+  await assert.rejects(prepared(data, '--wal-dir', older), /both .* contain a log/);
   await assert.rejects(
     prepared(data, '--wal-dir', directoryWith({ [segment]: 'x' })),
     /does not belong/,

@@ -29,7 +29,7 @@ test('the doctor reports how many failures a healthy cluster tolerates', () => {
   const { summary, findings } = diagnose(three());
   assert.equal(
     summary,
-    'The cluster is healthy. n1 leads, and 3 of 3 voters work. It survives 1 more failure.',
+    'The cluster is healthy. n1 leads, and 3 of 3 voters work. The cluster tolerates 1 more failure.',
   );
   assert.deepEqual(findings, []);
   const sized = (size: number): unknown[] =>
@@ -87,7 +87,7 @@ test('the doctor reports the direction of a one-way link failure', () => {
   assert.deepEqual(outline(reports.toSpliced(1, 1)), [
     'attention',
     1,
-    'n2 runs, but its report has not arrived',
+    'n2 is running, but its report has not arrived',
   ]);
 });
 
@@ -150,7 +150,7 @@ test('the doctor warns about the quota before writes are rejected', () => {
     'The quota is nearly used up',
   ]);
   assert.deepEqual(filled(1_000_001, { isFull: true, problems: [problem('alarm')] }), [
-    ...['broken', 1, 'n1, n2 and n3 have the alarm NOSPACE: puts and new leases are refused'],
+    ...['broken', 1, 'n1, n2 and n3 have a NOSPACE alarm: puts and new leases are refused'],
   ]);
   assert.deepEqual(outline(three({}, { n2: { quotaBytes: 2 ** 50 } })), [
     'well',
@@ -172,7 +172,7 @@ test('the doctor notes an uncompacted history, and warns once it is large', () =
   assert.deepEqual(outline(three({ ...byClients, uncompactedSeconds: 30 * 3600 })), [
     'attention',
     1,
-    'The history was not compacted for 30 hours',
+    'The history has not been compacted for 30 hours',
   ]);
 });
 
@@ -181,7 +181,7 @@ test('the doctor lists a corrupt member only once', () => {
   assert.deepEqual(outline(reports), [
     'attention',
     1,
-    'n2 has the alarm CORRUPT, and refuses clients',
+    'n2 has a CORRUPT alarm, and refuses clients',
   ]);
 });
 
@@ -231,7 +231,7 @@ test('the doctor shows feature levels if members with the same version differ in
 test('the doctor shows membership changes until they complete', () => {
   const added = { ...gone, isVoter: false, listed: listing(3, { name: '', ID: 0xabn }) };
   const two = ['n1', 'n2'].map((node) => reportOf(node, { sees: { n3: added } }));
-  assert.deepEqual(outline(two), ['attention', 0, 'ab was added, and has not started']);
+  assert.deepEqual(outline(two), ['attention', 0, 'ab was added, but has not started']);
   assert.deepEqual(outline(three({ sees: { n3: { isVoter: false } } })), [
     'well',
     0,

@@ -2,7 +2,7 @@
 
 /** Invalid or unsupported YAML. The message does not name the file or the line. */
 export class YamlFault extends Error {
-  override readonly name: string = 'YamlFault';
+  override readonly name: string = 'YamlError';
   readonly line: number;
 
   constructor(line: number, message: string) {
@@ -79,6 +79,6 @@ export class Cursor {
 
   unexpected(): YamlFault {
     const rest = this.peek(/[ \t]*(.{0,20})/y)?.[1] ?? '';
-    return this.fault(`cannot read ${JSON.stringify(rest)} here. If it is text, put it in quotes`);
+    return this.fault(`unexpected ${JSON.stringify(rest)}. If it is a string, put it in quotes`);
   }
 }

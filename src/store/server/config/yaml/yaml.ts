@@ -1,6 +1,6 @@
 /**
- * Reads the YAML of configuration files, and so JSON too. It refuses tags, keys that are not strings, and a second
- * document. Scalars stay strings, and each setting parses its own.
+ * Parses the YAML, and therefore also the JSON, of configuration files. Rejects tags, non-string keys and multiple
+ * documents. Scalars are returned as strings, which each setting then parses.
  */
 
 import { Cursor, YamlFault } from './cursor.ts';
@@ -22,7 +22,7 @@ export interface List {
 
 export interface Mapping {
   readonly kind: 'mapping';
-  /** In the order of the text. A key may repeat. */
+  /** In document order. A key may repeat. */
   readonly entries: readonly Entry[];
 }
 
@@ -73,7 +73,7 @@ class Reader {
     if (root.kind !== 'mapping' && root !== nothing) {
       throw new YamlFault(line, 'expected lines such as "name: n1", with a space after the colon');
     }
-    if (!cursor.isAtEnd) throw cursor.fault('this line is outside of the settings above it');
+    if (!cursor.isAtEnd) throw cursor.fault('this line does not belong to the settings above it');
     return root.kind === 'mapping' ? root : { kind: 'mapping', entries: [] };
   }
 
@@ -149,7 +149,7 @@ class Reader {
     if (alias === null) return this.#scalar(indent);
     const node = this.#anchors.get(alias.slice(1));
     if (node === undefined)
-      throw cursor.fault(`no anchor &${alias.slice(1)} comes before ${alias}`);
+      throw cursor.fault(`anchor &${alias.slice(1)} is not defined before ${alias}`);
     return node;
   }
 

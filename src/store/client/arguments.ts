@@ -126,7 +126,7 @@ function checkUnknown(signature: Signature, fields: Fields, name: string): void 
 /** Validates a key, and converts it to a byte string. A string is encoded as UTF-8, and a Uint8Array is used as is. */
 export function keyOf(signature: Signature, key: unknown, name = 'the key'): string {
   const bytes = boundOf(signature, key, name);
-  if (bytes === '') throw usageError(signature, `${name} is empty`);
+  if (bytes === '') throw usageError(signature, `${name} must not be empty`);
   return bytes;
 }
 

@@ -81,7 +81,7 @@ interface CallAttempt {
 
 const firstAttemptMs = 3000;
 
-/** The retry backoff, which doubles from `first` up to `longest`. */
+/** The retry backoff, which doubles from `first` up to `max`. */
 const backoffRangeMs = { first: 20, longest: 1000 };
 
 /** A cheap RPC that needs no permission, used to learn the cluster ID. Its request has no fields. */

@@ -117,7 +117,12 @@ export class Channel {
     const path = '/etcdserverpb.Auth/Authenticate';
     // Log in over the lease connection if it is open, because lease renewals may be waiting for the auth token.
     const isUrgent = this.#urgent.open !== null;
-    const options = { isRepeatable: true, isUrgent, timeoutMs: loginMs, firstAttemptMs: loginMs };
+    const options: CallOptions = {
+      isRepeatable: true,
+      isUrgent,
+      timeoutMs: loginMs,
+      firstAttemptMs: loginMs,
+    };
     return (await this.#run(path, request, options, null)).bytes;
   }
 

@@ -24,7 +24,7 @@ export const text: Codec<string> = {
   encode(value) {
     if (typeof value !== 'string') {
       if (isUint8Array(value)) return value;
-      const advice = isPromise(value) ? '' : '. For other values, use the codec json()';
+      const advice = isPromise(value) ? '' : '. For other values, use the json() codec';
       throw new TypeError(
         `the text codec expects a string, got ${describeArgument(value)}${advice}`,
       );
@@ -46,7 +46,7 @@ export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (val
 /**
  * Stores values as JSON. Decoded values are not validated against `Value`.
  *
- * @throws TypeError when it gets an argument
+ * @throws TypeError if it is called with an argument
  */
 export function json<Value>(): Codec<Value> {
   // biome-ignore lint/complexity/noArguments: detects an extra argument, which the type does not allow

@@ -137,7 +137,7 @@ export function decodeCommit<Value, Do, Else>(
     );
     return { succeeded, revision: header?.revision ?? 0, results } as CommitResult<Value, Do, Else>;
   } catch (error) {
-    throw withContext(error, `the operations in ${branch} were carried out`);
+    throw withContext(error, `the operations in ${branch} were executed`);
   }
 }
 
@@ -215,7 +215,7 @@ function toRequest<Value>(codec: Codec<Value>, operation: unknown): PlannedOpera
       operation,
     );
   if (second !== undefined)
-    throw usageError(signature, `${kind} and ${second} must be two operations`);
+    throw usageError(signature, `${kind} and ${second} must be separate operations`);
   const { [kind]: keys, value } = fields;
   if (kind === 'put') {
     return putOperation(

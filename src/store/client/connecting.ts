@@ -92,7 +92,7 @@ async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcC
       reject(new ErrorClass(code, `${name}: ${text}`));
       socket.destroy();
     };
-    const onTimeout = () => fail(codes.unavailable, `no answer within ${stepTimeoutMs / 1000} s`);
+    const onTimeout = () => fail(codes.unavailable, `no response within ${stepTimeoutMs / 1000} s`);
     let cancelTimer = after(stepTimeoutMs, onTimeout);
     const nextStep = (): void => {
       cancelTimer();
@@ -133,12 +133,12 @@ function permanentCauseOf(error: Error & { readonly code?: string }, tls: Tls): 
   const { code = '', message } = error;
   if (error instanceof UntrustedServerError) return message;
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'the server does not use TLS. Write http://';
-  if (code === 'CERT_HAS_EXPIRED') return 'the certificate of the server has expired';
+  if (code === 'CERT_HAS_EXPIRED') return "the server's certificate has expired";
   if (isUnknownIssuer.test(code)) return unknownIssuer(tls);
   if (/^ERR_SSL_.*(CERT|UNKNOWN_CA)/.test(code)) {
     return `the server requires a different client certificate in ${tls.names.cert} (${code})`;
   }
-  if (/^(ERR_SSL|ERR_OSSL)_/.test(code)) return `TLS has failed (${code})`;
+  if (/^(ERR_SSL|ERR_OSSL)_/.test(code)) return `TLS error (${code})`;
   return /^(ERR_TLS|CERT)_/.test(code) ? message : null;
 }
 

@@ -48,7 +48,7 @@ export const printerFor =
   (name: string) =>
   (error: unknown): void =>
     console.error(
-      'whileLeading(%j) campaigns again after:',
+      'whileLeading(%j) will campaign again after an error:',
       `${name}`,
       error instanceof StoreError ? error.message : error,
     );

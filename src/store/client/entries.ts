@@ -10,7 +10,7 @@ import { type Codec, fromByteString, text } from './codecs.ts';
 export interface Entry<Value> {
   readonly key: string;
   readonly value: Value;
-  /** The revision that has created the key. */
+  /** The revision that created the key. */
   readonly createRevision: number;
   /** The revision of the last put. */
   readonly modRevision: number;
@@ -29,7 +29,7 @@ export function fromStored<Value>(codec: Codec<Value>, { key, value }: KeyValue)
   try {
     return codec.decode(Buffer.from(value, 'latin1'));
   } catch (error) {
-    throw withContext(error, `the value of ${quoted(key)} cannot be read`);
+    throw withContext(error, `cannot decode the value of ${quoted(key)}`);
   }
 }
 
@@ -43,7 +43,7 @@ export function toStored<Value>(codec: Codec<Value>, key: string, value: Value):
   try {
     return Buffer.from(bytesOf(codec.encode(value))).toString('latin1');
   } catch (error) {
-    throw withContext(error, `the value for ${quoted(key)} cannot be stored`);
+    throw withContext(error, `cannot encode the value for ${quoted(key)}`);
   }
 }
 

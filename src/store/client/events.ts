@@ -12,7 +12,7 @@ import type { Subscription, WatchMultiplexer } from './watch-multiplexer.ts';
 /** A change of a key. `value` is the new value. */
 export type WatchEvent<Value> = {
   readonly key: string;
-  /** The previous value; undefined if there was none, or if it is compacted. */
+  /** The previous value; undefined if there was none, or if it was compacted. */
   readonly before: Value | undefined;
   readonly revision: number;
 } & (

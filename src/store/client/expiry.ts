@@ -118,7 +118,7 @@ export class Expiry {
     try {
       // A failed grant never sets `mayHaveHappened`, because a lease without keys has no effect that the caller can
       // see.
-      const options = { isRepeatable: true, isUrgent: true };
+      const options: CallOptions = { isRepeatable: true, isUrgent: true };
       const answer = await this.#channel.call('/etcdserverpb.Lease/LeaseGrant', request, options);
       return leaseGrantResponse.decode(answer).ID;
     } catch (error) {

@@ -39,7 +39,7 @@ export function keepAlive(socket: Socket, client: GrpcClient): void {
       silence = 0;
       isPingPending = false;
     } else if (isPingPending && sincePing >= pingTimeoutTicks) {
-      socket.destroy(new Error('the server does not answer'));
+      socket.destroy(new Error('the server is not responding'));
     } else if (!isPingPending && silence >= silentTicks && sincePing >= minPingIntervalTicks) {
       isPingPending = true;
       sincePing = 0;

@@ -50,7 +50,7 @@ export function keysOf(signature: Signature, keys: unknown): Span {
     if (isKnown || !has(fields, name) || (isPrefix && isUnrelated(signature, name))) continue;
     throw usageError(
       signature,
-      `keys must be ${expected}, without ${name} beside ${isPrefix ? 'prefix' : 'from'}`,
+      `keys must be ${expected}: ${name} cannot be combined with ${isPrefix ? 'prefix' : 'from'}`,
     );
   }
   if (isPrefix) return prefixSpan(boundOf(signature, prefix, 'prefix'));

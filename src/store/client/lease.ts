@@ -11,11 +11,12 @@ import {
   leaseRequest,
 } from '../api/lease.ts';
 import { type Fields, fieldsOf, numberOf, type Signature, wrongTypeError } from './arguments.ts';
+import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
 import { ttlOf } from './expiry.ts';
 
-const urgent = { isRepeatable: true, isUrgent: true } as const;
+const urgent: CallOptions = { isRepeatable: true, isUrgent: true };
 
 /** How long `release` waits for the store's confirmation, not counting the allowance for network latency. */
 export const releaseMs = 1000;
@@ -26,7 +27,7 @@ const notRenewed = 'the lease was not renewed in time';
 const leaseTimeMs = (): number => monotonicMs() + suspendedMs();
 
 /**
- * Like `channel.ask`, but converts `sentMs` to the `leaseTimeMs` clock. If the host is suspended during the call,
+ * Like `channel.callTimed`, but converts `sentMs` to the `leaseTimeMs` clock. If the host is suspended during the call,
  * the suspended time counts towards the lease's TTL.
  */
 async function timedCall(

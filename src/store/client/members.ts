@@ -35,7 +35,7 @@ export interface Member {
 
 /** The current health of a store, as seen by this client. */
 export interface Health {
-  /** Whether a majority of the members has answered during this call. */
+  /** Whether a majority of the members responded during this call. */
   readonly hasMajority: boolean;
   /** Whether the cluster has a quorum and the responding member is ready. A rolling restart may then continue. */
   readonly isReady: boolean;
@@ -227,9 +227,9 @@ function findMember(nameOrId: string, members: readonly MemberMessage[]): Member
   const [member, duplicate] = members.filter(hasNameOrId(nameOrId));
   const all = members.map(({ ID, name }) => `${name} (${ID.toString(16)})`.trim()).join(', ');
   if (member === undefined)
-    throw new StoreError(codes.notFound, `there is no member ${nameOrId} among ${all}`, false);
+    throw new StoreError(codes.notFound, `member ${nameOrId} not found among ${all}`, false);
   if (duplicate === undefined) return member;
-  const message = `several members are named ${nameOrId}, so give the id: ${all}`;
+  const message = `several members are named ${nameOrId}, so specify the ID: ${all}`;
   throw new StoreError(codes.invalidArgument, message, false);
 }
 

@@ -16,6 +16,7 @@ import {
 } from '../api/kv.ts';
 import { afterPrefix } from '../api/prefix.ts';
 import { eventTypes } from '../api/watch.ts';
+import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { bytes, toByteString } from './codecs.ts';
 import { getOperation, putOperation, targets } from './commit.ts';
@@ -96,7 +97,7 @@ async function createLockKey(
     success: [putOperation(bytes, key, value, { lease: hold.id, ttlSeconds: undefined })],
     failure: [getOperation(key)],
   });
-  const options = { isRepeatable: true, isChange: true };
+  const options: CallOptions = { isRepeatable: true, isChange: true };
   const answer = await channel.call('/etcdserverpb.KV/Txn', request, options);
   const { succeeded, header, responses } = txnResponse.decode(answer);
   return (succeeded ? header?.revision : responses[0]?.responseRange?.kvs[0]?.createRevision) ?? 0;

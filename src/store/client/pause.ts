@@ -5,7 +5,7 @@ import { onAbort } from '../../common/on-abort.ts';
 import { after } from '../../common/timers.ts';
 
 /**
- * Waits for a random time of up to `ms`, so that waiting clients do not all retry together.
+ * Waits for a random time between `ms / 2` and `ms`, so that waiting clients do not all retry together.
  *
  * @param closed ends the wait
  */

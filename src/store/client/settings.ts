@@ -18,7 +18,7 @@ export function settingsOf<Value>(
 ): Settings<Value> {
   const { timeoutMs, auth } = options;
   if (timeoutMs !== undefined && !(timeoutMs > 0))
-    throw new TypeError(`timeoutMs must be above 0: ${timeoutMs}`);
+    throw new TypeError(`timeoutMs must be above 0, got ${timeoutMs}`);
   if (auth) checkCredentials(auth);
   const codec = options.codec ?? (text as unknown as Codec<Value>);
   checkCodec(signature, codec);

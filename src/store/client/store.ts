@@ -30,6 +30,7 @@ import {
   signalOf,
   wrongTypeError,
 } from './arguments.ts';
+import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { type Codec, checkCodec, fromByteString } from './codecs.ts';
 import {
@@ -204,7 +205,7 @@ export class StoreClient<Value> {
     );
   }
 
-  /** Deletes keys. Returns how many there were. */
+  /** Deletes keys. Returns the number of deleted keys. */
   async delete(keys: Keys): Promise<number> {
     lastArgument(signatures.delete, arguments, 0);
     const request = deleteRangeRequest.encode(keysOf(signatures.delete, keys));
@@ -213,14 +214,14 @@ export class StoreClient<Value> {
 
   /**
    * Discards the history before a revision, to free its space. Reads and watches of earlier revisions fail afterwards.
-   * It does nothing if that history is discarded already.
+   * It does nothing if that history has already been discarded.
    *
    * @throws StoreError when the store has not reached that revision
    */
   async compact(revision: number): Promise<void> {
     lastArgument(signatures.compact, arguments, 0);
     const request = { revision: integerOf(signatures.compact, 'the revision', revision, 1) };
-    const options = { isRepeatable: true, isChange: true };
+    const options: CallOptions = { isRepeatable: true, isChange: true };
     try {
       await this.#channel.call(
         '/etcdserverpb.KV/Compact',
@@ -424,6 +425,7 @@ export class StoreClient<Value> {
   leader(name: string, options?: ReadOptions): Promise<Value | undefined>;
   async leader(name: string): Promise<Value | undefined> {
     const span = prefixSpan(`${nameOf(signatures.leader, name)}/`);
+    // Sort by create revision, in ascending order.
     const oldest = { limit: 1, sortOrder: 1, sortTarget: 2, ...span };
     const [kv] = (
       await read(this.#channel, oldest, resolveReadOptions(signatures.leader, arguments))
@@ -445,7 +447,7 @@ export class StoreClient<Value> {
   /**
    * Reports whether the store has a quorum, and its leader and members. Does not throw if the store is unavailable.
    *
-   * @param options.timeoutMs how long a majority has to answer. Default: 800
+   * @param options.timeoutMs how long to wait for a majority to respond. Default: 800
    */
   health(options?: { readonly timeoutMs?: number }): Promise<Health>;
   health(): Promise<Health> {

@@ -17,6 +17,7 @@ import {
   txnResponse,
 } from '../api/kv.ts';
 import { keyOf, usageError, wrongTypeError } from './arguments.ts';
+import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { fromByteString } from './codecs.ts';
 import { getOperation, targets } from './commit.ts';
@@ -44,7 +45,7 @@ export function tickOf(name: unknown, tick: unknown): readonly [name: string, ti
   if (date.getTime() % 1000 === 0) return [isFromCron ? job : key, date];
   throw usageError(
     signature,
-    'the tick must be a whole second: pass the scheduled time, and not the current one',
+    'the tick must be a whole second: pass the scheduled time, not the current time',
   );
 }
 
@@ -59,7 +60,7 @@ export async function claimTick(channel: Channel, name: string, tick: Date): Pro
       success: [requestOp.create({ requestPut: putRequest.create({ key, value }) })],
       failure: [getOperation(key)],
     });
-    const options = { isRepeatable: true, isChange: true };
+    const options: CallOptions = { isRepeatable: true, isChange: true };
     const answer = await channel.call('/etcdserverpb.KV/Txn', request, options);
     const { succeeded, responses } = txnResponse.decode(answer);
     const last = responses[0]?.responseRange?.kvs[0];

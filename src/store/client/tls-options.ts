@@ -72,7 +72,7 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
   ) {
     throw usageError(
       signatures.tls,
-      'ca must be a certificate, and not its path: write readFileSync(path)',
+      'ca must be a certificate, not a path: write readFileSync(path)',
     );
   }
   const caCertificates = ca ? read(names.ca, () => parseCaBundle([ca].flat().map(textOf))) : null;

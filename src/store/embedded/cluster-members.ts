@@ -107,7 +107,7 @@ export class ClusterMembers {
       const leader = this.all.find(({ name }) => name === names[leads.indexOf(true)]);
       if (leader?.isRunning) return leader;
     }
-    throw new Error('there can be no leader: no majority of the members is running and connected');
+    throw new Error('cannot elect a leader: no majority of the members is running and connected');
   }
 
   async end(): Promise<void> {

@@ -66,7 +66,7 @@ export async function startCluster<Value = string>(
 ): Promise<Cluster<Value>> {
   if (!Number.isInteger(size) || size < 1 || size > maxSize) {
     throw new TypeError(
-      `startCluster(size, options) needs a size from 1 to ${maxSize}, got ${describeValue(size)}`,
+      `startCluster(size, options): size must be an integer from 1 to ${maxSize}, got ${describeValue(size)}`,
     );
   }
   checkOptions('startCluster', options, clusterOptionKinds);

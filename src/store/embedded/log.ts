@@ -33,8 +33,8 @@ const risks = {
   peers:
     'this store is a single-member cluster, so each replica of your application has its own keys, locks and leader',
   directory: 'all data is deleted when this store stops',
-  rootPassword: 'authentication is not enabled, and a new store is open to everyone who reaches it',
-  tls: 'nothing is encrypted, and everyone who reaches a peer address can change the data',
+  rootPassword: 'authentication is not enabled, and a new store is open to anyone who can reach it',
+  tls: 'nothing is encrypted, and anyone who can reach a peer address can change the data',
   backups: 'this store takes no backups',
 } as const;
 

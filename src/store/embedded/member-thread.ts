@@ -127,7 +127,8 @@ export class MemberThread {
   }
 }
 
-const bundled = 'the code of the member is missing. A bundler must treat raftwright as external';
+const bundled =
+  "the member's worker script is missing. A bundler must treat raftwright as external";
 
 function memberCode(): string {
   try {

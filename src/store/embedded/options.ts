@@ -14,7 +14,7 @@ export interface LogLine {
   /** The time, as in `Date.toISOString`. */
   readonly ts: string;
   readonly msg: string;
-  /** The name of the member that has written the line. */
+  /** The name of the member that wrote the line. */
   readonly member: string;
   /** Additional fields, such as a problem's `cause` and the suggested fix in `remedy`. */
   readonly [field: string]: unknown;
@@ -56,7 +56,7 @@ export interface ClusterOptions<Value> {
   readonly timeoutMs?: number | undefined;
   /** Receives each log line. Default: a store with a `directory` writes warnings to stderr; others are silent. */
   readonly log?: ((line: LogLine) => void) | undefined;
-  /** More flags of `raftwright serve`, such as `['--auto-compaction-retention=1h']`. */
+  /** Additional flags of `raftwright serve`, such as `['--auto-compaction-retention=1h']`. */
   readonly flags?: readonly string[] | undefined;
 }
 

@@ -52,12 +52,12 @@ test('an invalid client argument throws a TypeError that shows the usage, and wr
     [() => store.put('k', 'v', { leas: 1n }), /did you mean lease/],
     [() => store.put('k', 'v', new Date()), /got an instance of Date/],
     [() => store.put('k', 'v', undefined, { ttl: 1 }), /unexpected argument 4/],
-    [() => store.put('n', 5), /value for "n" cannot be stored.*got 5.*json\(\)/],
+    [() => store.put('n', 5), /cannot encode the value for "n".*got 5.*json\(\)/],
     [() => store.put('n'), /"n".*got undefined/],
     [() => store.put('n', [1]), /"n".*got an array/],
     [() => store.put('n', '\ud83d'), /"n".*lone surrogate/],
     [() => store.put('\ud83d', 'v'), /lone surrogate/],
-    [() => store.put('', 'v'), /the key is empty/],
+    [() => store.put('', 'v'), /the key must not be empty/],
     [() => store.put(['k'], 'v'), /the key must be a string/],
     [() => numbers.put('n', undefined), /"n".*JSON cannot represent undefined/],
     [() => numbers.put('n', Number.NaN), /"n".*JSON cannot represent NaN/],
@@ -84,13 +84,13 @@ test('an invalid client argument throws a TypeError that shows the usage, and wr
     ]),
     [() => store.range(), /keys must be a string, \{ prefix \} or \{ from, to \}/],
     [() => store.range('a', 'z'), /the options must be an object/],
-    [() => store.range({ prefix: 'k', limit: 1 }), /without limit beside prefix/],
+    [() => store.range({ prefix: 'k', limit: 1 }), /limit cannot be combined with prefix/],
     [() => store.range('k', { limit: 0 }), /limit must be an integer of at least 1/],
     [() => store.range('k', { limit: 1, reverse: true }), /sorted by key/],
     [() => client.range('k').revision, /for await/],
     [() => store.count('k', { limit: 1 }), /counts all keys/],
-    [() => store.delete({ from: 'a', end: 'b' }), /without end beside from/],
-    [() => store.delete({ prefix: 'f', except: 'first' }), /without except beside prefix/],
+    [() => store.delete({ from: 'a', end: 'b' }), /end cannot be combined with from/],
+    [() => store.delete({ prefix: 'f', except: 'first' }), /except cannot be combined with prefix/],
     [() => store.delete({ prefix: undefined }), /: prefix must be a string, got undefined$/],
     [() => store.delete({ prefix: null }), /: prefix must be a string, got null$/],
     [() => store.delete({ from: undefined, to: 'z' }), /: from must be a string, got undefined$/],
@@ -98,7 +98,7 @@ test('an invalid client argument throws a TypeError that shows the usage, and wr
     [() => store.delete('f', { prefix: true }), /delete\(\{ prefix \}\).*unexpected argument/],
     [() => store.watch('k', { revision: 5 }), /from is the first revision/],
     [() => store.watch('k', () => {}), /^for await/],
-    [() => store.watch(''), /the key is empty/],
+    [() => store.watch(''), /the key must not be empty/],
     [() => store.watch('k', { from: Number.NaN }), /from must be an integer/],
     [() => store.watch('k', { signal: new AbortController() }), /controller.signal/],
     [() => store.watch('k', AbortSignal.abort()), /\{ signal \}/],
@@ -109,7 +109,7 @@ test('an invalid client argument throws a TypeError that shows the usage, and wr
     [() => store.commit(put), /unknown option put/],
     [() => store.commit({ do: put }), /do must be an array/],
     [() => store.commit({ do: [promise] }), /is an await missing/],
-    [() => store.commit({ do: [{ ...put, delete: 'j' }] }), /two operations/],
+    [() => store.commit({ do: [{ ...put, delete: 'j' }] }), /separate operations/],
     [() => store.commit({ do: [{ ...put, ttl: 5 }] }), /write ttlSeconds/],
     [() => store.commit({ do: [{ ...put, ifAbsent: true }] }), /exists: false/],
     [() => store.commit({ do: [{ get: 'k', ttlSeconds: 5 }] }), /get takes no/],
@@ -237,7 +237,7 @@ test("a decoding failure throws the codec's own error, with the key in its messa
   using store = open();
   const from = await store.put('broken/ä', '{');
   const objects = store.withCodec(json());
-  const message = /the value of "broken\/ä" cannot be read: .*JSON/;
+  const message = /cannot decode the value of "broken\/ä": .*JSON/;
   for (const read of [
     () => objects.get('broken/ä'),
     () => objects.range({ prefix: 'broken/' }).next(),
@@ -249,7 +249,7 @@ test("a decoding failure throws the codec's own error, with the key in its messa
     await assert.rejects(read, { name: 'SyntaxError', message, stack: message });
   }
   const both = objects.commit({ do: [{ put: 'stored', value: 1 }, { get: 'broken/ä' }] });
-  await assert.rejects(both, /operations in do were carried out: the value of "broken/);
+  await assert.rejects(both, /operations in do were executed: cannot decode the value of "broken/);
 });
 
 test('aborting the signal cancels a client read', async () => {

@@ -65,10 +65,13 @@ test('a partitioned test cluster member receives no writes, even after a restart
 test('invalid test cluster arguments throw a TypeError that shows the usage', async () => {
   const start = startCluster as (...args: unknown[]) => Promise<unknown>;
   for (const size of [0, 10, 2.5, '3', { size: 3 }]) {
-    await assert.rejects(start(size), { name: 'TypeError', message: /a size from 1 to 9/ });
+    await assert.rejects(start(size), {
+      name: 'TypeError',
+      message: /size must be an integer from 1 to 9/,
+    });
   }
   await assert.rejects(start(3, { directory: 'data' }), /startCluster: unknown option directory/);
-  await assert.rejects(start(3, { flags: ['--nonsense'] }), /--nonsense is unknown/);
+  await assert.rejects(start(3, { flags: ['--nonsense'] }), /unknown flag --nonsense/);
   await using cluster = await startCluster(2);
   const [a, b] = cluster.members;
   const partition = cluster.partition as (...args: unknown[]) => Promise<void>;

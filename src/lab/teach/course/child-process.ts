@@ -1,4 +1,4 @@
-/** Runs one process of the learner's program, with limits on its response time and output. */
+/** Runs one process of the student's program, with limits on its response time and output. */
 
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { isWindows } from '../../../common/is-windows.ts';
@@ -15,7 +15,7 @@ import type { NodeProcess } from './program.ts';
 export interface Command {
   readonly file: string;
   readonly args: readonly string[];
-  /** Whether `file` is a line for the system's shell. */
+  /** Whether `file` is a shell command line. */
   readonly shell?: boolean;
 }
 
@@ -24,7 +24,7 @@ export interface ProcessOptions {
   readonly clock: Clock;
   /** The time limit for one message, after which the node is considered hung. */
   readonly hangSeconds: number;
-  /** Called once if the node needs a few seconds for one message. */
+  /** Called once if the node takes longer than `slowSeconds` to handle one message. */
   readonly onSlow: (node: string) => void;
   readonly onStderr: ((node: string, line: string) => void) | null;
 }
@@ -300,8 +300,8 @@ export class ChildProcess implements NodeProcess {
     }
     const cause =
       this.#exit === null
-        ? 'It did not exit when stdin was closed: it is in an endless loop, or blocked.'
-        : 'It exited when stdin was closed, so it was waiting for input: it does not answer sync, does not flush stdout, or waits for an answer inside a handler.';
+        ? 'It did not exit when stdin was closed: it is in an infinite loop, or blocked.'
+        : 'It exited when stdin was closed, so it was waiting for input: it does not answer sync, does not flush stdout, or waits for a response inside a handler.';
     const actual = `${silence}. ${cause}${this.#handling}${this.#stderr}`;
     return new RuleViolation(rules.answerSync, expected, actual);
   }

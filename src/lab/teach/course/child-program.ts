@@ -1,4 +1,4 @@
-/** Runs the learner's program as child processes. */
+/** Runs the student's program as child processes. */
 
 import type { Message } from '../../check/wire/violation.ts';
 import { ChildProcess, type ProcessOptions } from './child-process.ts';

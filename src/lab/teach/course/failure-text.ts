@@ -4,7 +4,7 @@ import { describe } from '../../check/wire/event-text.ts';
 import { pagePath } from './files.ts';
 import type { Failure, Stage } from './stage.ts';
 
-/** The terminal shows only this many of the last events. The diagram shows all of them. */
+/** The terminal shows at most this many events, from the end of the trace. The diagram shows all of them. */
 const maxEvents = 40;
 const labelWidth = 10;
 
@@ -14,7 +14,7 @@ export interface DisplayOptions {
   readonly hints: number;
   /** The command line that reruns this stage and shows the next hint. */
   readonly again: string;
-  /** The path of the diagram, or why there is none. Null if there is nothing to draw. */
+  /** The path of the diagram, or the reason that it was not written. Null if there is nothing to draw. */
   readonly diagram: string | null;
   /** The URL of the interactive cluster replay, if the failure occurred in a cluster run. */
   readonly cluster?: string;

@@ -15,7 +15,7 @@ function shortest(path: string): string {
   return near.includes(sep) ? near : `./${near}`;
 }
 
-/** The path of a page below docs/learn, as it can be opened from the working directory. */
+/** Returns the path of a page in docs/learn, relative to the working directory if the page is inside it. */
 export function pagePath(page: string): string {
   const [file, ...section] = page.split('#');
   return [shortest(packageFile(`docs/learn/${file}`)), ...section].join('#');

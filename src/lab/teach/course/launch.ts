@@ -21,7 +21,10 @@ import {
   toolFor,
 } from './tools.ts';
 
-export interface Launch extends Command {
+export interface Launch extends Command, BinInfo {}
+
+/** How to pass the program to the test harness and Maelstrom. */
+interface BinInfo {
   /** The shell-quoted `--bin` argument for the test harness and Maelstrom. */
   readonly bin: string;
   /** Instructions to follow before `bin` can be run, or null if it is ready. */
@@ -53,7 +56,7 @@ const otherSources = /^\.(rs|java|class|kt|scala|c|cc|cpp|cs|fs|hs|ml|zig|swift|
 
 const seeOtherLanguages = (): string => `See ${pagePath('course/other-languages.md')}`;
 
-const byScript = (): Pick<Launch, 'bin' | 'beforeBench'> => ({
+const byScript = (): BinInfo => ({
   bin: './run',
   beforeBench: `Both commands need a single executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
 });
@@ -92,7 +95,7 @@ function mainFileOf(directory: string): string {
     .find(isFile);
   if (main !== undefined) return main;
   throw new LaunchError(
-    `${resolve(directory)} has no node.py, node.mjs, node.ts or node.go. Specify your program's file or command, or begin with "raftwright course start". ${seeOtherLanguages()}`,
+    `no node.py, node.mjs, node.ts or node.go found in ${resolve(directory)}. Specify your program's file or command, or create one with "raftwright course start". ${seeOtherLanguages()}`,
   );
 }
 
@@ -105,7 +108,7 @@ function launchFile(path: string, scratch: string): Launch {
     return { file: toolFor(path, 'java'), args: ['-jar', file], ...byScript() };
   }
   const fault = startFaultOf(path);
-  const own = {
+  const own: BinInfo = {
     bin: shellWord(path),
     beforeBench: fault && `These commands cannot start your program yet: ${fault}`,
   };
@@ -139,11 +142,11 @@ function compileGo(path: string, scratch: string): Launch {
 
 function compileTypeScript(path: string, scratch: string): Launch {
   const directory = shellWord(dirname(path));
-  const own = {
+  const own: BinInfo = {
     bin: shellWord(join(dirname(path), `${basename(path, extname(path))}.mjs`)),
     beforeBench: existsSync(join(dirname(path), 'package.json'))
       ? `First compile it: (cd ${directory} && npm install && npm run build)`
-      : 'First compile it to one executable file, as the package.json of the skeleton does.',
+      : 'First compile it to a single executable file. For an example, see package.json in the skeleton.',
   };
   const esbuild = esbuildFor(path);
   if (esbuild === null) {
@@ -163,7 +166,7 @@ function compileTypeScript(path: string, scratch: string): Launch {
 
 const runsTypeScript = (): boolean => Boolean(Reflect.get(process.features, 'typescript'));
 
-/** Finds esbuild in the learner's project, or else in raftwright's own dependencies. */
+/** Finds esbuild in the student's project, or else in raftwright's own dependencies. */
 function esbuildFor(path: string): string | null {
   for (const from of [resolve(path), packageFile('package.json')]) {
     try {

@@ -1,4 +1,4 @@
-/** The learner's program, as the grader sees it. docs/learn/course/wire.md describes the messages. */
+/** The grader's interface to the student's program. docs/learn/course/wire.md describes the messages. */
 
 import type { Message } from '../../check/wire/violation.ts';
 /** One running process of the student's program, which acts as one Raft node. */
@@ -7,7 +7,7 @@ export interface NodeProcess {
    * Delivers messages to the node, and waits until it has handled all of them.
    *
    * @returns the node's output messages, including `save` messages, grouped by the input message that caused them
-   * @throws RuleViolation when the process crashes, hangs, floods, or writes something other than a message
+   * @throws RuleViolation when the process crashes, hangs, exceeds an output limit, or writes an invalid message
    */
   deliver(messages: readonly Message[]): Promise<Message[][]>;
   /** Kills the process. */

@@ -8,7 +8,7 @@ export interface Skeleton {
   /** The skeleton's directory in course/skeletons. */
   readonly language: string;
   readonly aliases: readonly string[];
-  /** The file in which the learner implements Raft. */
+  /** The file in which the student implements Raft. */
   readonly own: string;
   /** The file that implements input and output. */
   readonly wire: string;

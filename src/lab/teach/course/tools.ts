@@ -1,4 +1,4 @@
-/** Finds and runs the interpreters and compilers of the learner's system. */
+/** Finds and runs the interpreters and compilers that are installed on the student's machine. */
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
@@ -9,7 +9,7 @@ import type { Command } from './child-process.ts';
 
 /** The program cannot be started. The message says why, and what to do. */
 export class LaunchError extends Error {
-  override readonly name: string = 'LaunchFault';
+  override readonly name: string = 'LaunchError';
 }
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
@@ -45,7 +45,7 @@ export function commandOf(file: string, args: readonly string[]): Command {
 export function toolFor(path: string, name: string): string {
   const tool = findInPath(name);
   if (tool !== null) return tool;
-  throw new LaunchError(`${path} needs ${name}, which is not in PATH. Install it`);
+  throw new LaunchError(`${path} requires ${name}, which was not found in PATH. Install it`);
 }
 
 /** Finds the real Python executable, bypassing any version manager's shim, which would slow down every spawn. */
@@ -53,7 +53,7 @@ export function pythonFor(path: string): string {
   const args = ['-X', 'utf8', '-c', 'import sys; print(sys.executable)'];
   if (!isWindows()) {
     const python = toolFor(path, 'python3');
-    const real = runTool({ file: python, args }, '.', 'python3 fails');
+    const real = runTool({ file: python, args }, '.', 'cannot run python3');
     return isFile(real) ? real : python;
   }
   // Try each name by running it: Python's name depends on the installer, and some are Microsoft Store stubs.
@@ -62,7 +62,9 @@ export function pythonFor(path: string): string {
     const { status, stdout } = spawnSync(line, { shell: true, encoding: 'utf8' });
     if (status === 0) return stdout.trim();
   }
-  throw new LaunchError(`${path} needs Python 3, but neither python nor py runs it. Install it`);
+  throw new LaunchError(
+    `${path} requires Python 3, but python, py and python3 all failed to run. Install it`,
+  );
 }
 
 /** Runs a tool, and returns its stdout. */

@@ -27,7 +27,7 @@ export function renderTheatre(scenarios: readonly TheatreScenario[]): string {
 const body = `
 <header class="top">
   <h1>Raft theatre</h1>
-  <p class="soft">The real core of raftwright runs in this page. You control the network, the clocks
+  <p class="soft">This page runs raftwright's actual Raft core. You control the network, the clocks
     and the disks.</p>
   <div class="buttons">
     <button type="button" id="do-choose">Scenarios</button>
@@ -46,7 +46,7 @@ const body = `
     </section>
     <div class="tools" role="group" aria-label="Time and network">
       <button type="button" id="do-tick" title="Advance the clock of every node by one tick">Tick all</button>
-      <button type="button" id="do-wait" title="Time passes until a node does something">Until something happens</button>
+      <button type="button" id="do-wait" title="Advance time until a node acts">Until something happens</button>
       <button type="button" id="do-deliver" title="Deliver the messages in flight, but not their responses">Deliver</button>
       <button type="button" id="do-settle" title="Deliver messages and responses until none is in flight">Deliver all</button>
       <span class="gap"></span>
@@ -55,7 +55,7 @@ const body = `
       <button type="button" id="do-heal">Heal all</button>
     </div>
     <section class="logs" aria-label="Logs"><div id="logs" class="scroll" tabindex="0"></div>
-      <details class="key"><summary>What the marks mean</summary>
+      <details class="key"><summary>Legend</summary>
         <ul>
           <li><span class="cell sample not-durable">a</span> not on disk yet</li>
           <li><span class="cell sample">a</span> on disk, not committed</li>
@@ -74,9 +74,9 @@ const body = `
     </section>
   </div>
   <div class="words">
-  <section id="card" aria-label="What happens"></section>
-  <section class="side" aria-label="In detail">
-    <div role="tablist" aria-label="In detail">
+  <section id="card" aria-label="Narration"></section>
+  <section class="side" aria-label="Details">
+    <div role="tablist" aria-label="Details">
       <button type="button" role="tab" id="tab-script" aria-controls="script" aria-selected="true">Trace</button>
       <button type="button" role="tab" id="tab-node" aria-controls="node" aria-selected="false" tabindex="-1">Node</button>
       <button type="button" role="tab" id="tab-messages" aria-controls="messages" aria-selected="false" tabindex="-1">In flight</button>
@@ -88,11 +88,11 @@ const body = `
   </div>
 </main>
 <footer class="transport" role="group" aria-label="Steps">
-  <button type="button" id="do-start" aria-label="To the beginning" title="To the beginning (Home)">|◀</button>
+  <button type="button" id="do-start" aria-label="Go to the first step" title="Go to the first step (Home)">|◀</button>
   <button type="button" id="do-back" title="One step back (←)">◀ Back</button>
   <button type="button" id="do-next" class="first" title="One step forward (→)">Next ▶</button>
   <button type="button" id="do-play" title="Play automatically (space)">Play</button>
-  <select id="pace" aria-label="Pace"><option>slow</option><option selected>normal</option><option>fast</option></select>
+  <select id="pace" aria-label="Playback speed"><option>slow</option><option selected>normal</option><option>fast</option></select>
   <input type="range" id="slider" min="1" max="1" step="1" aria-label="Step">
   <output id="count"></output>
 </footer>

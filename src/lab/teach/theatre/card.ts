@@ -51,7 +51,7 @@ export function renderCard(
 
 function kickerOf({ cursor, steps }: Session, { scenario, hasDeviated }: CardState): string {
   if (scenario === null) return 'Each of your actions is recorded as a line of a script';
-  if (hasDeviated) return 'You have taken over from here';
+  if (hasDeviated) return 'You have deviated from the scenario';
   const { topic } = scenario;
   if (topic === null && cursor <= 1) return 'Guided scenario';
   const step = `Step ${cursor} of ${steps.length}`;
@@ -71,7 +71,7 @@ function storyNow(session: Session, { scenario, hasDeviated }: CardState): reado
   return [
     'Let time pass until a node starts an election, deliver messages one by one or all at once, ' +
       'and choose a node to crash it or to send it a request.',
-    'Drag across the picture to cut links. Every action can be undone.',
+    'Drag across the cluster view to cut links. Every action can be undone.',
   ];
 }
 
@@ -93,7 +93,7 @@ function violationOf({ frame }: Session): Child {
   const { breach } = frame;
   if (breach === null) return null;
   const who = breach.node === '' ? '' : ` (${breach.node})`;
-  const text = `Broken: ${breach.rule}${who}. ${breach.detail}`;
+  const text = `Invariant violated: ${breach.rule}${who}. ${breach.detail}`;
   return html('p', { class: 'problem', role: 'alert' }, text);
 }
 
@@ -130,7 +130,7 @@ function ending({ scenario, following }: CardState, actions: CardActions): Child
   return html(
     'div',
     { class: 'ending' },
-    html('h3', {}, 'What this has shown'),
+    html('h3', {}, 'Summary'),
     scenario.title === scenario.rule ? null : html('p', {}, scenario.rule),
     html(
       'p',

@@ -141,7 +141,7 @@ function drawLink(
       ? 'cut'
       : lost.length === 1
         ? `cut from ${lost[0]?.[0]} to ${lost[0]?.[1]}`
-        : 'works';
+        : 'up';
   const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
   const one =
     lost.length === 1 ? onLane(geometry, lost[0]?.[0] ?? a, lost[0]?.[1] ?? b, 0.72) : null;
@@ -151,7 +151,7 @@ function drawLink(
     {
       class: lost.length === 2 ? 'link cut' : lost.length === 1 ? 'link half-cut' : 'link',
       'data-link': `${a} ${b}`,
-      'data-tip': `the link between ${a} and ${b} ${what === 'works' ? what : `is ${what}`}`,
+      'data-tip': `the link between ${a} and ${b} is ${what}`,
     },
     svg('line', { class: 'wire', ...line }),
     svg('line', { class: 'hit', ...line }),

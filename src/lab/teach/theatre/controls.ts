@@ -8,7 +8,7 @@ import type { Session } from './session.ts';
 const tabs = ['script', 'node', 'messages'] as const;
 type Tab = (typeof tabs)[number];
 
-/** The actions of the buttons, and the state that they show. */
+/** The part of the theatre that the controls use: the buttons' actions, and the state that they display. */
 export interface Controlled {
   readonly session: Session;
   readonly picture: Picture;
@@ -126,9 +126,9 @@ export class Controls {
     judge.className = breach !== null ? 'broken' : picture.isJudged ? 'holds' : 'off';
     judge.textContent =
       breach !== null
-        ? `Broken: ${breach.rule}`
+        ? `Invariant violated: ${breach.rule}`
         : picture.isJudged
-          ? '✓ the rules of Raft hold'
+          ? "✓ Raft's invariants hold"
           : 'invariants are not checked: the script forges logs or messages';
   }
 }

@@ -8,7 +8,7 @@ import { partition } from './commands.ts';
 import { button, html, replace } from './dom.ts';
 import type { Picture } from './picture.ts';
 
-/** Opens a dialog that closes by its button, by Escape, and by a click outside. */
+/** Opens a modal dialog that can be closed with its button, with Escape, or by clicking outside it. */
 function openDialog(dialog: HTMLDialogElement): void {
   dialog.showModal();
   dialog.addEventListener('click', ({ target }) => {
@@ -38,7 +38,7 @@ export function showCatalog(
   const search = html('input', {
     type: 'search',
     placeholder: 'lease, split, snapshot …',
-    'aria-label': 'Find a rule',
+    'aria-label': 'Search scenarios',
   });
   const found = html('div', { class: 'collection' });
   const topics = [...catalog.topics].filter(([topic]) => topic !== 'guided');
@@ -103,7 +103,7 @@ export function showScript(
     try {
       await navigator.clipboard.writeText(text);
       note.className = 'note';
-      note.textContent = `${what} is on the clipboard.`;
+      note.textContent = `${what} was copied to the clipboard.`;
     } catch {
       area.value = text;
       area.select();
@@ -119,7 +119,7 @@ export function showScript(
   };
   replace(
     dialog,
-    head(dialog, 'The script of this session'),
+    head(dialog, 'Session script'),
     html(
       'p',
       { class: 'soft' },
@@ -203,14 +203,14 @@ export function showNewCluster(dialog: HTMLDialogElement, start: (line: string) 
   };
   replace(
     dialog,
-    head(dialog, 'A cluster of your own'),
+    head(dialog, 'New cluster'),
     html(
       'div',
       { class: 'rows' },
       voters.row,
       outside.row,
       seed.row,
-      html('label', {}, html('span', {}, 'reads by lease'), leases),
+      html('label', {}, html('span', {}, 'lease reads'), leases),
     ),
     html(
       'div',

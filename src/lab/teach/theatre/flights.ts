@@ -1,6 +1,6 @@
 /**
- * Computes the message animations for one script step. Messages are grouped into waves that move simultaneously. A
- * message that is sent in reaction to another moves in the following wave.
+ * Computes the message animations for one script step. Messages are grouped into rounds that move simultaneously. A
+ * message that is sent in reaction to another moves in the following round.
  */
 
 import type { Message } from '../../../raft/index.ts';

@@ -40,7 +40,7 @@ export function placeOf({ places, width, height }: Geometry, id: string): Point 
   return places.get(id) ?? { x: width / 2, y: height / 2 };
 }
 
-/** Returns a point on a message's path. `share` runs from 0 at the sender's edge to 1 at the receiver's edge. */
+/** Returns a point on a message's path. `fraction` is 0 at the sender's edge and 1 at the receiver's edge. */
 export function onLane(geometry: Geometry, from: string, to: string, share: number): Point {
   const [a, b] = [placeOf(geometry, from), placeOf(geometry, to)];
   const [dx, dy] = [b.x - a.x, b.y - a.y];

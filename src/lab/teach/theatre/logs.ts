@@ -57,7 +57,7 @@ function logRow(node: NodePicture, first: number, last: number, isSelected: bool
           style: `grid-column: 2 / span ${Math.min(start, last + 1) - first}`,
           'data-tip': `a snapshot covers the entries up to index ${snapshotIndex}`,
         },
-        html('b', {}, `snapshot to ${snapshotIndex}`),
+        html('b', {}, `snapshot up to ${snapshotIndex}`),
       ),
     );
   }

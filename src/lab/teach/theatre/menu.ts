@@ -12,7 +12,7 @@ export class Menu {
     class: 'menu',
     role: 'dialog',
     tabindex: -1,
-    'aria-label': 'What to do',
+    'aria-label': 'Actions',
     hidden: true,
   });
   #opener: string | null = null;

@@ -8,7 +8,7 @@ import { restPlaces } from './message-layout.ts';
 import type { Picture } from './picture.ts';
 import type { Frame } from './session.ts';
 
-/** A step's animation lasts at most this many waves (rounds of simultaneous messages). Longer steps are sped up. */
+/** A step's animation lasts at most this many rounds of simultaneous messages. Longer steps are sped up. */
 const wavesAtFullLength = 4;
 /** A step with more than this many rounds of messages is shown without animation. */
 const wavesMax = 14;

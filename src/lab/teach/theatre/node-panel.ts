@@ -17,7 +17,7 @@ export function renderNodePanel(
   const node = picture.nodes.find(({ id }) => id === selected);
   const choice = html(
     'div',
-    { class: 'choice', role: 'group', 'aria-label': 'Which node' },
+    { class: 'choice', role: 'group', 'aria-label': 'Select a node' },
     picture.nodes.map(({ id }) =>
       button(id, () => select(id), {
         'aria-pressed': String(id === selected),
@@ -26,7 +26,11 @@ export function renderNodePanel(
     ),
   );
   if (node === undefined) {
-    replace(root, choice, html('p', { class: 'soft' }, 'Choose a node, here or in the picture.'));
+    replace(
+      root,
+      choice,
+      html('p', { class: 'soft' }, 'Select a node here or in the cluster view.'),
+    );
     return;
   }
   replace(
@@ -67,10 +71,10 @@ function runningActions(node: NodePicture, picture: Picture, act: Act): Child {
       'Time and faults',
       does('Tick', `tick ${id}`),
       role === 'leader'
-        ? does('Until its heartbeat', `heartbeat ${id}`)
-        : does('Until it times out', `timeout ${id}`, { disabled: role === 'halted' }),
+        ? does('Tick until heartbeat', `heartbeat ${id}`)
+        : does('Tick until timeout', `timeout ${id}`, { disabled: role === 'halted' }),
       does('Crash', `crash ${id}`),
-      does('Cut off', `isolate ${id}`),
+      does('Isolate', `isolate ${id}`),
     ),
     role === 'halted' ? null : clientForms(node, picture, act),
     group('Disk', diskChoice(node, act), ...waiting),
@@ -80,10 +84,10 @@ function runningActions(node: NodePicture, picture: Picture, act: Act): Child {
 function diskChoice({ id, disk }: NodePicture, act: Act): Child {
   const choice = html('select', { 'aria-label': `disk of ${id}`, 'data-key': 'disk' });
   for (const [mode, text] of [
-    ['instant', 'writes at once'],
-    ['slow', 'slow: writes wait'],
-    ['failing', 'fails'],
-    ['slowSnapshots', 'slow with snapshots'],
+    ['instant', 'instant writes'],
+    ['slow', 'slow writes'],
+    ['failing', 'failing'],
+    ['slowSnapshots', 'slow snapshots'],
   ] as const) {
     choice.append(html('option', { value: mode, selected: mode === disk.mode }, text));
   }

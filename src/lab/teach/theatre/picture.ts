@@ -89,7 +89,7 @@ export interface NodePicture {
 }
 
 export interface MessagePicture {
-  /** The number of the message, in the order of sending. */
+  /** The message's sequence number, in send order. */
   readonly number: number;
   readonly kind: MessageKind;
   readonly from: string;

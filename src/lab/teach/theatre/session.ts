@@ -154,7 +154,7 @@ export class Session {
 
   /**
    * Runs the user's commands after the current step, replacing the rest of the script. If a command fails, the session
-   * is unchanged and `fault` holds the error.
+   * is unchanged and `failure` holds the error.
    */
   act(...texts: readonly string[]): void {
     const before = { lines: this.#lines, steps: this.#steps, frames: [...this.#frames] };
@@ -290,7 +290,7 @@ function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Numbers messages in the order of sending. */
+/** Assigns sequence numbers to messages, in send order. */
 class MessageNumbers {
   readonly #numbers = new WeakMap<object, number>();
   #count = 0;

@@ -79,7 +79,7 @@ export class Theatre implements Controlled, ClickContext {
     const scenario = this.#catalog.info(path);
     if (scenario === null) {
       this.openScript(ownCluster, null);
-      this.#showNotice(`there is no scenario ${path}`);
+      this.#showNotice(`scenario ${path} not found`);
       return;
     }
     this.#begin(new Session(scenario.text), scenario, step ?? 1);

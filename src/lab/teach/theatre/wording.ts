@@ -116,16 +116,16 @@ export function describeNode(node: NodePicture): string {
   const last = log.at(-1)?.index ?? node.snapshotIndex;
   const parts = [
     `${id}, ${roleNames[role]}, term ${term}`,
-    vote === null ? 'no vote given' : `vote for ${vote}`,
+    vote === null ? 'has not voted' : `voted for ${vote}`,
     `last log index ${last}, commit index ${commitIndex}`,
   ];
   if (timer !== null) parts.push(describeTimer(node));
-  if (disk.pendingWrites > 0) parts.push(`${disk.pendingWrites} writes wait for the disk`);
+  if (disk.pendingWrites > 0) parts.push(`${disk.pendingWrites} disk writes pending`);
   return parts.join('; ');
 }
 
 export function describeTimer({ timer }: NodePicture): string {
-  if (timer === null) return 'no timer runs';
+  if (timer === null) return 'not running';
   const left = Math.max(0, timer.total - timer.passed);
   const what = timer.kind === 'election' ? 'election timer' : 'heartbeat';
   return `${what}: ${left} of ${timer.total} ticks left`;

@@ -79,7 +79,7 @@ const hangs: readonly (readonly [string, string, number, RegExp])[] = [
   ['output that is not flushed', `cat >/dev/null; echo '${syncOk(1)}'`, 31, /is not flushed/],
   ['a missing newline', `printf '{}'; cat >/dev/null`, 31, /without a newline/],
   ['a sync without an answer', 'cat >/dev/null', 31, /does not answer sync/],
-  ['a busy loop', 'while :; do :; done', 34, /endless loop/],
+  ['a busy loop', 'while :; do :; done', 34, /infinite loop/],
 ];
 
 for (const [name, script, seconds, said] of hangs) {

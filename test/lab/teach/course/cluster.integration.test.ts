@@ -24,7 +24,7 @@ for (const [rule, mistake] of wrongInCluster) {
     async () => {
       const failure = await wholeCluster().check(shortRaft([mistake]));
       assert.equal(failure?.mistake.rule.name, rule);
-      assert.match(failure.situation, /--seed \d+ repeats this run/);
+      assert.match(failure.situation, /--seed \d+ reproduces this run/);
       assert.ok(failure.story.length <= 37, `${failure.story.length} happenings`);
     },
   );
@@ -47,7 +47,7 @@ for (const [name, [rule, mistake]] of Object.entries(wrongWithSnapshots)) {
       const program = shortRaft([...withSnapshots, mistake]);
       const failure = await checkCluster(program, { seeds: seedsOfExtras, compacts: true });
       assert.equal(failure?.mistake.rule.name, rule);
-      assert.match(failure.situation, /Each check of this stage repeats this run/);
+      assert.match(failure.situation, /Rerunning this stage reproduces this run/);
       assert.match(failure.mistake.rule.hints[0] ?? '', /has a `compact`/);
       assert.ok(failure.story.some((it) => it.kind === 'message' && it.message.src === 'disk'));
     },

@@ -52,7 +52,12 @@ export class Clients {
     const client = this.#calls.size + 1;
     // As in Maelstrom, `msg_id` is numbered per client, so each client's only request has ID 1.
     const message = { src: `c${client}`, dest: node, body: { ...command, msg_id: 1 } };
-    const call = { client, command, request: this.#journal.line(nowMs, message), answer: null };
+    const call: Call = {
+      client,
+      command,
+      request: this.#journal.line(nowMs, message),
+      answer: null,
+    };
     this.#calls.set(message.src, call);
     this.#record(call, { type: 'invoke' });
     return call;
@@ -66,7 +71,7 @@ export class Clients {
     if (call === undefined) {
       const actual = `${src} sent ${body.type} to ${dest}, which sent no request`;
       throw new ViolationWithEvidence(
-        new RuleViolation(rules.answer, 'answers only to requests', actual),
+        new RuleViolation(rules.answer, 'replies only to clients that sent a request', actual),
         [line],
       );
     }
@@ -96,7 +101,7 @@ export class Clients {
     if (key === undefined) return;
     const { operation, possible, refused } = key.counterexample;
     const { history } = minimize(key.history, key.counterexample, strictly);
-    const expected = `answers for key ${history.key} that one copy of the store could have given`;
+    const expected = `answers for key ${history.key} that a single copy of the store could have given`;
     const actual = `the answer to the ${operation.f} of c${operation.process} is inconsistent with every order of the requests. ${whyNot(operation, possible)}`;
     const callsOf = (operations: readonly Operation[]): Call[] =>
       operations.flatMap(({ process }) => this.#calls.get(`c${process}`) ?? []);

@@ -1,5 +1,5 @@
 /**
- * Runs the learner's nodes on a simulated network. On each tick, all nodes process their input concurrently, and their
+ * Runs the student's nodes on a simulated network. On each tick, all nodes process their input concurrently, and their
  * output is then handled in a fixed order. The result therefore does not depend on the machine's speed.
  */
 
@@ -181,7 +181,7 @@ export class Cluster {
   }
 
   /**
-   * Crashes the next node that sends a message of type `line`, right after the send, and keeps it down for `downMs`.
+   * Crashes the next node that sends a `messageType` message, right after the send, and keeps it down for `downMs`.
    */
   crashAfterNext(line: string, downMs: number): void {
     this.#crashTrigger = { line, downMs };

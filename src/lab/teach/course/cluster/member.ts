@@ -1,4 +1,4 @@
-/** One node of the cluster: its process, its clock, its disk, and the messages that wait for it. */
+/** One node of the cluster: its process, its clock, its disk, and its undelivered messages. */
 
 import { createRandom, nextInteger, type Random } from '../../../../raft/index.ts';
 import type { RecordedMessage } from '../../../check/wire/journal.ts';

@@ -28,7 +28,7 @@ export type Step =
   | { readonly kind: 'weather'; readonly weather: NetworkMode; readonly seed: number }
   | { readonly kind: 'pause'; readonly target: Target; readonly ms: number }
   | { readonly kind: 'crash'; readonly targets: readonly Target[]; readonly downMs: number }
-  /** Crashes the next node that sends a message of type `line`, right after the send. */
+  /** Crashes the next node that sends a message of type `messageType`, right after the send. */
   | { readonly kind: 'trap'; readonly line: string; readonly downMs: number }
   | { readonly kind: 'compact'; readonly targets: readonly Target[] }
   /** Waits briefly for an InstallSnapshot to be sent. */

@@ -46,7 +46,7 @@ export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
     return { failure: null, work: cluster.work };
   } catch (error) {
     if (!(error instanceof ViolationWithEvidence)) throw error;
-    const failure = {
+    const failure: FailedRun = {
       plan: { ...plan, steps },
       mistake: error.mistake,
       story: cluster.failureTrace(error),
@@ -182,7 +182,7 @@ async function serve(cluster: Cluster, node: string, ask: CommandFactory): Promi
   const served = calls.find(hasResult);
   if (served !== undefined) return served.command;
   const refused = calls.filter(({ answer }) => answer !== null).length;
-  const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority runs and the network between them is reliable`;
+  const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority of the nodes is up and the network between them is reliable`;
   const actual = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} got no answer. The trace shows the last request, from c${cluster.clients.count}`;
   const latest = cluster.journal.lines(({ message }) => 'term' in message.body).slice(-8);
   const evidence = calls.slice(-1).flatMap((it) => [it.request, it.answer ?? it.request]);
@@ -205,7 +205,7 @@ async function expectReplicated(cluster: Cluster): Promise<void> {
   await cluster.advance(limitMs, () => behind() === undefined);
   const node = behind();
   if (node === undefined) return;
-  const expected = `that ${node} gets the entry of term ${entry.term} at index ${entry.index} within ${Math.floor(limitMs / 1000)} s, while all nodes run and the network is reliable`;
+  const expected = `that ${node} gets the entry of term ${entry.term} at index ${entry.index} within ${Math.floor(limitMs / 1000)} s, while all nodes are up and the network is reliable`;
   const actual = 'the node has accepted no AppendEntries that covers this index';
   const latest = cluster.journal.lines(
     ({ message: { src, dest, body } }) => 'term' in body && [src, dest].includes(node),

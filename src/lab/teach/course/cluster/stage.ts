@@ -43,7 +43,7 @@ export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
     page: '12-a-whole-cluster.md',
     isExtra: false,
     async check(program) {
-      const repeats = (seed: number): string => `--seed ${seed} repeats this run.`;
+      const repeats = (seed: number): string => `--seed ${seed} reproduces this run.`;
       return firstFailure(program, { seeds, compacts: false }, repeats);
     },
   };
@@ -51,7 +51,7 @@ export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
 
 /** Runs the cluster test of stage 12 with fixed seeds, for use by other stages. */
 export function checkCluster(program: Program, runs: Runs): Promise<Failure | null> {
-  return firstFailure(program, runs, () => 'Each check of this stage repeats this run.');
+  return firstFailure(program, runs, () => 'Rerunning this stage reproduces this run.');
 }
 
 async function firstFailure(

@@ -1,4 +1,4 @@
-/** Stage 1: the state machine, in a cluster of one. */
+/** Stage 1: tests the state machine in a single-node cluster. */
 
 import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
@@ -57,7 +57,7 @@ async function expectAnswers(
 }
 
 async function servesClients(scene: Scene): Promise<void> {
-  scene.situation('n1 is the only node. Clients send it one request after the other.');
+  scene.situation('n1 is the only node. Clients send it requests one at a time.');
   await scene.advance(longestTimeoutMs);
   const done: { command: Body }[] = [];
   await expectAnswers(scene, commands.flat(), done);

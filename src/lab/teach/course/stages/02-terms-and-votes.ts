@@ -47,7 +47,7 @@ async function refusesEarlierTerms(scene: Scene): Promise<void> {
 }
 
 async function countsBeyondNine(scene: Scene): Promise<void> {
-  scene.situation('The terms grow beyond 9. The requests have a field that n1 does not know.');
+  scene.situation('The terms grow beyond 9. The requests also contain an unknown field.');
   for (const least of [9, 10, 11, 100_001]) {
     const term = Math.max(least, scene.term + 1);
     const peer = scene.peer(2 + (term % 2));
@@ -55,7 +55,7 @@ async function countsBeyondNine(scene: Scene): Promise<void> {
     if (answer === null) failNoResponse(scene, peer, 'RequestVote');
     if (answer['term'] !== term) {
       const actual = `the response has term ${answer['term']}`;
-      scene.checker.fail(rules.adoptHigherTerm, `term ${term} in the answer`, actual);
+      scene.checker.fail(rules.adoptHigherTerm, `term ${term} in the response`, actual);
     }
     await expectVote(scene, peer, term, rules.newTermNewVote);
     await expectRefusal(scene, peer, term - 1);

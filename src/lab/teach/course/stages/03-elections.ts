@@ -43,7 +43,7 @@ async function nextTimeoutMs(scene: Scene): Promise<number> {
 }
 
 async function campaignsAtRandomTimes(scene: Scene): Promise<void> {
-  scene.situation('n1 hears from no leader, and nobody answers its requests.');
+  scene.situation('n1 does not hear from a leader, and no peer answers its requests.');
   const timeouts: number[] = [];
   // Skip the first timeout, which startup may distort.
   const spreadMs = (): number => Math.max(...timeouts.slice(1)) - Math.min(...timeouts.slice(1));
@@ -72,7 +72,7 @@ async function timeoutsDifferBetweenNodes(scene: Scene): Promise<void> {
     throw failure.mistake;
   }
   if (differs) return;
-  const actual = `both processes began ${maxElections} elections at the very same times`;
+  const actual = `both processes began ${maxElections} elections at exactly the same times`;
   scene.checker.fail(rules.randomTimeouts, 'different timeouts on different nodes', actual, 'n2');
 }
 
@@ -82,7 +82,9 @@ async function votesForItself(scene: Scene): Promise<void> {
 }
 
 async function waitsAfterVoting(scene: Scene): Promise<void> {
-  scene.situation('n2 starts one election after the other, faster than any timeout.');
+  scene.situation(
+    'n2 keeps starting new elections, at intervals shorter than any election timeout.',
+  );
   await rivalCampaigns(scene, scene.peer(2), rules.newTermNewVote);
   await repeat(scene, () => askForVote(scene, scene.peer(2), scene.term + 2));
 

@@ -98,7 +98,7 @@ async function checksItsRole(program: Program): Promise<boolean> {
       await scene.advance(maxDelayMs);
     };
     await probe(scene, makeLeader(scene, scene.peer(2), []));
-    // If these votes make the follower act as leader, the safety checks abort the scene and `isElected` stays false.
+    // If these votes make the follower act as leader, the safety checks abort the check and `isElected` stays false.
     await vote();
     await nodeCampaigns(scene);
     await vote();

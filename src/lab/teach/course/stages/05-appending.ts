@@ -42,7 +42,7 @@ async function refusesGaps(scene: Scene): Promise<void> {
   await append(scene, n2, scene.at(5), scene.at(6));
   await probe(scene, n2, scene.at(5));
   await probe(scene, n2, scene.at(6));
-  scene.note('n2 needs a long time to find the last index at which the logs agree.');
+  scene.note('n2 takes a long time to find the last index at which the logs agree.');
   await repeat(scene, () => probe(scene, n2, scene.at(6)));
   await probe(scene, n2, scene.at(2));
 }

@@ -65,9 +65,7 @@ async function votesOnceForAnyLog(scene: Scene): Promise<void> {
 }
 
 async function keepsItsTimer(scene: Scene): Promise<void> {
-  scene.situation(
-    'n3 has an outdated log and cannot win, but starts one election after the other.',
-  );
+  scene.situation('n3 has an outdated log and cannot win, but keeps starting new elections.');
   await campaignsDespite(scene, () => askForVote(scene, scene.peer(3), scene.term + 2));
 }
 

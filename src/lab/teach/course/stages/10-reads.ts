@@ -174,7 +174,7 @@ async function deposedLeaderIsSilent(
   await holdResults(scene, others);
   await scene.advance(maxLeaseMs);
   scene.trace.rewind(0);
-  scene.note('In the map of n1, key 1 has the value 1. For 150 ms, n1 has reached only n2.');
+  scene.note("Key 1 has the value 1 in n1's map. For 150 ms, n1 has reached only n2.");
   if (pending !== undefined) scene.note(`An earlier ${show(pending)} from c1 is still pending.`);
   makeLeader(scene, n3, n3.log).add(write(1, 2));
   n3.link = 'down';

@@ -104,12 +104,12 @@ async function keepsOwnVote(scene: Scene): Promise<void> {
   await askForVoteTwice(scene, scene.peer(3), term);
 }
 
-/** The ways in which a node that has voted for n2 enters a later term. */
+/** Events that move a node that has voted for n2 into a later term, each with a description. */
 const laterTerms: readonly (readonly [string, (scene: Scene, term: number) => Promise<unknown>])[] =
   [
     ['a vote for n3', (scene, term) => askForVote(scene, scene.peer(3), term)],
     [
-      'a request for its vote that it has to refuse',
+      'a RequestVote that it has to refuse',
       (scene, term) =>
         scene.ask(scene.peer(3), {
           ...voteRequest('RequestVote', scene.peer(3), term),
@@ -127,7 +127,7 @@ const laterTerms: readonly (readonly [string, (scene: Scene, term: number) => Pr
           prevLogTerm: term,
         }),
     ],
-    ['an election of its own', (scene) => scene.until(() => !scene.isUp, longestTimeoutMs)],
+    ['its own election timeout', (scene) => scene.until(() => !scene.isUp, longestTimeoutMs)],
   ];
 
 async function savesVoteWithTerm(scene: Scene): Promise<void> {

@@ -65,7 +65,7 @@ const earlierChecks = withSetups(
  */
 async function checkWithSnapshots(program: Program): Promise<Failure | null> {
   const snapshot = await snapshotOf(program, edgeCaseLog);
-  const compacts = !('mistake' in snapshot);
+  const compacts = 'chunks' in snapshot;
   const checks: Check[] = compacts
     ? [
         ...withSetups([longLog, compactions], [comparing]),

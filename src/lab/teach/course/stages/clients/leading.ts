@@ -135,7 +135,7 @@ export async function losesToIdenticalCommand(scene: Scene): Promise<void> {
   await settle(scene);
   const log = scene.log.known;
   cut(scene, scene.peers);
-  // Bypass `scene.call`, which tracks requests by their command and cannot tell identical commands apart.
+  // Bypass `fixture.call`, which tracks requests by their command and cannot tell identical commands apart.
   const body = { ...cas(2, 3, 4), msg_id: 1 };
   scene.log.commands.set(show(body), 1);
   await scene.deliver({ src: n2.name, dest: scene.checker.id, body });
@@ -152,7 +152,7 @@ export async function appendsEqualCommands(scene: Scene): Promise<void> {
   const n2 = scene.peer(2);
   await elect(scene);
   await expectResult(scene, write(1, 1), rules.advanceCommit);
-  // Bypass `scene.call`, which tracks requests by their command and cannot tell identical commands apart.
+  // Bypass `fixture.call`, which tracks requests by their command and cannot tell identical commands apart.
   const command = cas(1, 1, 2);
   scene.log.commands.set(show(command), 2);
   const answers: string[] = [];

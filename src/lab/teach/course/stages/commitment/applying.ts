@@ -141,7 +141,7 @@ export async function followerWaits(scene: Scene): Promise<void> {
   scene.note('A heartbeat and a request from n3 arrive late.');
   await probe(scene, n3, scene.at(4));
   await append(scene, n3, scene.at(4));
-  scene.note('To see the map of n1, the grader makes it the leader, and tries a cas on each key.');
+  scene.note("To inspect n1's map, the grader makes n1 the leader, and tries a cas on each key.");
   await elect(scene);
   for (const command of [
     cas(102, 2, 0),
@@ -158,7 +158,7 @@ export async function followerWaits(scene: Scene): Promise<void> {
 /**
  * Checks that a follower adopts the leader's commit index and never lowers it.
  *
- * @param tell sends the AppendEntries that carries the new commit index
+ * @param announceCommit sends the AppendEntries that carries the new commit index
  */
 async function followerCommits(
   scene: Scene,

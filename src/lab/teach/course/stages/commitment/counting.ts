@@ -156,7 +156,7 @@ export async function keepsCommitIndex(scene: Scene): Promise<void> {
 export async function waitsForMajority(scene: Scene): Promise<void> {
   const { size, majority } = scene.checker;
   scene.situation(
-    `n1 leads a cluster of ${size}, and its next entry stays one copy short of a majority.`,
+    `n1 leads a cluster of ${size}, and its next entry stays one replica short of a majority.`,
   );
   if (size !== 3) scene.checker.suspect(rules.commitByMajority, rules.answerAfterCommit);
   for (const peer of scene.peers) peer.copies = 2;
@@ -222,7 +222,7 @@ export async function forgetsEarlierTerms(scene: Scene): Promise<void> {
   await holdResults(scene, [n2]);
   scene.trace.rewind(0);
   scene.note(
-    `As the leader of term ${scene.term}, n1 has copied ${formatLog(n2.log)} to n2 alone.`,
+    `As the leader of term ${scene.term}, n1 has replicated ${formatLog(n2.log)} only to n2.`,
   );
   await replicateLog(scene, n3, [...log, { term: scene.term + 1, command: write(2, 1) }]);
   n4.link = 'up';

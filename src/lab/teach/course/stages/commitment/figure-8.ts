@@ -28,7 +28,7 @@ async function leadFigure8(scene: Scene, terms: readonly number[]): Promise<void
 }
 
 export async function figure8(scene: Scene): Promise<void> {
-  scene.situation('Figure 8 (c): n1 leads, and copies an entry of term 2 to a majority.');
+  scene.situation('Figure 8 (c): n1 leads, and replicates an entry of term 2 to a majority.');
   await leadFigure8(scene, [1, 2]);
   await scene.advance(6 * maxDelayMs);
 }

@@ -59,7 +59,7 @@ export async function answersPreVotes(scene: Scene): Promise<void> {
   n2.log.pop();
 
   scene.situation(
-    `n1, with the log ${formatLog(n2.log)}, has heard from no leader for an election timeout. Others ask for pre-votes.`,
+    `n1, with the log ${formatLog(n2.log)}, has not heard from a leader for an election timeout. Its peers ask for pre-votes.`,
   );
   cut(scene, scene.peers);
   await expectPreVotes(scene, n2.term, rules.askBeforeCampaigning);

@@ -67,12 +67,12 @@ export async function expectPreVotes(scene: Scene, term: number, rule: Rule): Pr
 
 export async function askForTerm(scene: Scene): Promise<number> {
   const n2 = scene.peer(2);
-  scene.note('To see the term of n1, the grader sends a PreVote that n1 has to refuse.');
+  scene.note('To learn which term n1 is in, the grader sends a PreVote that n1 has to refuse.');
   const answer = (await askForPreVote(scene, n2, 0)) ?? failNoResponse(scene, n2, 'PreVote');
   return Number(answer['term']);
 }
 
-/** Turns off the peers' automatic answers. */
+/** Turns off the peers' automatic responses. */
 export function silence({ peers }: Scene): void {
   for (const peer of peers) peer.answer = () => null;
 }

@@ -1,4 +1,4 @@
-/** The rules for answers to clients: stages 1 and 8 to 10. */
+/** The grader's rules for client responses: stages 1 and 8 to 10. */
 
 import type { StageRule } from './rule.ts';
 
@@ -6,7 +6,7 @@ export const answerClients: StageRule = {
   name: 'answer-clients',
   stage: 1,
   text: "A node answers each request from a client, with the request's `msg_id` as `in_reply_to`.",
-  harm: 'The client waits until it gives up, and does not know what has happened.',
+  harm: 'The client times out, and does not know whether its request took effect.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
@@ -19,7 +19,7 @@ export const answerOnce: StageRule = {
   name: 'answer-once',
   stage: 1,
   text: 'A node answers a request once.',
-  harm: 'The client gets two answers, and cannot know which is true.',
+  harm: 'The client gets two answers, and cannot know which is correct.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
@@ -73,7 +73,7 @@ export const forwardToLeader: StageRule = {
   name: 'forward-to-leader',
   stage: 9,
   text: "A follower forwards a client's request to the leader of its current term.",
-  harm: 'Clients that talk to a follower are not served, wait for a node that no longer leads, or get an answer that no leader has given.',
+  harm: 'Clients that talk to a follower are not served, wait for a node that no longer leads, or get an answer that did not come from a leader.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#one-command-from-beginning-to-end',
   hints: [
@@ -114,7 +114,7 @@ export const answerWithoutLeader: StageRule = {
   name: 'answer-without-leader',
   stage: 9,
   text: 'A node that knows no leader answers with error 11, or keeps the request until it knows one.',
-  harm: 'The client waits until it gives up, and cannot know that its command was not executed.',
+  harm: 'The client times out, and cannot know that its command was not executed.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
   hints: [

@@ -31,13 +31,13 @@ export const saveVote: StageRule = {
 export const saveLog: StageRule = {
   name: 'save-log',
   stage: 11,
-  text: 'A node saves every change of its log, as follower and as leader, and restores the log after a restart.',
+  text: 'A node saves every change to its log, as follower and as leader, and restores the log after a restart.',
   harm: 'An acknowledged write is on fewer nodes than the leader has counted, and gets lost.',
   paper: '§5.3',
   guide: 'guide/08-durability.md#three-promises',
   hints: [
     'Find every place that appends or deletes entries. A log can change without getting longer, and it can get shorter. A no-op is an entry, too.',
-    'A leader counts itself, so it saves its entry before it commits it. That holds in a cluster of one, too.',
+    'A leader counts itself, so it saves its entry before it commits it. This also applies to a single-node cluster.',
   ],
 };
 
@@ -84,7 +84,7 @@ export const restartAsFollower: StageRule = {
 export const rebuildState: StageRule = {
   name: 'rebuild-state',
   stage: 11,
-  text: 'After a restart, a node applies its committed entries again, from the first.',
+  text: 'After a restart, a node applies its committed entries again, starting with the first.',
   harm: "The node's map lacks writes, or has some that were never committed. Clients see the wrong data when the node becomes leader.",
   paper: '§5.3',
   guide: 'guide/08-durability.md#what-need-not-wait',

@@ -1,4 +1,4 @@
-/** The rules of terms, votes, elections and heartbeats: stages 2 to 4. */
+/** The grader's rules for terms, votes, elections and heartbeats: stages 2 to 4. */
 
 import type { StageRule } from './rule.ts';
 
@@ -110,12 +110,12 @@ export const newTermNewVote: StageRule = {
 export const electionTimeout: StageRule = {
   name: 'election-timeout',
   stage: 3,
-  text: 'A follower or candidate starts an election when it has heard from no leader for its timeout of 150 to 2,000 ms.',
+  text: 'A follower or candidate starts an election when it has not heard from a leader for its timeout of 150 to 2,000 ms.',
   harm: 'Without elections a dead leader is never replaced. With too many, no leader lasts. Either way clients wait.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
-    "Compare a deadline with `now` at each tick. `now` is in milliseconds, and the grader's clock is the only one that runs.",
+    'Compare a deadline with `now` at each tick. `now` is in milliseconds, and is the only clock that your node may use.',
     'The election timer runs for followers and for candidates, including a deposed leader. Starting an election resets it.',
   ],
 };
@@ -141,7 +141,7 @@ export const askEveryone: StageRule = {
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
-    'The peers are all of `node_ids` but your own `node_id`.',
+    'The peers are all nodes in `node_ids` except your own `node_id`.',
     'Send all requests at once. Do not wait for one answer before you ask the next node.',
   ],
 };
@@ -294,7 +294,7 @@ export const leaderKeepsLeading: StageRule = {
 export const acceptLeader: StageRule = {
   name: 'accept-leader',
   stage: 4,
-  text: 'A node accepts the leader of its own or a later term, whomever it has voted for.',
+  text: 'A node accepts the leader of its own or a later term, regardless of which candidate it voted for.',
   harm: 'The leader cannot replicate to this follower. If several followers do this, no write can be committed.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
@@ -307,7 +307,7 @@ export const acceptLeader: StageRule = {
 export const heartbeatRestartsTimer: StageRule = {
   name: 'heartbeat-restarts-timer',
   stage: 4,
-  text: 'Every AppendEntries of the current leader resets the election timer, even if it fails the consistency check.',
+  text: 'Every AppendEntries from the current leader resets the election timer, even if it fails the consistency check.',
   harm: 'The node deposes a healthy leader, and clients wait for an election.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',

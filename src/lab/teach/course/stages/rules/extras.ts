@@ -21,7 +21,7 @@ export const copyTheMap: StageRule = {
 export const keepKeysAndValues: StageRule = {
   name: 'keep-keys-and-values',
   stage: 13,
-  text: 'A snapshot has every key and every value exactly as the map has it.',
+  text: 'A snapshot preserves every key and value of the map exactly.',
   harm: "After a restart or an InstallSnapshot, a client reads another key's value, or none.",
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
@@ -47,7 +47,7 @@ export const sendSnapshot: StageRule = {
 export const installSnapshot: StageRule = {
   name: 'install-snapshot',
   stage: 13,
-  text: "A follower replaces its map and its log by the current leader's snapshot, and answers.",
+  text: "A follower replaces its map and its log with the current leader's snapshot, and responds.",
   harm: 'The follower lacks writes, or has some that were never committed. Clients see the wrong data when it becomes leader.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
@@ -246,7 +246,7 @@ export const preVoteChangesNothing: StageRule = {
   name: 'pre-vote-changes-nothing',
   stage: 14,
   text: 'A PreVote changes neither the term, nor the vote, nor the timer of its receiver.',
-  harm: 'A mere PreVote deposes a leader, or delays an election.',
+  harm: 'A PreVote alone deposes a leader, or delays an election.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [

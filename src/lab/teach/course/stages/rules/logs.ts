@@ -1,4 +1,4 @@
-/** The rules of the log and of commitment: stages 5 to 8. */
+/** The grader's rules for log replication and commitment: stages 5 to 8. */
 
 import type { StageRule } from './rule.ts';
 
@@ -97,7 +97,7 @@ export const moveBehindRequest: StageRule = {
   name: 'move-behind-request',
   stage: 5,
   text: 'A successful response sets `nextIndex` to just after the entries of its request, even if they are acknowledged more than once.',
-  harm: 'The leader skips entries that the follower lacks. If it counts them as copied, it acknowledges a write that can get lost.',
+  harm: 'The leader skips entries that the follower lacks. If it counts them as replicated, it acknowledges a write that can get lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
@@ -148,7 +148,7 @@ export const deleteConflicts: StageRule = {
 export const deleteOnlyConflicts: StageRule = {
   name: 'delete-only-conflicts',
   stage: 6,
-  text: 'A follower deletes nothing unless it conflicts with an entry of the request.',
+  text: 'A follower deletes entries only if one of them conflicts with an entry in the request.',
   harm: 'The leader has counted the deleted entries as replicated. A write that it has acknowledged is no longer on a majority, and can get lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
@@ -207,7 +207,7 @@ export const ignoreOldResults: StageRule = {
   guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
   hints: [
     'A peer refuses an old request with its own term, which may be your current one. So the term of the response is not enough.',
-    'Remember the term of each request by its `msg_id`. Ignore a response if that term is over, if you do not know the request, or if you have another role now.',
+    'Remember the term of each request by its `msg_id`. Ignore a response if that term is over, if you do not know the request, or if your role has changed.',
     'The optional fields of a stale response may be missing, or name an index that your log no longer has.',
   ],
 };
@@ -274,7 +274,7 @@ export const matchWhatWasSent: StageRule = {
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'Your log and `nextIndex` may have changed since you sent that request.',
-    'Use `prevLogIndex` plus the number of entries of that very request, or the `matchIndex` of the response.',
+    'Use `prevLogIndex` plus the number of entries of that particular request, or the `matchIndex` of the response.',
     'Two requests may carry the same entries. If you add their number to `nextIndex` or `matchIndex`, you count them twice.',
   ],
 };
@@ -323,7 +323,7 @@ export const advanceCommit: StageRule = {
 export const commitNeverFalls: StageRule = {
   name: 'commit-never-falls',
   stage: 8,
-  text: '`commitIndex` never goes down while a process runs.',
+  text: '`commitIndex` never decreases while a process runs.',
   harm: 'The node treats committed entries as uncommitted. It applies them again, or lets a delayed snapshot undo them.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',

@@ -12,7 +12,7 @@ export interface Comparison {
 
 /**
  * Returns logs for the node, each with candidate logs that are less and at least as up to date. The node's logs start
- * with `scene.initialLog`, which may be fully compacted, and each extends the previous one.
+ * with `fixture.initialLog`, which may be fully compacted, and each extends the previous one.
  */
 export function comparisonsOf(scene: Scene): Comparison[] {
   const { initialLog } = scene;

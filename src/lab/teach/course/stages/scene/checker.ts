@@ -12,7 +12,7 @@ export class Checker {
   readonly size: number;
   readonly majority: number;
   /**
-   * Maps a violated rule to the rule that is reported as its likely cause. Unlike `suspect`, this mapping lasts across
+   * Maps a violated rule to the rule that is reported as its likely cause. Unlike `blame`, this mapping lasts across
    * test cases.
    */
   causeOf: (symptom: Rule) => Rule = (symptom) => symptom;

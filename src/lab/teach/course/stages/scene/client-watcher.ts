@@ -40,7 +40,7 @@ export class ClientWatcher {
       (call) => !isRefused(call) || show(call.request.body) !== text,
     );
     this.#log.commands.set(text, 1);
-    const call = {
+    const call: Call = {
       request,
       after: this.acknowledged,
       forwards: [],
@@ -146,7 +146,7 @@ export class ClientWatcher {
     this.#checker.failIfEnforced(
       command.type === 'read' ? readRule : rules.answerAfterCommit,
       expected,
-      `${actual}, which ${isStale ? 'was out of date before the request arrived' : 'no committed entry explains'}`,
+      `${actual}, which ${isStale ? 'was out of date before the request arrived' : 'does not match any committed state'}`,
     );
   }
 }

@@ -76,7 +76,7 @@ export async function rivalCampaigns(scene: Scene, peer: Peer, mustGrant?: Rule)
     if (answer === null) failNoResponse(scene, peer, 'RequestVote');
     checker.fail(
       rules.adoptHigherTerm,
-      `term ${term} in the answer`,
+      `term ${term} in the response`,
       `the response has term ${answer.term}`,
     );
   }

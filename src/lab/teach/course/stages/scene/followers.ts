@@ -10,14 +10,14 @@ import { indexOf, meaningOf, show, write } from './store.ts';
 import { longestTimeoutMs, maxDelayMs, retryMs, timeoutForSteps } from './timing.ts';
 
 /**
- * The maximum number of requests that a leader may send to an idle follower within `dueMs`. Even a heartbeat on every
- * tick stays far below this limit.
+ * The maximum number of requests that a leader may send to an idle follower within `maxDelayMs`. Even a heartbeat on
+ * every tick stays far below this limit.
  */
 const maxIdleRequests = 100;
 
 /**
- * Sends a client request, and waits until `holds` returns true. Retries on rejection, because a new leader may briefly
- * reject requests.
+ * Sends a client request, and waits until `isDone` returns true. Retries on rejection, because a new leader may
+ * briefly reject requests.
  */
 async function callWithRetries(
   scene: Scene,

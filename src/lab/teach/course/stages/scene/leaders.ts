@@ -124,7 +124,7 @@ export async function replicateLog(scene: Scene, peer: Peer, log: readonly Entry
   return peer;
 }
 
-/** Sends AppendEntries with the node's missing entries every 50 ms, until `holds` returns true or `limitMs` elapses. */
+/** Sends AppendEntries with the node's missing entries every 50 ms, until `isDone` is true or `limitMs` elapses. */
 export async function keepLeading(
   scene: Scene,
   leader: Peer,

@@ -50,7 +50,7 @@ export async function leaseEndsInTime(scene: Scene, isRestarted = false): Promis
   cut(scene, [n3]);
   await scene.advance(maxLeaseMs);
   scene.trace.rewind(0);
-  scene.note('In the map of n1, key 1 has the value 1. n3 is cut off, and its timer expires.');
+  scene.note("Key 1 has the value 1 in n1's map. n3 is cut off, and its timer expires.");
   await holdResults(scene, voters);
   if (waitMs > 0) await scene.advance(waitMs + tickMs);
   await releaseResults(scene, voters);

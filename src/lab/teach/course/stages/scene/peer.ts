@@ -23,7 +23,7 @@ export class Peer {
   link: 'up' | 'down' | 'only heartbeats' | 'only votes' = 'up';
   /** The peer automatically grants votes in terms above this value. It leaves other RequestVotes unanswered. */
   votesAfterTerm: number = Number.POSITIVE_INFINITY;
-  /** If true, the peer's responses are queued in `held` until the test delivers them. */
+  /** If true, the peer's responses are queued in `heldResponses` until the test delivers them. */
   isSlow = false;
   /** How many copies of each response the network delivers from this peer. */
   copies = 1;

@@ -1,4 +1,4 @@
-/** A scene is a test fixture: one node of the learner's program, with simulated peers, network, clock and disk. */
+/** The grader's test fixture: one node of the student's program, with simulated peers, network, clock and disk. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Message } from '../../../../check/wire/violation.ts';
@@ -28,7 +28,7 @@ export interface SceneOptions {
   readonly stage: number;
   /** The size of the cluster. The peers are n2, n3 and so on. */
   readonly nodes: number;
-  /** The name of the learner's node, if not n1. */
+  /** The name of the student's node, if not n1. */
   readonly id?: string;
 }
 
@@ -50,7 +50,7 @@ export class Scene {
   onSent: (message: Message) => void = () => {};
   /** A hook that runs before each delivery except `init`, to inject restarts, compactions or PreVotes. */
   beforeDelivery: () => Promise<void> = async () => {};
-  /** The committed entries with which every log of this scene begins. */
+  /** The committed entries with which every log in this fixture begins. */
   initialLog: readonly Entry[] = [];
   /** Sentences that describe the test setup, which are included in every failure report. */
   circumstances: readonly string[] = [];
@@ -91,7 +91,7 @@ export class Scene {
   /** The peer with this number: 2 for n2. */
   peer(number: number): Peer {
     const peer = this.peers[number - 2];
-    if (peer === undefined) throw new RangeError(`this cluster has no peer n${number}`);
+    if (peer === undefined) throw new RangeError(`peer n${number} not found in this cluster`);
     return peer;
   }
 
@@ -139,7 +139,7 @@ export class Scene {
     this.trace.add({ kind: 'remark', atMs: this.nowMs, text });
   }
 
-  /** Advances virtual time until `holds` returns true, for at most `limitMs`. Returns false on timeout. */
+  /** Advances virtual time until `isDone` returns true, for at most `limitMs`. Returns false on timeout. */
   async until(holds: () => boolean, limitMs: number): Promise<boolean> {
     for (const endMs = this.nowMs + limitMs; !holds(); ) {
       if (this.nowMs >= endMs) return false;
@@ -155,7 +155,7 @@ export class Scene {
   /**
    * Advances virtual time past any request timeout that a program may use, one heartbeat interval at a time.
    *
-   * @param goesOn runs before each step, and ends the wait by returning false
+   * @param shouldContinue runs before each step, and ends the wait by returning false
    */
   async passLongWait(shouldContinue: () => boolean | Promise<boolean> = () => true): Promise<void> {
     for (const endMs = this.nowMs + longWaitMs; this.nowMs < endMs && (await shouldContinue()); ) {
@@ -174,21 +174,21 @@ export class Scene {
     await this.deliver(...this.#inFlight.splice(0), ...ticks);
   }
 
-  /** Sends a request as a peer, and does not wait for the answer. Returns its `msg_id`. */
+  /** Sends a request as a peer, and does not wait for the response. Returns its `msg_id`. */
   async send(peer: Peer, request: Body): Promise<number> {
     const body = { ...request, msg_id: ++this.#lastId };
     await this.deliver({ src: peer.name, dest: this.checker.id, body });
     return body.msg_id;
   }
 
-  /** Sends a request as a peer, and returns the answer, or null if none comes in time. */
+  /** Sends a request as a peer, and returns the response, or null on timeout. */
   async ask(peer: Peer, request: Body): Promise<Body | null> {
     const asked = this.#asked.get(await this.send(peer, request));
     await this.until(() => asked?.answer !== undefined, maxDelayMs);
     return asked?.answer ?? null;
   }
 
-  /** Sends a client's request, and does not wait for the answer. */
+  /** Sends a client's request, and does not wait for the response. */
   async call(command: Body, client = 'c1', id: number = ++this.#lastId): Promise<Call> {
     const request = { src: client, dest: this.checker.id, body: { ...command, msg_id: id } };
     const call = this.clients.begin(request);
@@ -216,7 +216,7 @@ export class Scene {
     await this.deliver(...this.#inFlight.splice(0));
   }
 
-  /** Arranges for the node to crash right after it sends a message that matches `fits`. Later output is discarded. */
+  /** Makes the node crash right after it sends a message for which `matches` is true. Later output is discarded. */
   crashAfter(fits: (message: Message) => boolean): void {
     this.#crashesAfter = fits;
   }
@@ -246,6 +246,7 @@ export class Scene {
       // Vary which node comes first, to catch programs that identify nodes by index and treat index 0 as "none".
       node_ids: stage % 2 === 0 ? [...peers, id] : [id, ...peers],
       virtual_time: true,
+      // A multiplicative (Fibonacci) hash turns similar numbers into dissimilar seeds.
       seed: Math.imul(number, 0x9e3779b1) >>> 1,
       saved: this.saved,
     };

@@ -7,7 +7,7 @@ import { Scene, type SceneOptions } from './scene.ts';
 export type Case = (scene: Scene) => Promise<void>;
 
 export interface Check extends Omit<SceneOptions, 'stage'> {
-  /** Test cases that run in order against the same node process. Each starts by calling `scene.situation`. */
+  /** Test cases that run in order against the same node process. Each starts by calling `fixture.beginCase`. */
   readonly cases: readonly Case[];
 }
 

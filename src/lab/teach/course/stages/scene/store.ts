@@ -40,6 +40,8 @@ export function show(body: Command): string {
 /** Classifies a response as a result, a definite error (`refusal`), or an indefinite error (`unknown`). */
 export function meaningOf(answer: Body): 'result' | 'refusal' | 'unknown' {
   const code = Number(answer['code']);
+  // Maelstrom's error codes: 20 is key-does-not-exist, 22 is precondition-failed, 0 is timeout and 13 is crash. Codes
+  // from 1000 on are user-defined, and count as indefinite.
   if (answer.type !== 'error' || code === 20 || code === 22) return 'result';
   return code === 0 || code === 13 || code >= 1000 ? 'unknown' : 'refusal';
 }

@@ -126,8 +126,8 @@ export class TermWatcher {
     if ((agrees && term !== askedTerm) || (isFromLeader && term < askedTerm)) {
       checker.failIfEnforced(
         rules.adoptHigherTerm,
-        `term ${askedTerm} in the answer to ${request}`,
-        `the answer has term ${term}`,
+        `term ${askedTerm} in the response to ${request}`,
+        `the response has term ${term}`,
       );
     }
     if (isVote) this.#voted(term, peer);
@@ -150,7 +150,7 @@ export class TermWatcher {
     this.#checker.failIfEnforced(
       first === id ? rules.voteForYourself : rules.oneVotePerTerm,
       `no second vote in term ${term}, in which ${id} has voted for ${first === id ? 'itself' : first}`,
-      `it voted for ${candidate}, too`,
+      `it also voted for ${candidate}`,
     );
   }
 

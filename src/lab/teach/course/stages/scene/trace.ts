@@ -3,7 +3,7 @@
 import type { Message, TraceEvent } from '../../../../check/wire/violation.ts';
 import { isCommand, show } from './store.ts';
 
-/** A long trace keeps this many messages from its beginning and its end. */
+/** The number of messages that a long trace keeps at its beginning and at its end. */
 const firstMessages = 4;
 const lastMessages = 10;
 const maxLines = 4000;
@@ -59,8 +59,8 @@ export class Trace {
   /**
    * Returns the trace without repeated messages. Each message is drawn as taking one millisecond.
    *
-   * @param others peers whose messages are omitted
-   * @param verdict the error message; client requests that it mentions are always included
+   * @param omittedPeers peers whose messages are omitted
+   * @param errorText the error message; client requests that it mentions are always included
    */
   summarize(others: readonly string[], verdict: string): TraceEvent[] {
     const matters = ({ src, dest }: Message): boolean =>
@@ -89,7 +89,7 @@ export class Trace {
     return kept.flatMap((happening): TraceEvent[] => {
       const startMs = Math.max(atMs, happening.atMs);
       if (happening === cut[0]) {
-        return [{ kind: 'remark', atMs: startMs, text: `${cut.length} messages are left out.` }];
+        return [{ kind: 'remark', atMs: startMs, text: `${cut.length} messages omitted.` }];
       }
       if (cut.includes(happening)) return [];
       atMs = startMs;

@@ -251,7 +251,7 @@ async function installsOverItsMap(scene: Scene, snapshot: Snapshot): Promise<voi
 
 async function takeSnapshotOf(scene: Scene, log: readonly Entry[]): Promise<Snapshot> {
   const snapshot = await snapshotOf(scene.program, log);
-  if (!('mistake' in snapshot)) return snapshot;
+  if ('chunks' in snapshot) return snapshot;
   scene.note(
     `Another process of your program was asked to take a snapshot of ${formatLog(log)}, and to send it.`,
   );

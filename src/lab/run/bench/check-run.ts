@@ -28,7 +28,7 @@ import {
 export interface FinishedRun {
   readonly events: readonly HistoryEvent[];
   readonly messages: MessageCounts;
-  /** Violations of the protocol by nodes. */
+  /** Descriptions of the nodes' Maelstrom protocol violations. */
   readonly protocolFaults: readonly string[];
 }
 
@@ -79,7 +79,7 @@ export function checkRun(options: HarnessOptions, run: FinishedRun): CheckedRun 
 /**
  * Applies the checker of a workload to a history that may also contain faults.
  *
- * @param places the line of each event; default: one event per line
+ * @param lineNumbers each event's line in the history file; defaults to one event per line
  */
 export function checkWorkloadHistory(
   workload: WorkloadDefinition,

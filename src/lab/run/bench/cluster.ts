@@ -1,4 +1,4 @@
-/** The nodes of one run: starts, kills, pauses, restarts and stops them. */
+/** Manages the node processes of one harness run: starts, kills, pauses, restarts and stops them. */
 
 import { join } from 'node:path';
 import { type Json, stringifyJson } from '../../../machine/json.ts';
@@ -61,7 +61,7 @@ interface Member {
   client: Client;
   process: NodeProcess;
   state: Condition;
-  /** How often the node has been killed. A restart in progress uses this to detect that the node was killed again. */
+  /** The number of times that the node was killed. A restart in progress uses it to detect another kill. */
   kills: number;
 }
 
@@ -93,7 +93,7 @@ export class Cluster implements Processes {
     this.failed.catch(() => {});
   }
 
-  /** The process ids of the nodes, in the order of the nodes. */
+  /** The nodes' process IDs, in the order of `options.nodes`. */
   get pids(): (number | undefined)[] {
     return this.#members.map(({ process }) => process.pid);
   }
@@ -291,7 +291,7 @@ ${output}`),
     if (reply.type !== 'init_ok') {
       const output = describeStderr(member.process.recentOutput);
       throw new ClusterFailure(
-        `node ${name} answered init with ${stringifyJson(reply as Json)}, and not with init_ok\n${output}`,
+        `node ${name} answered init with ${stringifyJson(reply as Json)} instead of init_ok\n${output}`,
       );
     }
     member.state = 'up';

@@ -1,4 +1,4 @@
-/** Serializes messages. */
+/** Serializes the harness's network messages to JSON, with caching. */
 
 import { membersOf } from '../../../maelstrom/message.ts';
 import type { Envelope } from '../../ground/network/maelstrom-network.ts';

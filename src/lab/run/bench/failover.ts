@@ -17,7 +17,7 @@ export interface TimedLeader extends Leader {
 }
 
 /**
- * The leaders in the order of their elections; null if the traces have no roles or are unreadable.
+ * Returns the leaders in the order of their elections, or null if the traces have no roles or are unreadable.
  *
  * @param directory a finished run's directory, or the directory of node traces that are still being written. Times are
  * relative to the start of the load only for a finished run.

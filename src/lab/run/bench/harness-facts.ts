@@ -21,13 +21,13 @@ export interface HarnessFactsSource {
 export function harnessFacts(options: HarnessFactsSource): (readonly [string, string])[] {
   const { bin, args, nodes, latency, seed, rate, concurrency } = options;
   const { faults: kinds, nemesisIntervalSeconds, timeLimitSeconds } = options;
-  const faults = `${kinds.join(', ')}; each every ${nemesisIntervalSeconds} s on average`;
+  const faults = `${kinds.join(', ')}; each kind every ${nemesisIntervalSeconds} s on average`;
   const first = options.isolateLeader === true ? 'leader isolation, then ' : '';
   return [
     ['node program', [bin, ...args].join(' ')],
     ['nodes', nodes.join(' ')],
     ['clients', String(concurrency)],
-    ['rate', `${rate} operations a second, for ${timeLimitSeconds} s`],
+    ['rate', `${rate} operations per second, for ${timeLimitSeconds} s`],
     ['latency between servers', `${latency.meanMs} ms, ${latency.distribution}`],
     ['faults', options.play === true ? 'manual' : first + (kinds.length > 0 ? faults : 'none')],
     ['seed', String(seed)],

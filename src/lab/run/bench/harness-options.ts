@@ -1,4 +1,4 @@
-/** The options of a run of the harness, and its result. */
+/** The options and the result of a harness run. */
 
 import type { Json } from '../../../machine/json.ts';
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
@@ -21,7 +21,7 @@ export interface HarnessOptions {
   readonly args: readonly string[];
   readonly nodes: readonly string[];
   readonly timeLimitSeconds: number;
-  /** Operations a second, over all clients. */
+  /** Operations per second, summed over all clients. */
   readonly rate: number;
   /** The number of clients. Must be a multiple of the workload's `concurrencyUnit`. */
   readonly concurrency: number;
@@ -36,11 +36,12 @@ export interface HarnessOptions {
   readonly play?: boolean;
   /** Time from the end of all faults to the final phase, for workloads that have one. */
   readonly quietSeconds: number;
-  /** The share of operations that must succeed, or null to skip this check. */
+  /** The fraction of operations that must succeed, or null to skip this check. */
   readonly availability: Availability | null;
   /** Additional consistency models to check, from those that the workload supports. */
   readonly consistencyModels: readonly string[];
   readonly seed: number;
+  /** The parent directory for results, like Maelstrom's `store/`. */
   readonly store: string;
   readonly logStderr: boolean;
   readonly logNetSend: boolean;

@@ -44,7 +44,7 @@ export function writeHarnessPages(
     return write(openRunTrace(directory));
   } catch (error) {
     // If the trace cannot be read, write the report without it. The verdict does not depend on the trace.
-    options.print(`no diagram: ${(error as Error).message}`);
+    options.print(`cannot create the diagram: ${(error as Error).message}`);
     return write(null);
   }
 }

@@ -1,7 +1,6 @@
 /**
- * Writes `trace.jsonl` of a run: every message in the network and what became of it, the
- * operations of clients, and the faults. Times count from the first request of a client. Earlier
- * events are buffered until then, and have negative times.
+ * Writes a run's `trace.jsonl`: every message with its delivery or loss, the client operations, and the faults. Times
+ * are relative to the first client request. Earlier events are buffered until then, and have negative times.
  */
 
 import { type Json, stringifyJson } from '../../../machine/json.ts';
@@ -30,7 +29,7 @@ export interface HarnessTraceOptions {
   readonly nodes: readonly string[];
   /** The run's settings, to record in the trace header. */
   readonly about: TraceHeader['about'];
-  /** Milliseconds since this process began. */
+  /** Returns the milliseconds since this process started. */
   readonly nowMs: () => number;
   readonly isClient: (name: string) => boolean;
   /** Called with each trace event as it is written, parsed back from its JSON line. */
@@ -57,7 +56,7 @@ export class HarnessTrace {
     return this.#counts;
   }
 
-  /** Called when clients begin to send requests; times count from here. */
+  /** Called when clients begin to send requests; this defines time zero. */
   begin(nowMs: number): void {
     const { file, nodes, about } = this.#options;
     this.#originMs = nowMs;
@@ -69,7 +68,7 @@ export class HarnessTrace {
     this.#early = [];
   }
 
-  /** Resolves when all events so far have been handed to the file. */
+  /** Resolves when all events so far have been written to the file. */
   async close(): Promise<void> {
     if (this.#originMs === null) this.begin(this.#options.nowMs());
     await this.#options.file.close();
@@ -184,7 +183,7 @@ function withPlainParts(body: string): string {
     JSON.parse(parts);
     return start + parts + end;
   } catch {
-    return body; // other programs may have bundles of their own
+    return body; // another node program may use the `bundle` type for a different format
   }
 }
 

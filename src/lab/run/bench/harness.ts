@@ -2,7 +2,7 @@
  * One run of the harness: nodes as processes, a network with faults, clients, and a verdict.
  *
  * Nodes see the same behaviour as under Maelstrom, so a node program runs under either. The
- * results stay in a directory: history, traces, stderr of each node, verdict and report.
+ * results are written to a directory: history, traces, stderr of each node, verdict and report.
  */
 
 import { resolve } from 'node:path';
@@ -40,7 +40,7 @@ import { Load } from '../../ground/workload/load.ts';
 import type { Workload } from '../../ground/workload/workload.ts';
 import { maxDrawnNodes, TracedCluster } from '../../show/runs/traced-cluster.ts';
 import { ActiveFaults } from './active-faults.ts';
-import { type CheckedRun, checkRun } from './check-run.ts';
+import { type CheckedRun, checkRun, type FinishedRun } from './check-run.ts';
 import { type BadLine, Cluster, ClusterFailure } from './cluster.ts';
 import { textOf } from './envelope-text.ts';
 import { describeFailover, inferLeaders, readLeaders, type TimedLeader } from './failover.ts';
@@ -80,7 +80,7 @@ class Harness {
   readonly #cluster: Cluster;
   readonly #messageCost: MessageCost | null;
   readonly #history = new History();
-  /** Violations of the protocol by nodes. */
+  /** Descriptions of the nodes' Maelstrom protocol violations. */
   readonly #protocolFaults: string[] = [];
   /** Services and nodes for which a warning was printed. */
   readonly #warnedOf = new Set<string>();
@@ -279,7 +279,7 @@ class Harness {
         },
       },
       onMalformedReply: (node, fault) =>
-        this.#noteProtocolViolation(`node ${node} sent a bad reply: ${fault}`),
+        this.#noteProtocolViolation(`node ${node} sent an invalid reply: ${fault}`),
     });
   }
 
@@ -366,13 +366,13 @@ class Harness {
       writeTrace(withoutPlaces(mergeTraces(traces)), trace);
     } catch (error) {
       // A missing trace does not change the verdict.
-      print(`no trace: ${(error as Error).message}`);
+      print(`cannot write the trace: ${(error as Error).message}`);
     }
   }
 
   #noteBadLine({ node, fault, line, isLate }: BadLine): void {
     if (isLate) {
-      const why = `${fault}. Maelstrom reads nothing more from ${node}, and neither does the harness.`;
+      const why = `${fault}. As in Maelstrom, all further output from ${node} is ignored.`;
       this.#options.print(`WARNING: ${why}`);
       return this.#noteFaultEvent({ f: 'silenced', node, why });
     }
@@ -386,7 +386,7 @@ class Harness {
   #noteSurplus(node: string, text: string): void {
     if (this.#warnedOf.has(node)) return;
     this.#warnedOf.add(node);
-    const what = `node ${node} printed more than one message in a line`;
+    const what = `node ${node} printed more than one message on a line`;
     this.#options.print(
       `WARNING: ${what}; as in Maelstrom, the rest of the line was ignored: ${text.slice(0, 200)}`,
     );
@@ -410,7 +410,7 @@ class Harness {
     const { events } = this.#history;
     this.#directory.writeLines('history.jsonl', linesOf(events));
     const messages = this.#trace.counts;
-    const run = { events, messages, protocolFaults: this.#protocolFaults };
+    const run: FinishedRun = { events, messages, protocolFaults: this.#protocolFaults };
     const checked = checkRun(this.#options, run);
     const { verdict, reasons, claim, statistics, bound, judgement } = checked;
     this.#writeResults(verdict, reasons, checked);
@@ -484,7 +484,7 @@ function aboutRun(options: HarnessOptions): TraceHeader['about'] {
     rate: String(rate),
     clients: String(concurrency),
     latency: `${latency.meanMs} ms, ${latency.distribution}`,
-    'processor time for a message': `${messageCostMs} ms`,
+    'CPU time per message': `${messageCostMs} ms`,
     faults:
       [...(options.isolateLeader === true ? ['leader isolation'] : []), ...faults].join(', ') ||
       (options.play === true ? 'manual' : 'none'),

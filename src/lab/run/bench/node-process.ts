@@ -46,11 +46,11 @@ const maxLineBytes = 64 * 1024 * 1024;
 
 const keptStderrLines = 32;
 
-/** This many lines of stdout are kept for error messages, each cut to this length. */
+/** The number of recent stdout lines that are kept for error messages, and the length to which each is truncated. */
 const keptStdoutLines = 5;
 const keptLineLength = 500;
 
-/** This many bytes may be queued for a paused process, beyond what its pipe holds. */
+/** The maximum number of bytes queued for a paused process, in addition to its pipe's buffer. */
 const pausedBufferBytes = 1024 * 1024;
 
 export class NodeProcess {
@@ -95,7 +95,7 @@ export class NodeProcess {
 
   /** Writes one message as a line to the stdin of the process. */
   deliver(envelope: Envelope): void {
-    // Messages of one turn of the event loop are written together.
+    // Batch the messages of one event loop iteration into a single write.
     if (this.#lines === '') setImmediate(() => this.#writeLines());
     this.#lines += `{"id":${envelope.id},${textOf(envelope)}\n`;
   }

@@ -1,4 +1,4 @@
-/** The directory for the results of a run: `store/<workload>/<time>/`, with links to the latest. */
+/** The directory for the results of a run: `store/<workload>/<time>/`, with `latest` symlinks to it. */
 
 import {
   closeSync,
@@ -66,7 +66,7 @@ export class RunDirectory {
 }
 
 /**
- * Atomically replaces a symlink, by way of a temporary name, because a concurrent run may be updating the same link.
+ * Atomically replaces a symlink by renaming a temporary one, because a concurrent run may be updating the same link.
  */
 function pointAt(link: string, path: string): void {
   const made = `${link}.${process.pid}`;

@@ -23,8 +23,9 @@ export function startFaultOf(path: string): string | null {
   if (head.length === 0) return `${path} is empty.`;
   const format = formats.find(({ magic }) => head.subarray(0, magic.length).equals(magic));
   if (format?.platform === process.platform) return null;
-  if (format !== undefined) return `${path} is ${format.name}, and this is ${process.platform}.`;
-  if (isWindows()) return `${path} is not a program for Windows. Use Linux, such as WSL.`;
+  if (format !== undefined)
+    return `${path} is ${format.name}, but this platform is ${process.platform}.`;
+  if (isWindows()) return `${path} is not a Windows executable. Use Linux, for example in WSL.`;
   const why = head.subarray(0, 4).equals(elfMagic) ? elfFault(path, head) : scriptFault(head);
   return why === null ? null : `${path} ${why}.`;
 }
@@ -59,9 +60,13 @@ const elfMagic = Buffer.from('\x7fELF', 'latin1');
 
 /** Executable formats besides ELF. */
 const formats = [
-  { magic: 'MZ', name: 'a program for Windows', platform: 'win32' },
-  { magic: '\xcf\xfa\xed\xfe', name: 'a program for macOS', platform: 'darwin' },
-  { magic: '\xca\xfe\xba\xbe', name: 'a program for macOS, or a Java class', platform: 'darwin' },
+  { magic: 'MZ', name: 'a Windows executable', platform: 'win32' },
+  { magic: '\xcf\xfa\xed\xfe', name: 'a macOS executable', platform: 'darwin' },
+  {
+    magic: '\xca\xfe\xba\xbe',
+    name: 'a macOS executable or a Java class file',
+    platform: 'darwin',
+  },
 ].map(({ magic, ...rest }) => ({ magic: Buffer.from(magic, 'latin1'), ...rest }));
 
 /** Values of `e_machine` in ELF, with the names that Node.js uses. */
@@ -79,23 +84,26 @@ const machines: ReadonlyMap<number, string> = new Map([
 
 /** Detects a binary for another CPU, or with a missing loader. */
 function elfFault(path: string, head: Buffer): string | null {
-  if (head.length < 64 || head[5] !== 1) return null; // not little-endian
+  // ELF header offsets: 4 is the class (2 means 64-bit), 5 is the byte order (1 means little-endian), 18 is e_machine.
+  if (head.length < 64 || head[5] !== 1) return null;
   const machine = machines.get(head.readUInt16LE(18)) ?? 'another CPU architecture';
   const runsHere = machine === process.arch || (machine === 'ia32' && process.arch === 'x64');
-  if (!runsHere) return `is a program for ${machine}, and this machine is ${process.arch}`;
+  if (!runsHere) return `was built for ${machine}, but this machine is ${process.arch}`;
   const loader = head[4] === 2 ? loaderOf(path, head) : null;
   if (loader === null || loader === '' || existsSync(loader)) return null;
-  return `needs ${loader}, which does not exist: it was built for another system library`;
+  return `requires the loader ${loader}, which does not exist: it was built for a different C library`;
 }
 
-/** The path of the dynamic loader of a 64-bit program. */
+/** Returns the path of a 64-bit ELF program's dynamic loader, or null if it has none. */
 function loaderOf(path: string, head: Buffer): string | null {
+  // The offset, entry size and entry count of the program header table: e_phoff, e_phentsize and e_phnum.
   const [start, size, count] = [
     Number(head.readBigUInt64LE(32)),
     head.readUInt16LE(54),
     head.readUInt16LE(56),
   ];
   for (let at = start; at < start + count * size && at + 40 <= head.length; at += size) {
+    // Type 3 is PT_INTERP, whose p_offset and p_filesz locate the loader's path.
     if (head.readUInt32LE(at) !== 3) continue;
     const offset = Number(head.readBigUInt64LE(at + 8));
     const length = Number(head.readBigUInt64LE(at + 32));
@@ -108,11 +116,11 @@ function loaderOf(path: string, head: Buffer): string | null {
 function scriptFault(head: Buffer): string | null {
   const text = head.toString('utf8');
   if (/^[\uFEFF\s]+#!/.test(text)) {
-    return 'has something before its "#!", such as a blank or a byte order mark, so that /bin/sh runs it';
+    return 'has whitespace or a byte order mark before its "#!", so it is run by /bin/sh';
   }
   const line = /^#!([^\n]*)/.exec(text)?.[1];
   if (line === undefined) {
-    return 'does not begin with "#!" and the path of its interpreter, so that /bin/sh runs it';
+    return 'does not begin with "#!" and the path of its interpreter, so it is run by /bin/sh';
   }
   const [, interpreter = '', argument = ''] =
     /^[ \t]*([^ \t]*)[ \t]*(.*?)[ \t]*$/s.exec(line) ?? [];
@@ -123,9 +131,9 @@ function scriptFault(head: Buffer): string | null {
   if (!isAbsolute(interpreter))
     return `begins with ${wanted}, which is not the path of an interpreter`;
   const fault = fileFault(interpreter);
-  if (fault !== null) return `begins with ${wanted}, and ${interpreter} ${fault}`;
+  if (fault !== null) return `begins with ${wanted}, but ${interpreter} ${fault}`;
   const missing = isEnv(interpreter) ? missingInPath(argument) : null;
-  return missing === null ? null : `begins with ${wanted}, and ${missing}`;
+  return missing === null ? null : `begins with ${wanted}, but ${missing}`;
 }
 
 function isEnv(interpreter: string): boolean {

@@ -18,7 +18,7 @@ export interface SentRequest {
   readonly msgId: number;
 }
 
-/** Describes for the user what came instead of the reply, and the latest lines on stderr. */
+/** Describes what the node printed instead of the expected reply, followed by its last lines on stderr. */
 export function describeUnanswered(request: SentRequest, output: RecentOutput): string {
   return [describeOutput(request, output), describeStderr(output)].join('\n');
 }
@@ -44,11 +44,11 @@ function describeOutput(request: SentRequest, { stdout, unfinished }: RecentOutp
   }
   const last = stdout.at(-1);
   if (last === undefined) {
-    return 'It printed nothing to stdout. If it did answer, the answer waits in a buffer: flush stdout after each line.';
+    return 'It printed nothing to stdout. If it did reply, the reply is still buffered: flush stdout after each line.';
   }
   const answers = stdout.map((line) => ({ line, fault: replyProblem(request, line) }));
   const likelyReply = answers.findLast(({ fault }) => fault !== null);
-  if (likelyReply === undefined) return `It printed other messages, the last of them:\n  ${last}`;
+  if (likelyReply === undefined) return `It printed only other messages. The last one:\n  ${last}`;
   return `It printed this, but ${likelyReply.fault}:\n  ${likelyReply.line}`;
 }
 

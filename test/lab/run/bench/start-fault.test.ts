@@ -39,8 +39,8 @@ test('startup diagnosis explains an invalid shebang line', () => {
     ['#!/usr/bin/env node\r\nlet a;\r\n', /has Windows line endings/],
     ['#!/bin/sh\r\nexit 0\r\n', /has Windows line endings/],
     ['#!node\n', /is not the path of an interpreter/],
-    ['\uFEFF#!/bin/sh\n', /something before its "#!"/],
-    ['\n#!/bin/sh\n', /something before its "#!"/],
+    ['\uFEFF#!/bin/sh\n', /whitespace or a byte order mark before its "#!"/],
+    ['\n#!/bin/sh\n', /whitespace or a byte order mark before its "#!"/],
     ['console.log(1);\n', /does not begin with "#!"/],
     ['', /is empty/],
   ];
@@ -62,7 +62,7 @@ test('startup diagnosis explains files that are not executable on this platform'
   t.after(() => rmSync(plain, { recursive: true }));
   writeFileSync(`${plain}/sh`, '#!/bin/sh\n', { mode: 0o644 });
   assert.match(startFaultOf(program(`#!${plain}/sh\n`)) ?? '', /is not executable/);
-  assert.match(startFaultOf(program('MZ\x90\x00')) ?? '', /a program for Windows/);
+  assert.match(startFaultOf(program('MZ\x90\x00')) ?? '', /a Windows executable/);
 });
 
 test('startup diagnosis detects a wrong CPU architecture and a missing dynamic loader', {
@@ -74,10 +74,13 @@ test('startup diagnosis detects a wrong CPU architecture and a missing dynamic l
   const head = readFileSync(copy).subarray(0, 4096);
   const other = Buffer.from(head);
   other.writeUInt16LE(process.arch === 's390x' ? 62 : 22, 18);
-  assert.match(startFaultOf(program(other)) ?? '', /is a program for .*, and this machine is/);
+  assert.match(startFaultOf(program(other)) ?? '', /was built for .*, but this machine is/);
   const loader = /\/lib[^\0]*ld[^\0]*/.exec(head.toString('latin1'))?.[0];
   if (loader === undefined) return; // a program that needs none
   const strange = Buffer.from(head);
   strange.write('/bil', strange.indexOf(loader), 'latin1');
-  assert.match(startFaultOf(program(strange)) ?? '', /needs \/bil.*, which does not exist/);
+  assert.match(
+    startFaultOf(program(strange)) ?? '',
+    /requires the loader \/bil.*, which does not exist/,
+  );
 });

@@ -27,7 +27,7 @@ test('the explanation of a missing reply describes what the node printed instead
       { stdout: [line('n1', { type: 'init_ok', in_reply_to: 1 })] },
       /its dest is "n1", although the request came from c0/,
     ],
-    [{ stdout: [line('n2', { type: 'hello' })] }, /other messages, the last of them:\n {2}\{/],
+    [{ stdout: [line('n2', { type: 'hello' })] }, /other messages\. The last one:\n {2}\{/],
   ];
   for (const [words, said] of table) {
     assert.match(describeUnanswered(asked, { ...silence, ...words }), said);

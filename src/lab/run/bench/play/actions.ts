@@ -52,7 +52,7 @@ function parseAction(json: Json, nodes: readonly string[]): Action {
       return { kind };
     case 'cut':
     case 'restore':
-      if (node() === node('peer')) throw new RejectedAction('a link needs two different nodes');
+      if (node() === node('peer')) throw new RejectedAction('node and peer must be different');
       return { kind, node: node(), peer: node('peer') };
     case 'latency':
       if (typeof ms === 'number' && ms >= 0 && ms <= maxLatencyMs) return { kind, ms };

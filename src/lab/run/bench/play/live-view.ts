@@ -18,7 +18,7 @@ export interface LiveRun {
   readonly events: readonly HistoryEvent[];
   readonly traced: TracedCluster;
   readonly samples: SamplesByNode | null;
-  /** The start of the run, in milliseconds since 1970. */
+  /** The start of the run, in milliseconds since the Unix epoch. */
   readonly zeroMs: number;
   readonly nowMs: number;
 }

@@ -80,7 +80,9 @@ export class Play {
       perform: (body) => this.#performAll(parseActions(body, nodes)),
     });
     print(`\nOpen ${this.#server.url} to inject faults and send requests.`);
-    print('“Stop and check” on the page, or Ctrl-C here, gives the verdict and the report.');
+    print(
+      'To get the verdict and the report, click “Stop and check” on the page, or press Ctrl-C here.',
+    );
     const cancelChecks = clock.every(checkIntervalMs, () => this.#runChecks());
     await Promise.race([stopped, timeLimit]);
     cancelChecks();

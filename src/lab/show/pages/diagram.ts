@@ -77,7 +77,7 @@ function notice(leftOut: LeftOut): string {
   const cut =
     leftOut.contents === 0
       ? ''
-      : `<p class="soft">This page shortens ${count(leftOut.contents, 'long value')}.</p>`;
+      : `<p class="soft">This page truncates ${count(leftOut.contents, 'long value')}.</p>`;
   if (parts.length === 0) return cut;
   const text = `The run is too large to show in full. Omitted: ${parts.join('; ')}.`;
   return `<p class="left-out">${escapeHtml(text)}</p>${cut}`;

@@ -1,4 +1,4 @@
-/** Finds when the faults of a trace were in force, for the report and the diagram. */
+/** Computes the periods in which a trace's faults were active, for the report and the diagram. */
 
 import type { FaultTraceEvent } from '../../../observe/trace/format.ts';
 

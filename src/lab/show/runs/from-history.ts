@@ -1,4 +1,4 @@
-/** Finds in a history when nodes were down, paused, or separated from every majority. */
+/** Derives from a history the periods in which nodes were down, paused, or separated from every majority. */
 
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
 import { rolesOf } from '../../../observe/pages/cluster/observed.ts';
@@ -103,5 +103,5 @@ function describeIsolation(
   const others = nodes.filter((other) => other !== node);
   const heard = others.filter((other) => !grudge.get(node)?.has(other));
   if (heard.length === others.length) return 'cut off: its messages do not reach a majority';
-  return `cut off: hears ${heard.length === 0 ? 'nobody' : `${heard.join(' ')} only`}`;
+  return `cut off: receives ${heard.length === 0 ? 'from no node' : `only from ${heard.join(' ')}`}`;
 }

@@ -16,7 +16,7 @@ import type { RunTrace } from './run-record.ts';
  * Opens the merged trace of the run in `directory`, or returns null if there is none. The trace files are read lazily,
  * and again on each iteration.
  *
- * @throws TraceFault with file and line when a trace is broken; iterating may throw it, too
+ * @throws TraceFault with file and line when a trace is malformed; iterating may throw it, too
  */
 export function openRunTrace(directory: string): RunTrace | null {
   const places = [

@@ -33,9 +33,7 @@ export function readSamples(
   const byNode = new Map(nodes.map((node) => [node, samplesOf(directory, node, problems)]));
   if ([...byNode.values()].every(({ length }) => length === 0)) byNode.clear();
   else if (zeroMs === null) {
-    problems.push(
-      'The metrics of nodes are not shown: the run did not record when its history began.',
-    );
+    problems.push('Node metrics are not shown: the run did not record when its history began.');
   }
   return { byNode, zeroMs, problems };
 }

@@ -29,7 +29,7 @@ export interface RunRecord {
   /** Whether clients switch nodes, so that the serving node is unknown. By default, each client uses one node. */
   readonly hasRoamingClients?: boolean;
   readonly durationMs: number;
-  /** The events of clients in order; events of the nemesis may be among them. */
+  /** The history, in order: client events, possibly interleaved with nemesis events. */
   readonly events: readonly HistoryEvent[];
   /** All completed operations. Where known, each says whether the faults allowed the cluster to serve it. */
   readonly operations: readonly (CompletedOperation & Partial<ClassifiedOperation>)[];

@@ -18,7 +18,7 @@ import { ManualRequests } from './manual-requests.ts';
 export const maxDrawnNodes = 50;
 
 const foreignNote =
-  'To see roles, terms and logs, and to have Raft’s invariants checked, let the nodes exchange the messages of docs/learn/course/wire.md.';
+  'To see roles, terms and logs, and to have Raft’s invariants checked, make the nodes use the wire format in docs/learn/course/wire.md.';
 
 /** The result of checking Raft's invariants on the messages of a run. */
 export interface InvariantResult {

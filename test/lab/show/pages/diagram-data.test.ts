@@ -192,7 +192,7 @@ test('the diagram truncates long values, and counts them', () => {
   const data = diagramData(header, [send(1, 0, 'n1', 'n2', { type: 'a', text: 'x'.repeat(9000) })]);
   assert.equal(data.leftOut.contents, 1);
   const model = new Model(data);
-  assert.match(String(model.contents(0)['text']), /^"x{3999}… \(9002 characters in all\)$/);
+  assert.match(String(model.contents(0)['text']), /^"x{3999}… \(9002 characters in total\)$/);
 });
 
 test('the diagram has a timeline for each Maelstrom service, but none for clients', () => {

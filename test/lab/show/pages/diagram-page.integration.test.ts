@@ -391,10 +391,7 @@ deepTest(
         await page.evaluate(`document.querySelector('#go-kind').value = 'index';
       document.querySelector('#go-value').value = '20'`);
         await page.click('#go button');
-        assert.match(
-          await said(),
-          /entry 20 of the log.*n1.*appended.*durable.*committed.*applied/s,
-        );
+        assert.match(await said(), /log entry 20.*n1.*appended.*durable.*committed.*applied/s);
         assert.match(await page.evaluate('location.hash'), /index=20/);
       },
       simulatedRun(),

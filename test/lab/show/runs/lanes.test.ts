@@ -168,7 +168,7 @@ test('conditionsIn derives from a history when each node was down, starting, pau
     conditions
       .get(node)
       ?.map(({ condition, fromMs, toMs, text }) => [condition, fromMs, toMs, text]);
-  assert.deepEqual(told('n0'), [['cut-off', 10, 50, 'cut off: hears nobody']]);
+  assert.deepEqual(told('n0'), [['cut-off', 10, 50, 'cut off: receives from no node']]);
   assert.deepEqual(told('n1'), [
     ['down', 20, 30, 'killed, and not restarted yet'],
     ['starting', 30, 45, 'restarted, has not answered init yet'],

@@ -39,7 +39,7 @@ async function perform(...actions: Action[]): Promise<void> {
   };
   element('#error').textContent = await fetch('actions', request).then(
     (response) => response.text(),
-    () => 'The test harness does not respond.',
+    () => 'The test harness is not responding.',
   );
 }
 
@@ -57,7 +57,7 @@ async function poll(): Promise<void> {
     const atMs = heldMs;
     const next = await fetchState(atMs);
     const result =
-      'The test harness does not respond. If the run has ended, its terminal has the verdict and the report.';
+      'The test harness is not responding. If the run has ended, see its terminal for the verdict and the report.';
     state = next ?? (state && { ...state, result });
     const hasEnded = next !== null && next.result !== null;
     // If the user moved the time slider during the request, skip this stale state: it would move the slider back.

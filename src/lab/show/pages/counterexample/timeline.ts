@@ -133,7 +133,7 @@ function tipOf(operation: ShownOperation): string {
     lines.push('completed, but is treated here as having an unknown outcome');
   }
   if (place !== null)
-    lines.push(`number ${place} in the order: the register then holds ${leaves ?? ''}`);
+    lines.push(`position ${place} in the linearization: the register then holds ${leaves ?? ''}`);
   if (operation.isImpossible) lines.push('cannot have happened');
   return lines.join('\n');
 }
@@ -164,6 +164,6 @@ function register(
     );
     [fromX, holds] = [x, leaves];
   }
-  const can = `can hold ${possible.join(' or ')} when "${impossible?.label ?? ''}" completes`;
+  const can = `the register can hold ${possible.join(' or ')} when "${impossible?.label ?? ''}" completes`;
   return `<g data-tip="${escapeHtml(can)}">${parts.join('')}</g>`;
 }

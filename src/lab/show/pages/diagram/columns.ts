@@ -1,8 +1,7 @@
 /**
- * Encodes columns of integers as text: the difference of each number from the previous one, in
- * base 64. The lowest bit of a difference is its sign. Each character has five bits, the lowest
- * first, and a sixth bit that says whether more follow. Most differences are small and need one
- * character.
+ * Encodes columns of integers as text, using delta encoding and a base-64 varint. Each delta is zigzag-encoded, so its
+ * lowest bit is the sign. Each character holds five bits, lowest first, and a continuation bit. Most deltas are small
+ * and need one character.
  */
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
@@ -75,7 +74,7 @@ export function decodeColumn(text: string, count: number): Float64Array {
   return values;
 }
 
-/** How many numbers a column has. */
+/** Returns the number of values in an encoded column. */
 export function countColumn(text: string): number {
   let count = 0;
   for (let at = 0; at < text.length; at++) if ((digitOf[text.charCodeAt(at)] ?? 0) < 32) count++;

@@ -23,7 +23,7 @@ export class Values {
     if (known !== undefined) return known;
     if (text.length > maxValueChars) {
       this.cuts++;
-      return this.#keep(`${text.slice(0, maxValueChars)}… (${text.length} characters in all)`);
+      return this.#keep(`${text.slice(0, maxValueChars)}… (${text.length} characters in total)`);
     }
     if (this.#chars > maxChars) {
       this.cuts++;

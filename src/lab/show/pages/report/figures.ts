@@ -118,7 +118,7 @@ function boundText(
   const criterion =
     answersAlone === true
       ? 'was running'
-      : 'had time for two round trips to a majority, through other nodes if need be';
+      : 'had time for two round trips to a majority, through other nodes if necessary';
   return `<p>${servableText} A request is servable if its node ${criterion}, in spite of the faults.${unservableText}${wrong}${uncertainText}</p>`;
 }
 
@@ -127,7 +127,7 @@ function answeredOf({ answered }: Bound['uncertain']): string {
   return `${grouped(answered)} of these ${answered === 1 ? 'was' : 'were'} served`;
 }
 
-/** How many kinds of errors are listed. */
+/** The maximum number of rows in the error table. */
 const maxErrors = 12;
 
 /** A table of the errors that clients received, with their counts. */
@@ -163,6 +163,6 @@ export function errorTable(operations: readonly ReportOperation[]): string {
 
 /** Masks the numbers in an error's text, to group errors that differ only in a value or a node name. */
 function errorKind(error: string | null): string {
-  const [code, ...words] = shortened(error ?? 'no error was given', 80).split(' ');
+  const [code, ...words] = shortened(error ?? 'no error message', 80).split(' ');
   return [code, ...words.map((word) => word.replace(/\d+/g, '…'))].join(' ');
 }

@@ -1,4 +1,4 @@
-/** The report of a run, with figures, plots and tables. Only the plots need the page's script. */
+/** The report of a run, with statistics, plots and tables. Only the plots need the page's script. */
 
 import { momentSection } from '../../../../observe/pages/cluster/section.ts';
 import { escapeHtml } from '../../../../observe/pages/html.ts';
@@ -96,7 +96,7 @@ function notes({ operations, omitted }: ReportInput, shown: number): string {
 function timePlots(input: ReportInput): string {
   const { operations, bound, sends, lanes } = input;
   const parts = [
-    input.cluster === undefined ? '' : `<h2>The cluster, moment by moment</h2>\n${momentSection()}`,
+    input.cluster === undefined ? '' : `<h2>Cluster state over time</h2>\n${momentSection()}`,
     `<div class="bar" id="bar" hidden><p id="range"></p><button type="button" id="whole" disabled>Whole run</button>
 <p class="soft">Drag over a time range to zoom in, double-click to see the whole run. With the keyboard: Tab to the plots, then ← → + − 0.</p></div>`,
     '<noscript><p class="soft">The time plots need JavaScript; statistics and tables do not.</p></noscript>',

@@ -71,9 +71,9 @@ ${input.counts.map(([what, count]) => row(countWords[what] ?? what, grouped(coun
 </tbody></table>
 <h2>Run details</h2>
 <table class="facts"><tbody>
-${row('to repeat it', `<code>${escapeHtml(input.command)}</code>`)}
+${row('to reproduce', `<code>${escapeHtml(input.command)}</code>`)}
 ${row('trace hash', `<code>${escapeHtml(input.traceHash)}</code>`)}
-${row('took', `${input.seconds.toFixed(1)} s, ${input.cpuSeconds.toFixed(1)} s of CPU time`)}
+${row('duration', `${input.seconds.toFixed(1)} s, ${input.cpuSeconds.toFixed(1)} s of CPU time`)}
 </tbody></table>`,
   });
 }
@@ -86,7 +86,7 @@ function tiles({ seeds, failures, simulatedSeconds, seconds, cpuSeconds }: SoakI
   const speed = cpuSeconds > 0 ? simulatedSeconds / cpuSeconds : 0;
   const shown: (readonly [string, string])[] = [
     [grouped(seeds), seeds === 1 ? 'seed ran' : 'seeds ran'],
-    [grouped(failures.length), failures.length === 1 ? 'broke a rule' : 'broke rules'],
+    [grouped(failures.length), failures.length === 1 ? 'violated a rule' : 'violated rules'],
     [duration(simulatedSeconds), 'simulated'],
     [grouped(Math.round(speed)), 'simulated seconds per CPU second'],
     [seconds > 0 ? (seeds / seconds).toFixed(1) : '', 'seeds per second'],
@@ -117,9 +117,9 @@ function failureTables({ failures }: SoakInput): string {
   const more = failures.length - rows.length;
   const rest = more > 0 ? `<p class="soft">and ${grouped(more)} more</p>` : '';
   const without = failures.some(({ links }) => links.length === 0)
-    ? '<p class="soft">For seeds without pages, run <code>raftwright simulate --seed N</code> with the same other flags.</p>'
+    ? '<p class="soft">For seeds without pages, run <code>raftwright simulate --seed N</code> with the other flags unchanged.</p>'
     : '';
-  return `<h2>Broken rules</h2>
+  return `<h2>Violated rules</h2>
 <table><tbody>${rules.join('\n')}</tbody></table>
 <h2>Failing seeds</h2>
 <div class="scroll"><table class="failures">
@@ -131,7 +131,7 @@ function undecided({ undecided: seeds }: SoakInput): string {
   if (seeds.length === 0) return '';
   const shown = seeds.slice(0, 100).join(' ');
   const more = seeds.length > 100 ? ` and ${seeds.length - 100} more` : '';
-  return `<h2>Not decided</h2><p>The checker gave up on the histories of ${plural(seeds.length, 'seed')}: ${shown}${more}.</p>`;
+  return `<h2>Undecided seeds</h2><p>The checker gave up on the histories of ${plural(seeds.length, 'seed')}: ${shown}${more}.</p>`;
 }
 
 const style = `

@@ -196,7 +196,7 @@ export class Application {
 
   #showOperation(id: number, spanMs: number | null): void {
     const operation = this.#scene.model.operations.find((one) => one.id === id);
-    if (operation === undefined) this.#showStatus(`operation ${id} is not in this page`);
+    if (operation === undefined) this.#showStatus(`operation ${id} not found in this diagram`);
     else this.show({ kind: 'operation', operation }, spanMs);
   }
 

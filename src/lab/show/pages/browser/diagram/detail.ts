@@ -16,6 +16,9 @@ import type { Operation, Span } from './model.ts';
 import type { Scene, Selection } from './scene.ts';
 import { formatDuration, formatTimestamp } from './times.ts';
 
+/** Trace times are whole microseconds, so this offset selects the state just before or just after an event. */
+const halfMicrosecondMs = 0.0005;
+
 export class Detail {
   readonly #box: HTMLElement;
   readonly #scene: Scene;
@@ -60,7 +63,7 @@ export class Detail {
         this.#text('h2', describeFault(fault));
         this.#facts([
           ['from', formatTimestamp(fault.fromMs)],
-          ['for', length > 0 ? formatDuration(length) : 'a moment'],
+          ['for', length > 0 ? formatDuration(length) : 'an instant'],
           ['affects', fault.nodes.map((node) => this.#scene.model.nameOf(node)).join(' ')],
         ]);
         return;
@@ -115,15 +118,15 @@ export class Detail {
   #effect(message: number, receiver: number): void {
     const { model } = this.#scene;
     const atMs = model.messages.endMs[message] ?? 0;
-    const before = model.spanAt(receiver, atMs - 0.0005);
-    const after = model.spanAt(receiver, atMs + 0.0005);
+    const before = model.spanAt(receiver, atMs - halfMicrosecondMs);
+    const after = model.spanAt(receiver, atMs + halfMicrosecondMs);
     const name = model.nameOf(receiver);
     const facts: [string, string][] = [];
     if (after !== null && after !== before) facts.push([`then ${name} is`, describeSpan(after)]);
     else if (after !== null) facts.push([`${name} was`, describeSpan(after)]);
     const [was, is] = [
-      describeProgress(this.#scene, receiver, atMs - 0.0005),
-      describeProgress(this.#scene, receiver, atMs + 0.0005),
+      describeProgress(this.#scene, receiver, atMs - halfMicrosecondMs),
+      describeProgress(this.#scene, receiver, atMs + halfMicrosecondMs),
     ];
     if (is !== '') facts.push([was === is ? 'log (unchanged)' : 'log afterwards', is]);
     this.#facts(facts);
@@ -152,7 +155,7 @@ export class Detail {
       ['from', formatTimestamp(span.fromMs)],
       ['for', formatDuration(span.toMs - span.fromMs)],
       ['log at the start', describeProgress(this.#scene, span.node, span.fromMs)],
-      ['log at the end', describeProgress(this.#scene, span.node, span.toMs - 0.0005)],
+      ['log at the end', describeProgress(this.#scene, span.node, span.toMs - halfMicrosecondMs)],
     ]);
     const spans = model.spans[span.node] ?? [];
     const at = spans.indexOf(span);
@@ -168,12 +171,12 @@ export class Detail {
   /** Shows when each node appended, persisted, committed and applied an entry. */
   #index(index: number): void {
     const { model } = this.#scene;
-    this.#text('h2', `entry ${index} of the log`);
+    this.#text('h2', `log entry ${index}`);
     const lanes = indexMoments(this.#scene, index);
     if (lanes.every((milestones) => milestones.every(({ atMs }) => atMs === null))) {
       this.#text(
         'p',
-        'The trace shows this entry on no node. Either the log is shorter, or the trace was not recorded at level "full".',
+        'No node has this entry in the trace. Either the log is shorter, or the trace was not recorded at level "full".',
         'soft',
       );
       return;

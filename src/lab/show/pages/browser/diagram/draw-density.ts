@@ -1,5 +1,5 @@
 /**
- * Draws messages that are too many for single arrows: stacked bars below each lane show how many
+ * Draws messages that are too dense for individual arrows: stacked bars below each lane show how many
  * messages of each group its node sent.
  */
 
@@ -128,7 +128,7 @@ export function drawOmittedRanges(context: CanvasRenderingContext2D, scene: Scen
     context.fillStyle = palette.of('--soft');
     context.textAlign = 'center';
     context.font = '11px system-ui, sans-serif';
-    context.fillText('messages left out here', (x + end) / 2, layout.height - 6);
+    context.fillText('messages omitted here', (x + end) / 2, layout.height - 6);
     context.fillStyle = palette.of('--line');
   }
 }

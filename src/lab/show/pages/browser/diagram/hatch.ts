@@ -1,11 +1,11 @@
-/** A pattern of slanted lines. */
+/** Creates and caches hatching patterns for the canvas. */
 
 const patterns = new Map<string, CanvasPattern | null>();
 
 /**
  * Returns a canvas fill pattern of diagonal lines in `colour`.
  *
- * @param paper the colour between the lines; null for transparent
+ * @param background the colour between the lines; null for transparent
  */
 export function hatch(
   context: CanvasRenderingContext2D,

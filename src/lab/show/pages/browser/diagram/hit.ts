@@ -165,11 +165,11 @@ export function describeDelivery({ model }: Pick<Scene, 'model'>, message: numbe
     case 'receivedAgain':
       return `duplicate received ${formatDuration(took)} after it was sent`;
     case 'lost':
-      return took === 0 ? 'lost at once' : `lost, ${formatDuration(took)} after it was sent`;
+      return took === 0 ? 'lost immediately' : `lost, ${formatDuration(took)} after it was sent`;
     case 'inFlight':
       return 'the trace records neither its delivery nor its loss';
     case 'sentUnseen':
-      return 'received; the trace does not say when it was sent';
+      return 'received; the trace does not record when it was sent';
   }
 }
 

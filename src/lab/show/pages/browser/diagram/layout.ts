@@ -74,7 +74,7 @@ export function rowsOf(
   });
 }
 
-/** The client operations of one node, in the order of time. */
+/** The client operations of one node, sorted by invocation time. */
 export interface OperationLane {
   readonly operations: readonly Operation[];
   readonly rows: Uint8Array;

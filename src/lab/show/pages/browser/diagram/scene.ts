@@ -60,7 +60,7 @@ export function msAt(scene: Scene, x: number): number {
   return view.fromMs + ((x - layout.left) / (layout.width - layout.left)) * view.spanMs;
 }
 
-/** The lane at a height on the canvas; null between lanes. */
+/** The index of the lane at the canvas coordinate `y`; null between lanes. */
 export function laneAt(scene: Scene, y: number): number | null {
   const at = scene.layout.lanes.findIndex(({ top, bottom }) => y >= top - 2 && y <= bottom + 2);
   return at < 0 ? null : at;

@@ -43,7 +43,7 @@ export class Search {
   }
 }
 
-/** The searched text: `voteRequest n1 n2 vote? t3 {"type":"voteRequest","term":3,…}`. */
+/** Returns a message's searchable text, in lower case: `n1→n2 vote? t3 {"type":"voterequest","term":3,…}`. */
 export function textOf(model: Model, message: number): string {
   const { from, to } = model.messages;
   const ends = `${model.nameOf(from[message] ?? 0)}→${model.nameOf(to[message] ?? 0)}`;

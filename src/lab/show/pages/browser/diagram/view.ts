@@ -14,7 +14,7 @@ export class View {
   #goal = { fromMs: 0, toMs: 1 };
 
   constructor(startMs: number, endMs: number, onChange: () => void) {
-    // A little room before the run began and after it ended.
+    // Leave a small margin before the start and after the end of the run.
     const margin = (endMs - startMs) * 0.015;
     this.#startMs = startMs - margin;
     this.#endMs = endMs + margin;

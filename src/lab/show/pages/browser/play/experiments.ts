@@ -59,7 +59,8 @@ const experiments: { readonly [title: string]: readonly Step[] } = {
       label: 'Isolate the leader',
       waitsFor: 'a leader',
       actions: ({ first }) => [{ kind: 'isolate', node: first }],
-      explanation: 'The other nodes elect a new leader. The old one cannot learn of that.',
+      explanation:
+        'The other nodes elect a new leader. The old leader cannot learn of the election.',
     },
     {
       label: 'Write to the new leader',

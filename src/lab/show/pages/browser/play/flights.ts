@@ -1,4 +1,4 @@
-/** Animates the messages in the network as dots over the picture of the nodes. */
+/** Animates the messages in the network as dots over the cluster view. */
 
 import { pictureHeight, placeOf } from '../../../../../observe/pages/browser/cluster/picture.ts';
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';

@@ -1,4 +1,4 @@
-/** Latency: a dot for each operation, at the time of its invocation, on a logarithmic scale. */
+/** Plots latency: one dot for each operation, at the time of its invocation, on a logarithmic scale. */
 
 import { type Brush, left } from '../../../../../observe/pages/browser/plots/brush.ts';
 import type { Plot } from '../../../../../observe/pages/browser/plots/plot.ts';
@@ -121,7 +121,7 @@ export class LatencyPlot implements Plot {
     });
   }
 
-  /** Calls `put` once for each pixel that holds at least one of the given operations. */
+  /** Calls `visit` once for each pixel that holds at least one of the given operations. */
   #places(brush: Brush, indexes: Int32Array, put: (x: number, y: number) => void): void {
     const { startMs } = this.#operations;
     const columns = Math.ceil(brush.width) + 1;

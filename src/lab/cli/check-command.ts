@@ -126,7 +126,7 @@ function resultsBeside(file: string, isWorkloadKnown: boolean): HarnessResults |
   } catch (error) {
     if (!(error instanceof RunFileError)) throw error;
     if (isWorkloadKnown) return null;
-    throw new UsageError(`${error.message}; name the workload with --workload`);
+    throw new UsageError(`${error.message}; specify the workload with --workload`);
   }
 }
 

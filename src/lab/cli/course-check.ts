@@ -153,7 +153,7 @@ class Check {
         ...(failure.replay && { cluster: `${pathToFileURL(path)}#cluster` }),
       };
     } catch (error) {
-      return { diagram: `not written (${messageOf(error)}); name another file with --diagram` };
+      return { diagram: `not written (${messageOf(error)}); choose another path with --diagram` };
     }
   }
 

@@ -42,9 +42,9 @@ function skeletonOf(name: string | undefined): Skeleton {
   const found = skeletons.find((it) => it.language === wanted || it.aliases.includes(wanted));
   if (found !== undefined) return found;
   const languages = skeletons.map(({ language }) => language).join(', ');
-  const fault = name === undefined ? '--language is missing' : `there is no skeleton for ${name}`;
+  const fault = name === undefined ? '--language is missing' : `no skeleton for language "${name}"`;
   throw new UsageError(
-    `${fault}. There are skeletons for ${languages}.\nAny other language works, too: ${pagePath('course/other-languages.md')} says what it needs.`,
+    `${fault}. Available skeletons: ${languages}.\nAny other language works, too: see ${pagePath('course/other-languages.md')}`,
   );
 }
 
@@ -53,7 +53,7 @@ function copy(skeleton: Skeleton, directory: string): void {
   try {
     existing = copySkeleton(skeleton, directory);
   } catch (error) {
-    throw new UsageError(`the skeleton cannot be written to ${directory}: ${messageOf(error)}`);
+    throw new UsageError(`cannot write the skeleton to ${directory}: ${messageOf(error)}`);
   }
   if (existing.length === 0) return;
   throw new UsageError(

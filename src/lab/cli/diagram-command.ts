@@ -45,7 +45,7 @@ export function diagramCommand(args: readonly string[]): number {
     throw new UsageError('diagram requires at least one trace file; see raftwright diagram --help');
   }
   const page = render([first, ...more], values.title ?? nameOf(first));
-  orUsageError(`${values.output} cannot be written`, () => writeFileSync(values.output, page));
+  orUsageError(`cannot write ${values.output}`, () => writeFileSync(values.output, page));
   const megabytes = (Buffer.byteLength(page) / 1e6).toFixed(1);
   process.stdout.write(`${values.output}: ${megabytes} MB\n`);
   return exitStatus.valid;

@@ -59,7 +59,7 @@ export function reportCommand(args: readonly string[]): number {
   if (directory === undefined || positionals.length > 1) {
     throw new UsageError('report requires exactly one directory; see raftwright report --help');
   }
-  if (values.openmetrics === '') throw new UsageError('--openmetrics must name a file');
+  if (values.openmetrics === '') throw new UsageError('--openmetrics requires a file path');
   const { found, run } = readRun(directory);
   const output = values.output ?? found.directory;
   orUsageError('--output', () => makeDirectories(output));
@@ -121,6 +121,6 @@ function writePages(output: string, run: RunRecord): string[] {
     return writeRunPages(output, run);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
-    throw new UsageError(`the pages cannot be written: ${messageOf(error)}`);
+    throw new UsageError(`cannot write the pages: ${messageOf(error)}`);
   }
 }

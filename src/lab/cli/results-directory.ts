@@ -8,7 +8,7 @@ import { makeDirectories } from '../../persistence/make-directories.ts';
  * @throws UsageError if the directory cannot be created or written
  */
 export function ensureResultsDirectory(path: string): void {
-  orUsageError('--store cannot be written', () => {
+  orUsageError('cannot write to the --store directory', () => {
     makeDirectories(path);
     accessSync(path, constants.W_OK | constants.X_OK);
   });

@@ -82,14 +82,14 @@ function validateCommands({ path, lines, text }: Scenario): void {
     const [, name = ''] = /^\s+([\w-]+)(?!\S)(?! \d+:)/.exec(row) ?? [];
     if (name !== 'expect' && entryOf(commands, name) === undefined) continue;
     throw new ScriptError(
-      `${path}:${at + 1}: ${row.trim()}\n  is indented like a trace; indent it like the first line`,
+      `${path}:${at + 1}: ${row.trim()}\n  this command is indented like trace output; align it with the first line`,
     );
   }
 }
 
 /** Writes the trace file, even if the script stopped early. */
 function saveTrace(recorder: ScenarioRecorder, script: string, path: string): void {
-  orUsageError('the trace cannot be written', () =>
+  orUsageError('cannot write the trace', () =>
     writeTrace({ header: recorder.header({ script }), events: recorder.events }, path),
   );
 }

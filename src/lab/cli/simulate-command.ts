@@ -207,7 +207,7 @@ function parseTrace(
   { from, to }: { readonly from: number; readonly to: number },
 ): string | null {
   if (path === undefined) return null;
-  if (path === '') throw new UsageError('--trace must name a file');
+  if (path === '') throw new UsageError('--trace requires a file path');
   if (from !== to) throw new UsageError('--trace needs a single run: use --seed');
   return path;
 }
@@ -231,9 +231,9 @@ export async function withTraceWriter<T>(
   header: TraceHeader,
   run: (writer: TraceWriter) => T | Promise<T>,
 ): Promise<T> {
-  const file = orUsageError('the trace cannot be written', () => new FileSink(path));
+  const file = orUsageError('cannot write the trace', () => new FileSink(path));
   const writer = new TraceWriter({
-    write: (lines) => orUsageError(`the trace ${path} cannot be written`, () => file.write(lines)),
+    write: (lines) => orUsageError(`cannot write the trace to ${path}`, () => file.write(lines)),
   });
   try {
     writer.writeHeader(header);

@@ -22,8 +22,8 @@ each lease expired on time, and that all members have the same keys. No member m
 write, hold a key of another cluster, or change its cluster_id, and all must be ready voters at the end.
 Results are written to store/store/<time>/.
 
-      --bin FILE              another program that takes etcd's flags, such as etcd. Without it, the
-                              store of this package
+      --bin FILE              another program that takes etcd's flags, such as etcd. Default: the
+                              built-in store
       --node-count N          number of members; default 3
       --time-limit SECONDS    default 60
       --rate N                total requests per second; default 100
@@ -39,7 +39,7 @@ Results are written to store/store/<time>/.
                               disk       the disk of some members is full, fails, stalls, or loses
                                          unsynced data, as in a power failure
                               corrupt    a member's file has a bit flipped, is truncated, or is
-                                         deleted. The member has --rejoin, and must heal itself
+                                         deleted. The member has --rejoin, and must repair itself
                               space      clients fill small disks, and then delete and compact.
                                          Sometimes another program uses all remaining space
                               member     a member is replaced by an empty one
@@ -66,7 +66,7 @@ const maxShown = 10;
 function parseBin(bin: string): string {
   if (splitCommandLine(bin) !== null) {
     throw new UsageError(
-      `--bin takes a program without arguments. With -w store, name a script that runs: exec ${bin} "$@"`,
+      `--bin takes a program without arguments. With -w store, pass a script that runs: exec ${bin} "$@"`,
     );
   }
   const path = findProgram(bin);
@@ -108,7 +108,7 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
   if (values.bin !== undefined && impossible.length > 0) {
     const names = impossible.join(', ');
     throw new UsageError(
-      `--nemesis ${names} is only possible for this package's own store, not for --bin`,
+      `--nemesis ${names} is not supported with --bin, only with the built-in store`,
     );
   }
   const bin = values.bin === undefined ? null : parseBin(values.bin);

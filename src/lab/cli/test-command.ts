@@ -247,7 +247,7 @@ function parseOwnFlags(args: readonly string[]) {
 
 /** Fails before the run, not after it, when the trace file cannot be written. */
 function requireWritable(path: string): void {
-  orUsageError('--trace cannot be written', () => new FileSink(path).close());
+  orUsageError('cannot write the --trace file', () => new FileSink(path).close());
 }
 
 function parseSeed(text: string): number {
@@ -278,7 +278,7 @@ function parseNodes(count: string | undefined, names: string | undefined): strin
 }
 
 function parseBin(bin: string | undefined): string {
-  if (bin === undefined) throw new UsageError('--bin is missing: the node program to run');
+  if (bin === undefined) throw new UsageError('--bin is required: the node program to run');
   const command = splitCommandLine(bin);
   if (command !== null) {
     throw new UsageError(

@@ -122,7 +122,7 @@ function open(files: readonly string[], output: string | undefined): PlacedTrace
   const traces = files.flatMap(tracesAt);
   const isRead = (path: string): boolean => traces.some((trace) => isSameFile(trace, path));
   if (output !== undefined && withOutputError(() => isRead(output))) {
-    throw new UsageError(`--output ${output} is one of the traces: choose another name`);
+    throw new UsageError(`--output ${output} is also an input trace; choose another path`);
   }
   return mergeTraces(traces.map(readPlacedTrace));
 }
@@ -234,7 +234,7 @@ function check(trace: PlacedTrace): number {
   const result = checkTrace(trace, { isWhole });
   const why = isForged
     ? 'The script creates states that no cluster can reach'
-    : 'The trace does not have all nodes';
+    : 'The trace does not cover all nodes';
   const skipReason = isWhole ? null : why;
   if (result.starts === 0) throw new TraceFault("the trace has no steps of any node's Raft core");
   print(formatCheckResult(result, skipReason).map(escapeControls).join('\n'));
@@ -309,5 +309,5 @@ function writeLines(path: string | null, lines: () => Iterable<string>): void {
 
 /** Runs a file operation on the --output path, and rethrows any file system error as a UsageError. */
 function withOutputError<T>(act: () => T): T {
-  return orUsageError('--output cannot be written', act);
+  return orUsageError('cannot write the --output file', act);
 }

@@ -46,7 +46,7 @@ class Explainer {
   run({ header, events }: PlacedTrace): Explanation {
     const { node, atMs, index } = this.#request;
     if (!header.nodes.includes(node)) {
-      throw new TraceFault(`no node ${node} in this trace; it has ${header.nodes.join(' ')}`);
+      throw new TraceFault(`no node ${node} in this trace; nodes: ${header.nodes.join(' ')}`);
     }
     for (const { event, place } of events) {
       if (event.timeMs > atMs) break;

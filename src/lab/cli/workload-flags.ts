@@ -84,7 +84,9 @@ function parseConcurrency(
   const concurrency = Number(match?.[1] ?? 0) * (match?.[2] === 'n' ? nodeCount : 1);
   if (concurrency > 0 && concurrency % unit === 0 && concurrency <= 100_000) return concurrency;
   if (unit === 1) {
-    throw new UsageError(`--concurrency must be a number from 1 to 100000, or like 2n: ${text}`);
+    throw new UsageError(
+      `--concurrency must be a number from 1 to 100000, or a multiple of the node count such as 2n: ${text}`,
+    );
   }
   const ofNodes = nodeCount === 1 ? '1 node' : `${nodeCount} nodes`;
   const what = unit === 2 * nodeCount ? `2n, which is ${unit} for ${ofNodes}` : `${unit}`;

@@ -260,9 +260,9 @@ test('check explains why a file is not a history', () => {
     ['{"format":"raftwright-trace","version":1}\n', /this is a trace/],
     ['{\n  "verdict": "valid"\n}\n', /this is a results file/],
     ['<!DOCTYPE html>\n<html>', /this is an HTML page/],
-    ["{'process': 0, 'type': 'invoke'}\n", /Python prints a dict/],
+    ["{'process': 0, 'type': 'invoke'}\n", /a Python dict, not JSON/],
     ['PK\x03\x04', /is a zip archive/],
-    ['Dear all,\nhere is the history.\n', /line 1: neither EDN, JSON, nor the columns/],
+    ['Dear all,\nhere is the history.\n', /line 1: unknown format: expected EDN, JSON or/],
     [edn('7').replace(':type :ok', ':type :done'), /line 2: :type is :done/],
     [`[${jsonEvents('7').join(',')}`, /unterminated array of events/],
   ];

@@ -93,5 +93,5 @@ test('diagram reports an unwritable output file', async () => {
   const trace = fileOf((await simulatedTrace(5, { faultyMs: 300 })).lines);
   const { status, said } = runHere(diagramCommand, trace, '--output', inside('no/such/page.html'));
   assert.equal(status, 254, said);
-  assert.match(said, /page\.html cannot be written/);
+  assert.match(said, /cannot write .*page\.html/);
 });

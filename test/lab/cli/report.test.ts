@@ -296,7 +296,7 @@ test('report names a malformed file and the location of the error', () => {
   const cases: [directory: string, message: RegExp][] = [
     [join(scratch, 'nowhere'), /nowhere: there is no such directory/],
     [directoryOf({ 'notes.txt': '' }), /no run found in .*: expected history\.jsonl/],
-    [directoryOf({ 'history.jsonl': '{"process":0}\n' }), /history\.jsonl: line 1: no type/],
+    [directoryOf({ 'history.jsonl': '{"process":0}\n' }), /history\.jsonl: line 1: missing type/],
     [directoryOf({ 'results.json': '{' }), /results\.json is not valid JSON/],
     [
       directoryOf({ 'results.json': '{"verdict":"fine"}' }),

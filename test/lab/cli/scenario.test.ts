@@ -54,8 +54,14 @@ test('scenario rejects a script with indented commands or no commands', () => {
   const cases: readonly (readonly [script: string, fault: RegExp])[] = [
     ['', /the script has no command/],
     ['# only words\n\n', /the script has no command/],
-    ['cluster n1 n2 n3\n    elect n1\n    expect leaders n2\n', /txt:2: elect n1\n {2}is indented/],
-    ['cluster n1\nelect n1\n  expect leaders n2\n', /txt:3: expect leaders n2\n {2}is indented/],
+    [
+      'cluster n1 n2 n3\n    elect n1\n    expect leaders n2\n',
+      /txt:2: elect n1\n {2}this command is indented/,
+    ],
+    [
+      'cluster n1\nelect n1\n  expect leaders n2\n',
+      /txt:3: expect leaders n2\n {2}this command is indented/,
+    ],
   ];
   for (const [text, fault] of cases) {
     const { status, said } = play(text);

@@ -141,7 +141,7 @@ test('simulate writes HTML reports for the first ten failing seeds, and links to
       verdict: 'invalid',
       violation: {
         net: 'invariants',
-        rule: 'one leader a term',
+        rule: 'at most one leader per term',
         node: 'n<1>',
         timeMs: 1234,
         detail: 'first line\nsecond line',
@@ -162,7 +162,10 @@ test('simulate writes HTML reports for the first ten failing seeds, and links to
   const links = [...html.matchAll(/href="(seed-\d+\/report\.html)"/g)].map(([, link = '']) => link);
   assert.equal(links.length, 10);
   for (const link of links) assert.ok(existsSync(join(directory, link)), link);
-  assert.match(html, /<strong>invariants: one leader a term<\/strong><br>first line<\/td>/);
+  assert.match(
+    html,
+    /<strong>invariants: at most one leader per term<\/strong><br>first line<\/td>/,
+  );
   assert.match(html, /n&lt;1&gt;/);
   assert.match(html, /For seeds without pages, run <code>raftwright simulate --seed N/);
   assert.ok(existsSync(join(directory, 'seed-12.json')), 'and what the summary leaves of each');

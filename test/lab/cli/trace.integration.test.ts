@@ -49,7 +49,7 @@ test('--trace requires a single run and a writable file', () => {
   );
   const none = run('simulate', '--seed', '1', '--trace', join(directory, 'none', 'x'));
   assert.equal(none.status, 254);
-  assert.match(none.err, /the trace cannot be written: ENOENT/);
+  assert.match(none.err, /cannot write the trace: ENOENT/);
 });
 
 test('trace check replays a recorded simulation without differences or violations', () => {
@@ -85,7 +85,7 @@ test('trace explain prints what a node is waiting for at a given time', () => {
   assert.equal(before.out, 'n1 is not running at -1.000 ms: it has not started yet\n');
   const nobody = run('trace', 'explain', simulated, '--node', 'n9');
   assert.equal(nobody.status, 254);
-  assert.match(nobody.err, /no node n9 in this trace; it has n1/);
+  assert.match(nobody.err, /no node n9 in this trace; nodes: n1/);
   assert.match(run('trace', 'explain', simulated).err, /explain requires exactly one --node/);
 });
 
@@ -161,8 +161,11 @@ test('trace rejects invalid flags and files that are not traces', () => {
     [['trace', 'show', repositoryFile('package.json')], /package\.json:1: not a trace/],
     [['trace', 'check', file('missing')], /missing cannot be read: ENOENT/],
     [['trace', 'merge', simulated, simulated], /each cover a whole run: simulation and simulation/],
-    [['trace', 'merge', simulated, '--output', simulated], /is one of the traces/],
-    [['trace', 'merge', simulated, '--output', directory], /--output cannot be written: EISDIR/],
+    [['trace', 'merge', simulated, '--output', simulated], /is also an input trace/],
+    [
+      ['trace', 'merge', simulated, '--output', directory],
+      /cannot write the --output file: EISDIR/,
+    ],
     ...(existsSync('/dev/full')
       ? [[['trace', 'merge', simulated, '--output', '/dev/full'], /written: ENOSPC/] as const]
       : []),

@@ -1,7 +1,6 @@
 /**
- * Shortens Maelstrom's messages. Its logs and results contain Clojure data, which is unreadable
- * when it is cut in the middle. Therefore, long parts of the data are left out completely: `{:valid?
- * false, :error-types (:lost-write), :lost-write {…}}`.
+ * Shortens Maelstrom's messages. Its logs and results contain Clojure data, which is unreadable when truncated, so long
+ * bracketed groups are elided instead: `{:valid? false, :error-types (:lost-write), :lost-write {…}}`.
  */
 
 const closingOf: { readonly [opening: string]: string } = { '{': '}', '[': ']', '(': ')' };

@@ -84,7 +84,7 @@ export function runChild(
       });
     };
     child.once('error', (error) => {
-      tail.push(`${command.file} could not be started: ${error.message}`);
+      tail.push(`cannot start ${command.file}: ${error.message}`);
       end(null);
     });
     child.once('close', end);

@@ -1,7 +1,7 @@
 /**
  * Finds warnings about nodes in Maelstrom's log. When a node prints a line that is not a message,
  * Maelstrom ignores the node for the rest of the run. It only logs a warning, and the verdict may
- * still be good, so the warning must be shown. Other warnings of Jepsen and the JVM are listed
+ * still be valid, so the warning must be shown. Other warnings of Jepsen and the JVM are listed
  * separately.
  */
 

@@ -33,10 +33,10 @@ export function readMaelstromOutcome(files: RunFiles): {
     };
   } catch (error) {
     if (error instanceof MalformedHistory) {
-      return { results: abortedResults(`history.edn cannot be read: ${error.message}`), findings };
+      return { results: abortedResults(`cannot read history.edn: ${error.message}`), findings };
     }
     if (!(error instanceof EdnError) && !(error instanceof RunFileError)) throw error;
-    return { results: abortedResults(`results.edn cannot be read: ${error.message}`), findings };
+    return { results: abortedResults(`cannot read results.edn: ${error.message}`), findings };
   }
 }
 

@@ -38,7 +38,7 @@ export async function runPreset(chosen: SelectedPreset, setup: RunSetup): Promis
   );
   print(`${preset.name}: ${preset.about}`);
   print(`  -w ${preset.workload} ${flags.join(' ')}`);
-  if (preset.isBeyondRaft) print(`  expect it to be invalid: ${totalAvailabilityNote}`);
+  if (preset.isBeyondRaft) print(`  expected to be invalid: ${totalAvailabilityNote}`);
   const result = await runChild(command, interrupt, selection.isVerbose ? print : () => {});
   const base = {
     preset: preset.name,

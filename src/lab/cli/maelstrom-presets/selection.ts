@@ -53,7 +53,7 @@ export function parseSelection(args: readonly string[]): Selection | string {
     if (flag === '--list') return describePresets();
     if (!['--bench', '--verbose'].includes(flag)) {
       throw new UsageError(
-        `unknown flag: ${flag}; flags of Maelstrom come after --, and those of the node after a second --, as in maelstrom/run hard -- --time-limit 20 -- --lease-reads`,
+        `unknown flag: ${flag}; Maelstrom flags go after --, and node flags after a second --, as in maelstrom/run hard -- --time-limit 20 -- --lease-reads`,
       );
     }
   }
@@ -64,7 +64,7 @@ export function parseSelection(args: readonly string[]): Selection | string {
       );
     }
   }
-  if (names.length === 0) throw new UsageError('name a preset; maelstrom/run --list shows them');
+  if (names.length === 0) throw new UsageError('a preset is required; see maelstrom/run --list');
   return {
     kind: 'run',
     chosen: choose(names),
@@ -93,7 +93,7 @@ function choose(names: readonly string[]): SelectedPreset[] {
     for (const each of group?.presets ?? [name]) {
       const preset = presets.find((candidate) => candidate.name === each);
       if (preset === undefined) {
-        throw new UsageError(`unknown preset: ${each}; maelstrom/run --list shows them`);
+        throw new UsageError(`unknown preset: ${each}; see maelstrom/run --list`);
       }
       const isNamed = group === undefined || chosen.get(each)?.isNamed === true;
       chosen.set(each, { preset, isNamed });

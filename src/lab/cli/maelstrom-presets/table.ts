@@ -58,7 +58,7 @@ function describeGoals({ goals, messagesPerOperation, stableLatencyMs }: Outcome
   return [
     line('messages per operation', goals.messagesPerOperation, messagesPerOperation),
     line('median stable latency in ms', goals.medianMs, stableLatencyMs?.median),
-    line('longest stable latency in ms', goals.maxMs, stableLatencyMs?.max),
+    line('max stable latency in ms', goals.maxMs, stableLatencyMs?.max),
   ];
 }
 

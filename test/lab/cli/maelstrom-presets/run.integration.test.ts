@@ -190,9 +190,9 @@ test('maelstrom/run rejects an unknown preset or flag with a hint', async (t) =>
   const installation = new FakeInstallation(t);
   const name = await installation.run(['gentle']);
   assert.equal(name.status, 254);
-  assert.match(name.stderr, /unknown preset: gentle; maelstrom\/run --list shows them/);
+  assert.match(name.stderr, /unknown preset: gentle; see maelstrom\/run --list/);
   const flag = await installation.run(['tutorial', '--rate', '5']);
-  assert.match(flag.stderr, /unknown flag: --rate; flags of Maelstrom come after --/);
+  assert.match(flag.stderr, /unknown flag: --rate; Maelstrom flags go after --/);
   const workload = await installation.run(['tutorial', '--', '-w', 'kafka']);
   assert.match(workload.stderr, /-w is set by the preset/);
 });
@@ -200,7 +200,7 @@ test('maelstrom/run rejects an unknown preset or flag with a hint', async (t) =>
 test('maelstrom/run warns about a preset that Raft cannot pass, and fails if it was selected by name', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['glomers-6c']);
   assert.equal(status, 1);
-  assert.match(stdout, /expect it to be invalid: .*majority.*\nglomers-6c: invalid\n/);
+  assert.match(stdout, /expected to be invalid: .*majority.*\nglomers-6c: invalid\n/);
   assert.match(stdout, /^LIMIT +glomers-6c .* invalid /m);
   assert.match(stdout, /^LIMIT: invalid, because .*majority/m);
 });
@@ -228,7 +228,7 @@ test('maelstrom/run reports each performance target of a Gossip Glomers exercise
   const { stdout } = await new FakeInstallation(t).run(['glomers-3d']);
   assert.match(stdout, /messages per operation below 30: met, 2\.2/);
   assert.match(stdout, /median stable latency in ms below 400: MISSED, 452/);
-  assert.match(stdout, /longest stable latency in ms below 600: met, 594/);
+  assert.match(stdout, /max stable latency in ms below 600: met, 594/);
 });
 
 test('maelstrom/run --bench runs a preset under the built-in test harness instead of Maelstrom', async (t) => {

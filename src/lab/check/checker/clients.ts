@@ -27,7 +27,7 @@ export class Clients {
     return this.#hasKills;
   }
 
-  /** Notes the function name (`f`) of a fault event, to detect whether nodes were killed. */
+  /** Records the function name (`f`) of a fault event, to detect whether nodes were killed. */
   noteFault(f: string): void {
     if (plainWord(f) === 'kill') this.#hasKills = true;
   }

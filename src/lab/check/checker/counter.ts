@@ -7,7 +7,7 @@
 import type { AnsweredCall, Call } from './calls.ts';
 import { isReachable, type Range, reachableSums } from './reachable-sums.ts';
 
-/** A request to add a number. */
+/** An add operation. */
 export interface CounterAdd extends Call {
   /** The integer to add. */
   readonly delta: number;

@@ -20,7 +20,7 @@ export function canonicalDecimal(numeral: string): string {
   if (match === null) throw new RangeError(`not a numeral: ${numeral}`);
   const [, sign, whole = '', fraction = '', power = '0'] = match;
 
-  // The number is `digits` × 10^exponent, where `digits` is an integer that ends in no zero.
+  // The number is `digits` × 10^exponent, where `digits` is an integer without trailing zeros.
   const significant = `${whole}${fraction}`.replace(/^0+/, '');
   const digits = withoutFinalZeros(significant);
   if (digits === '') return '0';

@@ -270,7 +270,7 @@ class EdnReader {
   /** Reads a map whose opening brace has been read. */
   private map(namespace: string | undefined, at: number, depth: number): Edn {
     const forms = this.forms('}', depth + 1);
-    if (forms.length % 2 !== 0) throw new EdnError(at, 'a map with a key that has no value');
+    if (forms.length % 2 !== 0) throw new EdnError(at, 'map key has no value');
     const entries: (readonly [Edn, Edn])[] = [];
     let key: Edn | undefined;
     for (const form of forms) {
@@ -297,7 +297,7 @@ class EdnReader {
       .slice(1, -1)
       .replace(/\\(u[0-9a-fA-F]{4}|[0-3]?[0-7]{1,2}|[\s\S])/g, (_, code: string) => {
         const plain = escapes.get(code) ?? codedCharacter(code.replace(/^(?=\d)/, 'o'));
-        if (plain === undefined) throw new EdnError(at, `a string with the bad escape \\${code}`);
+        if (plain === undefined) throw new EdnError(at, `invalid escape \\${code} in a string`);
         return plain;
       });
   }
@@ -380,7 +380,7 @@ function numberOf(word: string, at: number): Edn {
 }
 
 function ratioOf(above: bigint, below: bigint, at: number): Edn {
-  if (below === 0n) throw new EdnError(at, 'a ratio with denominator zero');
+  if (below === 0n) throw new EdnError(at, 'ratio has a zero denominator');
   let [divisor, rest] = [above < 0n ? -above : above, below];
   while (rest !== 0n) [divisor, rest] = [rest, divisor % rest];
   const [numerator, denominator] = [above / divisor, below / divisor];

@@ -1,4 +1,4 @@
-/** Reads the fields of an event in EDN: words, numbers and processes. */
+/** Reads the fields of an EDN event: keywords, numbers and processes. */
 
 import { canonicalEdn, type Edn } from './edn.ts';
 import type { EdnEvent } from './edn-events.ts';
@@ -58,7 +58,8 @@ export function fieldWord<Word extends string>(
   line: number,
 ): Word {
   const form = fields.get(name);
-  if (form === undefined || form.kind === 'nil') throw new MalformedHistory(line, `no :${name}`);
+  if (form === undefined || form.kind === 'nil')
+    throw new MalformedHistory(line, `missing :${name}`);
   const actual = plainWord(wordIn(form) ?? '');
   const word = words.find((it) => it === actual);
   if (word !== undefined) return word;

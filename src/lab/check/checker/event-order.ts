@@ -1,5 +1,5 @@
 /**
- * Checks that the events of a history are in the order of time. The order of lines decides which
+ * Checks that the events of a history are in chronological order. The order of lines decides which
  * operations ended before others began. So a file with two runs, or with the logs of several
  * clients one after the other, would give a wrong verdict.
  */

@@ -18,7 +18,7 @@ const others: readonly (readonly [beginning: RegExp, what: string])[] = [
   [/^\s*\{\s*"format"\s*:\s*"raftwright-trace"/, 'this is a trace; see raftwright trace --help'],
   [/^\s*\{\s*"verdict"/, 'this is a results file; use history.jsonl in the same directory'],
   [/^\s*<(!doctype|html)/i, 'this is an HTML page, not a history'],
-  [/^[\s[]*\{\s*'/, 'this is how Python prints a dict; write the events with json.dumps'],
+  [/^[\s[]*\{\s*'/, 'this is a Python dict, not JSON; write the events with json.dumps'],
 ];
 
 /**
@@ -40,7 +40,7 @@ export function eventsIn(whole: string): EventSource {
   if (isHistoryTxt(text)) return { notation: 'edn', events: again(readHistoryTxt) };
   const block = firstBlock(text);
   if (block !== null) return eventsIn(block);
-  throw new MalformedHistory(1, "neither EDN, JSON, nor the columns of Jepsen's history.txt");
+  throw new MalformedHistory(1, "unknown format: expected EDN, JSON or Jepsen's history.txt");
 }
 
 /**

@@ -104,7 +104,7 @@ export class Exploration {
   }
 
   /**
-   * Adds the successors of a search state to `found`, shortest extensions first. Stops early if `meter` reaches its
+   * Adds the successors of a search state to `found`, shortest extensions first. Stops early if `budget` reaches its
    * limit.
    */
   from(configuration: Configuration, meter: SearchBudget): void {

@@ -1,4 +1,4 @@
-/** Sets of search states at one point in the history, with dominated states pruned (see `covers`). */
+/** Sets of search states at one point in the history, with dominated states pruned (see `dominates`). */
 
 import { type Configuration, covers } from './configuration.ts';
 import type { State } from './register.ts';

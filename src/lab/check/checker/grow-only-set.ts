@@ -8,7 +8,7 @@
  * - *lost* when a final read that began after that does not have it;
  * - *stale* when an earlier read that began after that does not have it. This is allowed, and the
  *   time until every read had it is reported (the stable latency in Jepsen's `set-full`);
- * - *never read* when no read began after that, so that nothing can be said;
+ * - *never read* when no read began after that, so that it cannot be checked;
  * - *unexpected* when a read has it before any add of it was invoked, or although all its adds
  *   failed;
  * - *duplicated* when one read has it more than once;
@@ -34,7 +34,7 @@ export interface SetRead extends AnsweredCall {
 export interface SetHistory {
   /** All adds, with any outcome, in invocation order. */
   readonly adds: readonly SetAdd[];
-  /** The reads that were answered, in the order of invocations. */
+  /** The successful reads, in invocation order. */
   readonly reads: readonly SetRead[];
 }
 

@@ -42,7 +42,7 @@ export function* readHistoryTxt(text: string): Generator<EdnEvent, void, undefin
       mayBeOther = hasError || logger !== undefined;
       yield { form, line };
     } else if (!mayBeOther && row.trim() !== '') {
-      throw new MalformedHistory(line, 'not an event such as "0 :invoke :read nil"');
+      throw new MalformedHistory(line, 'expected an event such as "0 :invoke :read nil"');
     }
   }
 }

@@ -82,7 +82,7 @@ function eventOf(members: Members, clients: Clients, line: number): HistoryEvent
   }
   const f = wordOf(members, 'f', functions, line);
   const key = members.get('key');
-  if (type === 'invoke' && key === undefined) throw new MalformedHistory(line, 'no key');
+  if (type === 'invoke' && key === undefined) throw new MalformedHistory(line, 'missing key');
   return {
     line,
     index: undefined,
@@ -106,7 +106,7 @@ function wordOf<Word extends string>(
   line: number,
 ): Word {
   const json = members.get(name);
-  if (json === undefined) throw new MalformedHistory(line, `no ${name}`);
+  if (json === undefined) throw new MalformedHistory(line, `missing ${name}`);
   const word =
     json.kind === 'string' ? words.find((it) => it === plainWord(json.value)) : undefined;
   if (word === undefined) {

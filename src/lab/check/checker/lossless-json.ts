@@ -28,7 +28,7 @@ const wordPattern = /(?:true|false|null)\b/y;
 /** Integers with at most this many digits take a fast path without a regex. */
 const plainDigitsMax = 15;
 
-/** Reads one JSON text. Throws `SyntaxError` saying what is wrong and at which column. */
+/** Reads one JSON text. Throws a `SyntaxError` that gives the problem and its column. */
 export function parseLosslessJson(text: string): LosslessJson {
   const reader = new JsonReader(text);
   const value = reader.value(0);
@@ -97,7 +97,7 @@ class JsonReader {
 
   end(): void {
     this.next();
-    if (this.at < this.text.length) throw this.syntaxError('more text after the value');
+    if (this.at < this.text.length) throw this.syntaxError('unexpected text after the value');
   }
 
   value(depth: number): LosslessJson {
@@ -132,7 +132,7 @@ class JsonReader {
     this.at += 1;
     if (this.skip(code.closeBrace)) return members;
     for (;;) {
-      if (this.next() !== code.quote) throw this.syntaxError('the name of a member is missing');
+      if (this.next() !== code.quote) throw this.syntaxError('a member name is missing');
       const start = this.at;
       const name = this.string();
       if (members.has(name)) {
@@ -185,7 +185,7 @@ class JsonReader {
       return String(JSON.parse(quoted));
     } catch {
       this.at = start;
-      throw this.syntaxError('a string with a bad escape or control character');
+      throw this.syntaxError('invalid escape or control character in a string');
     }
   }
 

@@ -50,7 +50,7 @@ interface Ending {
   observation: Observation | undefined;
 }
 
-/** An operation that may not have ended yet. */
+/** An operation that may not have completed yet. */
 type OpenOperation = Ending &
   (
     | (Omit<ReadOperation, keyof Ending | 'value'> & { value: Value })
@@ -74,7 +74,7 @@ export class Pairing {
   private readonly order = new EventOrder();
   private rank = 0;
 
-  /** Takes the next event; throws `MalformedHistory` if it cannot follow those before it. */
+  /** Adds the next event. Throws `MalformedHistory` if it is inconsistent with the earlier events. */
   add(event: HistoryEvent): void {
     const { rank } = this;
     this.rank += 1;
@@ -108,7 +108,7 @@ export class Pairing {
       );
     }
     if (event.f !== 'read' && event.value === undefined) {
-      throw new MalformedHistory(event.line, `a ${event.f} without a value`);
+      throw new MalformedHistory(event.line, `${event.f} has no value`);
     }
     if (event.f === 'cas' && event.value?.pair === undefined) {
       throw new MalformedHistory(event.line, 'the value of a cas must be a pair [from, to]');
@@ -146,7 +146,7 @@ export class Pairing {
       );
     }
     if (f === 'read' && outcome === 'ok' && event.value === undefined) {
-      throw new MalformedHistory(line, 'an ok read without a value');
+      throw new MalformedHistory(line, 'ok read has no value');
     }
     // Compare the completion's value with the invocation's only for `ok` events, because some clients put null or an
     // error into other completions. Skip reads that were invoked without a value.

@@ -88,7 +88,7 @@ export class Walk {
    */
   step(limits: WalkLimits): boolean {
     const segment = this.segments[this.position];
-    if (segment === undefined) throw new RangeError(`there is no segment ${this.position}`);
+    if (segment === undefined) throw new RangeError(`segment ${this.position} is out of range`);
     for (const flight of segment.arrivals) this.inFlight.enter(flight);
     const found = this.explore(segment, limits);
     if (found.length === 0) {

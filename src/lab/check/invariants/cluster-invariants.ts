@@ -126,14 +126,18 @@ export class ClusterInvariants {
         break;
       case 'restore':
         this.#expectSnapshot(node, effect.snapshot);
-        this.#expect(effect.snapshot.index >= node.appliedIndex, 'a snapshot never rewinds', node);
+        this.#expect(
+          effect.snapshot.index >= node.appliedIndex,
+          'restoring a snapshot never lowers the applied index',
+          node,
+        );
         node.appliedIndex = effect.snapshot.index;
         break;
       case 'takeSnapshot':
         this.#expectSnapshot(node, effect.snapshot);
         this.#expect(
           effect.snapshot.index <= node.appliedIndex,
-          'a snapshot covers what is applied',
+          'a snapshot covers only applied entries',
           node,
         );
         break;
@@ -146,7 +150,11 @@ export class ClusterInvariants {
           node,
           () => `the read index is ${effect.index}, but index ${minIndex} was already committed`,
         );
-        this.#expect(node.appliedIndex >= effect.index, 'a read waits until it is applied', node);
+        this.#expect(
+          node.appliedIndex >= effect.index,
+          'a read waits until its index is applied',
+          node,
+        );
         break;
       }
       case 'refuse': {
@@ -158,7 +166,7 @@ export class ClusterInvariants {
       case 'drop':
         this.#expect(
           effect.reason !== 'impossible',
-          'nobody says what cannot be',
+          'no message is dropped as impossible',
           node,
           () => `${effect.message} from ${effect.from}`,
         );
@@ -190,7 +198,7 @@ export class ClusterInvariants {
         if (message.result.kind !== 'installed') break;
         this.#expect(
           disk.lastIndex >= message.snapshotIndex,
-          'what is acknowledged is durable',
+          'acknowledged entries are durable',
           node,
         );
         break;
@@ -204,7 +212,7 @@ export class ClusterInvariants {
     const earlier = votes?.get(term);
     this.#expect(
       earlier === undefined || earlier === candidate,
-      'one vote a term',
+      'at most one vote per term',
       node,
       () => `in term ${term} the node votes for ${candidate}, but has already voted for ${earlier}`,
     );
@@ -213,7 +221,7 @@ export class ClusterInvariants {
     const { currentTerm, votedFor } = node.disk;
     this.#expect(
       currentTerm > term || (currentTerm === term && votedFor === candidate),
-      'a vote is durable before it is given',
+      'a vote is durable before it is sent',
       node,
       () =>
         `the node votes for ${candidate} in term ${term}, but its disk has term/vote ${currentTerm}/${votedFor}`,
@@ -221,7 +229,11 @@ export class ClusterInvariants {
   }
 
   #expectDurableTerm(node: NodeWatch, term: number): void {
-    this.#expect(node.disk.currentTerm >= term, 'a term is durable before it is answered in', node);
+    this.#expect(
+      node.disk.currentTerm >= term,
+      'a term is durable before the node responds in it',
+      node,
+    );
   }
 
   /**
@@ -235,7 +247,7 @@ export class ClusterInvariants {
       index <= node.disk.lastIndex && (term === undefined || node.disk.holds(index, term));
     this.#expect(
       isDurable,
-      'what is acknowledged is durable',
+      'acknowledged entries are durable',
       node,
       () =>
         `the node acknowledges index ${index}, but its log on disk ends at ${node.disk.lastIndex}`,
@@ -301,7 +313,7 @@ export class ClusterInvariants {
     const other = this.#leaders.get(term);
     this.#expect(
       other === undefined || other === node.name,
-      'one leader a term',
+      'at most one leader per term',
       node,
       () => `term ${term} already has the leader ${other}`,
     );
@@ -341,7 +353,7 @@ export class ClusterInvariants {
     const { entries } = this.#committed;
     this.#expect(
       upTo <= entries.length,
-      'what is committed is durable on a quorum',
+      'committed entries are durable on a quorum',
       node,
       () => `the commit index is ${upTo}, but a quorum has only ${entries.length} entries on disk`,
     );
@@ -393,7 +405,7 @@ export class ClusterInvariants {
 
   #node(name: string): NodeWatch {
     const node = this.#nodes.get(name);
-    if (node === undefined) throw new Error(`no node ${name}`);
+    if (node === undefined) throw new Error(`unknown node ${name}`);
     return node;
   }
 

@@ -143,7 +143,7 @@ class TraceCheck {
       const node = 'node' in event ? (event.node ?? '') : '';
       if (error instanceof TraceFault) throw error;
       // An edited trace may have inputs or effects that no core can produce.
-      this.#broken('replay', 'a core does the same again', node, (error as Error).message);
+      this.#broken('replay', 'a replayed core behaves as recorded', node, (error as Error).message);
     }
   }
 

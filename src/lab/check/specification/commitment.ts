@@ -32,7 +32,7 @@ export function checkMatch({ id, leading }: Node, { from }: MessageView, { role 
   assertRule(
     known <= acknowledged,
     id,
-    'a leader counts what it was told in its term',
+    'a match index is at most what the follower acknowledged',
     known,
     acknowledged,
   );
@@ -72,11 +72,11 @@ export function checkCommit(
   if (commitIndex === node.commit) return;
   const { id, log, leading } = node;
   assertRule(commitIndex > node.commit, id, 'the commit index never decreases', commitIndex);
-  assertRule(commitIndex <= log.lastIndex, id, 'what is committed is in the log', commitIndex);
+  assertRule(commitIndex <= log.lastIndex, id, 'committed entries are in the log', commitIndex);
   if (leading !== null) {
     // Entries from older terms are committed only together with an entry from the leader's own term. (Paper, Figure 8)
     const term = log.termAt(commitIndex);
-    const rule = 'a leader counts only for entries of its own term';
+    const rule = 'a leader counts replicas only for entries of its own term';
     assertRule(term === leading.term, id, rule, commitIndex, term);
     // The leader counts towards the quorum only for entries that are already on its own disk. (Dissertation 10.2.1)
     const own = durableUpTo(world, node, node.disk);
@@ -84,11 +84,22 @@ export function checkCommit(
       membership,
       (voter) => (voter === id ? own : (leading.match.get(voter) ?? 0)) >= commitIndex,
     );
-    assertRule(isCommitted, id, 'a leader commits what a quorum has on disk', commitIndex);
+    assertRule(
+      isCommitted,
+      id,
+      'a leader commits only entries that a quorum has on disk',
+      commitIndex,
+    );
     world.history.commit(id, leading.term, log, node.commit + 1, commitIndex);
   } else {
     const max = maxCommitIndex(node, input);
-    assertRule(commitIndex <= max, id, 'a follower commits what is verified', commitIndex, max);
+    assertRule(
+      commitIndex <= max,
+      id,
+      'a follower commits only entries known to match the leader',
+      commitIndex,
+      max,
+    );
     world.history.checkCommitted(id, log, node.commit + 1, commitIndex);
   }
   node.commit = commitIndex;
@@ -143,9 +154,9 @@ export function checkApply(world: ClusterState, node: Node, entries: readonly En
   for (const entry of entries) {
     const { index } = entry;
     assertRule(index === node.applied + 1, id, 'entries are applied once, and in order', index);
-    assertRule(index <= node.commit, id, 'only what is committed is applied', index, node.commit);
+    assertRule(index <= node.commit, id, 'only committed entries are applied', index, node.commit);
     const matchesLog = log.termAt(index) === entry.term;
-    assertRule(matchesLog, id, 'what is applied is what the log has', index, entry.term);
+    assertRule(matchesLog, id, 'applied entries match the log', index, entry.term);
     if (entry !== log.entryAt(index)) world.history.checkEntry(id, entry);
     node.applied = index;
   }
@@ -157,9 +168,9 @@ export function checkApply(world: ClusterState, node: Node, entries: readonly En
 export function checkRestore(node: Node, { index, term }: SnapshotView): void {
   const { id, disk } = node;
   const isDurable = disk.snapshot?.index === index && disk.snapshot.term === term;
-  assertRule(isDurable, id, 'a snapshot is restored when it is durable', index);
-  assertRule(index > node.applied, id, 'a snapshot never takes back what is applied', index);
-  assertRule(index <= node.commit, id, 'a snapshot is of committed entries', index);
+  assertRule(isDurable, id, 'a snapshot is restored only after it is durable', index);
+  assertRule(index > node.applied, id, 'a restored snapshot is ahead of the applied index', index);
+  assertRule(index <= node.commit, id, 'a snapshot covers only committed entries', index);
   node.applied = index;
 }
 

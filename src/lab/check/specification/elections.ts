@@ -69,7 +69,7 @@ function adoptTerm(node: Node, input: InputView, { currentTerm, role }: NodeView
   assertRule(
     isFromMessage,
     node.id,
-    'a term is learnt from a message, or begun by a candidate',
+    'a new term comes from a message or from starting an election',
     currentTerm,
   );
   assertRule(
@@ -96,23 +96,28 @@ function enterTerm(node: Node, term: number): void {
  * own. (Paper 5.2, 5.4.1)
  */
 function grantVote(node: Node, input: InputView, { votedFor }: NodeView): void {
-  assertRule(node.votedFor === null, node.id, 'the vote of a term is given once', votedFor);
+  assertRule(node.votedFor === null, node.id, 'a node votes at most once per term', votedFor);
   const request = input.kind === 'receive' ? input.message : null;
   assertRule(
     request?.kind === 'voteRequest' && request.term === node.term && request.from === votedFor,
     node.id,
-    'a vote is given only to a node that asks for it in this term',
+    'a vote is granted only to a node that requested it in this term',
     votedFor,
   );
   const isComplete = isAtLeastAsUpToDate(request, node.log);
-  assertRule(isComplete, node.id, 'a vote is given only to a log that is up to date', request.from);
+  assertRule(
+    isComplete,
+    node.id,
+    'a vote is granted only to a candidate with an up-to-date log',
+    request.from,
+  );
   node.votedFor = votedFor;
 }
 
 function changeRole(world: ClusterState, node: Node, role: RoleName): void {
   if (role === node.role) return;
   if (role === 'leader') return becomeLeader(world, node);
-  assertRule(role !== 'candidate', node.id, 'a candidate begins a term of its own');
+  assertRule(role !== 'candidate', node.id, 'a candidate starts a new term');
   const mayCampaign = role !== 'preCandidate' || node.role !== 'leader';
   assertRule(mayCampaign, node.id, 'a leader does not campaign');
   // Stepping down within a term is always safe, because it cannot create a second leader.
@@ -138,25 +143,35 @@ function campaignOf({ log }: Node, term: number, isTransfer: boolean): Campaign 
 /** Checks the start of an election: the node must increment its term and vote for itself. (Paper 5.2) */
 function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
   const { id } = node;
-  assertRule(view.currentTerm === node.term + 1, id, 'a candidate begins the next term', node.term);
+  assertRule(
+    view.currentTerm === node.term + 1,
+    id,
+    'a candidate increments its term by one',
+    node.term,
+  );
   assertRule(view.votedFor === id, id, 'a candidate votes for itself', view.votedFor);
   assertRule(node.role !== 'leader', id, 'a leader does not campaign');
   const isTransfer = input.kind === 'receive' && input.message.kind === 'timeoutNow';
   if (isTransfer) {
     // A leadership transfer needs no pre-vote, because the current leader requested the election. (Dissertation 3.10)
     const isOfThisTerm = input.message.term === node.term;
-    assertRule(isOfThisTerm, id, 'only the leader of the term hands over', input.message.term);
-    assertRule(node.role === 'follower', id, 'only a follower is handed the leadership', node.role);
+    assertRule(
+      isOfThisTerm,
+      id,
+      'only the leader of the current term transfers leadership',
+      input.message.term,
+    );
+    assertRule(
+      node.role === 'follower',
+      id,
+      'leadership is transferred only to a follower',
+      node.role,
+    );
   } else {
     // A sole voter wins its pre-vote immediately, so it is never observed as a pre-candidate.
     if (node.role !== 'preCandidate') beginPreVote(node);
     const couldWin = isQuorum(membershipOf(node), (voter) => node.preVotes.has(voter));
-    assertRule(
-      couldWin,
-      id,
-      'nobody campaigns before a quorum would vote for it',
-      node.preVotes.size,
-    );
+    assertRule(couldWin, id, 'a node campaigns only after winning a pre-vote', node.preVotes.size);
   }
   enterTerm(node, view.currentTerm);
   leaveRole(node, 'candidate');

@@ -40,12 +40,18 @@ export class History {
     this.#leaders.set(term, node);
   }
 
-  /** Each voter gives one vote per term, even after a restart. (Paper 5.2) */
+  /** Each voter casts at most one vote per term, even after a restart. (Paper 5.2) */
   noteVote(node: string, term: number, candidate: string): void {
     const votes = this.#votes.get(term) ?? new Map<string, string>();
     this.#votes.set(term, votes);
     const earlier = votes.get(node) ?? candidate;
-    assertRule(earlier === candidate, node, 'a node votes for one candidate a term', term, earlier);
+    assertRule(
+      earlier === candidate,
+      node,
+      'a node votes for one candidate per term',
+      term,
+      earlier,
+    );
     votes.set(node, candidate);
   }
 
@@ -54,13 +60,7 @@ export class History {
     const { term, index } = entry;
     const ofTerm = this.#created.get(term) ?? new Map<number, number>();
     this.#created.set(term, ofTerm);
-    assertRule(
-      !ofTerm.has(index),
-      node,
-      'an index of a term is used for one entry only',
-      index,
-      term,
-    );
+    assertRule(!ofTerm.has(index), node, 'an index and term identify only one entry', index, term);
     ofTerm.set(index, fingerprintOfEntry(entry));
   }
 
@@ -68,7 +68,13 @@ export class History {
   checkEntry(node: string, entry: EntryView): void {
     const created = this.#created.get(entry.term)?.get(entry.index);
     const isGenuine = created === fingerprintOfEntry(entry);
-    assertRule(isGenuine, node, 'an entry is what its leader created', entry.index, entry.term);
+    assertRule(
+      isGenuine,
+      node,
+      'an entry matches the one that its leader created',
+      entry.index,
+      entry.term,
+    );
   }
 
   /** Registers the log entries that a node already had when checking began, and treats them as valid. */
@@ -99,7 +105,7 @@ export class History {
     this.checkCommitted(node, log, from, Math.min(to, this.committedIndex));
     for (let index = this.committedIndex + 1; index <= to; index++) {
       const entry = log.entryAt(index);
-      assertRule(entry !== null, node, 'what is committed is in the log', index);
+      assertRule(entry !== null, node, 'committed entries are in the log', index);
       this.#committed.push(entry.term);
       this.#committedIn.push(term);
       if (entry.kind === 'membership') {
@@ -110,7 +116,7 @@ export class History {
 
   /** State machine safety: all nodes have the same committed entry at each index. (Figure 3) */
   checkCommitted(node: string, log: Log, from: number, to: number): void {
-    assertRule(to <= this.committedIndex, node, 'only a leader is the first to commit', to);
+    assertRule(to <= this.committedIndex, node, 'an entry is committed first by a leader', to);
     for (let index = Math.max(from, log.baseIndex); index <= to; index++) {
       const term = this.#committed[index];
       const isSame = term === unknownTerm || term === log.termAt(index);

@@ -40,13 +40,13 @@ export function assertSameLog(node: Node, { log: seen, memberships }: NodeView):
   assertRule(
     lastIndex === log.lastIndex,
     id,
-    'the log ends where it should',
+    'the log ends at the expected index',
     lastIndex,
     log.lastIndex,
   );
   const last = seen.entries.at(-1) ?? null;
   const isSame = last === log.entryAt(log.lastIndex) && seen.baseTerm === log.baseTerm;
-  assertRule(isSame, id, 'the log ends in what it should', lastIndex);
+  assertRule(isSame, id, 'the log ends with the expected entry', lastIndex);
   // Each step also checks one older entry, so that all are checked eventually.
   if (seen.entries.length > 0) {
     node.scanCursor = (node.scanCursor + 1) % seen.entries.length;
@@ -79,7 +79,7 @@ function compact(node: Node, { log: { baseIndex } }: NodeView): void {
   assertRule(
     baseIndex <= covered,
     id,
-    'only what a durable snapshot covers is forgotten',
+    'only entries covered by a durable snapshot are compacted',
     baseIndex,
   );
   log.forgetUpTo(baseIndex);
@@ -113,7 +113,12 @@ function checkLeaderEntry(node: Node, input: InputView, entry: EntryView, view: 
     case 'noop': {
       // A leader appends a no-op only at the start of its term, to commit the entries from earlier terms. (Paper 8)
       const isFirst = log.lastIndex + 1 === leading?.termStart;
-      return assertRule(isFirst, id, 'a leader appends a no-op only when it begins', entry.index);
+      return assertRule(
+        isFirst,
+        id,
+        'a leader appends a no-op only at the start of its term',
+        entry.index,
+      );
     }
     case 'membership':
       return checkMembershipChange(node, entry.membership, view.commitIndex);
@@ -123,7 +128,7 @@ function checkLeaderEntry(node: Node, input: InputView, entry: EntryView, view: 
         !node.proposals.has(input.requestId) &&
         (entry.command === input.command ||
           fingerprintOfCommand(entry.command) === fingerprintOfCommand(input.command));
-      assertRule(isProposed, id, 'a leader appends what was proposed to it', entry.index);
+      assertRule(isProposed, id, 'a leader appends only proposed commands', entry.index);
       node.proposals.set(input.requestId, entry);
     }
   }
@@ -153,7 +158,7 @@ function appendAsFollower(
     // Truncate the log only at a conflict, because entries beyond this request may come from a newer request that
     // overtook it. A committed entry must never conflict.
     const from = newEntries[0]?.index ?? 0;
-    assertRule(from > node.commit, id, 'what is committed is never replaced', from, node.commit);
+    assertRule(from > node.commit, id, 'committed entries are never replaced', from, node.commit);
     if (from <= log.lastIndex) truncate(node, from - 1);
   }
   for (const { index } of newEntries) {
@@ -215,9 +220,14 @@ function checkMembershipChange(node: Node, next: MembershipView, commit: number)
   const present = membershipOf(node);
   const since = node.memberships.at(-1)?.index ?? 0;
   const knowsCommitted = leading !== null && commit >= leading.termStart;
-  const ownTerm = 'no membership is appended before an entry of the own term is committed';
+  const ownTerm = 'no membership is appended before an entry of the current term is committed';
   assertRule(knowsCommitted, id, ownTerm, commit, leading?.termStart);
-  assertRule(since <= commit, id, 'no membership is appended before the last is committed', since);
+  assertRule(
+    since <= commit,
+    id,
+    'no membership is appended before the previous one is committed',
+    since,
+  );
   assertRule(next.voters.length > 0, id, 'a membership has voters');
   const all = [...next.voters, ...next.learners];
   assertRule(
@@ -228,12 +238,12 @@ function checkMembershipChange(node: Node, next: MembershipView, commit: number)
   );
   if (isJoint(present)) {
     const isLeaving = !isJoint(next) && isSameGroup(next.voters, present.voters);
-    assertRule(isLeaving, id, 'a joint membership is left for its new voters');
+    assertRule(isLeaving, id, 'leaving a joint membership keeps exactly its new voters');
   } else if (isJoint(next)) {
     const isEntering = isSameGroup(next.outgoing, present.voters);
-    assertRule(isEntering, id, 'in a joint membership the present voters go out');
+    assertRule(isEntering, id, 'the outgoing voters of a joint membership are the previous voters');
   } else {
     const isSame = isSameGroup(next.voters, present.voters);
-    assertRule(isSame, id, 'voters change by a joint membership only');
+    assertRule(isSame, id, 'voters change only through a joint membership');
   }
 }

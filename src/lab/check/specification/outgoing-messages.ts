@@ -53,7 +53,7 @@ export function checkMessage(
   disk: Disk,
 ): void {
   const { id } = node;
-  assertRule(message.from === id, id, 'a node speaks for itself', message.from);
+  assertRule(message.from === id, id, 'a message carries the ID of its sender', message.from);
   switch (message.kind) {
     case 'preVoteRequest':
       return checkPreVoteRequest(node, message);
@@ -91,7 +91,7 @@ function termOf(node: Node, { term, kind }: MessageView): PastTerm {
 }
 
 function assertDurableTerm(node: Node, disk: Disk, { term, kind }: MessageView): void {
-  const rule = 'a term is durable before anything that binds in it is said';
+  const rule = 'the term is durable before the node votes or acknowledges';
   assertRule(disk.term >= term, node.id, rule, kind, term);
 }
 
@@ -115,7 +115,7 @@ function checkPreVote(node: Node, { to, round, granted }: PreVoteResponseView): 
   const isTrue = node.window.preVotes.some(
     (request) => request.from === to && request.round === round && (request.mayGrant || !granted),
   );
-  assertRule(isTrue, node.id, 'a pre-vote is given as a vote would be', to, round);
+  assertRule(isTrue, node.id, 'a pre-vote is granted only if a vote would be', to, round);
 }
 
 /**
@@ -134,12 +134,17 @@ function checkVoteRequest(node: Node, message: VoteRequestView, disk: Disk): voi
   assertRule(
     isTrue,
     id,
-    'a candidate tells its term and its log',
+    'a vote request has the term and last log position of its sender',
     message.term,
     message.lastLogIndex,
   );
   const isDurable = disk.remembersVote(message.term, id);
-  assertRule(isDurable, id, 'a candidate asks for votes when its own is durable', message.term);
+  assertRule(
+    isDurable,
+    id,
+    'a candidate asks for votes only after its own vote is durable',
+    message.term,
+  );
 }
 
 function checkVote(node: Node, message: VoteResponseView, disk: Disk): void {
@@ -149,7 +154,13 @@ function checkVote(node: Node, message: VoteResponseView, disk: Disk): void {
   assertDurableTerm(node, disk, message);
   checkLogPosition(node, message.lastLogIndex, message.lastLogTerm);
   if (!granted) return;
-  assertRule(disk.remembersVote(term, to), id, 'a vote is durable before it is told', to, term);
+  assertRule(
+    disk.remembersVote(term, to),
+    id,
+    'a vote is durable before the response is sent',
+    to,
+    term,
+  );
 }
 
 /** Records a granted vote when it is sent. From then on it is binding, even across a crash. */
@@ -172,8 +183,19 @@ function checkFollowerResponse(
   const { verified, roundHeard } = termOf(node, message);
   const { to, term, round } = message;
   assertDurableTerm(node, disk, message);
-  assertRule(to === world.history.leaderOf(term), id, 'only the leader of a term is answered', to);
-  assertRule(round <= roundHeard, id, 'an answer echoes a round that was heard', round, roundHeard);
+  assertRule(
+    to === world.history.leaderOf(term),
+    id,
+    'a follower responds only to the leader of the term',
+    to,
+  );
+  assertRule(
+    round <= roundHeard,
+    id,
+    'a response echoes only a round that was received',
+    round,
+    roundHeard,
+  );
   if (message.kind === 'appendResponse' && message.result.kind === 'inconsistent') {
     return checkConflictHint(node, message.result);
   }
@@ -181,7 +203,7 @@ function checkFollowerResponse(
   assertRule(
     index <= verified,
     id,
-    'a follower acknowledges what it has verified',
+    'a follower acknowledges only entries known to match the leader',
     index,
     verified,
   );
@@ -189,7 +211,13 @@ function checkFollowerResponse(
   // need not be durable: the new leader won without them, so the old leader cannot get a quorum to commit them.
   const kept = term === node.term ? index : Math.min(index, node.window.keptUpTo);
   const durable = durableUpTo(world, node, disk);
-  assertRule(kept <= durable, id, 'a follower acknowledges what is on its disk', index, durable);
+  assertRule(
+    kept <= durable,
+    id,
+    'a follower acknowledges only entries on its disk',
+    index,
+    durable,
+  );
 }
 
 function acknowledged(message: FollowerResponse): number {
@@ -216,7 +244,7 @@ function checkConflictHint(
   assertRule(
     hintIndex <= prevIndex,
     id,
-    'a conflict hint is not beyond what is refused',
+    'a conflict hint is not beyond the rejected index',
     hintIndex,
     prevIndex,
   );
@@ -227,7 +255,7 @@ function checkConflictHint(
 function checkLogPosition({ id, log, window }: Node, index: number, term: number): void {
   const isForgotten = index < log.baseIndex || index > window.keptUpTo;
   const isTrue = isForgotten || log.termAt(index) === term;
-  assertRule(isTrue, id, 'a conflict hint names a place in the log', index, term);
+  assertRule(isTrue, id, 'a conflict hint is a position in the log', index, term);
 }
 
 /** Checks the messages that only a leader may send. */
@@ -235,7 +263,13 @@ function checkLeaderMessage(world: ClusterState, node: Node, message: LeaderMess
   const { id } = node;
   const leading = node.window.led;
   const isLeader = leading?.term === message.term;
-  assertRule(isLeader, id, 'only the leader of a term speaks for it', message.kind, message.term);
+  assertRule(
+    isLeader,
+    id,
+    'only the leader of a term sends leader messages',
+    message.kind,
+    message.term,
+  );
   switch (message.kind) {
     case 'appendRequest':
       checkAppend(node, message);
@@ -252,7 +286,7 @@ function checkLeaderMessage(world: ClusterState, node: Node, message: LeaderMess
       return assertRule(
         isAmong(message.data, node.window.chunks),
         id,
-        'a leader sends of a snapshot what it has read',
+        'a leader sends only snapshot chunks that it has read',
         message.offset,
       );
     case 'readIndexResponse':
@@ -263,7 +297,13 @@ function checkLeaderMessage(world: ClusterState, node: Node, message: LeaderMess
 }
 
 function assertCommitted({ id, commit }: Node, index: number): void {
-  assertRule(index <= commit, id, 'a leader announces what it has committed', index, commit);
+  assertRule(
+    index <= commit,
+    id,
+    'a leader announces only an index that it has committed',
+    index,
+    commit,
+  );
 }
 
 /** Checks that an append request's entries and previous position match the leader's log. (Figure 2) */
@@ -274,12 +314,18 @@ function checkAppend(node: Node, message: AppendRequestView): void {
   // Skip the comparison if the entries are gone: the node may have compacted them, or stepped down and truncated them.
   if (prevIndex + entries.length > window.keptUpTo || prevIndex < log.baseIndex) return;
   const known = log.termAt(prevIndex);
-  assertRule(known === prevTerm, id, 'an append names the entry before it', prevIndex, prevTerm);
+  assertRule(
+    known === prevTerm,
+    id,
+    'an append has the term of the preceding entry',
+    prevIndex,
+    prevTerm,
+  );
   let index = prevIndex;
   for (const entry of entries) {
     index++;
     const isTrue = entry.index === index && entry === log.entryAt(index);
-    assertRule(isTrue, id, 'an append carries what the log has there', index, entry.index);
+    assertRule(isTrue, id, 'the entries of an append match the log', index, entry.index);
   }
 }
 
@@ -290,6 +336,12 @@ function checkAppend(node: Node, message: AppendRequestView): void {
 function checkLeadershipTransfer({ id, window }: Node, leading: LeaderState, to: string): void {
   const match = leading.match.get(to) ?? 0;
   const hasAll = leading.transferTargets.has(to) || match >= window.lastIndexBefore;
-  assertRule(hasAll, id, 'leadership is handed only to a node that has the whole log', to, match);
+  assertRule(
+    hasAll,
+    id,
+    'leadership is transferred only to a node that has the whole log',
+    to,
+    match,
+  );
   leading.transferTargets.add(to);
 }

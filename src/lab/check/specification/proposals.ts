@@ -19,7 +19,7 @@ export function checkCompletedProposals(
     if (requestId === null || entry.kind !== 'command') return;
     const proposed = proposals.get(requestId);
     const isOwnEntry = proposed?.index === entry.index && proposed.term === entry.term;
-    assertRule(isOwnEntry, id, 'a request is answered when its own entry is applied', requestId);
+    assertRule(isOwnEntry, id, 'a request completes only when its own entry is applied', requestId);
     proposals.delete(requestId);
   });
 }
@@ -42,7 +42,7 @@ export function checkRejection(
   assertRule(
     isLost || !definite,
     id,
-    'what may still be committed is not refused',
+    'a proposal that may still commit is not definitely rejected',
     requestId,
     kind,
   );

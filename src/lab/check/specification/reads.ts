@@ -179,7 +179,7 @@ export function checkReadReady(
 ): void {
   const { id } = node;
   const read = node.reads.get(requestId);
-  assertRule(read !== undefined, id, 'only what was asked for is answered', requestId);
+  assertRule(read !== undefined, id, 'only a requested read is served', requestId);
   node.reads.delete(requestId);
   assertRule(index <= node.applied, id, 'a read waits until its index is applied', index);
   if (read.roundBefore === null) {
@@ -196,7 +196,7 @@ export function checkReadReady(
 }
 
 function checkIndex(id: string, read: Read, index: number): void {
-  const rule = 'a read sees all that was committed when it was asked for';
+  const rule = 'a read sees all entries committed before it was requested';
   assertRule(index >= read.minIndex, id, rule, index, read.minIndex);
 }
 
@@ -220,7 +220,7 @@ export function checkReadIndexResponse(
   const { to, sequence, index } = message;
   if (index === null) return;
   const read = leading.readIndexRequests.get(to, sequence);
-  assertRule(read !== undefined, id, 'only what was asked is answered', to, sequence);
+  assertRule(read !== undefined, id, 'a read index response matches a request', to, sequence);
   assertRule(read.isConfirmed, id, 'a read index waits for a quorum', to, sequence);
   assertRule(index <= node.commit, id, 'a read index is committed', index, node.commit);
   checkTermStart(node, index);

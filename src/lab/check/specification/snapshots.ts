@@ -13,9 +13,21 @@ export function checkSnapshot(world: ClusterState, node: Node, snapshot: Snapsho
   const { id } = node;
   const { history } = world;
   const { index, term, membership } = snapshot;
-  assertRule(index <= node.commit, id, 'a snapshot is of committed entries', index, node.commit);
+  assertRule(
+    index <= node.commit,
+    id,
+    'a snapshot covers only committed entries',
+    index,
+    node.commit,
+  );
   const known = history.committedTerm(index);
-  assertRule(term === known, id, 'a snapshot ends in what is committed there', term, known);
+  assertRule(
+    term === known,
+    id,
+    'a snapshot has the term of the committed entry at its index',
+    term,
+    known,
+  );
   const inEffect = history.membershipAt(index);
   const isCorrect =
     inEffect !== null &&
@@ -30,7 +42,7 @@ export function checkTakeSnapshot(world: ClusterState, node: Node, snapshot: Sna
   assertRule(
     isNow,
     node.id,
-    'a snapshot covers just what is applied',
+    'a snapshot is taken exactly at the applied index',
     snapshot.index,
     node.applied,
   );
@@ -42,7 +54,12 @@ export function checkTakeSnapshot(world: ClusterState, node: Node, snapshot: Sna
 export function noteTaken(node: Node, index: number): void {
   const at = node.requestedSnapshots.findIndex((snapshot) => snapshot.index === index);
   const [snapshot] = at === -1 ? [] : node.requestedSnapshots.splice(at, 1);
-  assertRule(snapshot !== undefined, node.id, 'only what was asked for is taken', index);
+  assertRule(
+    snapshot !== undefined,
+    node.id,
+    'only a requested snapshot is reported as taken',
+    index,
+  );
   for (const disk of [node.disk, node.written]) {
     if (index > (disk.snapshot?.index ?? 0)) disk.snapshot = snapshot;
   }
@@ -67,7 +84,7 @@ export function checkChunk(node: Node, chunk: ChunkView): void {
       part.isLast === isLast &&
       part.data.length === chunk.data.length,
   );
-  assertRule(source !== undefined, id, 'only what was received of a snapshot is written', offset);
+  assertRule(source !== undefined, id, 'only received snapshot chunks are written', offset);
   const { parts } = written;
   const isFirst = offset === 0;
   const follows =
@@ -76,7 +93,7 @@ export function checkChunk(node: Node, chunk: ChunkView): void {
     parts.snapshot.index === snapshot.index &&
     parts.snapshot.term === snapshot.term &&
     parts.source === source.term;
-  assertRule(isFirst || follows, id, 'the parts of a snapshot follow each other', offset);
+  assertRule(isFirst || follows, id, 'snapshot chunks are contiguous and from one leader', offset);
   written.source = source.term;
 }
 
@@ -86,7 +103,7 @@ export function checkCompaction({ id, disk, written }: Node, index: number): voi
   assertRule(
     index <= covered,
     id,
-    'only what a durable snapshot covers is deleted',
+    'only entries covered by a durable snapshot are deleted from disk',
     index,
     covered,
   );

@@ -15,7 +15,7 @@
  * - logs.ts: the log, and which memberships may follow each other
  * - commitment.ts: the commit index, and the applied entries
  * - snapshots.ts: the content of snapshots
- * - proposals.ts: answers to requests
+ * - proposals.ts: responses to proposals
  * - reads.ts: when a read may be answered
  * - writes.ts: what is written to disk, and what a node finds there when it restarts
  * - outgoing-messages.ts: the messages that a node sends
@@ -119,7 +119,7 @@ export class Specification {
     assertRule(
       isFresh,
       name,
-      'a node begins with what its snapshot covers',
+      'a node starts with commit and applied indexes within its snapshot',
       view.commitIndex,
       covered,
     );
@@ -159,7 +159,7 @@ export class Specification {
     const isOwn = first !== undefined && isSameMembership(first.membership, membership);
     if (isOwn || first?.index !== 0) return this.#first;
     const isNew = !membership.voters.includes(name);
-    assertRule(isNew, name, 'the first nodes begin with the first membership');
+    assertRule(isNew, name, 'the initial voters start with the initial membership');
     return first;
   }
 
@@ -180,7 +180,7 @@ export class Specification {
     } else if (input.kind === 'read') noteRead(this.#world, node, input);
     checkLog(this.#world, node, input, view);
     checkCommit(this.#world, node, membership, input, view);
-    const rule = 'only what was handed out to be applied is applied';
+    const rule = 'the applied index covers only entries from apply or restore effects';
     assertRule(view.appliedIndex <= node.applied, name, rule, view.appliedIndex, node.applied);
   }
 
@@ -225,7 +225,11 @@ export class Specification {
       view.votedFor !== node.votedFor ||
       view.commitIndex !== node.commit ||
       (role !== node.role && role !== 'follower');
-    assertRule(!hasMoved, name, 'handing over changes nothing, but a leader may step down');
+    assertRule(
+      !hasMoved,
+      name,
+      'draining effects changes no state, except that a node may step down',
+    );
     checkTermAndRole(this.#world, node, { kind: 'tick' }, view);
     assertSameLog(node, view);
     confirmReads(node);
@@ -280,7 +284,7 @@ export class Specification {
 
   #running(name: string): Node {
     const node = this.#nodes.get(name);
-    assertRule(node?.isUp === true, name, 'only a node that was started does anything');
+    assertRule(node?.isUp === true, name, 'only a running node takes steps');
     return node;
   }
 }

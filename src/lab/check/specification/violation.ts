@@ -1,5 +1,6 @@
 /** The error for a transition that Raft does not allow. */
 
+/** An observed or expected value that a violation's message includes. */
 export type Fact = string | number | boolean | null | undefined;
 
 /** Thrown when a node, its disk or the network violates the published algorithm. */
@@ -20,8 +21,8 @@ export class SpecificationViolation extends Error {
 }
 
 /**
- * Asserts a rule. `fact` and `other` are the observed and expected values. They are formatted only on failure, because
- * this runs many times per step.
+ * Asserts a rule. `observed` and `expected` are formatted into the message only on failure, because this runs many
+ * times per step.
  *
  * @throws SpecificationViolation when the condition does not hold
  */

@@ -16,13 +16,7 @@ import { assertRule } from './violation.ts';
 export function checkWrite(world: ClusterState, node: Node, write: WriteView): void {
   const { id, log, written } = node;
   const { token, hardState, snapshotChunk, truncateFrom, entries } = write;
-  assertRule(
-    token > node.lastToken,
-    id,
-    'writes are numbered in their order',
-    token,
-    node.lastToken,
-  );
+  assertRule(token > node.lastToken, id, 'write tokens increase', token, node.lastToken);
   node.lastToken = token;
   if (hardState !== null) {
     const { currentTerm, votedFor } = hardState;
@@ -34,7 +28,13 @@ export function checkWrite(world: ClusterState, node: Node, write: WriteView): v
     // A write may truncate entries that match the in-memory log only if that log was itself truncated and then received
     // the same entries again.
     const agreed = Math.min(durableUpTo(world, node, written), node.window.keptUpTo);
-    assertRule(truncateFrom > agreed, id, 'only a conflict is deleted', truncateFrom, agreed);
+    assertRule(
+      truncateFrom > agreed,
+      id,
+      'only conflicting entries are truncated',
+      truncateFrom,
+      agreed,
+    );
   }
   let next = nextIndexAfter(written, write);
   for (const entry of entries) {
@@ -58,7 +58,7 @@ function nextIndexAfter({ log }: Disk, { snapshotChunk, truncateFrom }: WriteVie
 /** Records that the write with this token is durable, and so are all earlier ones. */
 export function noteDurable(world: ClusterState, node: Node, token: number): void {
   const count = node.pending.findIndex((write) => write.token === token) + 1;
-  assertRule(count > 0, node.id, 'the disk reports a write that is under way', token);
+  assertRule(count > 0, node.id, 'only a pending write is reported as durable', token);
   for (const write of node.pending.splice(0, count)) {
     node.disk.write(write);
     for (const message of write.messages) noteSent(world, message);
@@ -75,7 +75,7 @@ export function checkRestart(world: ClusterState, node: Node, view: NodeView): D
   disk.parts = null;
   while (!isMemoryOf(world, node, view)) {
     const part = parts.shift();
-    const rule = 'a node begins again with what its disk has';
+    const rule = 'a node restarts with the state on its disk';
     assertRule(part !== undefined, node.id, rule, view.currentTerm, lastIndexOf(view));
     part(disk);
   }

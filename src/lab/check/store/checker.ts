@@ -55,7 +55,7 @@ export interface Call {
    */
   readonly writes: readonly Write[];
   readonly answer: Answer;
-  /** A raw transaction, used instead of `condition`, `reads` and `writes`: see random-transactions.ts. */
+  /** A raw transaction, used instead of `condition`, `reads` and `writes`. See random-transactions.ts. */
   readonly drawn?: TxnRequest;
 }
 

@@ -24,6 +24,7 @@ export class ViolationWithEvidence extends Error {
   }
 }
 
+/** The limits of a failure trace: evidence events, background events, and the latest faults, which are always kept. */
 const maxEvidence = 16;
 const maxBackground = 20;
 const minFaults = 5;

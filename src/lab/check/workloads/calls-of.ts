@@ -21,8 +21,7 @@ export interface TracedAnswer extends TracedCall {
 /**
  * Returns the operations in invocation order.
  *
- * @throws MalformedHistory when a process has two open operations, or ends one that it has not
- *   begun
+ * @throws MalformedHistory when a process has two open operations, or completes one that it has not invoked
  */
 export function callsOf(
   events: readonly ClientEvent[],

@@ -74,7 +74,7 @@ export function counterClaim({
 
 function describeAnomalies(findings: CounterFindings, context: CheckContext): string[] {
   const { wrong, impossible, acceptable, isExact, uncertain } = findings;
-  const sums = `${isExact ? '' : 'something from '}${showRanges(acceptable)}`;
+  const sums = `${isExact ? '' : 'in the range '}${showRanges(acceptable)}`;
   const unknown =
     uncertain === 0 ? '' : `, since it is unknown whether ${plural(uncertain, 'add')} happened`;
   return [

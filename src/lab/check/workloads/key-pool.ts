@@ -38,7 +38,7 @@ export class KeyPool {
     const slot = this.#pickSlot();
     const active = this.#active[slot];
     if (active === undefined)
-      throw new Error(`a pool of ${this.#active.length} keys has no slot ${slot}`);
+      throw new Error(`slot ${slot} is out of range for a pool of ${this.#active.length} keys`);
     active.writes++;
     if (active.writes >= this.#writesPerKey) {
       this.#active[slot] = { key: this.#nextKey++, writes: 0 };

@@ -28,7 +28,7 @@ export function strictProtocol(exchanges: {
 }): Protocol<ClientOperation, Completion, Body> {
   const exchangeOf = ({ f }: ClientOperation): Exchange => {
     const exchange = exchanges[f];
-    if (exchange === undefined) throw new Error(`no request for ${f}`);
+    if (exchange === undefined) throw new Error(`unknown operation type ${f}`);
     return exchange;
   };
   return {
@@ -61,7 +61,7 @@ export function validateReplyFields(reply: Body, type: string, names: readonly s
     if (!allowed.includes(name)) throw new MalformedReply(`${type} must not have "${name}"`);
   }
   if (reply.msg_id !== undefined && !Number.isInteger(reply.msg_id)) {
-    throw new MalformedReply('msg_id must be an integer, or be left out');
+    throw new MalformedReply('msg_id must be an integer, or be omitted');
   }
   for (const name of names) {
     if (reply[name] === undefined) throw new MalformedReply(`${type} must have "${name}"`);

@@ -135,7 +135,7 @@ function validateReply<Read>(
   const steps = asked as readonly Step[];
   if (!Array.isArray(result)) return 'is not an array';
   if (result.length !== steps.length) {
-    return `has ${result.length} steps, and the request had ${steps.length}`;
+    return `has ${result.length} steps, but the request had ${steps.length}`;
   }
   for (const [position, [verb, key, value]] of steps.entries()) {
     const step: Json = result[position] ?? null;

@@ -26,7 +26,7 @@ function withoutFirstZeros(transactions: readonly RegisterTransaction[]): Regist
   for (const { operations, invoked } of transactions) {
     for (const { kind, key, value } of operations) {
       if (kind === 'write' && value === 'null') {
-        const problem = `null is written to key ${key}, which then reads like a key without a value`;
+        const problem = `null is written to key ${key}, which a read cannot distinguish from a missing key`;
         throw new MalformedHistory(invoked.line, problem);
       }
       if (kind === 'write' && value === '0') written.add(key);

@@ -26,7 +26,7 @@ function check(events: readonly ClientEvent[], context: CheckContext): WorkloadR
         calls.length > clients.length ? `, and ${calls.length - clients.length} more` : '';
       return `Not unique: ${truncate(id)} was given to ${clients.join(', ')}${more}.`;
     },
-    'ids that were given out more than once',
+    'duplicate ids',
   );
   return {
     verdict: repeated.length > 0 ? 'invalid' : 'valid',

@@ -145,7 +145,7 @@ const scenarios: readonly Scenario[] = [
     shows: 'reports two messages at one offset',
     history: ['p0 0-1 send k a @0', 'p1 2-3 send k b @0'],
     finds: ['inconsistent-offsets'],
-    says: 'at offset 0 of key k there was a (A) and b (B)',
+    says: 'offset 0 of key k held a (A) and b (B)',
   },
   {
     shows: 'reports one message at two offsets',

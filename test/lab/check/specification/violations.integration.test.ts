@@ -100,13 +100,13 @@ const withLog = (view: NodeView, entries: NodeView['log']['entries']): NodeView 
 });
 
 const tamperings: { readonly [rule: string]: Tampering } = {
-  'the vote of a term is given once': {
+  'a node votes at most once per term': {
     view: (view, { kind }) =>
       view.votedFor !== null && kind === 'tick' && view.role.kind === 'follower'
         ? { ...view, votedFor: 'somebody' }
         : null,
   },
-  'a vote is given only to a node that asks for it in this term': {
+  'a vote is granted only to a node that requested it in this term': {
     view: (view, { kind }) =>
       view.votedFor === null && kind === 'tick' ? { ...view, votedFor: 'n1' } : null,
   },
@@ -116,7 +116,7 @@ const tamperings: { readonly [rule: string]: Tampering } = {
         ? { ...view, currentTerm: view.currentTerm - 1 }
         : null,
   },
-  'a term is learnt from a message, or begun by a candidate': {
+  'a new term comes from a message or from starting an election': {
     view: (view) => ({ ...view, currentTerm: view.currentTerm + 1, votedFor: null }),
   },
   'a leader has the votes of a quorum': {
@@ -125,7 +125,7 @@ const tamperings: { readonly [rule: string]: Tampering } = {
         ? { ...view, role: { kind: 'leader', progress: [] } }
         : null,
   },
-  'nobody campaigns before a quorum would vote for it': {
+  'a node campaigns only after winning a pre-vote': {
     view: (view, { kind }) =>
       view.role.kind === 'preCandidate' && kind === 'tick'
         ? {
@@ -139,7 +139,7 @@ const tamperings: { readonly [rule: string]: Tampering } = {
   'the commit index never decreases': {
     view: (view) => (view.commitIndex > 3 ? { ...view, commitIndex: 0 } : null),
   },
-  'a follower commits what is verified': {
+  'a follower commits only entries known to match the leader': {
     view: ({ ...view }, { kind }) => {
       const isAhead = view.log.baseIndex + view.log.entries.length > view.commitIndex;
       return isAhead && view.role.kind === 'follower' && kind === 'tick'
@@ -153,7 +153,7 @@ const tamperings: { readonly [rule: string]: Tampering } = {
         ? withLog(view, view.log.entries.slice(0, -1))
         : null,
   },
-  'the log ends where it should': {
+  'the log ends at the expected index': {
     view: (view) =>
       view.role.kind === 'follower' && view.log.entries.length > 1
         ? withLog(view, view.log.entries.slice(0, -1))
@@ -168,7 +168,7 @@ const tamperings: { readonly [rule: string]: Tampering } = {
           }
         : null,
   },
-  'a leader counts what it was told in its term': {
+  'a match index is at most what the follower acknowledged': {
     view: (view, { kind }) =>
       view.role.kind === 'leader' && kind === 'receive'
         ? {
@@ -180,44 +180,56 @@ const tamperings: { readonly [rule: string]: Tampering } = {
           }
         : null,
   },
-  'a vote is durable before it is told': aboutMessage('voteResponse', (message) =>
+  'a vote is durable before the response is sent': aboutMessage('voteResponse', (message) =>
     message.granted ? null : { ...message, granted: true },
   ),
-  'a follower acknowledges what it has verified': aboutMessage('heartbeatResponse', (message) => ({
-    ...message,
-    matchIndex: message.matchIndex + 1000,
-  })),
-  'an answer echoes a round that was heard': aboutMessage('appendResponse', (message) => ({
+  'a follower acknowledges only entries known to match the leader': aboutMessage(
+    'heartbeatResponse',
+    (message) => ({
+      ...message,
+      matchIndex: message.matchIndex + 1000,
+    }),
+  ),
+  'a response echoes only a round that was received': aboutMessage('appendResponse', (message) => ({
     ...message,
     round: message.round + 1,
   })),
-  'a leader announces what it has committed': aboutMessage('heartbeatRequest', (message) => ({
-    ...message,
-    commitIndex: message.commitIndex + 1,
-  })),
-  'an append names the entry before it': aboutMessage('appendRequest', (message) =>
+  'a leader announces only an index that it has committed': aboutMessage(
+    'heartbeatRequest',
+    (message) => ({
+      ...message,
+      commitIndex: message.commitIndex + 1,
+    }),
+  ),
+  'an append has the term of the preceding entry': aboutMessage('appendRequest', (message) =>
     message.prevIndex === 0 ? null : { ...message, prevTerm: message.prevTerm + 1 },
   ),
-  'an append carries what the log has there': aboutMessage('appendRequest', (message) =>
+  'the entries of an append match the log': aboutMessage('appendRequest', (message) =>
     message.entries.length === 0
       ? null
       : { ...message, entries: message.entries.map((entry) => ({ ...entry, term: 1000 })) },
   ),
-  'a candidate tells its term and its log': aboutMessage('voteRequest', (message) => ({
-    ...message,
-    lastLogIndex: message.lastLogIndex + 1,
-  })),
+  'a vote request has the term and last log position of its sender': aboutMessage(
+    'voteRequest',
+    (message) => ({
+      ...message,
+      lastLogIndex: message.lastLogIndex + 1,
+    }),
+  ),
   'a message carries the current term': aboutMessage('newerTerm', (message) => ({
     ...message,
     term: message.term + 1,
   })),
-  'only the leader of a term speaks for it': aboutMessage('voteResponse', ({ from, to, term }) => ({
-    kind: 'timeoutNow',
-    from,
-    to,
-    term: term + 1,
-  })),
-  'a candidate asks for votes when its own is durable': {
+  'only the leader of a term sends leader messages': aboutMessage(
+    'voteResponse',
+    ({ from, to, term }) => ({
+      kind: 'timeoutNow',
+      from,
+      to,
+      term: term + 1,
+    }),
+  ),
+  'a candidate asks for votes only after its own vote is durable': {
     effect: (effect) => {
       const request = effect.kind === 'persist' ? effect.messages[0] : undefined;
       return request?.kind === 'voteRequest' ? [{ kind: 'send', message: request }, effect] : null;
@@ -232,13 +244,13 @@ const tamperings: { readonly [rule: string]: Tampering } = {
   'entries are applied once, and in order': {
     effect: (effect) => (effect.kind === 'apply' ? [effect, effect] : null),
   },
-  'a snapshot covers just what is applied': {
+  'a snapshot is taken exactly at the applied index': {
     effect: (effect) =>
       effect.kind === 'takeSnapshot'
         ? [{ ...effect, snapshot: { ...effect.snapshot, index: effect.snapshot.index - 1 } }]
         : null,
   },
-  'only what was asked for is answered': {
+  'only a requested read is served': {
     effect: (effect) => (effect.kind === 'readReady' ? [effect, effect] : null),
   },
   'nothing is done after the store has failed': {
@@ -292,10 +304,10 @@ test('the specification detects a network that alters a command', () => {
     );
     return { ...message, entries };
   };
-  assert.equal(brokenRule({ alter }), 'an entry is what its leader created');
+  assert.equal(brokenRule({ alter }), 'an entry matches the one that its leader created');
 });
 
-const restart = 'a node begins again with what its disk has';
+const restart = 'a node restarts with the state on its disk';
 
 test('the specification detects a disk that loses a durable entry', () => {
   const forget = (world: World) => {

@@ -36,7 +36,7 @@ function checkOffsets(log: KeyLog, findings: KafkaFindings): void {
       name: 'inconsistent-offsets',
       key,
       operations: seen.map(({ operation }) => operation),
-      problem: `at offset ${offset} of key ${key} there was ${messages}`,
+      problem: `offset ${offset} of key ${key} held ${messages}`,
     });
   }
   for (const { message, places } of log.duplicates) {

@@ -4,7 +4,7 @@ import { firstAbove } from '../../../ground/collections.ts';
 import { MalformedHistory } from '../history.ts';
 import { endOf, type KafkaOperation, type Placed, type Send } from './operation.ts';
 
-/** The first operation that observed a message at an offset. */
+/** A message at an offset, and the first operation that observed it there. */
 interface Sighting {
   readonly message: string;
   readonly operation: number;

@@ -37,7 +37,7 @@ const maxSteps = 5_000_000;
  */
 const statesPerNode = 12;
 
-/** The properties of a path that determine whether it can close a cycle of the wanted class. */
+/** The properties of a path that determine whether it can close a cycle of the requested class. */
 interface PathSummary {
   readonly sum: number;
   readonly isLastSpecial: boolean;

@@ -37,7 +37,7 @@ function summaryOf({ verdict, models, figures, counts }: TransactionsResult): st
   const { ok, fail, info, infoSeen } = figures;
   const asked = models.join(', ');
   const count = `${ok} transaction${ok === 1 ? '' : 's'}`;
-  const more = info === 0 ? '' : `, ${info} more that may have happened (${infoSeen} did)`;
+  const more = info === 0 ? '' : `, ${info} indeterminate (${infoSeen} known to have committed)`;
   const all = `${count}${more}${fail === 0 ? '' : `, ${fail} that failed`}`;
   switch (verdict) {
     case 'valid':

@@ -63,7 +63,7 @@ function checkInternal(
       findings.addPlain(
         'future-read',
         [transaction],
-        () => `T1 saw ${showText(later.value)} in key ${key} before it appended it itself`,
+        () => `T1 saw ${showText(later.value)} in key ${key} before its own append of that value`,
       );
     }
     known.set(key, { isWhole: true, elements: value });

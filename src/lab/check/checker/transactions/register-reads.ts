@@ -33,7 +33,7 @@ export function checkRegisterReads(
       .some((it) => it.kind === 'write' && it.key === key && it.value === value);
     if (later) {
       const problem = (): string =>
-        `T1 saw ${showText(value)} in key ${key} before it wrote it itself`;
+        `T1 saw ${showText(value)} in key ${key} before its own write of that value`;
       findings.addPlain('future-read', [transaction], problem);
     }
     checkSource(transactions, transaction, key, value, writers, findings);
@@ -62,7 +62,7 @@ function checkSource(
       () => `${shown}, which T2 wrote, and T2 failed`,
     );
   } else if (!isFinal && transaction !== reader) {
-    const problem = (): string => `${shown}, which T2 wrote and then replaced itself`;
+    const problem = (): string => `${shown}, which T2 wrote and then overwrote`;
     findings.addPlain('G1b', [reader, transaction], problem);
   }
 }

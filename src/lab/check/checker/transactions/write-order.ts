@@ -24,7 +24,7 @@ export interface Version {
   readonly readers: readonly number[];
 }
 
-/** Versions of one key whose order is not known, or in part only. */
+/** Versions of one key whose order is unknown or only partly known. */
 export interface UnorderedVersions {
   readonly key: string;
   readonly versions: readonly Version[];

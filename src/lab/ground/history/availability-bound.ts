@@ -11,7 +11,7 @@
  * which is
  *
  *   1 delay, because the request may be held up behind a message that the network waits for,
- *   + 2 × the least number of links to a majority and back × 1 delay.
+ *   + 2 × the minimum number of links to a majority and back × 1 delay.
  *
  * A delay is the mean latency, but at least the time for pipe I/O and one event loop iteration.
  * Without partitions a request needs five delays. A request is lost when its node is killed, and
@@ -21,7 +21,7 @@
  * node to a majority and back before its deadline. Answering it would be wrong, except for a read
  * under a lease. Requests that are neither attainable nor unattainable count as uncertain.
  *
- * All this is about guarantees that need a majority. If a node may answer alone, as with gossip,
+ * The above applies to guarantees that need a majority. If a node may answer alone, as with gossip,
  * a request is attainable when its node runs after the request has arrived, and unattainable when
  * its node does not run at all in that time. If only some requests may be answered alone, such as
  * reads of an old snapshot, the stricter condition applies in each case.

@@ -38,6 +38,7 @@ export interface ConnectionOptions {
   /** The address that was dialled. */
   readonly address: string;
   readonly meter: LinkMeter;
+  /** Schedules another connection attempt after this connection has closed. */
   readonly again: (retryMs: number) => void;
 }
 
@@ -74,7 +75,7 @@ export class Connection {
   #stopPings: Cancel = () => {};
   #bulkHeardAtMs = 0;
   #isEstablished = false;
-  /** Why the attempt to connect has failed. */
+  /** Why the connection attempt failed. */
   fault: ConnectionFault | null = null;
   #isBroken = false;
 

@@ -57,7 +57,7 @@ export class Hosts {
     this.#links = links;
   }
 
-  /** Creates the network for a process at `address`. `first` maps its initial peers to their addresses. */
+  /** Creates the network for a process at `address`. `initialAddresses` maps its peers to their addresses. */
   networkAt(
     address: string,
     initialAddresses: ReadonlyMap<string, string>,

@@ -14,9 +14,8 @@ export interface ClientOperation {
 }
 
 /**
- * How an operation ended. `ok`: it happened, with this value; without a value, with the value of
- * the request. `fail`: it did not happen and never will. `info`: unknown, and it may still happen
- * at any time.
+ * How an operation ended. `ok`: it took effect, and `value` is its result, which defaults to the request's value.
+ * `fail`: it did not take effect and never will. `info`: the outcome is unknown, and it may still take effect.
  */
 export type Completion =
   | { readonly type: 'ok'; readonly value?: Json }

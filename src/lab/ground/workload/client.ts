@@ -11,7 +11,7 @@ export class Client<B extends AnyBody = Body> {
   #nextMsgId = 1;
   #waitingFor: { readonly msgId: number; readonly resolve: (reply: B | null) => void } | null =
     null;
-  /** The time at which each abandoned request was given up, by `msg_id`. */
+  /** The time at which each request was abandoned, by `msg_id`. */
   readonly #givenUpMs = new Map<number, number>();
 
   constructor(network: MaelstromNetwork<B>, clock: Clock, name: string) {

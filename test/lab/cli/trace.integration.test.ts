@@ -167,7 +167,7 @@ test('trace rejects invalid flags and files that are not traces', () => {
       /cannot write the --output file: EISDIR/,
     ],
     ...(existsSync('/dev/full')
-      ? [[['trace', 'merge', simulated, '--output', '/dev/full'], /written: ENOSPC/] as const]
+      ? [[['trace', 'merge', simulated, '--output', '/dev/full'], /--output file: ENOSPC/] as const]
       : []),
   ];
   for (const [args, fault] of refusals) {

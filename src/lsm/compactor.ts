@@ -40,7 +40,7 @@ export interface CompactorOptions {
   readonly levels: DurableLevels;
   readonly shape: LevelLimits;
   readonly space: EngineSpace;
-  readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
+  readonly tables: Omit<TableOptions, 'splitKeys' | 'mayShadow'>;
   /** Called when `mustStallWrites` may have become false. */
   onProgress(): void;
   onFailure(error: unknown): void;

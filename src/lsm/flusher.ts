@@ -27,7 +27,7 @@ interface Flush {
 
 export interface FlusherOptions {
   readonly levels: DurableLevels;
-  readonly tables: Omit<TableOptions, 'cuts' | 'mayHide'>;
+  readonly tables: Omit<TableOptions, 'splitKeys' | 'mayShadow'>;
   /** Called when a memtable is not needed any more. */
   onFlushed(): void;
   /** Called when `pendingBytes` has decreased. */

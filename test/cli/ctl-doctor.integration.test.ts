@@ -66,7 +66,7 @@ deepTest('ctl doctor falls back to the Status RPC for 0.2.0 members', async () =
   const earlier = await earlierVersion();
   const members = await Members.start(3, [], [earlier, earlier, earlier]);
   const first = `127.0.0.1:${members.ports[0]}`;
-  assert.equal(await untilShown(/3 of 3 voters.*only checked in part/s, first), 0);
+  assert.equal(await untilShown(/3 of 3 voters.*only partly checked/s, first), 0);
   await members.kill(2, 'SIGTERM');
   members.program = program;
   await members.restart(2);

@@ -82,7 +82,7 @@ test('the simulator and the checkers reject invalid arguments', async () => {
     [() => simulator.drawPlan(js({ seed: 1 })), /seed must be a number/],
     [() => simulator.drawPlan(1, js({ node: 3 })), /did you mean nodes/],
     [() => simulator.runPlan(plan, js({ onEvents() {} })), /did you mean onEvent/],
-    [() => simulator.simulate(js({ seed: 1, workload() {} })), /needs a machine/],
+    [() => simulator.simulate(js({ seed: 1, workload() {} })), /machine is required when workload is set/],
     [() => simulator.explainFailure(plan, simulator.runPlan, js({ runs: 1 })), /maxRuns/],
     [() => checker.checkHistory(js([])), /readHistory/],
     [() => checker.checkHistory({ keys: [] }, js({ model: 'queue' })), /unknown option model/],
@@ -101,7 +101,7 @@ test('the metrics API rejects invalid arguments', async () => {
   await assertRefused([
     [() => registry.gauge(js({ ...definition, labelNames: ['a'] })), /use labels/],
     [() => registry.gauge(js({ ...definition, labels: 'path' })), /must be an array/],
-    [() => registry.gauge(js({ help: 'A size.' })), /needs \{ name, help \}/],
+    [() => registry.gauge(js({ help: 'A size.' })), /requires the options \{ name, help \}/],
     [() => registry.histogram(js({ ...definition, buckets: [1] })), /use upperBounds/],
     [
       () =>
@@ -109,10 +109,10 @@ test('the metrics API rejects invalid arguments', async () => {
           definition,
           js(async () => 1),
         ),
-      /needs a synchronous function/,
+      /must be a synchronous function/,
     ],
-    [() => gauge.set(js({ path: '/' })), /takes a number/],
-    [() => gauge.set(js(undefined)), /takes a number/],
+    [() => gauge.set(js({ path: '/' })), /the value must be a number/],
+    [() => gauge.set(js(undefined)), /the value must be a number/],
   ]);
   const counter = registry.counter({ name: 'bytes_total', help: 'Bytes.' });
   for (const instrument of [counter, gauge]) {

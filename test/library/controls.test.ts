@@ -170,7 +170,7 @@ test('a malformed control message from a peer is rejected', () => {
   ];
   for (const message of spoilt) {
     assert.throws(() => parseControl(Buffer.from(JSON.stringify(message))), {
-      name: 'FieldFault',
+      name: 'FieldError',
     });
   }
   assert.throws(() => parseControl(Buffer.from('{')));

@@ -112,7 +112,7 @@ test('public APIs other than startNode also report misspelt options', async () =
   const endpoints = [addresses.a];
   const made: readonly [make: () => unknown, message: RegExp][] = [
     [() => new TcpNetwork(undefined as never), /TcpNetwork needs options: \{ addresses, listen/],
-    [() => new TcpNetwork({} as never), /TcpNetwork needs addresses, which say where/],
+    [() => new TcpNetwork({} as never), /TcpNetwork requires the option addresses, such as/],
     [() => new TcpNetwork({ addresses: new Map() as never }), /not a Map: use Object.fromEntries/],
     [() => new TcpNetwork({ adresses: addresses } as never), /did you mean addresses/],
     [
@@ -138,7 +138,7 @@ test('public APIs other than startNode also report misspelt options', async () =
       () => connect({ endpoints, timeout: 5 } as never),
       /connect: unknown option timeout: did you mean/,
     ],
-    [() => connect({ endpoints, timeoutMs: Number.NaN }), /timeoutMs must be above 0: NaN/],
+    [() => connect({ endpoints, timeoutMs: Number.NaN }), /timeoutMs must be above 0, got NaN/],
     [() => new Registry({ combinationMax: 5 } as never), /did you mean combinationsMax/],
   ];
   for (const [make, message] of made) assert.throws(make, { name: 'TypeError', message });
@@ -149,7 +149,7 @@ test('public APIs other than startNode also report misspelt options', async () =
       /plan: unknown option node: did you mean nodes/,
     ],
     [simulate({ seed: 1, machin: () => new Sum() } as never), /did you mean machine/],
-    [serveMetrics({ registry: new Registry(), port: 1 } as never), /needs the option basePort/],
+    [serveMetrics({ registry: new Registry(), port: 1 } as never), /the option basePort is required/],
     [serveMetrics({ registery: new Registry() } as never), /did you mean registry/],
   ];
   for (const [promise, message] of promised) {

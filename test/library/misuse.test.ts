@@ -253,7 +253,7 @@ test("a state machine's apply may return undefined", async () => {
 
 test('LocalNetwork rejects a second node with the same name', async () => {
   const { start } = await startSums();
-  await assert.rejects(start('a'), /there is a node a in this network already/);
+  await assert.rejects(start('a'), /node a already exists in this network/);
 });
 
 test('an in-memory node cannot restart under the same name', async () => {

@@ -142,7 +142,7 @@ test('raftwright restore refers the user to startNode when given a library direc
       join(site.root, 'new'),
     );
     assert.equal(result.status, 1);
-    assert.match(result.stderr, /^raftwright restore: .*startNode.* the option backup: .*\n$/);
+    assert.match(result.stderr, /^raftwright restore: .*startNode.* the backup option: .*\n$/);
   }
   assert.deepEqual(modificationTimes(join(site.root, 'a')), before);
 });

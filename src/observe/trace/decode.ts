@@ -5,7 +5,7 @@ import { eventFault, headerFault, isKnownKind } from './schema.ts';
 
 /** Thrown if a file is not a trace, cannot be read, or has a malformed line. The message gives the location. */
 export class TraceFault extends Error {
-  override readonly name: string = 'TraceFault';
+  override readonly name: string = 'TraceError';
 }
 
 type Fields = { [name: string]: unknown };

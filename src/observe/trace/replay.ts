@@ -12,7 +12,7 @@ import { summaryOf } from './summary.ts';
 
 /** Thrown when the replayed Raft core behaves differently from what the trace recorded. */
 export class ReplayDifference extends Error {
-  override readonly name: string = 'ReplayDifference';
+  override readonly name: string = 'ReplayMismatchError';
 }
 
 type EventOf<K extends NodeEvent['kind']> = Extract<NodeEvent, { readonly kind: K }>;

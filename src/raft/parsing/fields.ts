@@ -7,7 +7,7 @@ export type Fields = { readonly [name: string]: unknown };
 
 /** A field of an untrusted message is invalid. The error message names the field. */
 export class FieldFault extends Error {
-  override readonly name: string = 'FieldError';
+  override readonly name: string = 'FieldFault';
 }
 
 /** @throws FieldFault with this message, unless the condition holds */

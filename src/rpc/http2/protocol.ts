@@ -51,7 +51,7 @@ export const errors = {
 
 /** An HTTP/2 connection error: a protocol violation that closes the connection. */
 export class ConnectionFault extends Error {
-  override readonly name: string = 'ConnectionFault';
+  override readonly name: string = 'ConnectionError';
   readonly code: number;
 
   constructor(code: number, message: string) {
@@ -62,7 +62,7 @@ export class ConnectionFault extends Error {
 
 /** An HTTP/2 stream error: a protocol violation that resets one stream. */
 export class StreamFault extends Error {
-  override readonly name: string = 'StreamFault';
+  override readonly name: string = 'StreamError';
   readonly code: number;
 
   constructor(code: number, message: string) {

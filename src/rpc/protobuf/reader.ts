@@ -5,7 +5,7 @@ import { bigLeb128At, readLeb128 } from '../../common/leb128.ts';
 
 /** Thrown when the input is not a valid protobuf message. */
 export class ProtobufFault extends Error {
-  override readonly name: string = 'ProtobufFault';
+  override readonly name: string = 'ProtobufError';
 }
 
 export const wireTypes = {

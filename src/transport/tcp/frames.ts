@@ -113,7 +113,7 @@ export function parsePong(body: Uint8Array): Pong | null {
 
 /** Thrown when the peer violates the framing protocol. The connection is unusable afterwards. */
 export class FrameFault extends Error {
-  override readonly name: string = 'FrameFault';
+  override readonly name: string = 'FrameError';
 }
 
 export interface Frame {

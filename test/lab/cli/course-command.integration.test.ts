@@ -83,7 +83,7 @@ test('course check explains why a program cannot be started', () => {
     writeFileSync(join(directory, name), text, { mode });
     assert.throws(() => launchOf([join(directory, name)], directory), said);
   }
-  assert.throws(() => launchOf([directory], directory), /has no node\.py/);
+  assert.throws(() => launchOf([directory], directory), /no node\.py, .* found in /);
   assert.throws(() => launchOf([join(directory, 'missing.py')], directory), /does not exist/);
 });
 

@@ -294,7 +294,7 @@ test('report warns if rechecking the history gives a different verdict than the 
 
 test('report names a malformed file and the location of the error', () => {
   const cases: [directory: string, message: RegExp][] = [
-    [join(scratch, 'nowhere'), /nowhere: there is no such directory/],
+    [join(scratch, 'nowhere'), /nowhere: no such directory/],
     [directoryOf({ 'notes.txt': '' }), /no run found in .*: expected history\.jsonl/],
     [directoryOf({ 'history.jsonl': '{"process":0}\n' }), /history\.jsonl: line 1: missing type/],
     [directoryOf({ 'results.json': '{' }), /results\.json is not valid JSON/],
@@ -307,11 +307,11 @@ test('report names a malformed file and the location of the error', () => {
     [directoryOf({ 'trace.jsonl': 'hello\n' }), /trace\.jsonl/],
     [
       directoryOf({ 'history.edn': '{:process 0,\n :type' }),
-      /history\.edn is not a history of lin-kv: line \d/,
+      /history\.edn is not a valid lin-kv history: line \d/,
     ],
     [
       directoryOf({ 'history.edn': '{:process 0, :type :invoke, :f :dance, :value "a"}' }),
-      /history\.edn is not a history of lin-kv: line 1: f is "dance"/,
+      /history\.edn is not a valid lin-kv history: line 1: f is "dance"/,
     ],
     [directoryOf({ 'results.edn': '{:valid? \n}' }), /results\.edn: line 1: /],
     [directoryOf({ 'history.jsonl': '', 'calls.jsonl': '' }), /report of a store test/],

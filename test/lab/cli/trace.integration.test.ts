@@ -71,7 +71,7 @@ test('trace check detects a modified trace, and reports the line', () => {
   const { status, out } = run('trace', 'check', changed);
   assert.equal(status, 1, out);
   assert.ok(out.includes(`${changed}:${at + 1}: at `), out);
-  assert.match(out, /has commitIndex 1, and had 2 in the trace/);
+  assert.match(out, /has commitIndex 1, but had 2 in the trace/);
   assert.match(out, /^DIFFERENT: /m);
 });
 

@@ -161,7 +161,7 @@ test('the page of a follower links to the page of the leader', { skip, timeout }
     await untilUnder(
       leader,
       page,
-      `/heard its leader \\w+ \\d+ ms ago/.test(${text('#explanation')})`,
+      `/last heard from leader \\w+ \\d+ ms ago/.test(${text('#explanation')})`,
     );
     await page.click('#leader a');
     await untilUnder(leader, page, `${text('h1')} === '${leader}'`);

@@ -212,7 +212,7 @@ test('a node logs an unwritable trace file and keeps serving', async () => {
   const { stderr } = await runOnce(join(base, 'notes.txt'), {});
   assert.match(
     stderr,
-    /notes\.n1\.txt cannot be written, so tracing is disabled: .*already exists: not a trace/,
+    /cannot write .*notes\.n1\.txt, so tracing is disabled: .*already exists: not a trace/,
   );
   assert.equal(
     readFileSync(other, 'utf8'),
@@ -231,7 +231,7 @@ test('a node logs a full disk while tracing and keeps serving', async () => {
   // No file may be longer than a few kilobytes.
   const script = `ulimit -f 2; exec '${linKv}' ${longTimeoutFlags.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
   const { stderr } = await askAndKill(new Child('/bin/sh', ['-c', script]));
-  assert.match(stderr, /trace\.n1\.jsonl cannot be written, so tracing is disabled: EFBIG/);
+  assert.match(stderr, /cannot write .*trace\.n1\.jsonl, so tracing is disabled: EFBIG/);
   const trace = readTrace(join(base, 'trace.n1.jsonl'));
   assert.equal(
     count(trace, ({ kind }) => kind === 'start'),

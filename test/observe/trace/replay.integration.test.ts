@@ -130,7 +130,7 @@ const tamperings: readonly {
       event.kind === 'step' && event.state.term > 0
         ? { ...event, state: { ...event.state, term: event.state.term + 1 } }
         : undefined,
-    rule: /a core does the same again/,
+    rule: /a replayed core behaves as recorded/,
     isAtOnce: true,
   },
   {
@@ -151,14 +151,14 @@ const tamperings: readonly {
             },
           }
         : undefined,
-    rule: /a core does the same again|the network delivers only what was sent/,
+    rule: /a replayed core behaves as recorded|the network delivers only what was sent/,
   },
   {
     what: 'a missing disk completion',
     change: (event) =>
       event.kind === 'step' && event.input.kind === 'persisted' ? null : undefined,
     skip: 3,
-    rule: /a core does the same again/,
+    rule: /a replayed core behaves as recorded/,
   },
   {
     what: 'a message that was never sent',
@@ -180,7 +180,7 @@ const tamperings: readonly {
       event.kind === 'drain' && event.effects.some(({ kind }) => kind === 'apply')
         ? { ...event, effects: event.effects.filter(({ kind }) => kind !== 'apply') }
         : undefined,
-    rule: /a core does the same again/,
+    rule: /a replayed core behaves as recorded/,
     isAtOnce: true,
   },
   {

@@ -125,12 +125,12 @@ test(
     const containers = await containersFor(t);
     const spec = withEnv(plainContainer, { ETCD_LISTEN_PEER_URLS: `http://plain:2380` });
     const first = await containers.start(spec);
-    await logged(first, /waits for its host name.*(ENOTFOUND|EAI_AGAIN)/);
+    await logged(first, /waiting for its host name.*(ENOTFOUND|EAI_AGAIN)/);
     assert.equal((await first.exec(...imageHealthCheck)).status, 1);
     assert.equal((await first.stop('SIGTERM')).status, 143);
     containers.name(first);
     const second = await containers.start(spec);
-    await logged(second, /waits for its host name.*EADDRNOTAVAIL/);
+    await logged(second, /waiting for its host name.*EADDRNOTAVAIL/);
     containers.name(second);
     await logged(second, /ready to serve/);
   },

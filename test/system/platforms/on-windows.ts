@@ -167,5 +167,5 @@ test('the course grader kills a program that hangs', async () => {
   const file = join(root, 'loop.mjs');
   writeFileSync(file, 'for (;;);');
   const { status, stdout } = await raftwright('course', 'check', '--hang-timeout=1', file);
-  assert.deepEqual([status, /endless\s+loop/.test(stdout)], [1, true], stdout);
+  assert.deepEqual([status, /infinite\s+loop/.test(stdout)], [1, true], stdout);
 });

@@ -89,7 +89,7 @@ test('LogReader ignores lines that are not log entries, and the stderr output of
     counts('SLF4J: Class path contains multiple SLF4J bindings.\nWARNING: illegal access'),
     [0, 0],
   );
-  const ownWords = 'n1: a message from n2 was dropped: not well-formed JSON';
+  const ownWords = 'n1: dropped a message from n2: not well-formed JSON';
   assert.deepEqual(counts(console('INFO', 'n1 stderr', 'maelstrom.process', ownWords)), [0, 0]);
 });
 

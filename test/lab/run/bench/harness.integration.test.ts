@@ -186,7 +186,7 @@ test('a run with too few successful operations is unknown, not valid', async () 
 
 test('raftwright test rejects an invalid flag and names it', async () => {
   const table: [flags: string[], error: RegExp][] = [
-    [[], /--bin is missing/],
+    [[], /--bin is required/],
     [['--bin', '/no/such/file'], /--bin does not exist/],
     [['--bin', repositoryFile('package.json')], /--bin is not executable/],
     [['--bin', repositoryFile('bin')], /--bin is not a file/],

@@ -71,7 +71,7 @@ test('the report names a truncated, empty or missing samples file, and shows the
     said,
     /Skipped 1 line of node-metrics\/n0.jsonl.*\n.*n1.jsonl is empty\n.*of n2 are missing/,
   );
-  assert.match(readFileSync(join(run, 'report.html'), 'utf8'), /moment by moment/);
+  assert.match(readFileSync(join(run, 'report.html'), 'utf8'), /Cluster state over time/);
 });
 
 test('--openmetrics reports an error if the output path is a directory, or the run has no samples', (t) => {

@@ -62,7 +62,7 @@ test('a member keeps running on a full disk, exits on I/O errors, and recovers o
     count++;
   };
   for (const [name, state, reason] of [
-    ['n1', 'full', /this member waits for space/],
+    ['n1', 'full', /this member is waiting for space/],
     ['n2', 'failing', /the member has stopped.*EIO: i\/o error, (write|fdatasync)/],
   ] as const) {
     await put();

@@ -504,7 +504,7 @@ deepTest(
       timeMs: 5,
       detail: 'x'.repeat(99),
       links: [],
-      rule: 'what is committed is durable on a quorum, and never changes',
+      rule: 'committed entries are durable on a quorum, and never changes',
     };
     const soak = renderSoak({
       verdict: 'invalid',

@@ -69,7 +69,7 @@ test('the simulator detects a disk that acknowledges writes before they are dura
   for (const files of [0, 1] as const) {
     const { net, rule } = await findViolation(eager, { faults: { diskMs: 10, files } });
     assert.equal(net, 'invariants');
-    assert.match(rule, /is durable before|is acknowledged is durable|durable on a quorum/);
+    assert.match(rule, /is durable before|acknowledged entries are durable|durable on a quorum/);
   }
 });
 

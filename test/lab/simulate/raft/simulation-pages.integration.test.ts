@@ -79,13 +79,13 @@ test('the simulation report names the checker, node and time of a violation', as
   const result = await runPlan(plan, { onEvent: (event) => listener.note(event) });
   const violation = {
     net: 'invariants',
-    rule: 'one leader a term',
+    rule: 'at most one leader per term',
     detail: 'n1 and n2 in term 3',
     node: 'n1',
     timeMs: 432.1,
   } as const;
   const run = listener.record({ ...result, verdict: 'invalid', violation });
   assert.deepEqual(run.reasons, [
-    'invariants: one leader a term (n1, 0.432 s)\nn1 and n2 in term 3',
+    'invariants: at most one leader per term (n1, 0.432 s)\nn1 and n2 in term 3',
   ]);
 });

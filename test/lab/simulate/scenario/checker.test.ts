@@ -30,7 +30,7 @@ const election = [
   'tick n1',
 ].join('\n');
 
-const rule = 'a candidate asks for votes when its own is durable';
+const rule = 'a candidate asks for votes only after its own vote is durable';
 
 /** Runs a command and returns its status and what it has printed. */
 async function capture(run: () => number): Promise<{ status: number; printed: string }> {
@@ -124,7 +124,7 @@ test('the scenario checker keeps only the first violation', () => {
     });
   assert.throws(vote('n2'));
   assert.throws(vote('n3'));
-  assert.equal(checker.breach?.rule, 'a vote is durable before it is given');
+  assert.equal(checker.breach?.rule, 'a vote is durable before it is sent');
 });
 
 test('raftwright scenario exits with 0 on success and 1 on failure, and rejects invalid scripts', async () => {
@@ -147,7 +147,7 @@ test('raftwright scenario exits with 0 on success and 1 on failure, and rejects 
     assert.equal(broken.status, 1);
     assert.match(
       broken.printed,
-      /script.txt:5: broken: a candidate asks for votes when its own is durable\n$/,
+      /script.txt:5: broken: a candidate asks for votes only after its own vote is durable\n$/,
     );
     const refused = /script.txt:6: sync\n.*NODE is missing/s;
     await assert.rejects(

@@ -41,7 +41,7 @@ test('a run that fails from a Raft bug shrinks to a small plan and a short scrip
     assert.equal(text, report.trace);
     assert.match(
       report.trace,
-      /\n {2}BROKEN: a candidate asks for votes when its own is durable \(n\d\)/,
+      /\n {2}BROKEN: a candidate asks for votes only after its own vote is durable \(n\d\)/,
     );
   });
   const fine = await runPlan(drawPlan(3, { faultyMs: 500 }));
@@ -142,7 +142,7 @@ test('shrinkScript removes unnecessary lines, and lines that can no longer run',
       'tick n3',
     ];
     const { breach, lines: done } = attemptScript(lines);
-    assert.equal(breach?.rule, 'a candidate asks for votes when its own is durable');
+    assert.equal(breach?.rule, 'a candidate asks for votes only after its own vote is durable');
     assert.equal(done.length, 7, 'the rest is not run');
     const short = shrinkScript(lines, breach as ScenarioViolation);
     assert.deepEqual(short.lines, ['cluster n1 n2', 'elect n2']);

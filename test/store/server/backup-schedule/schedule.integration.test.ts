@@ -271,7 +271,7 @@ test('a hanging backup directory aborts the backup, and gets no further I/O unti
       }),
   });
   await all.pass(8 * minute);
-  assert.match(`${problems.get('backup-failed')?.cause}`, /has not answered for more than 30/);
+  assert.match(`${problems.get('backup-failed')?.cause}`, /has not responded for more than 30/);
   assert.equal(answers.length, 1);
   traits.availableSpace = async () => 1e9;
   all.isHanging = false;

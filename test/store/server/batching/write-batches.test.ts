@@ -368,7 +368,7 @@ test('the encodings of a write batch and its result are stable', () => {
   assert.equal(batch.toString('hex'), '1304010a016104010a0162');
   const result = Buffer.from(new StoreMachine(keyspaceInMemory).apply(batch));
   assert.equal(result.toString('hex'), '0900400000000000000009004008000000000000');
-  assert.throws(() => checkCommand(batchOf([batch, batch])), /unknown kind 19/);
+  assert.throws(() => checkCommand(batchOf([batch, batch])), /unknown command kind 19/);
 });
 
 test('the legacy multi-put command returns the result of its last put, or is rejected as a whole', (context) => {

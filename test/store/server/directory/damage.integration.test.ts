@@ -322,7 +322,7 @@ test('reads of a corrupt table fail with UNAVAILABLE, and the doctor names the f
       const text = await (
         await fetch(url, { method: 'POST', body: JSON.stringify(request) })
       ).text();
-      assert.match(text, /code":14,.*\.table, byte \d+ is damaged: .*ask another member/, path);
+      assert.match(text, /code":14,.*\.table, byte \d+ is damaged: .*try another member/, path);
     }
     assert.equal(outcomeIn(lines, 'state'), 'damaged');
     const { body } = await post(port, 'maintenance/doctor', {});

@@ -147,7 +147,7 @@ test('the gateway accepts numbers and enums in any notation', () => {
   assert.equal(read({ limit: '9223372036854775807' }).limit, 2 ** 63, 'it does not wrap around');
   assert.equal(read({ limit: '-9223372036854775808' }).limit, -(2 ** 63));
   for (const limit of ['9223372036854775808', '1e19', '1e999999999', '1.5', '', [1], true]) {
-    assert.throws(() => read({ limit }), /limit is/);
+    assert.throws(() => read({ limit }), /limit (must be an integer|is out of range)/);
   }
   const orders = ['DESCEND', 2, 'unknown'].map((sortOrder) => read({ sortOrder }).sortOrder);
   assert.deepEqual(orders, [2, 2, 0]);
@@ -159,7 +159,7 @@ test('the gateway accepts every base64 variant, including line breaks', () => {
     assert.equal(fromJson(putRequest, { key: 'YQ==', value }).value, bytes, value);
   }
   for (const value of ['YWI=YWI=', 'YWIxY', 'Y W', 7]) {
-    assert.throws(() => fromJson(putRequest, { value }), /value is not in base64/);
+    assert.throws(() => fromJson(putRequest, { value }), /value must be valid base64/);
   }
 });
 

@@ -171,7 +171,7 @@ test(
     assert.deepEqual(page.errors, []);
 
     await members.kill(0);
-    await shows(page, '#verdict', /This member does not answer[\s\S]*another member:\s*n1\s*n2/);
+    await shows(page, '#verdict', /This member is not responding[\s\S]*another member:\s*n1\s*n2/);
     assert.doesNotMatch(await page.evaluate(text('#members')), /\sup\s|leader|follower/);
 
     await Promise.all([members.restart(0), members.restart(1)]);

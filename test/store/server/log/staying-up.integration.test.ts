@@ -110,9 +110,9 @@ test('a member that cannot save peer addresses keeps running, and saves them lat
   mkdirSync(`${file}.tmp`);
   const [url = ''] = (await freePorts(1)).map((free) => `127.0.0.1:${free}`);
   await post(port, 'cluster/member/add', { peerURLs: [`http://${url}`], isLearner: true });
-  await members.untilLogged(0, /addresses of the members cannot be saved/);
+  await members.untilLogged(0, /cannot save the member addresses/);
   assert.equal(await put(port), 200);
   rmdirSync(`${file}.tmp`);
-  await members.untilLogged(0, /a problem has ended.*addresses of the members/);
+  await members.untilLogged(0, /a problem has ended.*the member addresses/);
   assert.ok(readFileSync(file, 'utf8').includes(url));
 });

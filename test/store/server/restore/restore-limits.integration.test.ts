@@ -120,11 +120,11 @@ test('a restore leaves no files after a signal, and no directory that looks comp
     assert.equal(ended.signal, signal);
     assert.equal(existsSync(dataDir), signal === 'SIGKILL');
   }
-  assert.match((await run(program, args)).stderr, /a restore that is not complete/);
+  assert.match((await run(program, args)).stderr, /an incomplete restore/);
   const flags = parseMemberFlags(['--data-dir', dataDir], {});
   await assert.rejects(
     prepareDirectory(flags, () => {}),
-    /a restore that is not complete/,
+    /an incomplete restore/,
   );
 });
 
@@ -145,7 +145,7 @@ test('corruption found late in a restore is reported, and no files are left behi
   const name = readdirSync(join(damaged, 'state')).find((file) => file.endsWith('.table')) ?? '';
   const table = readFileSync(join(damaged, 'state', name));
   writeFileSync(join(damaged, 'state', name), table.fill(77, 0, 4));
-  await refused(damaged, /damaged.state.\d+\.table, byte 0 is damaged: the checksum/);
+  await refused(damaged, /damaged.state.\d+\.table, byte 0 is damaged: checksum mismatch/);
 });
 
 test('snapshot status verifies a backup, and summarizes its contents', async () => {

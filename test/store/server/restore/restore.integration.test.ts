@@ -203,7 +203,7 @@ test('an invalid restore source is rejected with the cause, and nothing is writt
   );
   await refused(
     stored('good', backup),
-    /does not name this member/,
+    /does not contain this member's name/,
     '--initial-cluster',
     'a=http://b:1',
   );

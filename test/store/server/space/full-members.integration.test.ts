@@ -211,7 +211,7 @@ test('at feature level 0, a deletion that needs too much space is rejected, and 
   const { first, load } = await startCluster(2, 2000, [], 3);
   assert.equal(memberAt(first).machine.roster.level, 0);
   const fullBytes = await load.fill(1);
-  await assert.rejects(load.delete(1), /delete fewer keys at a time, and compact after each part/);
+  await assert.rejects(load.delete(1), /delete fewer keys at a time, and compact after each batch/);
   await load.check();
   while (load.first < load.end) {
     await load.delete(Math.min(1, 3 / (load.end - load.first)));
@@ -419,7 +419,7 @@ test('a member that loses all free space waits, reports what it needs, and resum
   volume.fill(true);
   memberAt(small).renewSnapshot();
   await cluster.pass(30_000);
-  assert.match(problemsOf(small), /waits for space: stop any program that fills the disk/);
+  assert.match(problemsOf(small), /waiting for space: stop any program that fills the disk/);
   await assert.rejects(load.delete(1), noSpace);
   await load.call('KV/Range', rangeRequest.encode({ key: 'key/', serializable: true }));
 
@@ -435,7 +435,7 @@ test('a member that is waiting for disk space can still shut down', async () => 
   await load.put(0, 5);
   small.volume.fill(true);
   memberAt(small).renewSnapshot();
-  await untilLogged(/waits for space/);
+  await untilLogged(/waiting for space/);
   small.isHeld = true;
   small.stop();
   await cluster.until('the stop', () => small.process !== process);

@@ -110,9 +110,9 @@ test('both a failed startup and wal verify name the corrupt table', async () => 
   }
   const damaged = await verify();
   assert.equal(damaged.status, 1);
-  assert.match(damaged.stdout, /^damaged {3}state\/\d+\.table, byte 0: the checksum/m);
+  assert.match(damaged.stdout, /^damaged {3}state\/\d+\.table, byte 0: checksum mismatch/m);
   assert.match(
     await members.refusal(0),
-    /state\/\d+\.table, byte 0 is damaged: the checksum.*wal verify/,
+    /state\/\d+\.table, byte 0 is damaged: checksum mismatch.*wal verify/,
   );
 });

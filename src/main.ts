@@ -2,7 +2,7 @@
 
 import { exitStatus, UsageError } from './cli/exit-status.ts';
 import { tuneGarbageCollector } from './cli/garbage-collector.ts';
-import { endOnUnhandledSignals } from './cli/pid-one.ts';
+import { exitOnUnhandledSignals } from './cli/pid-one.ts';
 import { escapeControlsInLines } from './common/escape-controls.ts';
 import { version } from './common/version.ts';
 
@@ -47,7 +47,7 @@ const commands: ReadonlyMap<string, () => Promise<Run>> = new Map<string, () => 
 /** Runs a command and returns its exit status. */
 export async function main(args: readonly string[]): Promise<number> {
   tuneGarbageCollector();
-  endOnUnhandledSignals();
+  exitOnUnhandledSignals();
   const [command, ...rest] = args;
   // `raftwright … | head` closes the pipe early. Ignore EPIPE, so that the exit status still reports the result.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {

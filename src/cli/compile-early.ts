@@ -10,7 +10,7 @@ import { setFlagsFromString } from 'node:v8';
  * Makes V8 optimize earlier and inline less. V8 also collects type feedback from a function's first call, so that a
  * later heartbeat or connection does not trigger a recompilation.
  */
-export function compileEarly(): void {
+export function enableEarlyOptimization(): void {
   if (!process.versions.node.startsWith('20.')) return;
   setFlagsFromString('--interrupt-budget=2000');
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=500');

@@ -22,9 +22,9 @@ const mebibyte = 2 ** 20;
 const largeBudgetBytes = 768 * mebibyte;
 
 /** Sets the garbage collector up for a store with this memory budget, in bytes. */
-export function fitGarbageCollector(budgetBytes: number): void {
+export function applyMemoryBudget(budgetBytes: number): void {
   letHeapGrowBy(Math.min(budgetBytes / 5, 128 * mebibyte));
-  if (budgetBytes < largeBudgetBytes) keepGarbageSmall(budgetBytes);
+  if (budgetBytes < largeBudgetBytes) limitUncollectedGarbage(budgetBytes);
 }
 
 /**
@@ -50,7 +50,7 @@ const pollIntervalMs = 20;
  *   and more garbage reaches the old generation instead.
  * - Whatever the limit, 64 MiB of dead buffers pile up.
  */
-function keepGarbageSmall(budgetBytes: number): void {
+function limitUncollectedGarbage(budgetBytes: number): void {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const usedBytes = (): number => {

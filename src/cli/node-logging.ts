@@ -16,12 +16,13 @@ export function withLogging(
 ): WorkloadObserver {
   const logging = joinHooks(observer, {
     onRoleChange({ role, term, leader, reason }) {
-      const known = leader === null ? 'no leader' : `leader ${leader}`;
-      node.log(`${role} in term ${term}, ${known} (${reason})`);
+      const leaderText = leader === null ? 'no leader' : `leader ${leader}`;
+      node.log(`${role} in term ${term}, ${leaderText} (${reason})`);
     },
     // lab/run/recorded/maelstrom-roles.ts parses this line and the role changes.
     onHalted: (reason) => node.log(`stopped for good: ${reason}`),
-    onMalformedPeerMessage: (from, fault) => node.log(`dropped a message from ${from}: ${fault}`),
+    onMalformedPeerMessage: (from, problem) =>
+      node.log(`dropped a message from ${from}: ${problem}`),
   });
   return trace === null ? logging : withTrace(node, trace, logging, run.id);
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileName } from '../common/file-name.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 import type { MaelstromNode } from '../maelstrom/node.ts';
-import { checkDataDirectory, givenStore, storeForRun } from '../maelstrom/quirks/run-store.ts';
+import { checkDataDirectory, storeForRun, useCustomStore } from '../maelstrom/quirks/run-store.ts';
 import type { TestRun } from '../maelstrom/quirks/test-run.ts';
 import {
   type OpenedStore,
@@ -24,11 +24,11 @@ export async function openStore(
   run: TestRun,
   observer: WalObserver,
 ): Promise<OpenedStore<unknown>> {
-  if (isInMemory) return givenStore(node, new MemoryStore(), run.launcher);
+  if (isInMemory) return useCustomStore(node, new MemoryStore(), run.launcher);
   if (dataDir === null) return await storeForRun(node, workload, run.launcher);
   const path = dataDirectory(dataDir, run.id, node.id);
   checkDataDirectory(node, run, path);
-  return { store: fileStoreIn(path, node, workload, observer), mayHaveData: true };
+  return { store: createFileStore(path, node, workload, observer), mayHaveData: true };
 }
 
 /** Returns a node's data directory: `base/run/node`, or `base/node` if the test run ID is empty. */
@@ -37,7 +37,7 @@ export function dataDirectory(base: string, run: string, node: string): string {
 }
 
 /** Creates a file-backed log store in the directory `path`. The store fsyncs every write. */
-export function fileStoreIn<Command>(
+export function createFileStore<Command>(
   path: string,
   node: MaelstromNode,
   workload: StoredWorkload<Command>,

@@ -38,23 +38,23 @@ export function withTrace<Machine>(
 ): WorkloadObserver<Machine> {
   // The trace file is opened lazily, because its name depends on the node ID, which arrives in `init`.
   let trace: NodeTrace | null | undefined;
-  const opened = (): NodeTrace | null => {
+  const getTrace = (): NodeTrace | null => {
     if (trace === undefined) trace = open(node, config, run);
     return trace;
   };
   const baseObserver: Observer = {
-    onLoaded: (core, beginning) => opened()?.onLoaded(core, beginning),
-    onHalted: (reason, during) => opened()?.onHalted(reason, during),
+    onLoaded: (core, initialState) => getTrace()?.onLoaded(core, initialState),
+    onHalted: (reason, during) => getTrace()?.onHalted(reason, during),
   };
   // At trace level `roles`, omit the per-step callbacks to avoid their overhead.
   const tracing: Observer =
     config.level === 'roles'
-      ? { ...baseObserver, onRoleChange: (change) => opened()?.onRoleChange(change) }
+      ? { ...baseObserver, onRoleChange: (change) => getTrace()?.onRoleChange(change) }
       : {
           ...baseObserver,
-          onStep: (input, core) => opened()?.onStep(input, core),
-          onDrain: (effects) => opened()?.onDrain(effects),
-          onIdle: () => opened()?.onIdle(),
+          onStep: (input, core) => getTrace()?.onStep(input, core),
+          onDrain: (effects) => getTrace()?.onDrain(effects),
+          onIdle: () => getTrace()?.onIdle(),
         };
   return joinHooks(observer, tracing);
 }

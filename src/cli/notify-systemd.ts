@@ -60,7 +60,7 @@ const socketHelpers: readonly Command[] = [
 ];
 
 /** The timeout for a helper process, in milliseconds. */
-const timeout = 60_000;
+const helperTimeoutMs = 60_000;
 
 /** Sends `READY=1` if `NOTIFY_SOCKET` is set. A failure is reported to `problems`. */
 export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log): Promise<void> {
@@ -75,13 +75,16 @@ export async function notifySystemd(problems: Pick<Problems, 'note'>, log: Log):
         return false;
       },
     );
-  const notified = (): void => log('info', 'successfully notified init daemon');
+  const logSuccess = (): void => log('info', 'successfully notified init daemon');
   for (const helper of socketHelpers)
-    if (await succeeds(helper[0], sendWith(helper))) return notified();
+    if (await succeeds(helper[0], sendWith(helper))) return logSuccess();
   const tool = 'systemd-notify';
-  const isSent = await succeeds(tool, promisify(execFile)(tool, ['--ready'], { timeout }));
+  const isSent = await succeeds(
+    tool,
+    promisify(execFile)(tool, ['--ready'], { timeout: helperTimeoutMs }),
+  );
   // systemd-notify can send the notification on behalf of this process only when it runs as root.
-  if (isSent && process.getuid?.() === 0) return notified();
+  if (isSent && process.getuid?.() === 0) return logSuccess();
   if (isSent)
     failures.push(`${tool}: sent the message, but systemd accepts it only with NotifyAccess=all`);
   problems.note('notify', {
@@ -96,7 +99,7 @@ const lastLine = (text: string): string => text.trim().split('\n').at(-1) ?? '';
 
 async function sendWith([program, ...args]: Command): Promise<void> {
   // Avoid the `timeout` option of `spawn`: if the program is missing, its timer would keep this process alive.
-  const signal = AbortSignal.timeout(timeout);
+  const signal = AbortSignal.timeout(helperTimeoutMs);
   const child = spawn(program, args, { stdio: ['pipe', 'ignore', 'pipe', 'ipc'], signal });
   let stderr = '';
   child.stderr?.on('data', (chunk: Buffer) => {

@@ -6,7 +6,7 @@
 import { constants } from 'node:os';
 
 /** Makes PID 1 exit on SIGINT and SIGTERM if no command handles them, with the status that a shell would report. */
-export function endOnUnhandledSignals(): void {
+export function exitOnUnhandledSignals(): void {
   if (process.pid !== 1) return;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
@@ -16,7 +16,7 @@ export function endOnUnhandledSignals(): void {
 }
 
 /** Exits after a graceful shutdown by re-raising the signal. PID 1 exits with status 0 instead, as etcd does. */
-export function endAfter(signal: NodeJS.Signals): void {
+export function exitBySignal(signal: NodeJS.Signals): void {
   if (process.pid === 1) process.exit(0);
   process.kill(process.pid, signal);
 }

@@ -7,14 +7,14 @@ import { withRemedy } from '../common/system-remedy.ts';
 import { timeOfDayMs } from '../common/time-of-day.ts';
 import { EngineFault } from '../lsm/index.ts';
 import { StoreRefusal } from '../persistence/refusal.ts';
-import { ProtobufFault } from '../rpc/protobuf/reader.ts';
-import { FlagFault } from '../store/server/config/flag-values.ts';
+import { ProtobufError } from '../rpc/protobuf/reader.ts';
+import { FlagError } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../store/server/config/flags.ts';
-import { DataFault } from '../store/server/directory/data-fault.ts';
+import { DataError } from '../store/server/directory/data-fault.ts';
 import { type PastTime, whyClockIsBehind } from '../store/server/member/late-clock.ts';
-import { described } from '../store/server/restore/choose-backup.ts';
+import { describeBackup } from '../store/server/restore/choose-backup.ts';
 import { type DryRunReport, dryRun } from '../store/server/restore/dry-run.ts';
-import { listOf, type RestoreOptions } from '../store/server/restore/plan.ts';
+import { formatInitialCluster, type RestoreOptions } from '../store/server/restore/plan.ts';
 import { type RestoreReport, restore } from '../store/server/restore/restore.ts';
 import { checkMemberCertificates } from '../store/server/start/key-material.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
@@ -58,14 +58,14 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     process.stdout.write(help);
     return exitStatus.valid;
   }
-  const { source, own, others } = splitArguments(args);
-  const bumpRevision = bumpOf(own);
-  const skipHashCheck = own.get('skip-hash-check') === 'true';
+  const { source, restoreFlags, memberArgs } = splitArguments(args);
+  const bumpRevision = bumpOf(restoreFlags);
+  const skipHashCheck = restoreFlags.get('skip-hash-check') === 'true';
   let flags: MemberFlags;
   try {
-    flags = parseMemberFlags(others, process.env);
+    flags = parseMemberFlags(memberArgs, process.env);
   } catch (error) {
-    if (error instanceof FlagFault) throw new UsageError(error.message);
+    if (error instanceof FlagError) throw new UsageError(error.message);
     throw error;
   }
   // The files contain all keys and password hashes, so other users must not read them.
@@ -74,7 +74,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     void process.stdout.write(`Skipped: ${escapeControls(reason)}.\n`);
   const options = { source, skipHashCheck, bumpRevision, onSkipped };
   try {
-    if (own.get('dry-run') === 'true') {
+    if (restoreFlags.get('dry-run') === 'true') {
       const { findings, outcome } = await withProgress((onProgress) =>
         dryRun({ ...options, onProgress }, flags, checkMemberCertificates),
       );
@@ -89,7 +89,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     return exitStatus.valid;
   } catch (error) {
     const isFileSystemError = (error as NodeJS.ErrnoException).code !== undefined;
-    const isExpectedError = [DataFault, StoreRefusal, EngineFault, ProtobufFault].some(
+    const isExpectedError = [DataError, StoreRefusal, EngineFault, ProtobufError].some(
       (kind) => error instanceof kind,
     );
     if (!isFileSystemError && !isExpectedError) throw error;
@@ -121,13 +121,13 @@ const sameFileHint =
 function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
   const { keys, from, bumpRevision, cluster, findings, choice, members } = report;
   const lines = [
-    ...(choice ? [`Used: ${described(choice.used)}.`] : []),
-    `${dataDir} has the ${keys} keys of revision ${from}${nextRevision(from, bumpRevision)}.`,
+    ...(choice ? [`Used: ${describeBackup(choice.used)}.`] : []),
+    `${dataDir} has the ${keys} keys of revision ${from}${nextRevisionText(from, bumpRevision)}.`,
     ...(bumpRevision !== null && report.etcd === undefined ? [revisionWarning] : []),
     ...findings
       .filter(({ verdict }) => verdict !== 'ok')
       .map(({ text }) => `Warning: ${escapeControls(text)}.`),
-    ...takeoverLines(report),
+    ...migrationLines(report),
     `The new cluster is called "${cluster}".`,
     ...(choice && members.length > 1 ? [sameFileHint] : []),
     'Start it by running raftwright serve with the same flags.',
@@ -135,36 +135,36 @@ function summary({ dataDir }: MemberFlags, report: RestoreReport): string {
   return `${lines.join('\n')}\n`;
 }
 
-function takeoverLines(report: RestoreReport): string[] {
+function migrationLines(report: RestoreReport): string[] {
   const { etcd, members } = report;
   if (etcd === undefined) return [];
-  const { last, lateEntries, isTorn, voters, refused } = etcd;
+  const { last, unappliedEntries, isTorn, voters, refused } = etcd;
   const lines = [
     `etcd's log ends in term ${last.term} at entry ${last.index}.`,
-    lateEntries < 0
+    unappliedEntries < 0
       ? 'The etcd database is ahead of the log. Unless etcd has crashed, the log is outdated: check --wal-dir.'
-      : `Entries that were not yet in its database: ${lateEntries}.`,
-    refusalLine(refused),
+      : `Entries that were not yet in its database: ${unappliedEntries}.`,
+    rejectedWritesLine(refused),
   ];
   if (isTorn) lines.push('The log ends with an incomplete write, which is typical after a crash.');
   if (voters.length === 1) return lines;
   return [
     ...lines,
-    `etcd had ${voters.length} voters. The members are now: ${escapeControls(listOf(report))}.`,
+    `etcd had ${voters.length} voters. The members are now: ${escapeControls(formatInitialCluster(report))}.`,
     members.length < voters.length
       ? 'Writes that only the other voters had are missing.'
       : 'The cluster name on the next line must be the same on a majority of the members. If it is not, see docs/store/backup.md.',
   ];
 }
 
-function refusalLine(refused: ReadonlyMap<string, number>): string {
+function rejectedWritesLine(refused: ReadonlyMap<string, number>): string {
   const counts = [...refused].sort(([, a], [, b]) => b - a);
   const total = counts.reduce((sum, [, count]) => sum + count, 0);
   const reasons = counts.map(([reason, count]) => `\n  ${count}: ${reason}`);
   return `Logged writes that were rejected, as etcd would reject them: ${total}.${reasons.join('')}`;
 }
 
-function nextRevision(from: number, bump: number | null): string {
+function nextRevisionText(from: number, bump: number | null): string {
   if (bump !== null) return bump === 0 ? '' : `, bumped to ${from + bump}`;
   return '. The first start raises the revision';
 }
@@ -195,14 +195,14 @@ function clockWarning(
   );
 }
 
-const ownSwitches: readonly string[] = ['dry-run', 'skip-hash-check', 'mark-compacted'];
+const booleanRestoreFlags: readonly string[] = ['dry-run', 'skip-hash-check', 'mark-compacted'];
 
 interface SplitArguments {
   readonly source: string;
   /** This command's own flags. */
-  readonly own: ReadonlyMap<string, string>;
+  readonly restoreFlags: ReadonlyMap<string, string>;
   /** The remaining flags, which are parsed like those of `raftwright serve`. */
-  readonly others: readonly string[];
+  readonly memberArgs: readonly string[];
 }
 
 /** Splits the arguments into the backup path (the first or last argument), restore flags and member flags. */
@@ -213,28 +213,28 @@ function splitArguments(args: readonly string[]): SplitArguments {
   if (source === '' || isFlag(source)) {
     throw new UsageError('missing backup file: raftwright restore FILE --data-dir DIR');
   }
-  const own = new Map<string, string>();
-  const others: string[] = [];
+  const restoreFlags = new Map<string, string>();
+  const memberArgs: string[] = [];
   const flags = isFirst ? args.slice(1) : args.slice(0, -1);
   for (let at = 0; at < flags.length; at++) {
     const arg = flags[at] ?? '';
-    const [, name = '', given] = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
-    if (ownSwitches.includes(name)) own.set(name, given ?? 'true');
-    else if (name === 'bump-revision') own.set(name, given ?? flags[++at] ?? '');
-    else others.push(arg);
+    const [, name = '', inlineValue] = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
+    if (booleanRestoreFlags.includes(name)) restoreFlags.set(name, inlineValue ?? 'true');
+    else if (name === 'bump-revision') restoreFlags.set(name, inlineValue ?? flags[++at] ?? '');
+    else memberArgs.push(arg);
   }
-  for (const name of ownSwitches) {
-    const value = own.get(name) ?? 'true';
+  for (const name of booleanRestoreFlags) {
+    const value = restoreFlags.get(name) ?? 'true';
     if (!['true', 'false'].includes(value)) {
       throw new UsageError(`--${name} must be true or false, not ${value}`);
     }
   }
-  return { source, own, others };
+  return { source, restoreFlags, memberArgs };
 }
 
 /** Parses the revision bump, which is only safe together with --mark-compacted. */
-function bumpOf(own: ReadonlyMap<string, string>): RestoreOptions['bumpRevision'] {
-  const [bump, mark] = [own.get('bump-revision'), own.get('mark-compacted')];
+function bumpOf(restoreFlags: ReadonlyMap<string, string>): RestoreOptions['bumpRevision'] {
+  const [bump, mark] = [restoreFlags.get('bump-revision'), restoreFlags.get('mark-compacted')];
   if (bump === undefined && mark === undefined) return undefined;
   if (bump === undefined) return mark === 'false' ? 0 : null;
   const revisions = integerFlag('bump-revision', bump, 0, 1e12);

@@ -2,7 +2,7 @@
 
 import { messageOf } from '../common/message-of.ts';
 import { version } from '../common/version.ts';
-import { FlagFault } from '../store/server/config/flag-values.ts';
+import { FlagError } from '../store/server/config/flag-values.ts';
 import { type MemberFlags, memberFlagsOf } from '../store/server/config/flags.ts';
 import type { RawFlags } from '../store/server/config/raw-flags.ts';
 import { readFlags } from '../store/server/config/read-flags.ts';
@@ -10,14 +10,14 @@ import { apiVersion } from '../store/server/config/version.ts';
 import { failureOf } from '../store/server/log/advice.ts';
 import { surviveSystemErrors } from '../store/server/log/failed-tasks.ts';
 import { type LogOutput, openLogOutputs } from '../store/server/log/log-outputs.ts';
-import { logAbove } from '../store/server/log/logger.ts';
+import { createLog } from '../store/server/log/logger.ts';
 import { serve } from '../store/server/serve.ts';
-import { compileEarly } from './compile-early.ts';
+import { enableEarlyOptimization } from './compile-early.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
-import { fitGarbageCollector } from './garbage-collector.ts';
+import { applyMemoryBudget } from './garbage-collector.ts';
 import { notifySystemd } from './notify-systemd.ts';
 import { surviveHangUp, watchLogOutput } from './output-failures.ts';
-import { endAfter } from './pid-one.ts';
+import { exitBySignal } from './pid-one.ts';
 import { runLocal } from './serve-local.ts';
 
 const help = `Usage: raftwright serve [flags]
@@ -109,56 +109,56 @@ export async function serveCommand(args: readonly string[]): Promise<number> {
     process.stdout.write(`etcd Version: ${apiVersion}\nraftwright Version: ${version}\n`);
     return exitStatus.valid;
   }
-  let given: RawFlags;
+  let rawFlags: RawFlags;
   let flags: MemberFlags;
   try {
-    given = readFlags(args, process.env);
-    flags = memberFlagsOf(given);
+    rawFlags = readFlags(args, process.env);
+    flags = memberFlagsOf(rawFlags);
   } catch (error) {
-    if (error instanceof FlagFault) throw new UsageError(error.message);
+    if (error instanceof FlagError) throw new UsageError(error.message);
     throw error;
   }
   // Open the logs before setting the umask, because log collectors may run as other users.
   const output = await openLogOutputs(flags).catch((error: unknown) => {
     throw new UsageError(messageOf(error));
   });
-  return await run(flags, given, output).finally(() => output.close());
+  return await run(flags, rawFlags, output).finally(() => output.close());
 }
 
-async function run(flags: MemberFlags, given: RawFlags, output: LogOutput): Promise<number> {
+async function run(flags: MemberFlags, rawFlags: RawFlags, output: LogOutput): Promise<number> {
   // The files contain all keys and password hashes, so other users must not read them.
   const socketMode = 0o777 & ~process.umask(0o077);
-  const log = logAbove(flags.logLevel, output, flags.logFormat);
-  for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
-  if (flags.local > 0) return await runLocal(flags, given, output);
+  const log = createLog(flags.logLevel, output, flags.logFormat);
+  for (const { level, msg, fields } of flags.notices) log(level, msg, fields);
+  if (flags.local > 0) return await runLocal(flags, rawFlags, output);
   surviveHangUp(log);
   log('info', 'starting a member', { version, 'memory-bytes': flags.thresholds.budgetBytes });
-  fitGarbageCollector(flags.thresholds.budgetBytes);
-  const running = await serve({ socketMode, ...flags }, log).catch((error: unknown) => {
+  applyMemoryBudget(flags.thresholds.budgetBytes);
+  const member = await serve({ socketMode, ...flags }, log).catch((error: unknown) => {
     const { dataDir } = flags;
     const logFields = { error: failureOf(error, dataDir).text, 'data-dir': dataDir };
     log('fatal', 'the member cannot start', logFields);
     return null;
   });
-  if (running === null) return 1;
-  surviveSystemErrors(running, (reason) => {
+  if (member === null) return 1;
+  surviveSystemErrors(member, (reason) => {
     log('fatal', 'the member has stopped', { reason });
     // Flush the log synchronously, so that the failed member does no more work before the process exits.
     output.flushNow();
     process.exit(1);
   });
-  watchLogOutput(running, output);
+  watchLogOutput(member, output);
   // Enable early JIT optimization only after startup, because most startup code runs just once.
-  void running.ready.then(compileEarly);
-  void running.ready.then(() => notifySystemd(running.problems, log));
+  void member.ready.then(enableEarlyOptimization);
+  void member.ready.then(() => notifySystemd(member.problems, log));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {
       log('info', 'received signal; shutting down', { signal });
-      void running
+      void member
         .stop()
         .finally(() => output.close())
-        .finally(() => endAfter(signal));
+        .finally(() => exitBySignal(signal));
     });
   }
-  return (await running.ended) === null ? exitStatus.valid : 1;
+  return (await member.ended) === null ? exitStatus.valid : 1;
 }

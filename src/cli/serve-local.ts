@@ -17,23 +17,23 @@ const unsharedFlags =
 /** @param output receives the log lines of all members */
 export async function runLocal(
   { local, dataDir, walDir, logFormat, listenClientUrls: [url = ''] }: MemberFlags,
-  given: RawFlags,
+  rawFlags: RawFlags,
   output: LogOutput,
 ): Promise<number> {
-  const first = socketAddressOf(url).port || 2379;
+  const firstPort = socketAddressOf(url).port || 2379;
   // With etcd's default port, use the ports of etcd's local cluster example: 2379, 22379, 32379.
-  const step = first === 2379 ? 10_000 : 2;
+  const step = firstPort === 2379 ? 10_000 : 2;
   const members = localMembers({
     size: Math.min(local, 5),
     directory: dataDir,
     hasClientTls: isSecure(url),
     hasPeerTls: false,
     portsOf(member) {
-      const client = first + (member === 1 ? 0 : member * step);
+      const client = firstPort + (member === 1 ? 0 : member * step);
       return { client, peer: client + 1 };
     },
   });
-  const shared = given.all().filter(([name]) => !unsharedFlags.test(name));
+  const shared = rawFlags.all().filter(([name]) => !unsharedFlags.test(name));
   const threads = members.map(({ name, flags }) => {
     const thread = new MemberThread({
       flags: [

@@ -14,7 +14,7 @@ import { StoreRefusal } from '../persistence/refusal.ts';
 import { repairStore } from '../persistence/repair.ts';
 import { planRepair, type RepairPlan } from '../persistence/repair-plan.ts';
 import { contentsOf } from '../persistence/store-reading.ts';
-import { DataFault } from '../store/server/directory/data-fault.ts';
+import { DataError } from '../store/server/directory/data-fault.ts';
 import { dataDirectoryOf, logStoreDisk } from '../store/server/directory/log-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag, parseFlags } from './flags.ts';
@@ -22,14 +22,14 @@ import { type DirectoryExamination, examineDirectory } from './wal-directory.ts'
 import { examinationJson, recordJson, unreadableJson } from './wal-json.ts';
 import {
   adviceLines,
+  dataLossWarning,
   findingLines,
   harmlessLines,
-  keptLines,
   lossLines,
+  quarantinedFileLines,
   repairStepLines,
   tornTailLines,
   unreadableLines,
-  warning,
 } from './wal-repair-text.ts';
 import { tablesLine } from './wal-tables.ts';
 import { fileLines, recordLine, summaryLines } from './wal-text.ts';
@@ -110,20 +110,20 @@ async function inspect(args: readonly string[]): Promise<number> {
     text === undefined ? null : integerFlag(name, text, 0, Number.MAX_SAFE_INTEGER);
   const from = indexFlag('from', values.from);
   const to = indexFlag('to', values.to);
-  const { disk, user } = await storeIn(positionals);
-  const examination = await examine(disk, user);
-  if (values.json) printLines(examinationJson(examination, disk.path, user));
+  const { disk, lockHolderPid } = await openDataDirectory(positionals);
+  const examination = await examine(disk, lockHolderPid);
+  if (values.json) printLines(examinationJson(examination, disk.path, lockHolderPid));
   else {
     const summary = [...summaryLines(examination), ...tablesLine(examination)];
-    printLines([...headLines(examination, disk), ...summary, '']);
-    printLines([...fileLines(examination), ...findingsAndTail(examination)]);
+    printLines([...verdictLines(examination, disk), ...summary, '']);
+    printLines([...fileLines(examination), ...problemLines(examination)]);
   }
   if (values.records || from !== null || to !== null) {
     if (!values.json) printLines(['']);
-    const isWanted = (index: number): boolean => index >= (from ?? 0) && index <= (to ?? index);
+    const isInRange = (index: number): boolean => index >= (from ?? 0) && index <= (to ?? index);
     const isAll = from === null && to === null;
     await examineStore(disk, (record, location, isBeyondDamage) => {
-      if (!isAll && !(record.kind === 'entry' && isWanted(record.entry.index))) return;
+      if (!isAll && !(record.kind === 'entry' && isInRange(record.entry.index))) return;
       if (values.json) printLines([recordJson(record, location, isBeyondDamage)]);
       else
         printLines([
@@ -140,18 +140,18 @@ async function verify(args: readonly string[]): Promise<number> {
     allowPositionals: true,
     options: { json: { type: 'boolean', default: false } },
   });
-  const { disk, user } = await storeIn(positionals);
-  const examination = await examine(disk, user);
+  const { disk, lockHolderPid } = await openDataDirectory(positionals);
+  const examination = await examine(disk, lockHolderPid);
   if (values.json) {
-    printLines(examinationJson(examination, disk.path, user).slice(0, 1));
+    printLines(examinationJson(examination, disk.path, lockHolderPid).slice(0, 1));
     return statusOf(examination);
   }
   printLines([
-    ...headLines(examination, disk),
+    ...verdictLines(examination, disk),
     ...summaryLines(examination),
     ...tablesLine(examination),
   ]);
-  printLines(findingsAndTail(examination));
+  printLines(problemLines(examination));
   if (examination.findings.length > 0) {
     printLines(['', ...adviceLines(await planRepair(disk), examination, disk.path)]);
   }
@@ -164,10 +164,10 @@ async function repair(args: readonly string[]): Promise<number> {
     allowPositionals: true,
     options: { yes: { type: 'boolean', default: false } },
   });
-  const { disk, user } = await storeIn(positionals);
+  const { disk, lockHolderPid } = await openDataDirectory(positionals);
   if (!values.yes) {
-    if (user !== null) return reportInUse(disk, user);
-    const examination = await examine(disk, user);
+    if (lockHolderPid !== null) return reportInUse(disk, lockHolderPid);
+    const examination = await examine(disk, lockHolderPid);
     const plan = await planRepair(disk);
     printPlan(plan, examination, disk);
     if (plan.kind === 'possible') {
@@ -181,40 +181,40 @@ async function repair(args: readonly string[]): Promise<number> {
   try {
     await disk.acquire();
   } catch (error) {
-    if (error instanceof StoreRefusal) return reportInUse(disk, user);
+    if (error instanceof StoreRefusal) return reportInUse(disk, lockHolderPid);
     throw error;
   }
   try {
-    return await repairNow(disk);
+    return await applyRepair(disk);
   } finally {
     await disk.release();
   }
 }
 
-async function repairNow(disk: Disk): Promise<number> {
+async function applyRepair(disk: Disk): Promise<number> {
   const examination = await examineDirectory(disk);
   const plan = await planRepair(disk);
   printPlan(plan, examination, disk);
   if (plan.kind === 'notNeeded') return statusOf(examination);
   if (plan.kind === 'impossible') return exitStatus.invalid;
-  const kept = await repairStore(disk, plan.repairSteps);
-  const [left] = (await examineDirectory(disk)).findings;
-  if (left === undefined) printLines(['', 'Repaired and verified: the node can start.']);
+  const quarantined = await repairStore(disk, plan.repairSteps);
+  const [remaining] = (await examineDirectory(disk)).findings;
+  if (remaining === undefined) printLines(['', 'Repaired and verified: the node can start.']);
   else
     printLines([
       '',
       'The log is repaired, but this problem remains:',
-      ...findingLines(left, { point: null, later: null }),
+      ...findingLines(remaining, { point: null, later: null }),
     ]);
-  printLines([...keptLines(kept), '', ...summaryLines(await examineStore(disk))]);
+  printLines([...quarantinedFileLines(quarantined), '', ...summaryLines(await examineStore(disk))]);
   const losses = plan.repairSteps.flatMap(({ loss }) => loss ?? []);
-  if (losses.length > 0) process.stderr.write(`\n${warning(losses, disk.path)}\n`);
-  return left === undefined ? exitStatus.valid : exitStatus.invalid;
+  if (losses.length > 0) process.stderr.write(`\n${dataLossWarning(losses, disk.path)}\n`);
+  return remaining === undefined ? exitStatus.valid : exitStatus.invalid;
 }
 
 function printPlan(plan: RepairPlan, examination: DirectoryExamination, disk: Disk): void {
-  printLines([...headLines(examination, disk), ...summaryLines(examination)]);
-  printLines(findingsAndTail(examination));
+  printLines([...verdictLines(examination, disk), ...summaryLines(examination)]);
+  printLines(problemLines(examination));
   switch (plan.kind) {
     case 'notNeeded':
       if (examination.findings.length === 0) return printLines(['There is nothing to repair.']);
@@ -228,16 +228,16 @@ function printPlan(plan: RepairPlan, examination: DirectoryExamination, disk: Di
   }
 }
 
-function reportInUse({ path }: Disk, user: number | null): number {
-  const lockHolderText = user === null ? 'another process' : `process ${user}`;
+function reportInUse({ path }: Disk, lockHolderPid: number | null): number {
+  const lockHolderText = lockHolderPid === null ? 'another process' : `process ${lockHolderPid}`;
   process.stderr.write(`raftwright wal: ${path} is in use by ${lockHolderText}; stop it first\n`);
   return exitStatus.invalid;
 }
 
 /** @throws UsageError unless the only argument is a data directory */
-async function storeIn(
+async function openDataDirectory(
   positionals: readonly string[],
-): Promise<{ readonly disk: Disk; readonly user: number | null }> {
+): Promise<{ readonly disk: Disk; readonly lockHolderPid: number | null }> {
   const [directory] = positionals;
   if (directory === undefined || positionals.length > 1) {
     throw new UsageError('wal requires exactly one directory; see raftwright wal --help');
@@ -254,11 +254,11 @@ async function storeIn(
   try {
     disk = logStoreDisk(directory);
   } catch (error) {
-    throw error instanceof DataFault ? new UsageError(error.message) : error;
+    throw error instanceof DataError ? new UsageError(error.message) : error;
   }
   const contents = contentsOf(await disk.list());
   if (contents === 'nothing') throw new UsageError(noStoreMessage(directory));
-  return { disk, user: await lockHolderOf(directory) };
+  return { disk, lockHolderPid: await lockHolderOf(directory) };
 }
 
 function noStoreMessage(directory: string): string {
@@ -272,31 +272,32 @@ function noStoreMessage(directory: string): string {
   return `${directory} contains the data directories of several nodes; specify one: ${stores.join(', ')}`;
 }
 
-const attemptsInUse = 3;
-const retry = 'try again, or stop the process that uses it';
+const maxAttemptsWhileInUse = 3;
+const retryHint = 'try again, or stop the process that uses it';
 
 /** Examines a store, and retries on failure if a running node may be writing to it. */
-async function examine(disk: Disk, user: number | null): Promise<DirectoryExamination> {
-  if (user !== null) {
+async function examine(disk: Disk, lockHolderPid: number | null): Promise<DirectoryExamination> {
+  if (lockHolderPid !== null) {
     const { path } = disk;
     process.stderr.write(
-      `raftwright wal: ${path} is in use by process ${user}; its writes in progress may look torn\n`,
+      `raftwright wal: ${path} is in use by process ${lockHolderPid}; its writes in progress may look torn\n`,
     );
   }
   for (let attempt = 1; ; attempt++) {
-    const isLast = user === null || attempt === attemptsInUse;
+    const isLast = lockHolderPid === null || attempt === maxAttemptsWhileInUse;
     try {
       const examination = await examineDirectory(disk);
       if (isLast || examination.findings.length === 0) return examination;
     } catch (error) {
       const { code, problem } = error as NodeJS.ErrnoException & Partial<StoreRefusal>;
-      if (user === null || (code !== 'ENOENT' && problem !== 'missing')) throw error;
-      if (isLast) throw new UsageError(`${disk.path} changes faster than it can be read: ${retry}`);
+      if (lockHolderPid === null || (code !== 'ENOENT' && problem !== 'missing')) throw error;
+      if (isLast)
+        throw new UsageError(`${disk.path} changes faster than it can be read: ${retryHint}`);
     }
   }
 }
 
-function headLines(
+function verdictLines(
   { contents, findings, harmless, tornTail }: DirectoryExamination,
   { path }: Disk,
 ): string[] {
@@ -316,7 +317,7 @@ function headLines(
   ];
 }
 
-function findingsAndTail({
+function problemLines({
   findings,
   harmless,
   tornTail,

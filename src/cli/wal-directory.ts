@@ -10,15 +10,15 @@ import { examineStore } from '../persistence/examine.ts';
 import { damageOf, type FileDamage } from '../persistence/file-damage.ts';
 import type { Identity } from '../persistence/identity.ts';
 import type { Damage } from '../persistence/log-reading.ts';
-import { damageAmong, readBootstrap } from '../store/server/cluster/bootstrap.ts';
+import { findMetadataDamage, readBootstrap } from '../store/server/cluster/bootstrap.ts';
 import { parseWithChecksum } from '../store/server/directory/checksummed-json.ts';
 import { membersFile, samplesFile } from '../store/server/directory/files.ts';
-import { logPointer, pointerDamage } from '../store/server/directory/log-directory.ts';
+import { findPointerDamage, logPointer } from '../store/server/directory/log-directory.ts';
 import { stateDirectory } from '../store/server/directory/state-directory.ts';
 import { realFiles } from '../store/server/directory/text-files.ts';
-import { type WithTables, withTables } from './wal-tables.ts';
+import { type ExaminationWithTables, examineTables } from './wal-tables.ts';
 
-export interface DirectoryExamination extends WithTables {
+export interface DirectoryExamination extends ExaminationWithTables {
   /** Damage to files that the next startup rewrites. */
   readonly harmless: readonly Damage[];
   /** Whether the directory belongs to a member of the store. */
@@ -29,7 +29,7 @@ export interface DirectoryExamination extends WithTables {
 
 export async function examineDirectory(disk: Disk): Promise<DirectoryExamination> {
   const { path } = disk;
-  const examination = await withTables(await examineStore(disk), disk);
+  const examination = await examineTables(await examineStore(disk), disk);
   const hasState = existsSync(join(path, stateDirectory));
   const { identity } = examination;
   const isStoreMember =
@@ -55,7 +55,7 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
   const record = 'problem' in state ? undefined : state.cluster;
   const stored = await tryRead(findings, () => readBootstrap({ dataDir: path }));
   if (isStoreMember && stored !== undefined && record !== undefined && identity !== null) {
-    const damage = damageAmong(path, { stored, identity, record });
+    const damage = findMetadataDamage(path, { stored, identity, record });
     const finding = damage && findingOf(damage, path);
     if (finding !== null) (finding.file === stateFile ? harmless : findings).push(finding);
   }
@@ -67,14 +67,15 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
     const tables = nodeDisk(join(path, stateDirectory));
     await tryRead(harmless, async () => readManifest(tables, await tables.list()));
   }
-  for (const finding of pointerDamage(path).map((damage) => findingOf(damage, path))) {
+  for (const finding of findPointerDamage(path).map((damage) => findingOf(damage, path))) {
     // If the file that records the WAL directory is corrupt, the log only appears to be missing. Report just that file.
     if (finding.file === logPointer) findings.splice(0, findings.length, finding);
     else harmless.push(finding);
   }
 
-  const holders = record?.bindings.filter(({ directory }) => directory !== null) ?? [];
-  const memberCount = Math.max(holders.length, Object.keys(stored?.addresses ?? {}).length) || null;
+  const boundMembers = record?.bindings.filter(({ directory }) => directory !== null) ?? [];
+  const memberCount =
+    Math.max(boundMembers.length, Object.keys(stored?.addresses ?? {}).length) || null;
   return { ...examination, findings, harmless, isStoreMember, memberCount };
 }
 

@@ -11,13 +11,13 @@ import { entriesOf, locationText, printable } from './wal-text.ts';
 export function examinationJson(
   examination: DirectoryExamination,
   directory: string,
-  user: number | null,
+  lockHolderPid: number | null,
 ): string[] {
   const { identity, replay, findings, tornTail, later, segments, snapshots } = examination;
   const store = {
     kind: 'store',
     directory,
-    inUseBy: user,
+    inUseBy: lockHolderPid,
     isSound: findings.length === 0,
     identity,
     hardState: replay?.hardState ?? null,

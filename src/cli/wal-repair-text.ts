@@ -4,19 +4,19 @@ import { stateFile } from '../identity/index.ts';
 import type { Examination } from '../persistence/examine.ts';
 import type { Damage } from '../persistence/log-reading.ts';
 import type { StoreRepair } from '../persistence/opening.ts';
-import type { Change } from '../persistence/planned-disk.ts';
+import type { FileChange } from '../persistence/planned-disk.ts';
 import type { QuarantinedFile } from '../persistence/repair.ts';
 import type { RepairPlan } from '../persistence/repair-plan.ts';
-import type { Loss, RepairStep } from '../persistence/repair-step.ts';
+import type { DataLoss, RepairStep } from '../persistence/repair-step.ts';
 import { segmentName } from '../persistence/segment-file.ts';
 import { membersFile } from '../store/server/directory/files.ts';
 import { logPointer } from '../store/server/directory/log-directory.ts';
 import type { DirectoryExamination } from './wal-directory.ts';
-import { count, hardStateText, locationText, range } from './wal-text.ts';
+import { countText, hardStateText, locationText, range } from './wal-text.ts';
 
 export function tornTailLines({ file, offset, bytes }: StoreRepair): string[] {
   return [
-    `torn      ${file}, byte ${offset}: ${count(bytes, 'byte')} of a write interrupted by a crash.`,
+    `torn      ${file}, byte ${offset}: ${countText(bytes, 'byte')} of a write interrupted by a crash.`,
     '          The next start discards them. The write was never acknowledged: nothing is lost.',
     '          (Damaged bytes in the unused part of a segment look the same, and are equally harmless.)',
   ];
@@ -41,15 +41,15 @@ export function findingLines(
   const before = point.number === 0 ? 'no record' : `the log up to record ${point.number}`;
   const { found, lost, numbers, indices } = later;
   const entries = indices === null ? 'no entries' : `entries ${range(indices)}`;
-  const behind =
+  const after =
     found === 0
       ? 'no record'
-      : `${count(found, 'record')} (number ${range(numbers)}) with ${entries}`;
+      : `${countText(found, 'record')} (number ${range(numbers)}) with ${entries}`;
   return [
     ...lines,
     `          readable before it: ${before}`,
-    `          readable after it: ${behind}` +
-      (lost === 0 ? '' : `; ${count(lost, 'record')} in between cannot be read`),
+    `          readable after it: ${after}` +
+      (lost === 0 ? '' : `; ${countText(lost, 'record')} in between cannot be read`),
   ];
 }
 
@@ -153,7 +153,7 @@ export const unreadableLines: readonly string[] = [
 
 /** Describes one step of a repair, and the files that it changes. */
 export function repairStepLines({ kind, changes, loss }: RepairStep): string[] {
-  const filesOf = (change: Change['kind']): string[] =>
+  const filesOf = (change: FileChange['kind']): string[] =>
     changes.filter(({ kind }) => kind === change).map(({ file }) => file);
   const written = filesOf('write');
   const quarantined = filesOf('setAside');
@@ -165,10 +165,10 @@ export function repairStepLines({ kind, changes, loss }: RepairStep): string[] {
 }
 
 /** Lists the backup copies of the files that a repair changed. They allow an operator to analyze or undo the repair. */
-export function keptLines(kept: readonly QuarantinedFile[]): string[] {
-  if (kept.length === 0) return [];
+export function quarantinedFileLines(files: readonly QuarantinedFile[]): string[] {
+  if (files.length === 0) return [];
   return [
-    `The original files are kept as: ${listText(kept.map(({ quarantinedAs }) => quarantinedAs))}`,
+    `The original files are kept as: ${listText(files.map(({ quarantinedAs }) => quarantinedAs))}`,
   ];
 }
 
@@ -178,7 +178,7 @@ function listText(names: readonly string[]): string {
   return isLong ? `${sorted[0]} to ${sorted.at(-1)}, ${sorted.length} files` : sorted.join(', ');
 }
 
-function purposeOf(kind: RepairStep['kind'], loss: Loss | null): string {
+function purposeOf(kind: RepairStep['kind'], loss: DataLoss | null): string {
   switch (kind) {
     case 'identity':
       return 'rebuild the identity file from the log';
@@ -198,7 +198,7 @@ export function lossLines(repairSteps: readonly RepairStep[]): string[] {
   const losses = repairSteps.flatMap(({ loss }) => loss ?? []);
   if (losses.length === 0) return ['The repair loses no entries and no vote.'];
   return losses.flatMap(
-    ({ lastNumber, lastIndex, entries, hardState, isTermKnown, snapshot }: Loss) => [
+    ({ lastNumber, lastIndex, entries, hardState, isTermKnown, snapshot }: DataLoss) => [
       'What is lost:',
       `  every record after number ${lastNumber}`,
       `  every entry after ${lastIndex === 0 ? 'the beginning' : lastIndex}` +
@@ -213,7 +213,7 @@ export function lossLines(repairSteps: readonly RepairStep[]): string[] {
   );
 }
 
-export function warning(losses: readonly Loss[], directory: string): string {
+export function dataLossWarning(losses: readonly DataLoss[], directory: string): string {
   const [entriesOnly, withVote] = [
     'WARNING: this node may have forgotten entries that it had acknowledged.',
     'WARNING: this node may have forgotten entries that it had acknowledged, and a vote.',

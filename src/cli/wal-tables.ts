@@ -11,12 +11,15 @@ import { partsOf } from '../replica/files-format.ts';
 import { membersFile } from '../store/server/directory/files.ts';
 import { stateDirectory } from '../store/server/directory/state-directory.ts';
 
-export interface WithTables extends Examination {
+export interface ExaminationWithTables extends Examination {
   readonly tables: readonly CheckedTable[];
 }
 
 /** Verifies the SSTables of the latest snapshot and adds the results to `examination`, if the log is readable. */
-export async function withTables(examination: Examination, disk: Disk): Promise<WithTables> {
+export async function examineTables(
+  examination: Examination,
+  disk: Disk,
+): Promise<ExaminationWithTables> {
   const reference = examination.replay?.snapshot ?? null;
   const withoutTables = { ...examination, tables: [] };
   const isReadable = examination.findings.every(({ file }) => file === identityFile);
@@ -48,7 +51,7 @@ function damageOf({ file, fault }: CheckedTable): Damage[] {
 }
 
 /** A one-line summary of all SSTables. */
-export function tablesLine({ tables }: WithTables): string[] {
+export function tablesLine({ tables }: ExaminationWithTables): string[] {
   if (tables.length === 0) return [];
   const [entries, bytes] = [sum(tables, 'entries'), sum(tables, 'bytes')];
   const what = `${tables.length} in ${stateDirectory}/, ${entries} entries, ${bytes} bytes`;

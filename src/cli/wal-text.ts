@@ -12,7 +12,7 @@ type HardState = Extract<LogRecord<never>, { kind: 'hardState' }>['hardState'];
 type Membership = SnapshotReference['meta']['membership']['membership'];
 type Entry = Extract<LogRecord<OpaqueCommand>, { kind: 'entry' }>['entry'];
 
-export function count(number: number, noun: string): string {
+export function countText(number: number, noun: string): string {
   return `${number} ${noun}${number === 1 ? '' : 's'}`;
 }
 
@@ -40,7 +40,7 @@ export function summaryLines(examination: Examination): string[] {
     first === undefined || last === undefined ? null : { first: first.first, last: last.last };
   const lines = [
     `node      ${node}`,
-    `log       ${count(segments.length, 'segment')}, ${count(records, 'record')}` +
+    `log       ${countText(segments.length, 'segment')}, ${countText(records, 'record')}` +
       (all === null ? '' : ` (number ${range(all)})`),
   ];
   if (replay === null) return lines;
@@ -69,7 +69,7 @@ export function entriesOf({
 }
 
 function snapshotText({ file, meta, bytes }: SnapshotReference): string {
-  return `up to entry ${meta.index} of term ${meta.term}, ${count(bytes, 'byte')}, ${file}`;
+  return `up to entry ${meta.index} of term ${meta.term}, ${countText(bytes, 'byte')}, ${file}`;
 }
 
 function membershipText({ voters, outgoing, learners }: Membership): string {
@@ -84,8 +84,8 @@ export function fileLines({ segments, snapshots, replay }: Examination): string[
   const rows = [['file', 'bytes', 'records', 'entries', 'ends']];
   for (const segment of segments) {
     const { file, fileBytes, numbers, indices, found } = segment;
-    const beyond = found === 0 ? '' : `; ${count(found, 'record')} found beyond the damage`;
-    const ending = `${endingText(segment)}${beyond}`;
+    const beyond = found === 0 ? '' : `; ${countText(found, 'record')} found beyond the damage`;
+    const ending = `${segmentEndText(segment)}${beyond}`;
     rows.push([file, `${fileBytes}`, range(numbers), range(indices), ending]);
   }
   for (const { file, fileBytes, reference } of snapshots) {
@@ -99,7 +99,7 @@ export function fileLines({ segments, snapshots, replay }: Examination): string[
   return table(rows);
 }
 
-function endingText({ ending, hasEndRecord }: Examination['segments'][number]): string {
+function segmentEndText({ ending, hasEndRecord }: Examination['segments'][number]): string {
   if (ending === null) return 'not reached';
   switch (ending.kind) {
     case 'complete':
@@ -108,7 +108,7 @@ function endingText({ ending, hasEndRecord }: Examination['segments'][number]): 
       return `damaged at byte ${ending.offset}`;
     case 'open':
       if (ending.tornBytes > 0) {
-        return `torn at byte ${ending.offset}: ${count(ending.tornBytes, 'byte')}`;
+        return `torn at byte ${ending.offset}: ${countText(ending.tornBytes, 'byte')}`;
       }
       if (ending.offset === 0) return 'blank';
       return hasEndRecord ? 'complete' : `open at byte ${ending.offset}`;
@@ -157,7 +157,7 @@ function entryText(entry: Entry): string {
     case 'command': {
       const { length, beginning } = entry.command;
       const dots = length > beginning.length ? '…' : '';
-      return `command, ${count(length, 'byte')}: ${printable(beginning)}${dots}`;
+      return `command, ${countText(length, 'byte')}: ${printable(beginning)}${dots}`;
     }
   }
 }

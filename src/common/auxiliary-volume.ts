@@ -7,7 +7,7 @@ import { type BackgroundIo, backgroundIo, type Lane, volumeLane } from './backgr
 import { systemTimers, type Timers } from './system-timers.ts';
 
 /** A file system call has timed out. */
-export class Hanging extends Error {
+export class VolumeTimeoutError extends Error {
   override readonly name: string = 'VolumeTimeoutError';
 }
 
@@ -96,12 +96,12 @@ export class AuxiliaryVolume {
   }
 
   /** Builds the timeout error, which says whether this volume or another one is hanging. */
-  timeoutError(): Hanging {
+  timeoutError(): VolumeTimeoutError {
     const { budget, limitMs } = this.#options;
     const what =
       budget.heldBy(this.#lane) > 0
         ? `the volume of ${this.path} has not responded`
         : `I/O on ${this.path} has been blocked by other unresponsive volumes`;
-    return new Hanging(`${what} for more than ${limitMs / 1000} seconds`);
+    return new VolumeTimeoutError(`${what} for more than ${limitMs / 1000} seconds`);
   }
 }

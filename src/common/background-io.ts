@@ -35,7 +35,7 @@ export const volumeLane = (id: number): Lane => ({ slots: [0, 1], id });
  */
 export const newCells = (): BigUint64Array => new BigUint64Array(new SharedArrayBuffer(5 * 8));
 const cell = { hasWorkers: 3, lastWaiter: 4 } as const;
-const markOf = (thread: number): bigint => BigInt(thread + 1) << 32n;
+const threadTagOf = (thread: number): bigint => BigInt(thread + 1) << 32n;
 
 /** How often a thread checks whether another one has freed a slot, in milliseconds. */
 const pollMs = 2;
@@ -44,7 +44,7 @@ const pollMs = 2;
 export class BackgroundIo {
   readonly #timers: Timers;
   readonly #cells: BigUint64Array;
-  readonly #mark: bigint;
+  readonly #threadTag: bigint;
   /** The calls that wait for a slot, oldest first. */
   readonly #waiting = new Set<{ readonly lane: Lane; readonly begin: (slot: number) => void }>();
   #cancelPoll = (): void => {};
@@ -54,7 +54,7 @@ export class BackgroundIo {
   constructor(timers: Timers, cells: BigUint64Array = newCells(), thread = 0) {
     this.#timers = timers;
     this.#cells = cells;
-    this.#mark = markOf(thread);
+    this.#threadTag = threadTagOf(thread);
     if (thread !== 0) Atomics.store(cells, cell.hasWorkers, 1n);
   }
 
@@ -70,7 +70,7 @@ export class BackgroundIo {
       Atomics.store(this.#cells, slot, 0n);
       const waiter = Atomics.exchange(this.#cells, cell.lastWaiter, 0n);
       // Yield to a waiting thread. Otherwise a busy thread would retake its slot before the other one polls.
-      this.#isYielding ||= waiter !== 0n && waiter !== this.#mark;
+      this.#isYielding ||= waiter !== 0n && waiter !== this.#threadTag;
       if (this.#isYielding) this.#pollAfter(2 * pollMs);
       else this.#admit();
     }
@@ -94,8 +94,8 @@ export class BackgroundIo {
   }
 
   slotsOf(thread: number): number[] {
-    const markAt = (slot: number): bigint => (Atomics.load(this.#cells, slot) >> 32n) << 32n;
-    return shortTaskLane.slots.filter((slot) => markAt(slot) === markOf(thread));
+    const threadTagAt = (slot: number): bigint => (Atomics.load(this.#cells, slot) >> 32n) << 32n;
+    return shortTaskLane.slots.filter((slot) => threadTagAt(slot) === threadTagOf(thread));
   }
 
   /** Frees the thread pool slots still held by a worker thread that has exited. */
@@ -116,13 +116,15 @@ export class BackgroundIo {
       }
     }
     if (full.size === 0 || Atomics.load(this.#cells, cell.hasWorkers) === 0n) return;
-    Atomics.store(this.#cells, cell.lastWaiter, this.#mark);
+    Atomics.store(this.#cells, cell.lastWaiter, this.#threadTag);
     this.#pollAfter(pollMs);
   }
 
   #take(lane: Lane): number | null {
-    const own = this.#mark | BigInt(lane.id);
-    const slot = lane.slots.find((it) => Atomics.compareExchange(this.#cells, it, 0n, own) === 0n);
+    const cellValue = this.#threadTag | BigInt(lane.id);
+    const slot = lane.slots.find(
+      (it) => Atomics.compareExchange(this.#cells, it, 0n, cellValue) === 0n,
+    );
     if (slot === undefined) return null;
     // A lane with an ID may hold only one slot. Check this after claiming the slot, so that two racing threads cannot
     // both succeed.

@@ -5,7 +5,7 @@ const units = [
 ] as const;
 
 /** Formats milliseconds as a human-readable duration, rounded down, such as `90 seconds` or `3 days`. */
-export function durationText(ms: number): string {
+export function formatDuration(ms: number): string {
   if (ms < 1000) return `${Math.floor(ms)} ms`;
   const [unit, unitMs] = units.find(([, length]) => ms >= 2 * length) ?? ['second', 1000];
   const count = Math.floor(ms / unitMs);

@@ -32,13 +32,13 @@ class Phase {
 }
 
 /** Phase 1: requests that arrived together are grouped into one operation. */
-export const grouping: Phase = new Phase();
+export const groupingPhase: Phase = new Phase();
 
 /** Phase 2: the replica executes its effects. */
-export const working: Phase = new Phase();
+export const effectsPhase: Phase = new Phase();
 
 /** Writes to sockets and files. This phase runs before phase 2, which may be slow, and again after it. */
-export const writing: Phase = new Phase();
+export const writePhase: Phase = new Phase();
 
 let isDue = false;
 
@@ -46,9 +46,9 @@ let isDue = false;
  * Defers `write` to the write phase at the end of this event loop iteration. If no phases are scheduled, passes `write`
  * to the scheduler `fallback`.
  */
-export function withOtherWrites(write: Action, otherwise: (write: Action) => void): void {
-  if (isDue) writing.add(write);
-  else otherwise(write);
+export function deferToWritePhase(write: Action, fallback: (write: Action) => void): void {
+  if (isDue) writePhase.add(write);
+  else fallback(write);
 }
 
 function schedule(): void {
@@ -62,9 +62,9 @@ const resolved = Promise.resolve();
 
 function begin(): void {
   try {
-    grouping.run();
-    writing.run();
-    working.run();
+    groupingPhase.run();
+    writePhase.run();
+    effectsPhase.run();
   } finally {
     // Delay the final write phase by a microtask, so that promises settled above can queue their responses first.
     void resolved.then(end);
@@ -73,6 +73,6 @@ function begin(): void {
 
 function end(): void {
   isDue = false;
-  if (!grouping.isEmpty || !working.isEmpty) schedule();
-  writing.run();
+  if (!groupingPhase.isEmpty || !effectsPhase.isEmpty) schedule();
+  writePhase.run();
 }

@@ -17,16 +17,16 @@ type Resolve = () => Promise<readonly string[]>;
 /** How long to wait for the system resolver before also querying directly, in milliseconds. */
 const fallbackDelayMs = 100;
 
-export class Lookups {
+export class HostResolver {
   readonly #budget: BackgroundIo;
   readonly #clock: Timers;
   /** The lookups in progress. Concurrent requests for a name share one, so that slow DNS builds up no backlog. */
-  readonly #running = new Map<string, ReturnType<Resolve>>();
+  readonly #inFlight = new Map<string, ReturnType<Resolve>>();
   /**
    * Recent lookup results. A slow lookup may finish after the connection attempt has timed out, so its result is cached
    * for the next attempt, for as long as the lookup took.
    */
-  readonly #found = new Map<string, { untilMs: number; answer: readonly string[] }>();
+  readonly #cache = new Map<string, { untilMs: number; answer: readonly string[] }>();
 
   constructor(budget: BackgroundIo, clock: Timers) {
     this.#budget = budget;
@@ -39,13 +39,13 @@ export class Lookups {
    */
   async find(key: string, system: Resolve, direct: Resolve): ReturnType<Resolve> {
     const sinceMs = this.#clock.now();
-    for (const [it, { untilMs }] of this.#found) if (untilMs <= sinceMs) this.#found.delete(it);
-    const known = this.#found.get(key);
+    for (const [it, { untilMs }] of this.#cache) if (untilMs <= sinceMs) this.#cache.delete(it);
+    const known = this.#cache.get(key);
     if (known !== undefined) return known.answer;
     const running =
-      this.#running.get(key) ??
-      this.#budget.run(dnsLane, system).finally(() => this.#running.delete(key));
-    this.#running.set(key, running);
+      this.#inFlight.get(key) ??
+      this.#budget.run(dnsLane, system).finally(() => this.#inFlight.delete(key));
+    this.#inFlight.set(key, running);
     const answer = await new Promise<readonly string[]>((resolve, reject) => {
       const cancel = this.#clock.after(fallbackDelayMs, async () => {
         const found = await direct().catch(() => []);
@@ -53,25 +53,27 @@ export class Lookups {
       });
       running.finally(cancel).then(resolve, reject);
     });
-    if (!this.#found.has(key))
-      this.#found.set(key, { untilMs: 2 * this.#clock.now() - sinceMs, answer });
+    if (!this.#cache.has(key))
+      this.#cache.set(key, { untilMs: 2 * this.#clock.now() - sinceMs, answer });
     return answer;
   }
 }
 
-const lookups = new Lookups(backgroundIo, systemTimers);
+const hostResolver = new HostResolver(backgroundIo, systemTimers);
 
 /** Resolves a host name to its IP addresses. The errors and the `hints` parameter are those of `dns.lookup`. */
 export function addressesOf(host: string, hints = 0): ReturnType<Resolve> {
   const system: Resolve = async () =>
     (await promisify(dns.lookup)(host, { all: true, hints })).map(({ address }) => address);
-  return lookups.find(`${host} ${hints}`, system, () => resolveDirectly(host));
+  return hostResolver.find(`${host} ${hints}`, system, () => resolveDirectly(host));
 }
 
 /** The name of an IP address. Rejects as `dns.lookupService` does. */
 export async function nameOf(address: string): Promise<string> {
   const system: Resolve = async () => [(await dns.promises.lookupService(address, 0)).hostname];
-  const [name = ''] = await lookups.find(address, system, () => newResolver().reverse(address));
+  const [name = ''] = await hostResolver.find(address, system, () =>
+    newResolver().reverse(address),
+  );
   return name;
 }
 
@@ -111,10 +113,10 @@ async function resolveDirectly(host: string): Promise<string[]> {
  * Expands a host name with the search domains in resolv.conf(5), and returns the names to query, in order. Unlike the
  * system resolver, `dns.Resolver` does not apply search domains itself.
  */
-export function searchCandidates(name: string, settings: string): string[] {
+export function searchCandidates(name: string, resolvConf: string): string[] {
   if (name.endsWith('.')) return [name];
-  const list = [...settings.matchAll(/^(?:search|domain)\s+(.*)/gm)].at(-1)?.[1] ?? '';
-  const longer = (list.match(/\S*[^\s.]/g) ?? []).map((domain) => `${name}.${domain}`);
-  const minDots = Number(/^options.*\bndots:(\d+)/m.exec(settings)?.[1] ?? 1);
-  return name.split('.').length > minDots ? [name, ...longer] : [...longer, name];
+  const list = [...resolvConf.matchAll(/^(?:search|domain)\s+(.*)/gm)].at(-1)?.[1] ?? '';
+  const qualifiedNames = (list.match(/\S*[^\s.]/g) ?? []).map((domain) => `${name}.${domain}`);
+  const minDots = Number(/^options.*\bndots:(\d+)/m.exec(resolvConf)?.[1] ?? 1);
+  return name.split('.').length > minDots ? [name, ...qualifiedNames] : [...qualifiedNames, name];
 }

@@ -44,7 +44,7 @@ export function writeBigLeb128(bytes: Uint8Array, start: number, value: bigint):
  */
 export function readLeb128(cursor: Cursor, end: number = cursor.bytes.length): number {
   let value = 0;
-  for (let factor = 1, left = maxLeb128Bytes; left > 0; factor *= 128, left--) {
+  for (let factor = 1, remaining = maxLeb128Bytes; remaining > 0; factor *= 128, remaining--) {
     if (cursor.at >= end) return Number.NaN;
     const byte = cursor.bytes[cursor.at++] as number;
     value += (byte & 127) * factor;

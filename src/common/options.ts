@@ -23,27 +23,29 @@ export type Kind = keyof typeof kinds | 'any';
 export type OptionKinds<Options> = { readonly [Name in keyof Options]-?: Kind };
 
 /** The types of options, derived from an object that has them all, such as the defaults. */
-export function kindsLike<Options extends object>(all: Options): OptionKinds<Options> {
-  const kindOfEach = Object.entries(all).map(([name, value]) => [name, kindOf(value)]);
-  return Object.fromEntries(kindOfEach) as OptionKinds<Options>;
+export function inferOptionKinds<Options extends object>(all: Options): OptionKinds<Options> {
+  const entries = Object.entries(all).map(([name, value]) => [name, kindOf(value)]);
+  return Object.fromEntries(entries) as OptionKinds<Options>;
 }
 
 /**
  * @param functionName the name of the function that takes the options, such as `startNode`, for error messages
  * @throws TypeError naming an option that is misspelt or has a value of the wrong type
  */
-export function checkOptionsOf<Options extends object>(
-  of: string,
-  given: Options,
+export function checkOptionTypes<Options extends object>(
+  functionName: string,
+  options: Options,
   known: OptionKinds<Options>,
 ): void {
-  if (kindOf(given) !== 'object' || isPromise(given)) {
+  if (kindOf(options) !== 'object' || isPromise(options)) {
     const names = Object.keys(known).slice(0, 5).join(', ');
-    throw new TypeError(`${of} needs options: { ${names} }, not ${describeValue(given)}`);
+    throw new TypeError(
+      `${functionName} needs options: { ${names} }, not ${describeValue(options)}`,
+    );
   }
-  const values = given as { readonly [name: string]: unknown };
+  const values = options as { readonly [name: string]: unknown };
   const kindsOf = known as { readonly [name: string]: Kind };
-  for (const name of memberNames(given)) {
+  for (const name of memberNames(options)) {
     const value = values[name];
     // Null counts as missing, for compatibility.
     if (value === undefined || value === null) continue;
@@ -51,29 +53,33 @@ export function checkOptionsOf<Options extends object>(
     if (kind === undefined) {
       const isCandidate = (option: string): boolean =>
         values[option] === undefined && isOfKind(value, kindsOf[option] ?? 'any');
-      const suggestion = nearest(name, Object.keys(kindsOf).filter(isCandidate));
+      const suggestion = closestName(name, Object.keys(kindsOf).filter(isCandidate));
       if (suggestion === null) continue;
-      throw new TypeError(`${of}: unknown option ${name}: did you mean ${suggestion}?`);
+      throw new TypeError(`${functionName}: unknown option ${name}: did you mean ${suggestion}?`);
     }
     if (kind === 'any' || isOfKind(value, kind)) continue;
-    throw new TypeError(`${of}: ${name} must be ${kinds[kind]}, not ${describeValue(value)}`);
+    throw new TypeError(
+      `${functionName}: ${name} must be ${kinds[kind]}, not ${describeValue(value)}`,
+    );
   }
 }
 
 /**
- * Like `checkOptionsOf`, for options that are all optional. It also rejects an object that has only unknown properties,
+ * Like `checkOptionTypes`, for options that are all optional. It also rejects an object that has only unknown properties,
  * because the caller evidently expected them to have an effect.
  */
-export function checkOptionalsOf<Options extends object>(
-  of: string,
-  given: Options,
+export function checkOptionalOptions<Options extends object>(
+  functionName: string,
+  options: Options,
   known: OptionKinds<Options>,
 ): void {
-  checkOptionsOf(of, given, known);
-  const [first] = Object.entries(given).find(([, value]) => (value ?? null) !== null) ?? [];
+  checkOptionTypes(functionName, options, known);
+  const [first] = Object.entries(options).find(([, value]) => (value ?? null) !== null) ?? [];
   const names = Object.keys(known);
-  if (first === undefined || names.some((name) => name in given)) return;
-  throw new TypeError(`${of}: unknown option ${first}: its options are { ${names.join(', ')} }`);
+  if (first === undefined || names.some((name) => name in options)) return;
+  throw new TypeError(
+    `${functionName}: unknown option ${first}: its options are { ${names.join(', ')} }`,
+  );
 }
 
 export const isPromise = (value: unknown): boolean =>
@@ -117,7 +123,7 @@ export function describeValue(value: unknown): string {
 }
 
 /** The known name that was probably meant, or null when none is similar. */
-export function nearest(name: string, known: readonly string[]): string | null {
+export function closestName(name: string, known: readonly string[]): string | null {
   const close = known.filter((one) => isMisspelling(name, one));
   return close.sort((a, b) => editDistance(name, a) - editDistance(name, b))[0] ?? null;
 }

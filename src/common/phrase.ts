@@ -37,8 +37,10 @@ export class Phrase {
   }
 
   /** @param renderMention renders a mention of a setting or a command */
-  render(word: (mention: Mention) => string): string {
-    return this.parts.map((part) => (typeof part === 'string' ? part : word(part))).join('');
+  render(renderMention: (mention: Mention) => string): string {
+    return this.parts
+      .map((part) => (typeof part === 'string' ? part : renderMention(part)))
+      .join('');
   }
 
   toString(): string {
@@ -65,11 +67,12 @@ const partsOf = (text: Text | number): readonly Part[] =>
   text instanceof Phrase ? text.parts : [String(text)];
 
 export const phrase = (
-  words: TemplateStringsArray,
+  literals: TemplateStringsArray,
   ...inserted: readonly (Text | number)[]
-): Phrase => new Phrase(words.flatMap((word, at) => [word, ...partsOf(inserted[at] ?? '')]));
+): Phrase =>
+  new Phrase(literals.flatMap((literal, at) => [literal, ...partsOf(inserted[at] ?? '')]));
 
-export const joined = (texts: readonly Text[], separator = ' '): Phrase =>
+export const joinPhrases = (texts: readonly Text[], separator = ' '): Phrase =>
   new Phrase(texts.flatMap((text, at) => [at === 0 ? '' : separator, ...partsOf(text)]));
 
 /** Mentions a store setting in a message. `name` is the command-line flag without its leading dashes. */
@@ -89,8 +92,10 @@ export const raftwright: Phrase = new Phrase([{ kind: 'program', name: 'raftwrig
 /**
  * A message with two separate wordings: one for command-line operators, and one for programmers who embed the store.
  */
-export const either = (choice: { readonly operator: Text; readonly programmer: Text }): Phrase =>
-  new Phrase([{ kind: 'choice', ...choice }]);
+export const byAudience = (choice: {
+  readonly operator: Text;
+  readonly programmer: Text;
+}): Phrase => new Phrase([{ kind: 'choice', ...choice }]);
 
 /** The flags that a message mentions when it is rendered for operators. */
 export const settingsIn = (text: Text): string[] =>

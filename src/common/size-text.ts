@@ -1,5 +1,5 @@
 /** Formats a byte count in human-readable form, such as `2.1 GB`. */
-export function sizeText(bytes: number): string {
+export function formatSize(bytes: number): string {
   const units = ['B', 'kB', 'MB', 'GB', 'TB'];
   let size = bytes;
   let unit = 0;

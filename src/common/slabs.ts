@@ -4,7 +4,7 @@ const slabBytes = 64 * 1024;
  * A slab allocator for buffers with similar lifetimes. In Node.js's shared buffer pool, one long-lived buffer keeps a
  * whole slab alive, even after all other buffers in that slab have become garbage.
  */
-export class Slabs {
+export class SlabAllocator {
   #slab = Buffer.alloc(0);
   #used = 0;
 

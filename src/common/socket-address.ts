@@ -9,7 +9,7 @@ import { isWindows } from './is-windows.ts';
 export interface SocketAddress {
   /**
    * The host name or IP address. An IPv6 address has no brackets, and may have a zone ID: `fe80::1%eth0`. A listener
-   * may use the wildcard `everyHost`. For a Unix socket, this is the server name used for TLS verification.
+   * may use the wildcard `wildcardHost`. For a Unix socket, this is the server name used for TLS verification.
    */
   readonly host: string;
   readonly port: number;
@@ -18,7 +18,7 @@ export interface SocketAddress {
 }
 
 /** The wildcard host: all IPv4 addresses of this machine, and all IPv6 addresses if it has any. */
-export const everyHost = '*';
+export const wildcardHost = '*';
 
 /** The maximum length of a socket path, in bytes (unix(7)). Node.js would silently truncate a longer one. */
 const maxPathBytes = process.platform === 'linux' ? 107 : 103;
@@ -80,12 +80,12 @@ export function urlAddress(
 }
 
 /** Formats an address for messages: the path, or host and port. */
-export const addressText = ({ host, port, path }: SocketAddress): string =>
+export const formatAddress = ({ host, port, path }: SocketAddress): string =>
   path ?? (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
 
 /** Host and port as in a URL. */
 export const authorityOf = ({ host, port }: SocketAddress): string =>
-  addressText({ host: host.replace('%', '%25'), port });
+  formatAddress({ host: host.replace('%', '%25'), port });
 
 /**
  * Converts a host for `listen` and `connect` by replacing a numeric IPv6 zone ID with the interface name. Node.js
@@ -110,14 +110,14 @@ export const remoteHostOf = ({
   remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '');
 
 /** @throws Error when the address cannot be used */
-export async function listenAt(server: Server, { host, port, path }: SocketAddress): Promise<void> {
+export async function listenOn(server: Server, { host, port, path }: SocketAddress): Promise<void> {
   const listen = async (options: Partial<SocketAddress>): Promise<void> => {
     await once(server.listen(options), 'listening');
   };
   if (path !== undefined) {
     await removeStale(path);
     await listen({ path });
-  } else if (host === everyHost) {
+  } else if (host === wildcardHost) {
     await listen({ host: '::', port }).catch(() => listen({ host: '0.0.0.0', port }));
   } else await listen({ host: systemHost(host), port });
 }

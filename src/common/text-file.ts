@@ -10,26 +10,26 @@ import { gunzipSync } from 'node:zlib';
 import { messageOf } from './message-of.ts';
 
 /** A file that cannot be read as text. The message names the file, the cause and the remedy. */
-export class TextFileFault extends Error {
+export class TextFileError extends Error {
   override readonly name: string = 'TextFileError';
 }
 
 /** The maximum file size, in bytes, so that the contents fit in a Node.js string. */
 const maxBytes = 500 * 1024 * 1024;
-const pieceBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
 /**
  * Reads the whole text of a file. Lines end in `\n`, and there is no byte order mark.
  *
- * @throws TextFileFault
+ * @throws TextFileError
  */
 export function readTextFile(path: string): string {
   const parts: Buffer[] = [];
   let length = 0;
-  for (const piece of piecesOf(path)) {
-    length += piece.length;
-    if (length > maxBytes) throw new TextFileFault(`${path} is larger than ${maxBytes} bytes`);
-    parts.push(Buffer.from(piece));
+  for (const chunk of chunksOf(path)) {
+    length += chunk.length;
+    if (length > maxBytes) throw new TextFileError(`${path} is larger than ${maxBytes} bytes`);
+    parts.push(Buffer.from(chunk));
   }
   return decodeText(Buffer.concat(parts, length), path);
 }
@@ -38,17 +38,17 @@ export function readTextFile(path: string): string {
  * Reads a text file of any size in chunks, without normalizing line endings. A compressed or UTF-16 file is returned as
  * a single chunk, so it must fit in memory.
  *
- * @throws TextFileFault
+ * @throws TextFileError
  */
-export function* readTextPieces(path: string): Generator<string, void, undefined> {
+export function* readTextChunks(path: string): Generator<string, void, undefined> {
   const decoder = new StringDecoder('utf8');
   let isFirst = true;
-  for (const piece of piecesOf(path)) {
-    if (isFirst && !isPlain(piece)) {
+  for (const chunk of chunksOf(path)) {
+    if (isFirst && !isPlain(chunk)) {
       yield readTextFile(path);
       return;
     }
-    const text = decoder.write(piece);
+    const text = decoder.write(chunk);
     yield isFirst ? stripBom(text) : text;
     isFirst = false;
   }
@@ -56,17 +56,17 @@ export function* readTextPieces(path: string): Generator<string, void, undefined
 }
 
 /** Reads a file in chunks. All chunks share one buffer, so each is valid only until the next is read. */
-function* piecesOf(path: string): Generator<Buffer, void, undefined> {
-  const piece = Buffer.allocUnsafe(pieceBytes);
+function* chunksOf(path: string): Generator<Buffer, void, undefined> {
+  const chunk = Buffer.allocUnsafe(chunkBytes);
   const file = withPathInError(path, () => openSync(path, 'r'));
   try {
     if (fstatSync(file).isDirectory()) {
-      throw new TextFileFault(`${path} cannot be read: it is a directory`);
+      throw new TextFileError(`${path} cannot be read: it is a directory`);
     }
     for (;;) {
-      const bytes = withPathInError(path, () => readSync(file, piece));
+      const bytes = withPathInError(path, () => readSync(file, chunk));
       if (bytes === 0) return;
-      yield piece.subarray(0, bytes);
+      yield chunk.subarray(0, bytes);
     }
   } finally {
     closeSync(file);
@@ -77,7 +77,7 @@ function withPathInError<T>(path: string, act: () => T): T {
   try {
     return act();
   } catch (error) {
-    throw new TextFileFault(`${path} cannot be read: ${messageOf(error)}`);
+    throw new TextFileError(`${path} cannot be read: ${messageOf(error)}`);
   }
 }
 
@@ -97,9 +97,9 @@ function decodeText(bytes: Buffer, path: string): string {
   if (bytes.subarray(0, 2).equals(gzip)) return decodeText(unpack(bytes, path), path);
   const head = bytes.toString('latin1', 0, 8);
   const binary = binaries.find(([magic]) => head.startsWith(magic));
-  if (binary !== undefined) throw new TextFileFault(`${path} ${binary[1]}`);
+  if (binary !== undefined) throw new TextFileError(`${path} ${binary[1]}`);
   if (bytes.toString('latin1', 257, 262) === 'ustar') {
-    throw new TextFileFault(`${path} is a tar archive: unpack it first`);
+    throw new TextFileError(`${path} is a tar archive: unpack it first`);
   }
   const text = stripBom(decode(bytes, path));
   return text.includes('\r') ? text.replaceAll(/\r\n?/g, '\n') : text;
@@ -110,7 +110,7 @@ function unpack(bytes: Buffer, path: string): Buffer {
     return gunzipSync(bytes, { maxOutputLength: maxBytes });
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    throw new TextFileFault(
+    throw new TextFileError(
       code === 'ERR_BUFFER_TOO_LARGE'
         ? `${path} is larger than ${maxBytes} bytes when decompressed`
         : `${path} is a corrupt gzip file: ${message}`,
@@ -124,17 +124,19 @@ function decode(bytes: Buffer, path: string): string {
     try {
       return new TextDecoder(encoding, { fatal: true }).decode(bytes);
     } catch {
-      throw new TextFileFault(
+      throw new TextFileError(
         `${path} starts as ${encoding.toUpperCase()}, but is not valid in that encoding`,
       );
     }
   }
-  if (bytes.includes(0)) throw new TextFileFault(`${path} is not a text file`);
+  if (bytes.includes(0)) throw new TextFileError(`${path} is not a text file`);
   if (isUtf8(bytes)) return bytes.toString('utf8');
-  throw new TextFileFault(`${path}:${lineNotInUtf8(bytes)}: not in UTF-8; save the file as UTF-8`);
+  throw new TextFileError(
+    `${path}:${firstNonUtf8Line(bytes)}: not in UTF-8; save the file as UTF-8`,
+  );
 }
 
-function lineNotInUtf8(bytes: Buffer): number {
+function firstNonUtf8Line(bytes: Buffer): number {
   let line = 1;
   for (let start = 0; ; line++) {
     const end = bytes.indexOf(0x0a, start);

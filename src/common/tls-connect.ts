@@ -6,7 +6,7 @@ import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
  * Opens a TLS connection without rejecting an untrusted certificate or checking the host name. On `secureConnect`, the
  * caller must check `authorized` and `authorizationError`, which hold the result of OpenSSL's chain verification.
  */
-export function connectUnenforced(options: ConnectionOptions): TLSSocket {
+export function connectWithoutRejecting(options: ConnectionOptions): TLSSocket {
   const socket = connect({
     ...options,
     rejectUnauthorized: false,

@@ -19,7 +19,13 @@ import { responseTimeoutFor } from '../raft/timing/links.ts';
 import { defaultTickMs } from '../replica/index.ts';
 import type { Handshake, PeerHandshakes, RejoinRole } from './handshake.ts';
 import { commitPosition, committedMembership, hasMember, membershipOf } from './positions.ts';
-import { type Binding, bindingOf, type ClusterRecord, isSameClaim, unbound } from './record.ts';
+import {
+  type Binding,
+  bindingOf,
+  type ClusterRecord,
+  isSameClaim,
+  vacantBinding,
+} from './record.ts';
 
 /** How long a member must have been silent before another directory replaces it, in milliseconds. */
 const minSilenceMs = 5000;
@@ -34,13 +40,13 @@ const minSilenceElectionTimeouts = 3;
  * Returns a claim (a tentative binding of a member name to a data directory) for each connected member whose name is
  * not bound yet. Any admitted node may record these claims.
  */
-export function claims(
+export function newClaims(
   record: ClusterRecord,
   core: RaftView,
   handshakes: PeerHandshakes,
 ): Binding[] {
   return [...handshakes].flatMap(([node, handshake]) => {
-    const binding = bindingOf(record, node) ?? unbound(node);
+    const binding = bindingOf(record, node) ?? vacantBinding(node);
     const isVacant = binding.directory === null && binding.since.index <= core.commitIndex;
     const isMember = [committedMembership(core), membershipOf(core)].every(hasMember(node));
     if (!isVacant || !isMember || handshake?.loss !== null) return [];
@@ -58,7 +64,7 @@ export function claims(
  *
  * @param saved the record on the leader's disk
  */
-export function admissions(
+export function admittedBindings(
   saved: ClusterRecord,
   core: RaftView,
   handshakes: PeerHandshakes,
@@ -82,7 +88,7 @@ export function admissions(
  * Returns vacant bindings for the members whose removal is committed, so that their names can be reused. Safety no
  * longer depends on those members' persistent state.
  */
-export function vacancies(record: ClusterRecord, core: RaftView): Binding[] {
+export function releasedBindings(record: ClusterRecord, core: RaftView): Binding[] {
   const memberships = [committedMembership(core), membershipOf(core)];
   return (
     record.bindings
@@ -90,7 +96,7 @@ export function vacancies(record: ClusterRecord, core: RaftView): Binding[] {
       // Skip bindings beyond this node's commit index: a deposed leader would mistake newer members for removed ones.
       .filter(({ node, since }) => node !== core.id && since.index <= core.commitIndex)
       .map(({ node, generation }) => ({
-        ...unbound(node),
+        ...vacantBinding(node),
         generation: generation + 1,
         since: commitPosition(core),
       }))
@@ -109,7 +115,7 @@ export interface MembershipChange {
  * Returns the next membership change for a node that asks to replace its previous incarnation, or null. The leader
  * first removes the member. Once the removal is committed and the name is vacant, it adds the member again.
  */
-export function rejoiningStep(
+export function nextRejoinChange(
   record: ClusterRecord,
   core: RaftView,
   node: NodeId,
@@ -128,7 +134,7 @@ export function rejoiningStep(
     const isSilent = (former?.ticksSinceContact ?? 0) >= minTicks;
     return isSilent && hasMember(node)(membership) ? { voters, learners } : null;
   }
-  const { generation, directory: holder } = bindingOf(record, node) ?? unbound(node);
+  const { generation, directory: holder } = bindingOf(record, node) ?? vacantBinding(node);
   const isReleased = generation > 0 && (holder === null || holder === directory);
   if (!isReleased || hasRole(membership, node, rejoinsAs)) return null;
   if (rejoinsAs === 'voter') return { voters: [...voters, node], learners };

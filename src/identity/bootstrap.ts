@@ -9,7 +9,7 @@
 
 import { majority } from '../raft/index.ts';
 import type { Handshake, PeerHandshakes } from './handshake.ts';
-import { type ClusterRecord, unbound, withBindings } from './record.ts';
+import { type ClusterRecord, vacantBinding, withBindings } from './record.ts';
 
 export interface Pledge {
   readonly proposal: string;
@@ -86,7 +86,7 @@ export function clusterOf(
   return withBindings(
     { id: proposer.proposal, isUpgraded: initialMembers.isUpgrade, bindings: [], terms: [] },
     [proposer, ...supporters].map(({ node, directory }) => ({
-      ...unbound(node),
+      ...vacantBinding(node),
       directory,
       isAdmitted: true,
     })),

@@ -24,7 +24,7 @@ export interface ClusterJoinerOptions {
   readonly directory: string;
   readonly contents: Contents;
   /** The initial members of the cluster. */
-  readonly first: readonly string[];
+  readonly initialNodes: readonly string[];
   readonly createId: () => string;
 }
 
@@ -115,7 +115,8 @@ export class ClusterJoiner {
   }
 
   #initialMembers(core: RaftView | null): InitialMembers {
-    if (this.contents !== 'unidentified') return { nodes: this.#options.first, isUpgrade: false };
+    if (this.contents !== 'unidentified')
+      return { nodes: this.#options.initialNodes, isUpgrade: false };
     return { nodes: core === null ? [] : membersOf(membershipOf(core)), isUpgrade: true };
   }
 }

@@ -34,7 +34,7 @@ import { type GuardState, readState, StateSaver } from './state-file.ts';
 export interface GuardOptions {
   readonly node: string;
   /** The initial members of the cluster. */
-  readonly first: readonly string[];
+  readonly initialNodes: readonly string[];
   /** The node's directory. */
   readonly disk: Disk;
   readonly clock: Clock;
@@ -52,7 +52,7 @@ export interface GuardOptions {
   readonly onSaveFailed: (error: Error | null) => void;
   /**
    * Verifies all files of this node in response to a peer's repair request. If it finds corruption, it must call
-   * `noteFiles` before it resolves. The default verifies nothing.
+   * `reportFileHealth` before it resolves. The default verifies nothing.
    */
   readonly checkFiles?: () => Promise<void>;
 }
@@ -64,13 +64,13 @@ const tickMs = 250;
  * The startup delay of a sole voter, in ticks. If its directory was wiped, the delay gives its former peers time to
  * connect and reveal the data loss.
  */
-const listeningTicks = 2;
+const startupDelayTicks = 2;
 
 /** The leader's poll interval while it notifies a member of its removal, in milliseconds. */
 const removalPollMs = 20;
 
 /** The components that the guard creates once it has read the data directory. */
-interface Loaded {
+interface GuardComponents {
   readonly tracker: IdentityTracker;
   readonly saver: StateSaver;
 }
@@ -79,15 +79,15 @@ export class Guard implements Gate {
   readonly #options: GuardOptions;
   readonly #checkpoints = new Checkpoints();
   readonly #health: HealthTracker;
-  #loaded: Loaded | null = null;
+  #components: GuardComponents | null = null;
   #core: RaftView | null = null;
   #replica: Pick<Replica<never, never, never>, 'changeMembership'> | null = null;
   #isRunning = false;
-  #isChanging = false;
+  #isChangingMembership = false;
   #hasSaveFailed = false;
   #ticks = 0;
   /** The version of this node's latest handshake, and the result of `urgentPart` for it. */
-  #newest = { version: 0, urgent: '' };
+  #latestHandshake = { version: 0, urgent: '' };
   #reported = '';
   #stopTicks: Cancel = () => {};
   #cancelReconcile: Cancel = () => {};
@@ -126,7 +126,7 @@ export class Guard implements Gate {
       this.#hasSaveFailed = failure !== null;
       this.#reconcile();
     });
-    this.#loaded = {
+    this.#components = {
       saver,
       tracker: new IdentityTracker({ ...this.#options, directory, state, log }),
     };
@@ -152,19 +152,19 @@ export class Guard implements Gate {
     this.#isRunning = false;
     this.#stopTicks();
     this.#cancelReconcile();
-    const { tracker, saver } = this.#parts;
-    tracker.noteProgress(this.#core);
+    const { tracker, saver } = this.#loadedComponents;
+    tracker.recordProgress(this.#core);
     await saver.saveLast(tracker.state);
   }
 
   /** Verifies cluster.json, and rewrites it if it is corrupt. Finish iterating before calling `close`. */
   async *scrub(): AsyncIterable<ScrubStep> {
-    yield await this.#parts.saver.scrub();
+    yield await this.#loadedComponents.saver.scrub();
   }
 
-  get #parts(): Loaded {
-    if (this.#loaded === null) throw new Error('the identity guard must be loaded before use');
-    return this.#loaded;
+  get #loadedComponents(): GuardComponents {
+    if (this.#components === null) throw new Error('the identity guard must be loaded before use');
+    return this.#components;
   }
 
   /** Whether the network has started this guard, and the guard has not been closed yet. */
@@ -175,26 +175,26 @@ export class Guard implements Gate {
   /**
    * Whether this node is the leader and a quorum by itself. Such a node can commit even with all connections blocked.
    */
-  get leadsAlone(): boolean {
+  get isSoleVoterLeader(): boolean {
     return this.#core?.role.kind === 'leader' && isSoleVoter(this.#core);
   }
 
   get admissionStatus(): Standing {
-    return this.#parts.tracker.admissionStatus(this.#core);
+    return this.#loadedComponents.tracker.admissionStatus(this.#core);
   }
 
   /** The cluster record. Null until this node is admitted to a cluster that has a cluster ID. */
   get cluster(): ClusterRecord | null {
-    return this.#loaded?.tracker.state.cluster ?? null;
+    return this.#components?.tracker.state.cluster ?? null;
   }
 
   /** Whether this node is rejoining with a new directory, and has not regained its role as voter or learner yet. */
   get isRejoining(): boolean {
-    return this.#loaded?.tracker.state.isRejoining ?? false;
+    return this.#components?.tracker.state.isRejoining ?? false;
   }
 
   /** Reports the health of this node's files to its peers. Clearing the corruption cancels any repair request. */
-  noteFiles(damage: string | null, isUnreadable: boolean): void {
+  reportFileHealth(damage: string | null, isUnreadable: boolean): void {
     if (damage === this.#health.damage && isUnreadable === this.#health.isUnreadable) return;
     this.#health.damage = damage;
     this.#health.isUnreadable = isUnreadable;
@@ -204,8 +204,8 @@ export class Guard implements Gate {
 
   /** Describes the corruption that this node or another member has reported, or returns null. */
   damageOf(node: string): string | null {
-    const { damage, damageOfPeers } = this.#health;
-    return node === this.#options.node ? damage : (damageOfPeers.get(node) ?? null);
+    const { damage, peerDamage } = this.#health;
+    return node === this.#options.node ? damage : (peerDamage.get(node) ?? null);
   }
 
   /** Requests approval to quarantine this node's corrupt files. The node keeps voting in the meantime. */
@@ -215,10 +215,14 @@ export class Guard implements Gate {
   }
 
   /** Explains why the repair request has not been approved yet. */
-  get obstacle(): string {
+  get pendingApprovalReason(): string {
     const members = this.#core === null ? [] : membersOf(membershipOf(this.#core));
     const peers = members.filter((node) => node !== this.#options.node);
-    return describePendingApproval(peers, this.#checkpoints.handshakes(), this.#parts.tracker.run);
+    return describePendingApproval(
+      peers,
+      this.#checkpoints.handshakes(),
+      this.#loadedComponents.tracker.run,
+    );
   }
 
   /** The other voters that are connected and report healthy files. */
@@ -239,7 +243,7 @@ export class Guard implements Gate {
   }
 
   /** Leadership transfer targets: intact voters that have persisted all committed entries, most up to date first. */
-  get successors(): NodeId[] {
+  get transferTargets(): NodeId[] {
     if (this.#core?.role.kind !== 'leader') return [];
     const { role, commitIndex } = this.#core;
     const intact = this.#intactVoters;
@@ -264,20 +268,20 @@ export class Guard implements Gate {
   /** Whether the replica must suspend its Raft ticks, to prevent this node from campaigning. False on a leader. */
   readonly isHeld = (core: RaftView): boolean => {
     if (!this.#isRunning || core.role.kind === 'leader') return false;
-    const { tracker, saver } = this.#parts;
+    const { tracker, saver } = this.#loadedComponents;
     if (tracker.isCatchingUp(core)) return true;
     // A node that needs other votes cannot be elected anyway while its connections are blocked.
     if (!isSoleVoter(core)) return false;
-    return !this.#hasListened(true) || !tracker.mayParticipate(core, saver.saved);
+    return !this.#hasStartupDelayPassed(true) || !tracker.mayParticipate(core, saver.saved);
   };
 
-  #hasListened(isTick: boolean): boolean {
-    return this.#options.hasRandomPort === true || (isTick && this.#ticks >= listeningTicks);
+  #hasStartupDelayPassed(isTick: boolean): boolean {
+    return this.#options.hasRandomPort === true || (isTick && this.#ticks >= startupDelayTicks);
   }
 
   /** Whether a message from an accepted connection may be delivered to the replica. */
   admits(message: PeerMessage<unknown, unknown>): boolean {
-    return this.#core === null || this.#parts.tracker.admits(message, this.#core);
+    return this.#core === null || this.#loadedComponents.tracker.admits(message, this.#core);
   }
 
   watch(peer: string, connection: GatedConnection): Checkpoint {
@@ -294,11 +298,11 @@ export class Guard implements Gate {
   /** @throws Error saying why the peer is refused */
   #onHandshake(checkpoint: GuardCheckpoint, handshake: Handshake | null): void {
     if (!this.#isRunning || !this.#checkpoints.has(checkpoint)) return;
-    const { tracker } = this.#parts;
+    const { tracker } = this.#loadedComponents;
     const hasOnlyMarks =
       handshake !== null && checkpoint.peerHandshake?.version === handshake.version;
     checkpoint.peerHandshake = handshake;
-    if (!hasOnlyMarks) tracker.noteProgress(this.#core);
+    if (!hasOnlyMarks) tracker.recordProgress(this.#core);
     const refusal =
       tracker.clusterMismatch(checkpoint.peer, handshake) ??
       this.#checkpoints.resolveDuplicates(checkpoint) ??
@@ -326,24 +330,24 @@ export class Guard implements Gate {
    */
   #reconcile(isTick = false): void {
     if (!this.#isRunning) return;
-    const { tracker, saver } = this.#parts;
+    const { tracker, saver } = this.#loadedComponents;
     const handshakes = this.#checkpoints.handshakes();
     const dialed = this.#checkpoints.handshakes(true);
     const { hasTriedAll } = this.#checkpoints;
-    const hasWaited = this.#hasListened(isTick);
+    const hasWaited = this.#hasStartupDelayPassed(isTick);
     const core = this.#core;
     tracker.advance({ handshakes, dialed, core, hasTriedAll, hasWaited }, saver.saved);
-    if (tracker.awaitsDeparture) this.#reconcileAfter(removalPollMs);
+    if (tracker.isNotifyingRemovedMember) this.#reconcileAfter(removalPollMs);
     const isUrgent = !isTick && urgentPart(tracker.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(tracker.state);
     this.#health.update(handshakes, tracker, core);
     this.#updateCheckpoints(isTick);
-    for (const [peer, handshake] of handshakes) if (handshake) this.#helpToRejoin(peer, handshake);
+    for (const [peer, handshake] of handshakes) if (handshake) this.#advanceRejoin(peer, handshake);
     this.#report();
   }
 
   #updateCheckpoints(isTick: boolean): void {
-    const { tracker, saver } = this.#parts;
+    const { tracker, saver } = this.#loadedComponents;
     const current = this.#currentHandshake();
     const mayParticipate = tracker.mayParticipate(this.#core, saver.saved);
     for (const checkpoint of this.#checkpoints) {
@@ -363,25 +367,29 @@ export class Guard implements Gate {
   }
 
   #currentHandshake(): SentHandshake {
-    const { tracker, saver } = this.#parts;
-    tracker.noteProgress(this.#core);
+    const { tracker, saver } = this.#loadedComponents;
+    tracker.recordProgress(this.#core);
     const health = this.#health.health(this.#checkpoints.handshakes(), tracker, this.#core);
     const handshake = { ...tracker.handshake(this.#core, saver.saved), ...health };
     const urgent = urgentPart(handshake);
-    if (urgent !== this.#newest.urgent)
-      this.#newest = { version: this.#newest.version + 1, urgent };
-    const { version } = this.#newest;
+    if (urgent !== this.#latestHandshake.urgent)
+      this.#latestHandshake = { version: this.#latestHandshake.version + 1, urgent };
+    const { version } = this.#latestHandshake;
     return { version, text: JSON.stringify({ version, ...handshake }) };
   }
 
-  #helpToRejoin(peer: string, handshake: Handshake): void {
-    if (this.#isChanging || this.#replica === null || this.#core === null) return;
-    const change = this.#parts.tracker.rejoiningStep(asNodeId(peer), handshake, this.#core);
+  #advanceRejoin(peer: string, handshake: Handshake): void {
+    if (this.#isChangingMembership || this.#replica === null || this.#core === null) return;
+    const change = this.#loadedComponents.tracker.nextRejoinChange(
+      asNodeId(peer),
+      handshake,
+      this.#core,
+    );
     if (change === null) return;
-    this.#isChanging = true;
+    this.#isChangingMembership = true;
     // If the membership change is rejected, the next tick retries it.
     void this.#replica.changeMembership(change.voters, change.learners).then(() => {
-      this.#isChanging = false;
+      this.#isChangingMembership = false;
     });
   }
 

@@ -17,7 +17,7 @@ export type RejoinRole = 'voter' | 'learner';
 export type Contents = 'empty' | 'restored' | 'unidentified';
 
 /** A node's report about file corruption: see repair-approval.ts. */
-export interface Health {
+export interface FileHealth {
   /** Describes the corruption that the node has found in its files. */
   readonly damage: string | null;
   /** Whether the node's disk fails to read a file. False before 0.5.0. */
@@ -35,7 +35,7 @@ export interface Health {
   readonly consents: readonly string[];
 }
 
-export interface Handshake extends Health {
+export interface Handshake extends FileHealth {
   /** The run ID, which is chosen at random for each process. */
   readonly run: string;
   /**
@@ -99,7 +99,7 @@ export function parseHandshake(json: string): Handshake {
   };
 }
 
-function parseHealth(fields: Fields): Health {
+function parseHealth(fields: Fields): FileHealth {
   const isUnreadable = fields['isUnreadable'] === true;
   const voters = fields['voters'] === undefined ? [] : stringArrayField(fields, 'voters');
   if ((fields['checked'] ?? null) === null) {

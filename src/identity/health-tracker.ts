@@ -1,7 +1,7 @@
 /** Tracks file corruption on a running node and its peers, and handles repair requests: see repair-approval.ts. */
 
 import { hasQuorum, type RaftView } from '../raft/index.ts';
-import { type Health, type PeerHandshakes, truncateDescription } from './handshake.ts';
+import { type FileHealth, type PeerHandshakes, truncateDescription } from './handshake.ts';
 import type { IdentityTracker } from './identity-tracker.ts';
 import { hasMember, membershipOf } from './positions.ts';
 import { bindingOf } from './record.ts';
@@ -18,7 +18,7 @@ export class HealthTracker {
   /** The state of the file check for each repair request, by the requester's run ID. */
   readonly #checks = new Map<string, { isOver: boolean }>();
   /** The corruption that each member last reported. The member may have stopped since. */
-  readonly damageOfPeers: Map<string, string> = new Map();
+  readonly peerDamage: Map<string, string> = new Map();
   damage: string | null = null;
   isUnreadable = false;
   /** The callback for the approval of this node's repair request; null if no request is pending. */
@@ -32,11 +32,11 @@ export class HealthTracker {
   update(handshakes: PeerHandshakes, tracker: IdentityTracker, core: RaftView | null): void {
     const { cluster } = tracker.state;
     for (const [peer, handshake] of handshakes) {
-      if (handshake?.damage) this.damageOfPeers.set(peer, handshake.damage);
-      else this.damageOfPeers.delete(peer);
+      if (handshake?.damage) this.peerDamage.set(peer, handshake.damage);
+      else this.peerDamage.delete(peer);
     }
-    for (const peer of this.damageOfPeers.keys()) {
-      if (!bindingOf(cluster, peer)?.directory) this.damageOfPeers.delete(peer);
+    for (const peer of this.peerDamage.keys()) {
+      if (!bindingOf(cluster, peer)?.directory) this.peerDamage.delete(peer);
     }
     const { damage, onApproval } = this;
     const isIntact =
@@ -67,7 +67,7 @@ export class HealthTracker {
   }
 
   /** The health report for this node's handshake. */
-  health(handshakes: PeerHandshakes, tracker: IdentityTracker, core: RaftView | null): Health {
+  health(handshakes: PeerHandshakes, tracker: IdentityTracker, core: RaftView | null): FileHealth {
     const checked = [...this.#checks].flatMap(([run, { isOver }]) => (isOver ? [run] : []));
     // The node that requests repair never counts towards the quorum, because a corrupt node reports no completed file
     // checks.
@@ -81,7 +81,7 @@ export class HealthTracker {
     return {
       damage: this.damage && truncateDescription(this.damage),
       isUnreadable: this.isUnreadable,
-      voters: core !== null && this.damageOfPeers.size > 0 ? membershipOf(core).voters : [],
+      voters: core !== null && this.peerDamage.size > 0 ? membershipOf(core).voters : [],
       isPetitioning: this.onApproval !== null,
       checked,
       consents: checked.filter(isAgreed),

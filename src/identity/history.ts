@@ -19,8 +19,8 @@ type Terms = readonly TermRecord[];
 const maxTerms = 32;
 
 /** Describes why two histories are not the same, or returns null. */
-export function forkBetween(own: Terms, other: Terms): string | null {
-  for (const a of own) {
+export function describeFork(local: Terms, other: Terms): string | null {
+  for (const a of local) {
     for (const b of other) {
       const fork = a.term <= b.term ? forkOf(a, b) : forkOf(b, a);
       if (fork !== null) return fork;
@@ -41,9 +41,9 @@ function forkOf(earlier: TermRecord, { term, leader }: TermRecord): string | nul
   return `the leader of term ${term} lacked the committed entry ${leader.firstIndex}`;
 }
 
-export function mergeTerms(own: Terms, other: Terms): Terms {
+export function mergeTerms(local: Terms, other: Terms): Terms {
   const merged = new Map<number, TermRecord>();
-  for (const { term, leader, commitIndex } of [...own, ...other]) {
+  for (const { term, leader, commitIndex } of [...local, ...other]) {
     const known = merged.get(term);
     merged.set(term, {
       term,

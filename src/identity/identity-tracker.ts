@@ -4,18 +4,18 @@ import type { StoredLog } from '../persistence/log-store.ts';
 import type { NodeId, RaftView } from '../raft/index.ts';
 import type { PeerMessage, PeerMessageKind } from '../replica/index.ts';
 import {
-  admissions,
-  claims,
+  admittedBindings,
   hasRole,
   type MembershipChange,
-  rejoiningStep,
-  vacancies,
+  newClaims,
+  nextRejoinChange,
+  releasedBindings,
 } from './admission.ts';
 import { ClusterJoiner, type PeerView } from './cluster-joiner.ts';
 import {
   type Contents,
+  type FileHealth,
   type Handshake,
-  type Health,
   type PeerHandshakes,
   type RejoinRole,
   runsWithoutIdentity,
@@ -33,12 +33,12 @@ import {
   type ClusterRecord,
   isBefore,
   isSameClaim,
-  latest,
+  maxPosition,
   mergeRecords,
-  origin,
   type Position,
   withBindings,
   withMark,
+  zeroPosition,
 } from './record.ts';
 import { clusterMismatch, dataLossReason, type NodeIdentity } from './rejections.ts';
 import type { GuardState } from './state-file.ts';
@@ -58,7 +58,7 @@ export type Standing =
 
 export interface IdentityTrackerOptions {
   readonly node: string;
-  readonly first: readonly string[];
+  readonly initialNodes: readonly string[];
   readonly directory: string;
   readonly state: GuardState;
   /** The log as loaded at startup. */
@@ -92,10 +92,10 @@ export class IdentityTracker {
   /**
    * Whether the leader is still notifying a removed member of its removal. The member's name is released afterwards.
    */
-  awaitsDeparture = false;
+  isNotifyingRemovedMember = false;
 
   constructor(options: IdentityTrackerOptions) {
-    const { node, directory, first, createId, log } = options;
+    const { node, directory, initialNodes, createId, log } = options;
     this.#node = node;
     this.#directory = directory;
     this.run = createId();
@@ -103,7 +103,7 @@ export class IdentityTracker {
     const index = Math.max(log.entries.at(-1)?.index ?? 0, log.snapshot?.index ?? 0);
     this.#stored = { term: log.hardState.currentTerm, index };
     const contents = contentsOf(log, index, options.isRestoreNew);
-    this.#joiner = new ClusterJoiner({ node, directory, first, createId, contents });
+    this.#joiner = new ClusterJoiner({ node, directory, initialNodes, createId, contents });
     this.state = options.state;
     this.#setCluster(options.state.cluster);
   }
@@ -113,13 +113,13 @@ export class IdentityTracker {
     return { node: this.#node, directory: this.#directory, contents, cluster: this.state.cluster };
   }
 
-  get #own(): Binding | undefined {
+  get #localBinding(): Binding | undefined {
     return bindingOf(this.state.cluster, this.#node);
   }
 
   #setCluster(cluster: ClusterRecord | null): void {
     this.state = { ...this.state, cluster };
-    const own = this.#own;
+    const own = this.#localBinding;
     this.#takeover = own?.isAdmitted && own.generation > 0 ? own.since : null;
   }
 
@@ -134,7 +134,7 @@ export class IdentityTracker {
       ? dataLossReason(this.#self, this.#localPosition(core))
       : this.#joiner.loss;
     if (reason !== null) return { kind: 'lost', reason };
-    if (hasCluster) return { kind: this.#own?.isAdmitted ? 'admitted' : 'waiting' };
+    if (hasCluster) return { kind: this.#localBinding?.isAdmitted ? 'admitted' : 'waiting' };
     if (contents === 'unidentified') return { kind: 'unidentified' };
     return { kind: hasFoundCluster ? 'waiting' : 'founding' };
   }
@@ -187,24 +187,28 @@ export class IdentityTracker {
     const { cluster } = this.state;
     if (cluster === null) this.#joiner.recordHandshake(peer, handshake);
     else if (handshake?.cluster) this.#setCluster(mergeRecords(cluster, handshake.cluster));
-    this.#forgetOwnMark(core);
+    this.#clearOwnMark(core);
     return handshake?.mayRejoin === false ? handshake.loss : null;
   }
 
-  noteProgress(core: RaftView | null): void {
+  recordProgress(core: RaftView | null): void {
     const { cluster } = this.state;
     if (cluster !== null && core !== null) this.#setCluster(withProgress(cluster, core, this.run));
-    this.#forgetOwnMark(core);
+    this.#clearOwnMark(core);
   }
 
   /**
    * Clears the recorded high-water mark of this node's own log, unless the log is behind the mark, which proves data
    * loss. If the mark were kept, the sole member of a cluster could not start after a repair has truncated its log.
    */
-  #forgetOwnMark(core: RaftView | null): void {
+  #clearOwnMark(core: RaftView | null): void {
     const { cluster } = this.state;
-    if (cluster === null || isBefore(this.#localPosition(core), this.#own?.mark ?? origin)) return;
-    this.#setCluster(withMark(cluster, this.#node, origin));
+    if (
+      cluster === null ||
+      isBefore(this.#localPosition(core), this.#localBinding?.mark ?? zeroPosition)
+    )
+      return;
+    this.#setCluster(withMark(cluster, this.#node, zeroPosition));
   }
 
   /** Performs any pending step: bootstrap, claiming, admitting or releasing a name, or requesting to rejoin. */
@@ -214,18 +218,18 @@ export class IdentityTracker {
       this.state = this.#joiner.next(this.state, view);
       this.#setCluster(this.state.cluster);
     }
-    this.noteProgress(core);
+    this.recordProgress(core);
     const { cluster, isRejoining } = this.state;
     const { kind } = this.admissionStatus(core);
     const role = this.#rejoinsAs;
-    this.awaitsDeparture = false;
+    this.isNotifyingRemovedMember = false;
     if (kind === 'lost' && role !== null) this.state = { ...this.state, isRejoining: true };
     if (kind !== 'admitted' || cluster === null || saved.cluster === null || core === null) return;
     const decided =
       core.role.kind === 'leader'
         ? this.#leaderDecisions(cluster, saved.cluster, core, handshakes)
         : [];
-    this.#setCluster(withBindings(cluster, [...claims(cluster, core, handshakes), ...decided]));
+    this.#setCluster(withBindings(cluster, [...newClaims(cluster, core, handshakes), ...decided]));
     if (!isRejoining || core.commitIndex < (this.#takeover?.index ?? 0)) return;
     // Rejoining ends only after the joint configuration, in which the old voters still need a majority without this
     // node.
@@ -250,29 +254,38 @@ export class IdentityTracker {
       const isListening = handshake !== undefined && this.trusts(node, handshake);
       return isListening && followers.some(({ peer }) => peer === node);
     };
-    const vacant = vacancies(cluster, core);
-    this.awaitsDeparture = vacant.some(isBeingNotified);
-    return [...admissions(saved, core, handshakes), ...vacant.filter((it) => !isBeingNotified(it))];
+    const vacant = releasedBindings(cluster, core);
+    this.isNotifyingRemovedMember = vacant.some(isBeingNotified);
+    return [
+      ...admittedBindings(saved, core, handshakes),
+      ...vacant.filter((it) => !isBeingNotified(it)),
+    ];
   }
 
-  rejoiningStep(peer: NodeId, handshake: Handshake, core: RaftView): MembershipChange | null {
+  nextRejoinChange(peer: NodeId, handshake: Handshake, core: RaftView): MembershipChange | null {
     const { cluster } = this.state;
-    return cluster === null ? null : rejoiningStep(cluster, core, peer, handshake);
+    return cluster === null ? null : nextRejoinChange(cluster, core, peer, handshake);
   }
 
   /**
    * Builds this node's handshake. Peers rely on the node's bootstrap vote and name bindings, so these are taken from
    * the persisted state. High-water marks and terms are taken from memory.
    */
-  handshake(core: RaftView | null, saved: GuardState): Omit<Handshake, 'version' | keyof Health> {
+  handshake(
+    core: RaftView | null,
+    saved: GuardState,
+  ): Omit<Handshake, 'version' | keyof FileHealth> {
     const admissionStatus = this.admissionStatus(core);
-    const promise =
-      core !== null && admissionStatus.kind === 'admitted' ? durablePosition(core) : origin;
+    const durable =
+      core !== null && admissionStatus.kind === 'admitted' ? durablePosition(core) : zeroPosition;
     const isClusterCertain = this.state.cluster !== null || this.#joiner.isClusterUnambiguous;
     const newest = (binding: Binding): Binding => {
       const known = bindingOf(this.state.cluster, binding.node);
       if (!isSameClaim(binding, known)) return binding;
-      return { ...binding, mark: known === this.#own ? latest(known.mark, promise) : known.mark };
+      return {
+        ...binding,
+        mark: known === this.#localBinding ? maxPosition(known.mark, durable) : known.mark,
+      };
     };
     return {
       run: this.run,

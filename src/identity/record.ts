@@ -13,12 +13,12 @@ export interface Position {
   readonly index: number;
 }
 
-export const origin: Position = { term: 0, index: 0 };
+export const zeroPosition: Position = { term: 0, index: 0 };
 
 export const isBefore = (a: Position, b: Position): boolean =>
   a.term < b.term || (a.term === b.term && a.index < b.index);
 
-export const latest = (a: Position, b: Position): Position => (isBefore(a, b) ? b : a);
+export const maxPosition = (a: Position, b: Position): Position => (isBefore(a, b) ? b : a);
 
 /**
  * Binds a name to a directory. Within a generation, a binding only moves to the right:
@@ -63,8 +63,15 @@ export const bindingOf = (record: ClusterRecord | null, node: string): Binding |
   record?.bindings.find((binding) => binding.node === node);
 
 /** The binding of a name that has never been used. */
-export function unbound(node: string): Binding {
-  return { node, generation: 0, directory: null, isAdmitted: false, since: origin, mark: origin };
+export function vacantBinding(node: string): Binding {
+  return {
+    node,
+    generation: 0,
+    directory: null,
+    isAdmitted: false,
+    since: zeroPosition,
+    mark: zeroPosition,
+  };
 }
 
 /** Whether two bindings have the same directory and generation, regardless of `isAdmitted`. */
@@ -78,17 +85,21 @@ const progressOf = ({ generation, directory, isAdmitted }: Binding): number =>
  * Merges two bindings of the same member name. If two directories claim the name, each member keeps the claim that it
  * saw first, so at most one claim can reach a majority.
  */
-export function mergeBinding(own: Binding, other: Binding): Binding {
-  const further = progressOf(other) > progressOf(own) ? other : own;
-  if (!isSameClaim(own, other)) return further;
-  return { ...further, since: latest(own.since, other.since), mark: latest(own.mark, other.mark) };
+export function mergeBinding(local: Binding, other: Binding): Binding {
+  const further = progressOf(other) > progressOf(local) ? other : local;
+  if (!isSameClaim(local, other)) return further;
+  return {
+    ...further,
+    since: maxPosition(local.since, other.since),
+    mark: maxPosition(local.mark, other.mark),
+  };
 }
 
 export function withBindings(record: ClusterRecord, updates: readonly Binding[]): ClusterRecord {
   const merged = new Map(record.bindings.map((binding) => [binding.node, binding]));
   for (const binding of updates) {
-    const own = merged.get(binding.node);
-    merged.set(binding.node, own === undefined ? binding : mergeBinding(own, binding));
+    const local = merged.get(binding.node);
+    merged.set(binding.node, local === undefined ? binding : mergeBinding(local, binding));
   }
   const all = [...merged.values()].sort((a, b) => (a.node < b.node ? -1 : 1));
   const oldest = all
@@ -99,8 +110,8 @@ export function withBindings(record: ClusterRecord, updates: readonly Binding[])
 }
 
 /** Merges two records of the same cluster. */
-export function mergeRecords(own: ClusterRecord, other: ClusterRecord): ClusterRecord {
-  return { ...withBindings(own, other.bindings), terms: mergeTerms(own.terms, other.terms) };
+export function mergeRecords(local: ClusterRecord, other: ClusterRecord): ClusterRecord {
+  return { ...withBindings(local, other.bindings), terms: mergeTerms(local.terms, other.terms) };
 }
 
 /** Overwrites a node's high-water mark, even with an earlier position. */

@@ -9,7 +9,7 @@
  */
 
 import type { Contents, Handshake } from './handshake.ts';
-import { forkBetween } from './history.ts';
+import { describeFork } from './history.ts';
 import {
   type Binding,
   bindingOf,
@@ -52,7 +52,7 @@ export function clusterMismatch(
       'points to another cluster, or members that lost their data have bootstrapped a new one'
     );
   }
-  const fork = forkBetween(cluster.terms, other.cluster.terms);
+  const fork = describeFork(cluster.terms, other.cluster.terms);
   if (fork === null) return null;
   return (
     `${peer} and ${node} have different histories, because ${fork}: a member has run on an older ` +

@@ -6,7 +6,7 @@
 import type { Disk } from '../persistence/disk.ts';
 import { examineIdentity } from '../persistence/examine.ts';
 import type { Identity } from '../persistence/identity.ts';
-import { readFailureOf } from '../persistence/read-failure.ts';
+import { readErrorOf } from '../persistence/read-failure.ts';
 import { createRandom } from '../raft/index.ts';
 import type { Clock } from '../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
@@ -32,13 +32,14 @@ export interface SurvivingIdentity {
 /**
  * Reads the directory ID and the cluster record from a corrupt directory, as far as they are intact.
  *
- * @throws ReadFailure
+ * @throws ReadError
  */
 export async function readSurvivingIdentity(disk: Disk): Promise<SurvivingIdentity> {
-  const lost = (error: unknown) => (readFailureOf(error) === null ? null : Promise.reject(error));
+  const nullUnlessReadError = (error: unknown) =>
+    readErrorOf(error) === null ? null : Promise.reject(error);
   const readIdentity = async () => (await examineIdentity(disk, await disk.list())).identity;
-  const identity = await readIdentity().catch(lost);
-  const state = await examineState(disk).catch(lost);
+  const identity = await readIdentity().catch(nullUnlessReadError);
+  const state = await examineState(disk).catch(nullUnlessReadError);
   return { identity, cluster: state === null || 'problem' in state ? null : state.cluster };
 }
 
@@ -56,7 +57,7 @@ export interface RepairRequestOptions {
   /** The random run ID that identifies this repair request. */
   readonly run: string;
   /** Called periodically with the reason why the request has not been approved yet. */
-  readonly onWaiting: (obstacle: string) => void;
+  readonly onWaiting: (reason: string) => void;
 }
 
 /** The poll interval of a repair request. */

@@ -5,7 +5,7 @@ import type { Disk } from '../persistence/disk.ts';
 import type { ScrubStep } from '../persistence/file-damage.ts';
 import type { Damage } from '../persistence/log-reading.ts';
 import { readRequiredFile, StoreRefusal } from '../persistence/refusal.ts';
-import { differenceOf, replaceSmallFile } from '../persistence/small-file.ts';
+import { compareFile, replaceSmallFile } from '../persistence/small-file.ts';
 import type { Pledge } from './bootstrap.ts';
 import type { ClusterRecord } from './record.ts';
 
@@ -21,13 +21,13 @@ export const stateFile = 'cluster.json';
 const tempFile = `${stateFile}.tmp`;
 const format = 1;
 
-const blankState: GuardState = { cluster: null, pledge: null, isRejoining: false };
+const emptyState: GuardState = { cluster: null, pledge: null, isRejoining: false };
 
 const checksumOf = (state: unknown): number => crc32c(Buffer.from(JSON.stringify([state])));
 
 /** Reads cluster.json. Returns the state, or a description of the problem if the file is invalid. */
 export async function examineState(disk: Disk): Promise<GuardState | Damage> {
-  if (!(await disk.list()).includes(stateFile)) return blankState;
+  if (!(await disk.list()).includes(stateFile)) return emptyState;
   const text = Buffer.from(await readRequiredFile(disk, stateFile)).toString();
   const damage = { problem: 'damaged', file: stateFile, offset: null } as const;
   let file: { readonly format?: number; readonly state?: GuardState; readonly checksum?: number };
@@ -36,14 +36,14 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   } catch {
     return { ...damage, what: 'invalid JSON' };
   }
-  const { format: stated = 0, state, checksum } = file;
+  const { format: fileFormat = 0, state, checksum } = file;
   const hasValidChecksum = state !== undefined && checksum === checksumOf(state);
-  if (hasValidChecksum && stated === format) return state;
+  if (hasValidChecksum && fileFormat === format) return state;
   // Future formats must include the format version in the checksum. Otherwise this check mistakes their version number
   // for a corrupted digit.
   if (hasValidChecksum) return { ...damage, what: 'its format version is corrupt' };
-  if (!(stated > format)) return { ...damage, what: 'its checksum is wrong' };
-  const what = `unsupported format ${stated}: this version only supports formats up to ${format}`;
+  if (!(fileFormat > format)) return { ...damage, what: 'its checksum is wrong' };
+  const what = `unsupported format ${fileFormat}: this version only supports formats up to ${format}`;
   return { ...damage, problem: 'newerFormat', what };
 }
 
@@ -94,10 +94,10 @@ export class StateSaver {
   /** Verifies the file, and rewrites it if it is corrupt. */
   async scrub(): Promise<ScrubStep> {
     const { saved } = this;
-    if (saved === blankState) return { bytes: 0 };
+    if (saved === emptyState) return { bytes: 0 };
     const expected = encodeState(saved);
     const bytes = expected.length;
-    const repaired = await differenceOf(this.#disk, stateFile, expected);
+    const repaired = await compareFile(this.#disk, stateFile, expected);
     // No repair is needed if the file is intact, or if a concurrent save replaces it anyway.
     if (repaired === null || this.#isStale || this.saved !== saved) return { bytes };
     this.#isStale = true;

@@ -6,7 +6,7 @@ import { asNodeId, createRandom } from '../raft/index.ts';
 import { type Clock, defaultClock } from '../replica/clock.ts';
 import { Backups } from './backups.ts';
 import { Controls } from './controls.ts';
-import { DamageReports } from './damage-reports.ts';
+import { DamageReporter } from './damage-reports.ts';
 import { type Formats, withDefaults } from './formats.ts';
 import type { Host } from './host.ts';
 import { InitialState } from './initial-state.ts';
@@ -23,7 +23,7 @@ import {
 import { NodeSupervisor } from './node-supervisor.ts';
 import { checkOptions } from './option-checks.ts';
 import { RaftNode } from './raft-node.ts';
-import { bytesOf, faultOf, type Text } from './text.ts';
+import { bytesOf, encodingErrorOf, type Text } from './text.ts';
 import { TextMachine } from './text-machine.ts';
 import { Warnings } from './warnings.ts';
 
@@ -48,7 +48,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   });
   const onApplied = commandEvents(observer, formats, () => appliedIndexOf(supervisor));
   const machine = new TextMachine(created.machine, formats, machineVersion > 0, onApplied);
-  const reports = new DamageReports(path ?? '', (event) => observer.onDamage?.(event));
+  const reports = new DamageReporter(path ?? '', (event) => observer.onDamage?.(event));
   const instruments = createInstruments(options.metrics, clock, {
     hasDirectory: path !== null,
     isDamaged: () => reports.current !== null && reports.current.kind !== 'unreadable',
@@ -56,7 +56,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   });
   const directory =
     path === null ? null : new NodeDirectory(host, host.disk(path, instruments.wal), machine.files);
-  let tools: OperatorTools<Query> | null = null;
+  let admin: AdminServices<Query> | null = null;
   const supervisor: NodeSupervisor<Query> = new NodeSupervisor({
     host,
     node: options,
@@ -70,10 +70,10 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     clock,
     seed,
     resetMachine: () => machine.restore(Uint8Array.from(created.firstSnapshot)),
-    onControlMessage: (from, bytes) => tools?.controls.receive(from, bytes),
-    onEnding() {
-      tools?.controls.stop();
-      return tools?.backups.stop();
+    onControlMessage: (from, bytes) => admin?.controls.receive(from, bytes),
+    onShutdown() {
+      admin?.controls.stop();
+      return admin?.backups.stop();
     },
   });
   await supervisor.start();
@@ -84,12 +84,12 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
       return supervisor.hasCaughtUp;
     },
   });
-  tools = createTools(host, options, supervisor, clock, seed);
+  admin = createAdminServices(host, options, supervisor, clock, seed);
   return new RaftNode<Command, Query, Result>(id, {
-    ...tools,
+    ...admin,
     life: supervisor,
     formats,
-    answer: (query) => machine.answer(query),
+    answer: (query) => machine.queryLocal(query),
     warnings: () => warnings.messages,
     damage: () => reports.current,
     timeoutMs: options.timeoutMs,
@@ -104,25 +104,25 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
  * @throws StoreRefusal
  */
 async function checkNotInUse(host: Host, path: string): Promise<void> {
-  if ((await host.holderOf(path)) === null) return;
+  if ((await host.lockHolderOf(path)) === null) return;
   const disk = host.disk(path);
   await disk.acquire();
   await disk.release();
 }
 
 /** The administrative services of a node. */
-interface OperatorTools<Query> {
+interface AdminServices<Query> {
   readonly controls: Controls;
   readonly backups: Backups<Query>;
 }
 
-function createTools<Query>(
+function createAdminServices<Query>(
   host: Host,
   options: CommonOptions,
   supervisor: NodeSupervisor<Query>,
   clock: Clock,
   seed: number,
-): OperatorTools<Query> {
+): AdminServices<Query> {
   const { id, timeoutMs, machineVersion = 0 } = options;
   const { replica, ending } = supervisor;
   const connection = () => supervisor.incarnation?.connection;
@@ -135,9 +135,9 @@ function createTools<Query>(
       life: randomIncarnation(createRandom(seed)),
       isStopped: () => ending.hasBegun,
       haltReason: () => ending.reason,
-      knows: (node) => connection()?.hasAddress(node) ?? false,
+      hasAddress: (node) => connection()?.hasAddress(node) ?? false,
       reaches: (node) => connection()?.transport.reaches(asNodeId(node)) ?? false,
-      tell: (to, bytes) => connection()?.sendOutOfBand(to, bytes),
+      sendBytes: (to, bytes) => connection()?.sendOutOfBand(to, bytes),
     }),
     backups: new Backups({
       host,
@@ -185,7 +185,7 @@ function decodeResult<Result>(
   { result }: Pick<Formats<unknown, Result, unknown>, 'result'>,
 ): Result {
   const none = undefined as Result;
-  if (faultOf(text) !== null) return none;
+  if (encodingErrorOf(text) !== null) return none;
   try {
     return result.decode(bytesOf(text));
   } catch {

@@ -30,12 +30,12 @@ export const hashBytes = 32;
 export const trailerBytes: number = 8 + hashBytes;
 
 /** The maximum size of the header lines. They contain the cluster name, whose length is limited. */
-export const maxHeadBytes: number = 64 * 1024;
+export const maxHeaderBytes: number = 64 * 1024;
 
 /** How much to read or write at once. */
 export const chunkBytes: number = 1024 * 1024;
 
-export function encodeHead(header: BackupHeader): Buffer {
+export function encodeHeader(header: BackupHeader): Buffer {
   return Buffer.from(`${magic}${version}\n${JSON.stringify(header)}\n`);
 }
 
@@ -49,7 +49,7 @@ export const truncatedMessage = 'is truncated. Use another backup';
  *
  * @throws BackupError if the file is not a backup, is truncated, or has a newer format
  */
-export function parseHead(
+export function parseHeader(
   prefix: Buffer,
 ): { readonly header: BackupHeader; readonly bytes: number } | null {
   const text = prefix.toString('latin1', 0, magic.length);

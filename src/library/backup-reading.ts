@@ -7,8 +7,8 @@ import {
   type BackupHeader,
   chunkBytes,
   hashBytes,
-  maxHeadBytes,
-  parseHead,
+  maxHeaderBytes,
+  parseHeader,
   parseLength,
   trailerBytes,
   truncatedMessage,
@@ -53,7 +53,7 @@ function throwReadError(error: unknown): never {
 
 async function verifyBackup(file: InputFile): Promise<OpenBackup> {
   const { size } = await file.stat();
-  const head = parseHead(await read(file, 0, Math.min(size, maxHeadBytes)));
+  const head = parseHeader(await read(file, 0, Math.min(size, maxHeaderBytes)));
   const end = size - trailerBytes;
   const length = end < 0 ? -1 : parseLength(await read(file, end, 8));
   if (end < 0 || (head !== null && head.bytes + length !== end)) {

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
-import { type BackupHeader, encodeHead, encodeLength } from './backup-format.ts';
+import { type BackupHeader, encodeHeader, encodeLength } from './backup-format.ts';
 import type { Host } from './host.ts';
 
 /**
@@ -33,7 +33,7 @@ export async function writeBackup(
       position += data.length;
     };
     try {
-      const head = encodeHead(header);
+      const head = encodeHeader(header);
       await write(head);
       for (const chunk of chunks) await write(chunk);
       await write(encodeLength(position - head.length));

@@ -6,7 +6,7 @@ import { chunkBytes } from './backup-format.ts';
 import { writeBackup } from './backup-writing.ts';
 import type { CurrentReplica } from './current-replica.ts';
 import type { Host } from './host.ts';
-import { StateReplaced } from './text-machine.ts';
+import { StateReplacedError } from './text-machine.ts';
 import type { TimeLimits } from './time-limits.ts';
 
 export interface BackupsOptions<Query> {
@@ -18,7 +18,7 @@ export interface BackupsOptions<Query> {
   readonly appliedIndex: () => number;
 }
 
-class Stopped extends Error {}
+class BackupStoppedError extends Error {}
 
 export class Backups<Query> {
   readonly #options: BackupsOptions<Query>;
@@ -64,15 +64,15 @@ export class Backups<Query> {
         await writeBackup(host, path, header, this.#whileRunning(parts));
         return outcome;
       } catch (error) {
-        if (error instanceof Stopped) return { kind: 'refused', reason: 'stopped' };
-        if (!(error instanceof StateReplaced)) throw error;
+        if (error instanceof BackupStoppedError) return { kind: 'refused', reason: 'stopped' };
+        if (!(error instanceof StateReplacedError)) throw error;
       }
     }
   }
 
   *#whileRunning(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
     for (const chunk of rechunk(parts)) {
-      if (this.#isStopped) throw new Stopped();
+      if (this.#isStopped) throw new BackupStoppedError();
       yield chunk;
     }
   }

@@ -53,14 +53,14 @@ interface PendingRequest {
   readonly request: ControlRequest;
   readonly startedMs: number;
   /** Where the request is being executed; null while it waits for a leader. */
-  at: RemoteAttempt | 'here' | null;
+  attempt: RemoteAttempt | 'here' | null;
   readonly cancel: Cancel;
   readonly settle: (failure: Failure | null) => void;
 }
 
 export class ControlClient {
   readonly #options: ControlClientOptions;
-  readonly #open = new Set<PendingRequest>();
+  readonly #pending = new Set<PendingRequest>();
   #nextNumber = 1;
 
   constructor(options: ControlClientOptions) {
@@ -68,64 +68,67 @@ export class ControlClient {
   }
 
   /** Resolves with null when the request is done, and with the failure otherwise. */
-  ask(request: ControlRequest): Promise<Failure | null> {
+  submit(request: ControlRequest): Promise<Failure | null> {
     const { clock } = this.#options;
     return new Promise((settle) => {
-      const open: PendingRequest = {
+      const pending: PendingRequest = {
         request,
         startedMs: clock.now(),
-        at: null,
-        cancel: clock.every(pollMs, () => this.#advance(open)),
+        attempt: null,
+        cancel: clock.every(pollMs, () => this.#advance(pending)),
         settle,
       };
-      this.#open.add(open);
-      this.#advance(open);
+      this.#pending.add(pending);
+      this.#advance(pending);
     });
   }
 
   /** Handles a response from a leader. */
   receive(from: string, message: Exclude<ControlMessage, { kind: 'ask' }>): void {
-    const open = [...this.#open].find(({ at }) => matchesAttempt(at, from, message, this.#options));
-    if (open === undefined || open.at === null || open.at === 'here') return;
-    if (message.kind === 'ended') this.#ended(open, message.failure);
-    else open.at.lastContactMs = this.#options.clock.now();
+    const pending = [...this.#pending].find(({ attempt }) =>
+      matchesAttempt(attempt, from, message, this.#options),
+    );
+    if (pending === undefined || pending.attempt === null || pending.attempt === 'here') return;
+    if (message.kind === 'ended') this.#onAttemptEnded(pending, message.failure);
+    else pending.attempt.lastContactMs = this.#options.clock.now();
   }
 
   /** Fails pending requests when the node stops. Requests that execute locally are ended by the replica. */
   stop(): void {
     const { failed } = this.#options;
-    for (const open of this.#open) {
-      if (open.at === null) this.#end(open, failed('stopped', false, rejectionMessages.stopped));
-      else if (open.at !== 'here')
-        this.#end(open, failed('stopped', true, unknownOutcomeMessages.stopped));
+    for (const pending of this.#pending) {
+      if (pending.attempt === null)
+        this.#settle(pending, failed('stopped', false, rejectionMessages.stopped));
+      else if (pending.attempt !== 'here')
+        this.#settle(pending, failed('stopped', true, unknownOutcomeMessages.stopped));
     }
   }
 
-  #advance(open: PendingRequest): void {
+  #advance(pending: PendingRequest): void {
     const { id, clock, timeoutMs, status, reaches, execute, failed } = this.#options;
-    if (open.at === 'here') return;
+    if (pending.attempt === 'here') return;
     const nowMs = clock.now();
-    if (open.at !== null) {
-      if (nowMs - open.at.lastContactMs < timeoutMs())
-        return this.#sendIfDue(open.request, open.at);
-      const what = `the request was sent to leader ${open.at.leader}, which has stopped responding`;
-      return this.#end(open, failed('leadershipLost', true, what));
+    if (pending.attempt !== null) {
+      if (nowMs - pending.attempt.lastContactMs < timeoutMs())
+        return this.#sendIfDue(pending.request, pending.attempt);
+      const what = `the request was sent to leader ${pending.attempt.leader}, which has stopped responding`;
+      return this.#settle(pending, failed('leadershipLost', true, what));
     }
     const { leader, currentTerm: term } = status();
     if (leader === id) {
-      open.at = 'here';
-      void execute(open.request).then((failure) => this.#ended(open, failure));
-    } else if (nowMs - open.startedMs >= timeoutMs()) {
-      this.#end(open, failed('noLeader', false, explainRejection('noLeader', status())));
+      pending.attempt = 'here';
+      void execute(pending.request).then((failure) => this.#onAttemptEnded(pending, failure));
+    } else if (nowMs - pending.startedMs >= timeoutMs()) {
+      this.#settle(pending, failed('noLeader', false, explainRejection('noLeader', status())));
     } else if (leader !== null && reaches(leader)) {
-      open.at = {
+      pending.attempt = {
         number: this.#nextNumber++,
         leader,
         term,
         lastContactMs: nowMs,
         resendAtMs: nowMs,
       };
-      this.#sendIfDue(open.request, open.at);
+      this.#sendIfDue(pending.request, pending.attempt);
     }
   }
 
@@ -134,33 +137,33 @@ export class ControlClient {
     const { number, leader, term, resendAtMs } = attempt;
     if (clock.now() < resendAtMs) return;
     attempt.resendAtMs = clock.now() + retransmitTimeoutMs(leader);
-    const numbers = [...this.#open].flatMap(({ at }) =>
-      at === null || at === 'here' ? [] : [at.number],
+    const numbers = [...this.#pending].flatMap(({ attempt }) =>
+      attempt === null || attempt === 'here' ? [] : [attempt.number],
     );
     const oldest = Math.min(...numbers);
     send(leader, { kind: 'ask', life, number, oldest, term, request });
   }
 
-  #ended(open: PendingRequest, failure: Failure | null): void {
+  #onAttemptEnded(pending: PendingRequest, failure: Failure | null): void {
     // The target was no longer leader, or has not committed an entry in its term yet. Nothing happened, so retry.
     const isTransient = failure?.reason === 'notLeader' || failure?.reason === 'termNotCommitted';
-    if (isTransient && !failure.mayHaveHappened) open.at = null;
-    else this.#end(open, failure);
+    if (isTransient && !failure.mayHaveHappened) pending.attempt = null;
+    else this.#settle(pending, failure);
   }
 
-  #end(open: PendingRequest, failure: Failure | null): void {
-    open.cancel();
-    this.#open.delete(open);
-    open.settle(failure);
+  #settle(pending: PendingRequest, failure: Failure | null): void {
+    pending.cancel();
+    this.#pending.delete(pending);
+    pending.settle(failure);
   }
 }
 
 function matchesAttempt(
-  at: PendingRequest['at'],
+  at: PendingRequest['attempt'],
   from: string,
   { life, number }: Attempt,
-  own: Pick<Attempt, 'life'>,
+  local: Pick<Attempt, 'life'>,
 ): boolean {
   if (at === null || at === 'here') return false;
-  return at.leader === from && at.number === number && life === own.life;
+  return at.leader === from && at.number === number && life === local.life;
 }

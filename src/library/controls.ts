@@ -13,7 +13,7 @@ import {
   parseControl,
 } from './control-request.ts';
 import { ControlServer } from './control-server.ts';
-import { atNode, type Failure, failed } from './errors.ts';
+import { type Failure, failed, withNodePrefix } from './errors.ts';
 import { LeaderControls, type LeaderControlsOptions } from './leader-controls.ts';
 import { timeLimits } from './time-limits.ts';
 
@@ -23,7 +23,7 @@ export interface ControlsOptions extends LeaderControlsOptions {
   readonly life: number;
   readonly reaches: (node: string) => boolean;
   /** Sends a control message to another node. Delivery is not guaranteed. */
-  readonly tell: (to: string, bytes: Uint8Array) => void;
+  readonly sendBytes: (to: string, bytes: Uint8Array) => void;
   /** The failure that stopped this node, or null. */
   readonly haltReason: () => string | null;
 }
@@ -35,15 +35,15 @@ export class Controls {
   constructor(options: ControlsOptions) {
     const { id, replica, haltReason } = options;
     const leader = new LeaderControls(options);
-    const named = (failure: Failure): Failure => atNode(id, haltReason(), failure);
+    const withNodeId = (failure: Failure): Failure => withNodePrefix(id, haltReason(), failure);
     const shared = {
       status: () => replica.status(),
-      send: (to: string, message: ControlMessage) => options.tell(to, encodeControl(message)),
+      send: (to: string, message: ControlMessage) => options.sendBytes(to, encodeControl(message)),
       execute: async (request: ControlRequest) => {
         const failure = await leader.execute(request);
-        return failure && named(failure);
+        return failure && withNodeId(failure);
       },
-      failed: (...about: Parameters<typeof failed>) => named(failed(...about)),
+      failed: (...args: Parameters<typeof failed>) => withNodeId(failed(...args)),
     };
     this.#client = new ControlClient({
       ...options,
@@ -56,7 +56,7 @@ export class Controls {
 
   /** Executes a request on the leader. Resolves to null on success. */
   ask(request: ControlRequest): Promise<Failure | null> {
-    return this.#client.ask(request);
+    return this.#client.submit(request);
   }
 
   /**

@@ -24,11 +24,11 @@ const unavailable: Outcome<never> = { kind: 'refused', reason: 'noLeader' };
 export interface CurrentReplicaOptions {
   readonly clock: Clock;
   /** The status of a node that has had no replica yet. */
-  readonly blank: RaftStatus;
+  readonly initialStatus: RaftStatus;
   /** Notified of operations that this class fails itself, and that no replica therefore reports. */
   readonly observer: Pick<Observer, 'onAnswered'>;
   /** Whether the state machine is known to have diverged from the majority. Operations are then rejected. */
-  readonly isWrong: () => boolean;
+  readonly hasDiverged: () => boolean;
 }
 
 export class CurrentReplica<Query> {
@@ -41,7 +41,7 @@ export class CurrentReplica<Query> {
 
   constructor(options: CurrentReplicaOptions) {
     this.#options = options;
-    this.#lastStatus = options.blank;
+    this.#lastStatus = options.initialStatus;
   }
 
   /** The replica, or null while the node waits for a new one. */
@@ -84,7 +84,7 @@ export class CurrentReplica<Query> {
     timeoutMs: number,
     limitMs: number,
   ): Promise<Outcome<Text>> {
-    const { clock, observer, isWrong } = this.#options;
+    const { clock, observer, hasDiverged } = this.#options;
     const startMs = clock.now();
     const end = (outcome: Outcome<Text>): Outcome<Text> => {
       observer.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
@@ -93,7 +93,7 @@ export class CurrentReplica<Query> {
     for (let usedMs = 0; ; usedMs = clock.now() - startMs) {
       const replica = this.#replica;
       if (replica !== null) {
-        if (isWrong() && this.#lastStatus.haltReason === null) return end(unavailable);
+        if (hasDiverged() && this.#lastStatus.haltReason === null) return end(unavailable);
         const outcome = await replica.submit(
           operation,
           timeoutMs - usedMs,
@@ -101,7 +101,8 @@ export class CurrentReplica<Query> {
           limitMs - usedMs,
         );
         // Check again: while the query waited, the node may have applied entries that prove its state has diverged.
-        if (operation.kind === 'query' && outcome.kind === 'done' && isWrong()) return unavailable;
+        if (operation.kind === 'query' && outcome.kind === 'done' && hasDiverged())
+          return unavailable;
         if (replica === this.#replica || !isStoppedOutcome(outcome)) return outcome;
         // Only the replica was stopped, not the node. Report a timeout, because the result will never arrive.
         if (outcome.kind === 'unknown') return end({ kind: 'unknown', reason: 'timedOut' });

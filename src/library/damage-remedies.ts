@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { stateFile } from '../identity/index.ts';
-import { damagedFolder, healingsPerDay } from '../startup/damaged-files.ts';
+import { damagedFolder, maxHealingsPerDay } from '../startup/damaged-files.ts';
 import type { Repairability } from '../startup/repairability.ts';
 
 export function remedyOf(repairability: Repairability, directory: string): string {
@@ -13,7 +13,7 @@ export function remedyOf(repairability: Repairability, directory: string): strin
       return 'Start this node with the option rejoinAs, so that it gets a new copy of the data from the other nodes. Check its disk';
     case 'tooOften':
       return (
-        `Replace the disk of this node, because it has healed ${healingsPerDay} times within 24 hours. ` +
+        `Replace the disk of this node, because it has healed ${maxHealingsPerDay} times within 24 hours. ` +
         `To let it heal again sooner, delete ${join(directory, damagedFolder)}`
       );
     case 'alone':

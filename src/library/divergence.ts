@@ -2,7 +2,7 @@
 
 import type { StateHash } from './internal-commands.ts';
 import { type Comparison, majorityState } from './machine-registry.ts';
-import { isOutvoted } from './verdict.ts';
+import { differsFromMajority } from './verdict.ts';
 
 /**
  * Nodes that have applied the same commands have different snapshots or results. Their machines
@@ -44,7 +44,7 @@ export function divergenceOf(
   const { index, voters, states: reported } = comparison;
   const majority = majorityState(comparison, 'hash');
   const all = [...(own === null ? reported : new Map(reported).set(own.node, own))];
-  const outvoted = all.filter(([, state]) => isOutvoted(comparison, state));
+  const outvoted = all.filter(([, state]) => differsFromMajority(comparison, state));
   const isConclusive = outvoted.length > 0;
   if (!isConclusive && majority === null && !isOver && reported.size < voters.length) return null;
   const references = majority === null ? all.map(([, state]) => state) : [majority];

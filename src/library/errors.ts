@@ -46,7 +46,7 @@ export function failed(reason: OperationReason, mayHaveHappened: boolean, what: 
  *
  * @param haltReason the failure that has stopped the node, or null
  */
-export function atNode(id: string, haltReason: string | null, failure: Failure): Failure {
+export function withNodePrefix(id: string, haltReason: string | null, failure: Failure): Failure {
   const isHalted = failure.reason === 'stopped' && haltReason !== null;
   const because = isHalted ? ` (${haltReason.split('\n')[0]})` : '';
   return { ...failure, what: `node ${id}: ${failure.what}${because}` };

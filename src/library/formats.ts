@@ -16,12 +16,12 @@ export interface Formats<Command, Result, Snapshot> {
 }
 
 export function withDefaults<Command, Result, Snapshot>(
-  given: Partial<Formats<Command, Result, Snapshot>> = {},
+  custom: Partial<Formats<Command, Result, Snapshot>> = {},
 ): Formats<Command, Result, Snapshot> {
   return {
-    command: withErrorContext('command', given.command, anyJson<Command>()),
-    result: withErrorContext('result', given.result, orUndefined(anyJson<Result>())),
-    snapshot: withErrorContext('snapshot', given.snapshot, anyJson<Snapshot>()),
+    command: withErrorContext('command', custom.command, anyJson<Command>()),
+    result: withErrorContext('result', custom.result, orUndefined(anyJson<Result>())),
+    snapshot: withErrorContext('snapshot', custom.snapshot, anyJson<Snapshot>()),
   };
 }
 
@@ -41,11 +41,11 @@ function orUndefined<T>(format: Format<T>): Format<T> {
 /** Wraps a format so that its errors name the kind of value, and suggest a custom format if none was given. */
 function withErrorContext<T>(
   option: keyof Formats<T, T, T>,
-  given: Format<T> | undefined,
-  standard: Format<T>,
+  custom: Format<T> | undefined,
+  defaultFormat: Format<T>,
 ): Format<T> {
-  const format = given ?? standard;
-  const hint = given === undefined ? `. (Or give a format: formats.${option})` : '';
+  const format = custom ?? defaultFormat;
+  const hint = custom === undefined ? `. (Or give a format: formats.${option})` : '';
   if (typeof format.encode !== 'function' || typeof format.decode !== 'function') {
     throw new TypeError(`formats.${option} must have the functions encode and decode: see Format`);
   }

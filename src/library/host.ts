@@ -26,7 +26,7 @@ export interface Host extends Folders {
   openFile(path: string): Promise<InputFile>;
   isFolder(path: string): Promise<boolean>;
   /** The ID of the process that has locked a folder, or null. */
-  holderOf(folder: string): Promise<number | null>;
+  lockHolderOf(folder: string): Promise<number | null>;
   /** Returns a random ID of 32 hexadecimal digits. */
   createId(): string;
   warn(code: WarningCode, message: string): void;
@@ -43,7 +43,7 @@ export const realHost: Host = {
       (stats) => stats.isDirectory(),
       () => false,
     ),
-  holderOf: lockHolderOf,
+  lockHolderOf,
   createId: () => randomBytes(16).toString('hex'),
   warn: (code, message) => process.emitWarning(message, { code }),
   minSnapshotInterval: defaultSettings,

@@ -13,7 +13,7 @@ import { startReplica } from '../startup/start-replica.ts';
 import type { Connection } from '../transport/index.ts';
 import { CommandVersions } from './command-versions.ts';
 import type { TextReplica } from './current-replica.ts';
-import type { DamageReports } from './damage-reports.ts';
+import type { DamageReporter } from './damage-reports.ts';
 import type { Formats } from './formats.ts';
 import type { Host } from './host.ts';
 import type { InitialState } from './initial-state.ts';
@@ -49,7 +49,7 @@ export interface SharedNodeParts<Query> {
   readonly warnings: Warnings;
   /** Null if the node keeps no files. */
   readonly directory: NodeDirectory | null;
-  readonly reports: DamageReports;
+  readonly reports: DamageReporter;
   readonly instruments: Instruments;
   readonly clock: Clock;
   /** Handles a control message from another node. */
@@ -76,7 +76,7 @@ export class Incarnation<Query> {
   readonly versions: CommandVersions;
   /** `guard` and `monitor` are null for a node without a directory. */
   readonly guard: Guard | null = null;
-  readonly watch: FileMonitor | null = null;
+  readonly monitor: FileMonitor | null = null;
   connection: Connection<LoggedCommand, LoggedResult> | null = null;
   /** Resolves when the replica has stopped. */
   readonly stopped: Promise<void>;
@@ -129,9 +129,9 @@ export class Incarnation<Query> {
       clock,
       createId: host.createId,
       halt: options.onHalted,
-      checkFiles: async () => this.watch?.scrub.checkNow(),
+      checkFiles: async () => this.monitor?.scrub.checkNow(),
     });
-    this.watch = new FileMonitor({
+    this.monitor = new FileMonitor({
       clock,
       diskOf: host.disk,
       files: directory.damagedFiles,
@@ -142,7 +142,7 @@ export class Incarnation<Query> {
       // Ignore a failed scrub, because the next periodic scrub checks the files again.
       onFailure: () => {},
     });
-    directory.ofMachine?.watch((damage) => this.watch?.noteDamage(damage));
+    directory.healableFiles?.watch((damage) => this.monitor?.reportDamage(damage));
   }
 
   /**
@@ -161,10 +161,10 @@ export class Incarnation<Query> {
       compareStates = true,
       maxOpenRequests,
     } = node;
-    const { registry, maintenance, guard, watch } = this;
+    const { registry, maintenance, guard, monitor } = this;
     const leaseReads = hasLeaseReads(node);
     const store = createLogStore(host, node, directory?.disk, instruments.wal, (damage) =>
-      watch?.noteDamage(damage),
+      monitor?.reportDamage(damage),
     );
     this.#store = store;
     const starting: StartingState = {
@@ -200,9 +200,9 @@ export class Incarnation<Query> {
     });
     maintenance.begin(replica);
     if (store instanceof FileStore && guard !== null) {
-      const owners = [store, guard, ...(directory?.ofMachine ? [directory.ofMachine] : [])];
+      const owners = [store, guard, ...(directory?.healableFiles ? [directory.healableFiles] : [])];
       const checks = owners.map((owner) => (bytes: number) => owner.scrub(bytes));
-      watch?.begin({ guard, replica, checks, onPoll: this.#options.onFilesChecked });
+      monitor?.begin({ guard, replica, checks, onPoll: this.#options.onFilesChecked });
     }
     return replica;
   }
@@ -234,7 +234,7 @@ export class Incarnation<Query> {
       onRoleChange: () => this.maintenance.checkSoon(),
       onSnapshotTaken: (bytes) => {
         this.#options.warnings.clear('RAFTWRIGHT_SNAPSHOT_FAILED');
-        this.check.hasher.noteSize(bytes);
+        this.check.hasher.recordSize(bytes);
       },
       onHalted: (reason, _, cause) => this.#options.onHalted(reason, cause),
     };
@@ -254,9 +254,9 @@ export class Incarnation<Query> {
           this.registry.checkCommand(command.command, formats.command);
       },
       onOutOfBand: onControlMessage,
-      onMalformed(from: string, fault: string) {
+      onMalformed(from: string, problem: string) {
         instruments.onMalformedMessage();
-        observer?.onMalformedMessage?.(from, fault);
+        observer?.onMalformedMessage?.(from, problem);
       },
     };
   }
@@ -266,7 +266,7 @@ export class Incarnation<Query> {
     return new Shutdown().end([
       async () => this.maintenance.stop(),
       async () => this.connection?.close(),
-      () => this.watch?.stop(),
+      () => this.monitor?.stop(),
       () => this.guard?.close(),
       () => this.#store?.close?.(),
     ]);

@@ -1,7 +1,7 @@
 /** Registers a node's metrics: the Raft metrics listed in docs/maelstrom/metrics.md, and the WAL metrics. */
 
 import { registerRaftMetrics } from '../observe/instruments/raft.ts';
-import type { Scraped } from '../observe/instruments/raft-source.ts';
+import type { ScrapedReplica } from '../observe/instruments/raft-source.ts';
 import { registerWalMetrics, type WalObserver } from '../observe/instruments/wal.ts';
 import type { HealthResult, Registry } from '../observe/metrics/index.ts';
 import type { Clock, Observer } from '../replica/index.ts';
@@ -23,7 +23,7 @@ export interface Instruments {
   readonly onMalformedMessage: () => void;
   readonly onDiverged: () => void;
   /** Called when the node has started. */
-  readonly attach: (node: Scraped) => void;
+  readonly attach: (node: ScrapedReplica) => void;
   /** Called when the node has stopped. Its metrics stay until another node uses the registry. */
   readonly end: () => void;
 }
@@ -36,7 +36,7 @@ interface Registration {
 
 const registrations = new WeakMap<Registry, Registration>();
 
-const none: Instruments = {
+const noopInstruments: Instruments = {
   observer: {},
   wal: {},
   onMalformedMessage() {},
@@ -61,7 +61,7 @@ export function createInstruments(
   clock: Clock,
   health: Health,
 ): Instruments {
-  if (metrics === undefined) return none;
+  if (metrics === undefined) return noopInstruments;
   const { registry } = metrics;
   const earlier = registrations.get(registry);
   if (earlier?.hasEnded === false) {
@@ -70,7 +70,7 @@ export function createInstruments(
     );
   }
   earlier?.remove();
-  let instruments = none;
+  let instruments = noopInstruments;
   const remove = registry.registerRemovable(() => {
     instruments = register(metrics, clock, health);
   });

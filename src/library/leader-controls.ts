@@ -21,7 +21,7 @@ export interface LeaderControlsOptions {
   /** The node's option `timeoutMs`. It limits how long a deposed leader waits to be re-elected. */
   readonly timeoutMs: number | undefined;
   /** Whether the network has an address for a node, running or not. */
-  readonly knows: (node: string) => boolean;
+  readonly hasAddress: (node: string) => boolean;
   readonly isStopped: () => boolean;
 }
 
@@ -44,9 +44,9 @@ export class LeaderControls {
     const unknown = this.#rejectUnknownNodes([...voters, ...learners]);
     if (unknown !== null) return unknown;
     const change = replica.changeMembership(voters.map(asNodeId), learners.map(asNodeId));
-    const outcome = await this.#untilDeposed(change);
+    const outcome = await this.#waitUnlessDeposed(change);
     if (outcome === null) return failed('leadershipLost', true, leadershipLostMessage);
-    return this.#failureIn(outcome) ?? (await this.#untilCommitted(this.#status.lastIndex));
+    return this.#failureIn(outcome) ?? (await this.#waitForCommit(this.#status.lastIndex));
   }
 
   #failureIn(outcome: ControlOutcome): Failure | null {
@@ -75,11 +75,11 @@ export class LeaderControls {
 
   /** Rejects nodes without a known address. They could never catch up, and would remain learners. */
   #rejectUnknownNodes(names: readonly string[]): Failure | null {
-    const { id, knows } = this.#options;
+    const { id, hasAddress } = this.#options;
     if (!this.#isLeader) return null;
     const { voters, outgoing, learners } = this.#status.membership;
     const members: readonly string[] = [id, ...voters, ...outgoing, ...learners];
-    const unknown = names.find((name) => !members.includes(name) && !knows(name));
+    const unknown = names.find((name) => !members.includes(name) && !hasAddress(name));
     if (unknown === undefined) return null;
     const what =
       `the network of ${id} has no address for ${unknown}: start ${unknown} first, and over TCP also ` +
@@ -91,14 +91,14 @@ export class LeaderControls {
    * Waits for a membership change. A partitioned leader does not learn the outcome, but may be re-elected. Resolves to
    * null once this node has not been leader for the duration of the operation timeout.
    */
-  #untilDeposed(change: Promise<ControlOutcome>): Promise<ControlOutcome | null> {
+  #waitUnlessDeposed(change: Promise<ControlOutcome>): Promise<ControlOutcome | null> {
     const { clock, replica } = this.#options;
     const { timeoutMs } = timeLimits(this.#options.timeoutMs, replica);
     return new Promise((resolve) => {
-      let ledMs = clock.now();
+      let lastLeaderAtMs = clock.now();
       const cancel = clock.every(pollMs, () => {
-        if (this.#isLeader) ledMs = clock.now();
-        if (clock.now() - ledMs < timeoutMs) return;
+        if (this.#isLeader) lastLeaderAtMs = clock.now();
+        if (clock.now() - lastLeaderAtMs < timeoutMs) return;
         cancel();
         resolve(null);
       });
@@ -113,7 +113,7 @@ export class LeaderControls {
    * Waits until the final configuration entry of a membership change is committed. The joint configuration is already
    * committed at this point, but the old voters are needed until the final entry is committed too.
    */
-  async #untilCommitted(index: number): Promise<Failure | null> {
+  async #waitForCommit(index: number): Promise<Failure | null> {
     const { clock, isStopped } = this.#options;
     while (this.#status.commitIndex < index) {
       if (isStopped()) return failed('stopped', true, unknownOutcomeMessages.stopped);

@@ -10,7 +10,7 @@ import {
   MemoryStore,
   type StoredState,
 } from '../persistence/index.ts';
-import { withLoading } from '../persistence/with-loading.ts';
+import { withLoadMethods } from '../persistence/with-loading.ts';
 import type { LogIndex } from '../raft/index.ts';
 import type { Host } from './host.ts';
 import type { Instruments } from './instruments.ts';
@@ -64,7 +64,7 @@ export function withLoadCheck(
   const rethrowWithContext = (error: unknown): never => {
     throw withDirectory(error, storage);
   };
-  return withLoading(store, {
+  return withLoadMethods(store, {
     async load() {
       const stored = await store.load().catch(rethrowWithContext);
       check(stored);

@@ -11,7 +11,7 @@ import type { RegistryMachine } from './registry-machine.ts';
 import type { StateCheck } from './state-check.ts';
 import type { Text } from './text.ts';
 import type { QueryRequest } from './text-machine.ts';
-import { isOutvoted } from './verdict.ts';
+import { differsFromMajority } from './verdict.ts';
 
 /** How often to check for tasks, in milliseconds. */
 const intervalMs = 1000;
@@ -126,7 +126,8 @@ export class Maintenance<Query> {
     const candidates = peers.filter(({ peer }) => {
       const state = comparison?.states.get(peer);
       return (
-        membership.voters.includes(peer) && !(comparison && state && isOutvoted(comparison, state))
+        membership.voters.includes(peer) &&
+        !(comparison && state && differsFromMajority(comparison, state))
       );
     });
     candidates.sort(
@@ -142,10 +143,10 @@ export class Maintenance<Query> {
     if (this.#mustReportVersion()) {
       return { kind: 'version', node: id, version, initialState: machine.missingInitialState };
     }
-    if (comparison !== null && check.own !== null) {
+    if (comparison !== null && check.localHash !== null) {
       const { index, voters, states } = comparison;
       const isDue = voters.includes(id) && !states.has(id);
-      if (isDue) return { kind: 'state', node: id, index, ...check.own };
+      if (isDue) return { kind: 'state', node: id, index, ...check.localHash };
     }
     const nowMs = clock.now();
     if (leader !== id || !check.isDueAfter(nowMs - this.#comparedAtMs)) return null;

@@ -1,7 +1,7 @@
 /** Creates a node's state machine, and validates it before it applies any command. */
 
 import { isAsyncFunction } from 'node:util/types';
-import { describeValue, memberNames, nearest } from '../common/options.ts';
+import { closestName, describeValue, memberNames } from '../common/options.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import { fingerprintOfSnapshot } from './fingerprint.ts';
@@ -44,15 +44,15 @@ export function newMachine<Command, Query, Result, Snapshot>(
   const fingerprint = (bytes: Uint8Array): string =>
     String(fingerprintOfSnapshot(formats.snapshot.decode(Buffer.from(bytes))));
   // Equal states may have different bytes, for example in an encrypted format.
-  const isFirst = (bytes: Uint8Array): boolean =>
+  const matchesInitialState = (bytes: Uint8Array): boolean =>
     isSame(first, bytes) || fingerprint(first) === fingerprint(bytes);
-  if (!isFirst(formats.snapshot.encode(other.snapshot()))) {
+  if (!matchesInitialState(formats.snapshot.encode(other.snapshot()))) {
     throw new TypeError(
       "two new machines' snapshots differ: the initial state must be the same on every node",
     );
   }
   other.restore(formats.snapshot.decode(first));
-  if (!isFirst(formats.snapshot.encode(other.snapshot()))) {
+  if (!matchesInitialState(formats.snapshot.encode(other.snapshot()))) {
     throw new TypeError('restore does not reproduce the state from which the snapshot was taken');
   }
   const encoded = new EncodedSnapshots(other, formats.snapshot);
@@ -74,7 +74,7 @@ function checkMethods(machine: object): void {
     const member: unknown = Reflect.get(machine, method);
     if (typeof member !== 'function') {
       const others = names.filter((name) => !methods.some((known) => known === name));
-      const suggestion = others.find((name) => nearest(name, [method]) !== null);
+      const suggestion = others.find((name) => closestName(name, [method]) !== null);
       const hint =
         suggestion === undefined ? 'see StateMachine' : `did you misspell it as ${suggestion}?`;
       throw new TypeError(`the machine has no method ${method}: ${hint}`);
@@ -99,16 +99,18 @@ function checkParts(
   >,
   whole: Uint8Array,
 ): void {
-  const isWhole = (): boolean => isSame(whole, Buffer.concat([...machine.snapshotParts()]));
-  if (!isWhole()) {
+  const partsMatchSnapshot = (): boolean =>
+    isSame(whole, Buffer.concat([...machine.snapshotParts()]));
+  if (!partsMatchSnapshot()) {
     throw new TypeError(
       'the concatenated output of snapshotParts differs from the output of snapshot',
     );
   }
-  const restoring = machine.restoreParts(whole.length);
-  if (whole.length > 0) restoring.add(whole);
-  restoring.finish();
-  if (!isWhole()) throw new TypeError('restoreParts and restore produce different states');
+  const assembler = machine.restoreParts(whole.length);
+  if (whole.length > 0) assembler.add(whole);
+  assembler.finish();
+  if (!partsMatchSnapshot())
+    throw new TypeError('restoreParts and restore produce different states');
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

@@ -14,33 +14,34 @@ import type { Folders } from '../startup/folders.ts';
 export class NodeDirectory {
   readonly disk: Disk;
   /** The state machine's own files; null if it has none that the node can check for corruption. */
-  readonly ofMachine: HealableFiles | null;
+  readonly healableFiles: HealableFiles | null;
   /** Whether self-healing is possible. False if the state machine has files that the node cannot verify and reopen. */
   readonly isHealable: boolean;
   readonly damagedFiles: DamagedFiles;
   /** The paths are absolute, because the process may change its working directory. */
-  readonly #home: string;
-  readonly #others: readonly string[];
+  readonly #mainDirectory: string;
+  readonly #otherDirectories: readonly string[];
   readonly #folders: Folders;
 
   constructor(folders: Folders, disk: Disk, machineFiles: MachineFiles | undefined) {
     this.#folders = folders;
     this.disk = disk;
-    this.ofMachine = machineFiles?.healable ?? null;
-    this.isHealable = machineFiles === undefined || this.ofMachine !== null;
-    this.#home = resolve(this.disk.path);
-    this.#others = this.ofMachine === null ? [] : [resolve(this.ofMachine.directory)];
-    this.damagedFiles = new DamagedFiles(this.#home, this.#others, folders);
+    this.healableFiles = machineFiles?.healable ?? null;
+    this.isHealable = machineFiles === undefined || this.healableFiles !== null;
+    this.#mainDirectory = resolve(this.disk.path);
+    this.#otherDirectories =
+      this.healableFiles === null ? [] : [resolve(this.healableFiles.directory)];
+    this.damagedFiles = new DamagedFiles(this.#mainDirectory, this.#otherDirectories, folders);
   }
 
   /** Whether a file is in a directory of this node. */
   has(path: string): boolean {
-    return [this.#home, ...this.#others].includes(resolve(path, '..'));
+    return [this.#mainDirectory, ...this.#otherDirectories].includes(resolve(path, '..'));
   }
 
   /** Returns the quarantine folder if an earlier process quarantined its files but did not rejoin; otherwise null. */
   async unfinishedHealing(): Promise<string | null> {
-    const folder = join(this.#home, damagedFolder);
+    const folder = join(this.#mainDirectory, damagedFolder);
     // Ignore errors here, because startup reports them.
     const healings = await this.#folders.namesIn(folder).catch(() => []);
     if (healings.length === 0) return null;
@@ -54,7 +55,9 @@ export class NodeDirectory {
    * @throws Error when the disk fails, or another process has locked a directory
    */
   async quarantine(approval: RepairApproval): Promise<string> {
-    const disks = [this.#home, ...this.#others].map((path) => this.#folders.disk(path));
+    const disks = [this.#mainDirectory, ...this.#otherDirectories].map((path) =>
+      this.#folders.disk(path),
+    );
     try {
       for (const disk of disks) await disk.acquire();
       return await this.damagedFiles.quarantine(await this.#paths(), approval);
@@ -67,13 +70,13 @@ export class NodeDirectory {
   }
 
   async #paths(): Promise<string[]> {
-    const names = await this.#folders.namesIn(this.#home);
+    const names = await this.#folders.namesIn(this.#mainDirectory);
     const segments = segmentNumbers(names).map(segmentName);
-    const ofLog = [identityFile, ...segments, ...names.filter(isSnapshotFile)];
-    const paths = ofLog.map((name) => join(this.#home, name));
-    for (const directory of this.#others) {
+    const logFiles = [identityFile, ...segments, ...names.filter(isSnapshotFile)];
+    const paths = logFiles.map((name) => join(this.#mainDirectory, name));
+    for (const directory of this.#otherDirectories) {
       const owned = (await this.#folders.namesIn(directory)).filter((name) =>
-        this.ofMachine?.owns(name),
+        this.healableFiles?.owns(name),
       );
       paths.push(...owned.map((name) => join(directory, name)));
     }

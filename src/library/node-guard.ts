@@ -17,7 +17,7 @@ export function createGuard(
 ): Guard {
   const guard: Guard = new Guard({
     node: id,
-    first: nodes,
+    initialNodes: nodes,
     disk,
     checkFiles,
     clock,
@@ -28,7 +28,7 @@ export function createGuard(
     rejoinsAs: rejoinAs ?? null,
     onChange(admissionStatus) {
       observer?.onStanding?.(admissionStatus);
-      if (admissionStatus.kind === 'lost' && guard.leadsAlone) halt(admissionStatus.reason);
+      if (admissionStatus.kind === 'lost' && guard.isSoleVoterLeader) halt(admissionStatus.reason);
     },
     onSaveFailed: (error) => error !== null && halt(messageOf(error)),
   });

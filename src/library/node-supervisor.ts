@@ -10,7 +10,7 @@ import { nodeHealth } from '../observe/instruments/health.ts';
 import { damageOf } from '../persistence/file-damage.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
 import { joinObservers, type Observer } from '../replica/index.ts';
-import { LifeCycle, type Step } from '../startup/life-cycle.ts';
+import { LifeCycle, type LifeCycleStep } from '../startup/life-cycle.ts';
 import { CurrentReplica, isStoppedOutcome } from './current-replica.ts';
 import { Incarnation, type SharedNodeParts } from './incarnation.ts';
 import type { Readiness } from './instruments.ts';
@@ -25,7 +25,7 @@ export interface NodeSupervisorOptions<Query> extends SharedNodeParts<Query> {
   /** Returns the machine to its initial state. */
   readonly resetMachine: () => void;
   /** Called at shutdown, to stop the administrative requests and backups that use the replica. */
-  readonly onEnding: () => Promise<void> | undefined;
+  readonly onShutdown: () => Promise<void> | undefined;
 }
 
 const readyPollMs = 20;
@@ -37,9 +37,9 @@ export class NodeSupervisor<Query> {
   /** The current incarnation, or the last one. */
   incarnation: Incarnation<Query> | null = null;
   readonly #options: NodeSupervisorOptions<Query>;
-  readonly #cycle: LifeCycle;
+  readonly #lifeCycle: LifeCycle;
   /** The life cycle step to run after the current replica has stopped; null if the node stops with it. */
-  #next: Step | null = null;
+  #nextStep: LifeCycleStep | null = null;
   #incarnations = 0;
   #running: Promise<void> | undefined;
   /** The last change of role that the replica has reported. */
@@ -50,16 +50,16 @@ export class NodeSupervisor<Query> {
   constructor(options: NodeSupervisorOptions<Query>) {
     const { host, node, clock, seed, reports, directory } = options;
     const membership = membershipOf(node.nodes.map(asNodeId));
-    const blank = Raft.create({ id: asNodeId(node.id), membership, seed }).status();
+    const initialStatus = Raft.create({ id: asNodeId(node.id), membership, seed }).status();
     this.#options = options;
     this.replica = new CurrentReplica({
       clock,
-      blank,
+      initialStatus,
       observer: node.observer ?? {},
-      isWrong: () => this.wrongState !== null,
+      hasDiverged: () => this.wrongState !== null,
     });
     this.recovery = new Recovery(clock, reports);
-    this.#cycle = new LifeCycle({
+    this.#lifeCycle = new LifeCycle({
       clock,
       diskOf: host.disk,
       runIncarnation: (onStarted) => this.#runIncarnation(onStarted),
@@ -72,7 +72,7 @@ export class NodeSupervisor<Query> {
         if (damaged.repairRequest !== null) this.#onStarted();
       },
       onUnreadable: (failure) => reports.unreadable(failure),
-      refusal(damage, repairability, error) {
+      createUnrepairableError(damage, repairability, error) {
         const description = reports.damaged({ damage, repairability, repairRequest: null });
         if (!isError(error)) return new Error(description);
         const verify = `\`raftwright wal verify ${directory?.disk.path}\` shows which data is still readable`;
@@ -103,11 +103,11 @@ export class NodeSupervisor<Query> {
   /** Begins to shut the node down. `reason` describes the failure, and is omitted for a normal stop. */
   stop(reason?: string): void {
     if (this.ending.hasBegun) return;
-    const { onEnding, instruments } = this.#options;
-    void this.ending.end([onEnding, () => this.#running, async () => instruments.end()]);
+    const { onShutdown, instruments } = this.#options;
+    void this.ending.end([onShutdown, () => this.#running, async () => instruments.end()]);
     this.replica.stop(reason);
     this.recovery.stop();
-    this.#cycle.stop();
+    this.#lifeCycle.stop();
   }
 
   /** Why the node is excluded from its cluster, and how to fix that; null if it is participating or has stopped. */
@@ -177,10 +177,10 @@ export class NodeSupervisor<Query> {
       this.recovery.begin(0);
       reports.quarantined(folder);
     }
-    await this.#cycle.run();
+    await this.#lifeCycle.run();
   }
 
-  async #runIncarnation(onStarted: () => void): Promise<Step> {
+  async #runIncarnation(onStarted: () => void): Promise<LifeCycleStep> {
     const { node, directory, seed, resetMachine } = this.#options;
     const count = this.#incarnations++;
     if (count > 0) resetMachine();
@@ -192,10 +192,10 @@ export class NodeSupervisor<Query> {
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
       onApproval: (approval) => this.#retire({ kind: 'setAside', approval }),
-      onFilesChecked: () => incarnation.watch && this.recovery.report(incarnation.watch),
+      onFilesChecked: () => incarnation.monitor && this.recovery.report(incarnation.monitor),
     });
     this.incarnation = incarnation;
-    this.#next = null;
+    this.#nextStep = null;
     try {
       const replica = await incarnation.start();
       this.replica.set(replica);
@@ -210,10 +210,10 @@ export class NodeSupervisor<Query> {
     } finally {
       const failure = await incarnation.close();
       // Report a failure to close only at shutdown. During recovery, corrupt files may well fail to close.
-      if (this.#next !== null) await directory?.ofMachine?.close();
+      if (this.#nextStep !== null) await directory?.healableFiles?.close();
       else if (failure !== null) this.ending.note(failure);
     }
-    return this.#next ?? { kind: 'stop' };
+    return this.#nextStep ?? { kind: 'stop' };
   }
 
   /**
@@ -237,18 +237,18 @@ export class NodeSupervisor<Query> {
       onAnswered: (kind, outcome, durationMs) => {
         // Internal commands are not reported as operations of the application.
         const isInternal = outcome.kind === 'done' && outcome.result === internalResult;
-        const keepsRunning = this.#next !== null && isStoppedOutcome(outcome);
+        const keepsRunning = this.#nextStep !== null && isStoppedOutcome(outcome);
         if (!isInternal && !keepsRunning) onAnswered(kind, outcome, durationMs);
       },
     };
   }
 
-  #onHalted({ watch }: Incarnation<Query>, reason: string, cause: unknown): void {
+  #onHalted({ monitor }: Incarnation<Query>, reason: string, cause: unknown): void {
     const { directory, reports } = this.#options;
-    if (this.#next !== null) return;
-    if (!directory || !watch || !this.replica.replica) return this.#halt(reason);
-    const { damaged } = watch;
-    const next = watch.stepAfter(cause);
+    if (this.#nextStep !== null) return;
+    if (!directory || !monitor || !this.replica.replica) return this.#halt(reason);
+    const { damaged } = monitor;
+    const next = monitor.stepAfter(cause);
     // Retry a failed read only for a file in the node's own directories. The node cannot reopen other files that the
     // state machine may use.
     const keepsRunning =
@@ -273,9 +273,9 @@ export class NodeSupervisor<Query> {
   }
 
   /** Stops the replica, if one runs, but not the node. */
-  #retire(next: Step): void {
+  #retire(next: LifeCycleStep): void {
     const { node, instruments } = this.#options;
-    this.#next = next;
+    this.#nextStep = next;
     this.recovery.begin(this.commandVersion);
     if (this.replica.replica === null) return;
     instruments.observer.onHalted?.('it is healing', null);

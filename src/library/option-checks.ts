@@ -1,6 +1,11 @@
 /** Validates the names, types and values of a node's options, including nested ones. */
 
-import { checkOptionsOf, describeValue, kindsLike, type OptionKinds } from '../common/options.ts';
+import {
+  checkOptionTypes,
+  describeValue,
+  inferOptionKinds,
+  type OptionKinds,
+} from '../common/options.ts';
 import { defaultSettings } from '../raft/index.ts';
 import type { Formats } from './formats.ts';
 import type { NodeMetrics } from './instruments.ts';
@@ -89,7 +94,7 @@ const maxNameLength = 200;
  * @throws TypeError that names the invalid option, and says how to fix it
  */
 export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void {
-  checkNamesOfOptions(options);
+  checkOptionNamesAndTypes(options);
   const { id, nodes, isJoining = false, network, timeoutMs = defaultTimeoutMs, storage } = options;
   if (!Array.isArray(nodes) || nodes.length === 0) {
     throw new TypeError('nodes must list the initial nodes of the cluster, including this one');
@@ -123,7 +128,7 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   if (!isStorage) {
     throw new TypeError("storage must be { directory: 'a path' }, { store } or 'memory'");
   }
-  checkRejoining(options);
+  checkRejoinAs(options);
   const clusterLength = (options.cluster ?? clusterOf(options)).length;
   if (clusterLength > maxClusterLength) {
     throw new TypeError(
@@ -143,7 +148,7 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   }
 }
 
-function checkRejoining<C, Q, R, S>({ rejoinAs, storage }: NodeOptions<C, Q, R, S>): void {
+function checkRejoinAs<C, Q, R, S>({ rejoinAs, storage }: NodeOptions<C, Q, R, S>): void {
   if ((rejoinAs ?? null) === null) return;
   if (rejoinAs !== 'voter' && rejoinAs !== 'learner') {
     throw new TypeError(`rejoinAs must be 'voter' or 'learner', got ${describeValue(rejoinAs)}`);
@@ -156,26 +161,27 @@ function checkRejoining<C, Q, R, S>({ rejoinAs, storage }: NodeOptions<C, Q, R, 
 }
 
 /** Finds options that are misspelt or have the wrong type. */
-function checkNamesOfOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void {
-  checkOptionsOf<NodeOptions<C, Q, R, S>>('startNode', options, nodeOptions);
+function checkOptionNamesAndTypes<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void {
+  checkOptionTypes<NodeOptions<C, Q, R, S>>('startNode', options, nodeOptions);
   const { storage } = options;
   if (typeof storage === 'object' && storage !== null) {
-    checkOptionsOf<StorageOptions>('storage', storage, storageOptions);
+    checkOptionTypes<StorageOptions>('storage', storage, storageOptions);
     const { directory, store }: StorageOptions = storage;
     if (directory === '') throw new TypeError('storage.directory must be a non-empty path');
     if (store) checkMethod('storage.store', store, 'load', 'a Store');
   }
   const { network } = options;
   if (network) checkMethod('network', network, 'open', 'a Network, such as new TcpNetwork(…)');
-  if (options.settings) checkOptionsOf('settings', options.settings, kindsLike(defaultSettings));
+  if (options.settings)
+    checkOptionTypes('settings', options.settings, inferOptionKinds(defaultSettings));
   if (options.formats)
-    checkOptionsOf<Partial<Formats<C, R, S>>>('formats', options.formats, formats);
+    checkOptionTypes<Partial<Formats<C, R, S>>>('formats', options.formats, formats);
   if (options.metrics) {
-    checkOptionsOf('metrics', options.metrics, metrics);
+    checkOptionTypes('metrics', options.metrics, metrics);
     const { registry } = options.metrics;
     checkMethod('metrics.registry', registry, 'collect', 'a Registry of raftwright/metrics');
   }
-  if (options.observer) checkOptionsOf('observer', options.observer, observer);
+  if (options.observer) checkOptionTypes('observer', options.observer, observer);
 }
 
 /** @throws TypeError when the value is not an object with this method */

@@ -1,7 +1,12 @@
 /** The interface of a running node. */
 
 import { messageOf } from '../common/message-of.ts';
-import { checkOptionalsOf, checkOptionsOf, describeValue, nearest } from '../common/options.ts';
+import {
+  checkOptionalOptions,
+  checkOptionTypes,
+  closestName,
+  describeValue,
+} from '../common/options.ts';
 import type { Shutdown } from '../common/shutdown.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Operation, Outcome } from '../replica/index.ts';
@@ -10,17 +15,17 @@ import type { Controls } from './controls.ts';
 import type { CurrentReplica } from './current-replica.ts';
 import type { DamageEvent } from './damage-event.ts';
 import {
-  atNode,
   errorOf,
   explainRejection,
   failed,
   type OperationError,
   rejectionMessages,
   unknownOutcomeMessages,
+  withNodePrefix,
 } from './errors.ts';
 import type { Formats } from './formats.ts';
 import { checkNames, checkTimeout } from './option-checks.ts';
-import { asText, bytesOf, faultOf, type Text, withVersionAtLeast } from './text.ts';
+import { asText, bytesOf, encodingErrorOf, type Text, withVersionAtLeast } from './text.ts';
 import type { QueryRequest } from './text-machine.ts';
 import { type TimeLimits, timeLimits } from './time-limits.ts';
 
@@ -182,7 +187,7 @@ export class RaftNode<Command, Query, Result> {
   #limitsOf(options: OperationOptions): TimeLimits {
     if (typeof options !== 'object')
       throw new TypeError('options must be an object: { timeoutMs }');
-    checkOptionalsOf('an operation', options, { timeoutMs: 'number' });
+    checkOptionalOptions('an operation', options, { timeoutMs: 'number' });
     const { timeoutMs = this.#parts.timeoutMs } = options;
     if (timeoutMs !== undefined) checkTimeout(timeoutMs);
     return timeLimits(timeoutMs, this.#parts.life.replica);
@@ -190,8 +195,9 @@ export class RaftNode<Command, Query, Result> {
 
   /** @throws TypeError if the result is not decodable. For a command, the message says that it has taken effect */
   #decodeResult(text: Text, kind: Operation<Command, Query>['kind']): Result {
-    const fault = faultOf(text);
-    if (fault !== null) throw new TypeError(`the command has taken effect, but ${fault}`);
+    const encodingError = encodingErrorOf(text);
+    if (encodingError !== null)
+      throw new TypeError(`the command has taken effect, but ${encodingError}`);
     try {
       return this.#parts.formats.result.decode(bytesOf(text));
     } catch (error) {
@@ -326,7 +332,7 @@ export class RaftNode<Command, Query, Result> {
 
   #error(reason: OperationError['reason'], mayHaveHappened: boolean, what: string): OperationError {
     const failure = failed(reason, mayHaveHappened, what);
-    return errorOf(atNode(this.id, this.#parts.life.ending.reason, failure));
+    return errorOf(withNodePrefix(this.id, this.#parts.life.ending.reason, failure));
   }
 }
 
@@ -339,12 +345,12 @@ function checkOperation(operation: Operation<unknown, unknown>): void {
     );
   }
   if (operation?.kind === 'command') {
-    checkOptionsOf('a command', operation, { kind: 'any', command: 'any' });
+    checkOptionTypes('a command', operation, { kind: 'any', command: 'any' });
   } else if (operation?.kind === 'query') {
-    checkOptionsOf('a query', operation, { kind: 'any', query: 'any' });
+    checkOptionTypes('a query', operation, { kind: 'any', query: 'any' });
   } else {
     const kind: unknown = (operation as { readonly kind?: unknown } | undefined)?.kind;
-    const suggestion = typeof kind === 'string' ? nearest(kind, ['command', 'query']) : null;
+    const suggestion = typeof kind === 'string' ? closestName(kind, ['command', 'query']) : null;
     throw new TypeError(
       `operation kind must be 'command' or 'query', got ${describeValue(kind)}` +
         (suggestion === null ? '' : `: did you mean ${suggestion}?`),

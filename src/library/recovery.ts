@@ -3,14 +3,14 @@
 import type { Guard } from '../identity/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
 import type { FileMonitor } from '../startup/file-monitor.ts';
-import type { DamageReports } from './damage-reports.ts';
+import type { DamageReporter } from './damage-reports.ts';
 
 /** How often to check whether the node has caught up. */
 const pollMs = 100;
 
 interface IncarnationParts {
   readonly guard: Guard | null;
-  readonly watch: FileMonitor | null;
+  readonly monitor: FileMonitor | null;
 }
 
 export class Recovery {
@@ -27,11 +27,11 @@ export class Recovery {
   /** Whether recovery is complete: the node has caught up, and has verified its files. */
   #isOver = true;
   readonly #clock: Clock;
-  readonly #reports: DamageReports;
+  readonly #reports: DamageReporter;
   #stopPolling: Cancel = () => {};
   #isStopped = false;
 
-  constructor(clock: Clock, reports: DamageReports) {
+  constructor(clock: Clock, reports: DamageReporter) {
     this.#clock = clock;
     this.#reports = reports;
   }
@@ -46,13 +46,13 @@ export class Recovery {
 
   /** Polls a newly started replica, and ends the recovery once the replica has caught up and its files are verified. */
   follow(
-    { guard, watch }: IncarnationParts,
+    { guard, monitor }: IncarnationParts,
     replica: Pick<Replica<never, never, never>, 'hasCaughtUp'>,
   ): void {
-    if (this.hasState || this.#isStopped || guard === null || watch === null) return;
+    if (this.hasState || this.#isStopped || guard === null || monitor === null) return;
     // Startup does not read the machine's SSTables, so it may have succeeded despite corrupt files.
     let isChecked = false;
-    void watch.scrub.checkNow().then(() => {
+    void monitor.scrub.checkNow().then(() => {
       isChecked = true;
     });
     this.#stopPolling = this.#clock.every(pollMs, () => {
@@ -62,7 +62,7 @@ export class Recovery {
       if (!isChecked) return;
       this.#stopPolling();
       this.#isOver = true;
-      this.report(watch);
+      this.report(monitor);
     });
   }
 

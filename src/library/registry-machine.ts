@@ -79,12 +79,12 @@ export class RegistryMachine<Query>
   /** This node's initial state, if the log still lacks it; otherwise null. */
   get missingInitialState(): string | null {
     const { id, initialState } = this.#options;
-    return this.#isUntouched && !this.#initialRecords.has(id) ? initialState.record : null;
+    return this.#isUninitialized && !this.#initialRecords.has(id) ? initialState.record : null;
   }
 
   /** Whether this node is still waiting for a majority to record the same initial state in the log. */
   get awaitsInitialState(): boolean {
-    return this.#isUntouched && this.#options.initialState.record !== null;
+    return this.#isUninitialized && this.#options.initialState.record !== null;
   }
 
   #initialize(record: InitialRecord | undefined): void {
@@ -93,7 +93,7 @@ export class RegistryMachine<Query>
     this.#options.initialState.enforce(record);
   }
 
-  get #isUntouched(): boolean {
+  get #isUninitialized(): boolean {
     return this.#registry.isNew && !this.#isInitialized;
   }
 
@@ -107,7 +107,7 @@ export class RegistryMachine<Query>
     for (const entry of entries) {
       if (entry.kind === 'command') this.#checkVersion(versionIn(entry.command), 'commands');
     }
-    this.#options.check.noteStored(entries);
+    this.#options.check.recordStoredEntries(entries);
   }
 
   /**
@@ -144,7 +144,7 @@ export class RegistryMachine<Query>
     this.#checkVersion(versionIn(command), 'commands');
     const { id, machine, check } = this.#options;
     const internal = internalCommandIn(command);
-    if (this.#isUntouched && command.kind === 'command' && internal === null) {
+    if (this.#isUninitialized && command.kind === 'command' && internal === null) {
       // The first client command has arrived before a majority agreed on the initial state. Fall back to the state that
       // this node recorded, or else to the first one in the log.
       this.#initialize(this.#initialRecords.get(id) ?? [...this.#initialRecords.values()][0]);
@@ -153,8 +153,8 @@ export class RegistryMachine<Query>
     if (internal !== null) this.#applyInternal(internal, index);
     else if (command.kind === 'command') {
       this.#registry = withCommand(this.#registry, command.command, index);
-      if (result.kind === 'applied') check.noteResult(result.result);
-    } else if (!this.#registry.isNew) check.noteRestart();
+      if (result.kind === 'applied') check.recordResult(result.result);
+    } else if (!this.#registry.isNew) check.onNodeRestart();
     return result;
   }
 
@@ -196,7 +196,7 @@ export class RegistryMachine<Query>
   #onRestored(registry: MachineRegistry, snapshotBytes: number): void {
     this.#registry = registry;
     this.#isInitialized = true;
-    this.#options.check.noteRestored(snapshotBytes);
+    this.#options.check.onRestored(snapshotBytes);
   }
 
   #applyInternal(internal: InternalCommand, index: number): void {
@@ -206,7 +206,7 @@ export class RegistryMachine<Query>
     const { comparison } = this.#registry;
     switch (internal.kind) {
       case 'version':
-        if (internal.initialState === null || !this.#isUntouched) break;
+        if (internal.initialState === null || !this.#isUninitialized) break;
         this.#initialRecords.set(internal.node, {
           state: internal.initialState,
           version: internal.version,
@@ -224,9 +224,9 @@ export class RegistryMachine<Query>
   }
 
   #checkVersion(version: number, what: string): void {
-    const { id, version: own } = this.#options;
-    if (version <= own) return;
-    const runs = own === 0 ? 'a machine without a version' : `version ${own}`;
+    const { id, version: localVersion } = this.#options;
+    if (version <= localVersion) return;
+    const runs = localVersion === 0 ? 'a machine without a version' : `version ${localVersion}`;
     throw plainError(
       `the log has ${what} of machine version ${version}, but this node (${id}) runs ${runs}: ` +
         'upgrade it. Its stored data is intact',

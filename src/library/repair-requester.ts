@@ -16,8 +16,8 @@ export async function repairRequesterOf(
   const survivingIdentity = await readSurvivingIdentity(directory.disk);
   const { identity, cluster } = survivingIdentity;
   const isTcp = network instanceof TcpNetwork;
-  const holders = cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));
-  const members = network === undefined ? [] : (holders ?? (isTcp ? network.nodes : nodes));
+  const boundMembers = cluster?.bindings.flatMap((it) => (it.directory === null ? [] : it.node));
+  const members = network === undefined ? [] : (boundMembers ?? (isTcp ? network.nodes : nodes));
   const others = members.filter((member) => member !== id);
   return {
     node: id,

@@ -6,11 +6,11 @@
  * the current term, so such an entry identifies an interrupted restore.
  */
 
-import { finished } from '../common/finished.ts';
+import { awaitCallback } from '../common/finished.ts';
 import { messageOf } from '../common/message-of.ts';
 import { restoreAssembler } from '../machine/snapshot-parts.ts';
 import type { LogStore, SnapshotMeta, StoredLog, StoredState } from '../persistence/index.ts';
-import { withLoading } from '../persistence/with-loading.ts';
+import { withLoadMethods } from '../persistence/with-loading.ts';
 import { asLogIndex, asNodeId, asTerm, type HardState, membershipOf } from '../raft/index.ts';
 import { StoreWithFiles } from '../replica/log-store-with-files.ts';
 import { BackupError } from './backup-format.ts';
@@ -18,11 +18,11 @@ import { type OpenBackup, readBackup } from './backup-reading.ts';
 import type { Host } from './host.ts';
 import { type LoggedCommand, withSessions } from './logged-command.ts';
 import type { RegistryMachine } from './registry-machine.ts';
-import { type Replayer, replaySurvivor } from './survivor.ts';
+import { type ReplayOptions, replaySurvivor } from './survivor.ts';
 import type { AnyTextMachine } from './text-machine.ts';
 import type { Warnings } from './warnings.ts';
 
-export interface StartingState extends Omit<Replayer, 'machine' | 'version'> {
+export interface StartingState extends Omit<ReplayOptions, 'machine' | 'version'> {
   readonly host: Host;
   readonly id: string;
   /** The path of a backup file or of a surviving node's directory; null to start from the machine's initial state. */
@@ -45,23 +45,23 @@ const firstIndex = asLogIndex(1);
 /** Wraps a log store so that loading it first restores the backup, unless the store already has data. */
 export function withStartingState(
   store: LogStore<LoggedCommand>,
-  starting: StartingState,
+  startingState: StartingState,
 ): LogStore<LoggedCommand> {
   const { loadLog } = store;
-  return withLoading(store, {
+  return withLoadMethods(store, {
     async load(): Promise<StoredState<LoggedCommand>> {
       const stored = await store.load();
       const { snapshot } = stored;
       const log = await initializedLog(
         store,
         { ...stored, snapshot: snapshot?.meta ?? null },
-        starting,
+        startingState,
       );
       if (log.snapshot === null || snapshot !== null) return { ...log, snapshot };
-      return { ...log, snapshot: { meta: log.snapshot, data: await wholeSnapshot(store) } };
+      return { ...log, snapshot: { meta: log.snapshot, data: await readWholeSnapshot(store) } };
     },
     ...(loadLog && {
-      loadLog: async () => initializedLog(store, await loadLog.call(store), starting),
+      loadLog: async () => initializedLog(store, await loadLog.call(store), startingState),
     }),
   });
 }
@@ -69,15 +69,15 @@ export function withStartingState(
 async function initializedLog(
   store: LogStore<LoggedCommand>,
   log: Log,
-  starting: StartingState,
+  startingState: StartingState,
 ): Promise<Log> {
   const { hardState, snapshot, entries } = log;
-  const { host, backup, id } = starting;
+  const { host, backup, id } = startingState;
   if (hardState.currentTerm > 0 || hardState.votedFor !== null) return log;
   if (snapshot !== null) return persistTerm(store, log, snapshot.term);
   if (backup !== null) {
-    if (await host.isFolder(backup)) return beginWithSurvivor(backup, store, log, starting);
-    return readBackup(host, backup, (file) => beginWithFile(file, store, log, starting));
+    if (await host.isFolder(backup)) return restoreFromSurvivor(backup, store, log, startingState);
+    return readBackup(host, backup, (file) => restoreFromBackup(file, store, log, startingState));
   }
   if (entries.length === 0) return log;
   throw new Error(
@@ -85,20 +85,20 @@ async function initializedLog(
   );
 }
 
-async function beginWithSurvivor(
+async function restoreFromSurvivor(
   path: string,
   store: LogStore<LoggedCommand>,
   log: Log,
-  starting: StartingState,
+  startingState: StartingState,
 ): Promise<Log> {
-  const { host, machineVersion: version, machine, registry, warnings } = starting;
+  const { host, machineVersion: version, machine, registry, warnings } = startingState;
   const { files } = machine;
-  const replayer = { ...starting, version, machine: withSessions(machine) };
+  const replayOptions = { ...startingState, version, machine: withSessions(machine) };
   try {
-    const { usedVersion, hash, report } = await replaySurvivor(host, path, replayer);
+    const { usedVersion, hash, report } = await replaySurvivor(host, path, replayOptions);
     registry.beginAtVersion(usedVersion);
     const target = files ? new StoreWithFiles(store, files) : store;
-    const initializedLog = await writeFirstSnapshot(termOf(hash), target, log, starting);
+    const initializedLog = await writeFirstSnapshot(termOf(hash), target, log, startingState);
     warnings.raise('RAFTWRIGHT_RECOVERED', report);
     return initializedLog;
   } finally {
@@ -107,32 +107,33 @@ async function beginWithSurvivor(
   }
 }
 
-async function beginWithFile(
+async function restoreFromBackup(
   file: OpenBackup,
   store: LogStore<LoggedCommand>,
   log: Log,
-  starting: StartingState,
+  startingState: StartingState,
 ): Promise<Log> {
-  const { id, machineVersion, machine, registry } = starting;
+  const { id, machineVersion, machine, registry } = startingState;
   const { header, hash, bytes, chunks } = file;
   if (header.machineVersion > machineVersion) {
-    const own = machineVersion === 0 ? 'a machine without a version' : `version ${machineVersion}`;
+    const localVersion =
+      machineVersion === 0 ? 'a machine without a version' : `version ${machineVersion}`;
     throw new BackupError(
-      `has machine version ${header.machineVersion}, but this node (${id}) runs ${own}: ` +
+      `has machine version ${header.machineVersion}, but this node (${id}) runs ${localVersion}: ` +
         'upgrade it',
     );
   }
   try {
-    const restoring = restoreAssembler(machine, bytes);
-    for await (const chunk of chunks()) restoring.add(chunk);
-    restoring.finish();
+    const assembler = restoreAssembler(machine, bytes);
+    for await (const chunk of chunks()) assembler.add(chunk);
+    assembler.finish();
   } catch (error) {
     if (error instanceof BackupError) throw error;
     const what = `is complete, but the machine cannot restore it: ${messageOf(error)}`;
     throw new BackupError(what, { cause: error });
   }
   registry.beginAtVersion(header.machineVersion);
-  return writeFirstSnapshot(termOf(hash), store, log, starting);
+  return writeFirstSnapshot(termOf(hash), store, log, startingState);
 }
 
 async function writeFirstSnapshot(
@@ -143,12 +144,12 @@ async function writeFirstSnapshot(
 ): Promise<Log> {
   const entry = { kind: 'noop', index: firstIndex, term, bytes: 0 } as const;
   const truncateFrom = log.entries.length === 0 ? null : firstIndex;
-  await finished((done) =>
+  await awaitCallback((done) =>
     store.write({ hardState: null, snapshotChunk: null, truncateFrom, entries: [entry] }, done),
   );
   const membership = { index: asLogIndex(0), membership: membershipOf(nodes.map(asNodeId)) };
   const snapshot: SnapshotMeta = { index: firstIndex, term, membership };
-  await finished((done) => {
+  await awaitCallback((done) => {
     const parts = registry.snapshotParts();
     if (store.saveSnapshotParts !== undefined) store.saveSnapshotParts(snapshot, parts, done);
     else store.saveSnapshot(snapshot, Buffer.concat([...parts]), done);
@@ -170,13 +171,13 @@ async function persistTerm(
   currentTerm: SnapshotMeta['term'],
 ): Promise<Log> {
   const hardState: HardState = { currentTerm, votedFor: null };
-  await finished((done) =>
+  await awaitCallback((done) =>
     store.write({ hardState, snapshotChunk: null, truncateFrom: null, entries: [] }, done),
   );
   return { ...log, hardState };
 }
 
-function wholeSnapshot(store: LogStore<LoggedCommand>): Promise<Uint8Array> {
+function readWholeSnapshot(store: LogStore<LoggedCommand>): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     store.readSnapshot(firstIndex, 0, Number.POSITIVE_INFINITY, (part) => {
       if (part === null) reject(new Error(`the log store has lost the snapshot at ${firstIndex}`));

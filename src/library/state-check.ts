@@ -14,7 +14,7 @@ import { internalCommandIn, type LoggedCommand } from './logged-command.ts';
 import type { Comparison } from './machine-registry.ts';
 import { StateHasher, type StateHasherOptions } from './state-hasher.ts';
 import type { Text } from './text.ts';
-import { isCleared, isOutvoted } from './verdict.ts';
+import { differsFromMajority, isCleared } from './verdict.ts';
 
 const remedy =
   "This node's state is wrong, so it serves no requests. Its machine was changed without a new " +
@@ -37,7 +37,7 @@ export class StateCheck {
   readonly hasher: StateHasher;
   readonly #options: StateCheckOptions;
   /** This node's state at the latest comparison; null unless this incarnation has hashed it. */
-  #own: StateHash | null = null;
+  #localHash: StateHash | null = null;
   #needsComparison = false;
   /** Whether the current state comparison follows one in which the nodes' hashes differed. */
   #isFollowUp = false;
@@ -53,17 +53,19 @@ export class StateCheck {
     options.warnings.clear('RAFTWRIGHT_STATE_WRONG');
   }
 
-  get own(): StateHash | null {
-    return this.#own;
+  get localHash(): StateHash | null {
+    return this.#localHash;
   }
 
   /** Whether the leader should start a comparison, given that the last one was `ms` ago. */
   isDueAfter(ms: number): boolean {
-    const { isAffordable, intervalMs } = this.hasher;
-    return this.#options.compareStates && this.#needsComparison && isAffordable && ms >= intervalMs;
+    const { isWithinTimeBudget, intervalMs } = this.hasher;
+    return (
+      this.#options.compareStates && this.#needsComparison && isWithinTimeBudget && ms >= intervalMs
+    );
   }
 
-  noteStored(entries: readonly Entry<LoggedCommand>[]): void {
+  recordStoredEntries(entries: readonly Entry<LoggedCommand>[]): void {
     const comparison = entries.findLast(
       (entry) => entry.kind === 'command' && internalCommandIn(entry.command)?.kind === 'compare',
     );
@@ -73,32 +75,32 @@ export class StateCheck {
     };
   }
 
-  noteResult(result: Text): void {
+  recordResult(result: Text): void {
     this.#needsComparison = true;
-    this.hasher.noteResult(result);
+    this.hasher.recordResult(result);
   }
 
   /** Requests a comparison because some node has restarted and rebuilt its state. */
-  noteRestart(): void {
+  onNodeRestart(): void {
     this.#needsComparison = true;
   }
 
-  noteRestored(bytes: number): void {
-    this.#own = null;
+  onRestored(bytes: number): void {
+    this.#localHash = null;
     this.#needsComparison = true;
-    this.hasher.noteRestored(bytes);
+    this.hasher.onRestored(bytes);
   }
 
   /** Handles the start of a state comparison at this log index, by hashing the local state if time allows. */
   begin(index: number, previous: Comparison | null): void {
     // Log replay skips most comparisons to save time. The last stored comparison is not skipped, because it may have
     // shown that this node has diverged.
-    const isDue = this.hasher.isAffordable || index === this.#stored.comparisonIndex;
+    const isDue = this.hasher.isWithinTimeBudget || index === this.#stored.comparisonIndex;
     const mayHash = isDue && (this.#options.compareStates || index > this.#stored.lastIndex);
-    this.hasher.noteComparison();
+    this.hasher.onComparison();
     this.#needsComparison = false;
     this.#isFollowUp = previous !== null && hasDifferentHashes(previous);
-    this.#own = mayHash ? this.hasher.hash(this.#isFollowUp) : null;
+    this.#localHash = mayHash ? this.hasher.hash(this.#isFollowUp) : null;
   }
 
   /**
@@ -111,21 +113,23 @@ export class StateCheck {
   evaluate(comparison: Comparison, index: number, isOver: boolean): void {
     const { id, version } = this.#options;
     const { states, voters } = comparison;
-    const own = this.#evidenceFor(comparison);
-    const divergence = divergenceOf(comparison, own && { node: id, ...own }, isOver);
+    const localHash = this.#localHashFor(comparison);
+    const divergence = divergenceOf(comparison, localHash && { node: id, ...localHash }, isOver);
     // If the hashes differ, request a follow-up comparison, which compares decoded values even for large states.
     if (!this.#isFollowUp && hasDifferentHashes(comparison)) this.#needsComparison = true;
-    if (own !== null) this.#decide(comparison, own, divergence);
+    if (localHash !== null) this.#decide(comparison, localHash, divergence);
     // A diverged node stops only after its state hash is in the log, so that its peers learn of the divergence.
     const hasReported = isOver || states.has(id) || !voters.includes(id);
     // If the divergence was seen only before this node restarted, do not stop yet, but wait for the next comparison.
-    const isProven = this.#own !== null && own !== null && isOutvoted(comparison, own);
+    const isProven =
+      this.#localHash !== null && localHash !== null && differsFromMajority(comparison, localHash);
     if (this.wrongState !== null && version > 0 && isProven && hasReported)
       throw plainError(this.wrongState);
     const isReplayed = index <= this.#stored.lastIndex && !divergence?.nodes.includes(id);
     if (divergence !== null && !isReplayed) this.#report(divergence);
     if (divergence === null && states.size === voters.length) {
-      if (this.#own !== null && !hasDifferentHashes(comparison)) this.hasher.isRestored = false;
+      if (this.#localHash !== null && !hasDifferentHashes(comparison))
+        this.hasher.isRestored = false;
       this.#reported = '';
       this.#options.warnings.clear('RAFTWRIGHT_STATES_DIFFER');
     }
@@ -135,27 +139,27 @@ export class StateCheck {
    * Returns this node's state hash for a comparison. During log replay, this may be the hash that the node reported
    * before it restarted.
    */
-  #evidenceFor(comparison: Comparison): StateHash | null {
+  #localHashFor(comparison: Comparison): StateHash | null {
     const { id, version } = this.#options;
-    const own = this.#own;
-    if (comparison.index > this.#stored.lastIndex) return own;
+    const localHash = this.#localHash;
+    if (comparison.index > this.#stored.lastIndex) return localHash;
     const before = comparison.states.get(id) ?? null;
-    if (own === null) return before;
-    const wasWrong = before?.version === version && isOutvoted(comparison, before);
-    if (wasWrong && !isCleared(comparison, own)) return before;
+    if (localHash === null) return before;
+    const wasWrong = before?.version === version && differsFromMajority(comparison, before);
+    if (wasWrong && !isCleared(comparison, localHash)) return before;
     // An application without `machineVersion` may have changed since the log was written. Ignore the fingerprints in
     // that case, because every node that replays the log would appear to have diverged.
-    return version === 0 && isOutvoted(comparison, own)
-      ? { ...own, state: null, results: null }
-      : own;
+    return version === 0 && differsFromMajority(comparison, localHash)
+      ? { ...localHash, state: null, results: null }
+      : localHash;
   }
 
-  #decide(comparison: Comparison, own: StateHash, divergence: Divergence | null): void {
+  #decide(comparison: Comparison, localHash: StateHash, divergence: Divergence | null): void {
     const { compareStates, warnings } = this.#options;
-    if (compareStates && divergence !== null && isOutvoted(comparison, own)) {
+    if (compareStates && divergence !== null && differsFromMajority(comparison, localHash)) {
       this.wrongState = `${divergence.message}. ${remedy}`;
       warnings.raise('RAFTWRIGHT_STATE_WRONG', this.wrongState);
-    } else if (isCleared(comparison, own)) {
+    } else if (isCleared(comparison, localHash)) {
       this.wrongState = null;
       warnings.clear('RAFTWRIGHT_STATE_WRONG');
     }

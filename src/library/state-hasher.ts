@@ -6,7 +6,7 @@ import type { Clock } from '../replica/index.ts';
 import { type Fingerprint, fingerprintOf, fingerprintOfSnapshot } from './fingerprint.ts';
 import type { Formats } from './formats.ts';
 import type { StateHash } from './internal-commands.ts';
-import { bytesOf, faultOf, type Text } from './text.ts';
+import { bytesOf, encodingErrorOf, type Text } from './text.ts';
 import type { Warnings } from './warnings.ts';
 
 /** Hashing a larger state would block the node for too long. */
@@ -19,10 +19,10 @@ const maxComparedBytes = 4 * 1024 * 1024;
 const maxRoutinelyDecodedBytes = 512 * 1024;
 
 /** Hashing may use at most 1/100 of a node's time, even while it catches up. */
-const hashingShare = 100;
+const hashPauseFactor = 100;
 
 /** The time between comparisons while clients change the state, in milliseconds. */
-const comparisonMs = 5000;
+const comparisonIntervalMs = 5000;
 
 const hashLength = 16;
 
@@ -56,7 +56,7 @@ export class StateHasher {
   }
 
   /** Whether enough time has passed since the last hash to stay within the time budget. */
-  get isAffordable(): boolean {
+  get isWithinTimeBudget(): boolean {
     return this.#options.clock.now() >= this.#mayHashAtMs;
   }
 
@@ -65,32 +65,32 @@ export class StateHasher {
    * checking whether the state has shrunk again requires encoding it, which blocks all nodes.
    */
   get intervalMs(): number {
-    return comparisonMs * Math.max(1, this.#stateBytes / maxComparedBytes) ** 2;
+    return comparisonIntervalMs * Math.max(1, this.#stateBytes / maxComparedBytes) ** 2;
   }
 
   /**
    * Discards the collected command results when the next result arrives. A node that restored a snapshot does not know
    * the earlier results, and can compare results again from then on.
    */
-  noteComparison(): void {
+  onComparison(): void {
     this.#startsWindow = true;
   }
 
-  noteResult(result: Text): void {
+  recordResult(result: Text): void {
     if (this.#startsWindow) this.#results = [];
     this.#startsWindow = false;
     if (this.#results.push(result) > comparedResults) this.#results.shift();
   }
 
-  noteSize(bytes: number): void {
+  recordSize(bytes: number): void {
     this.#stateBytes = bytes;
   }
 
-  noteRestored(bytes: number): void {
+  onRestored(bytes: number): void {
     this.#results = Array(comparedResults).fill(null);
     this.#startsWindow = false;
     this.isRestored = true;
-    this.noteSize(bytes);
+    this.recordSize(bytes);
   }
 
   /**
@@ -111,7 +111,7 @@ export class StateHasher {
       return null;
     } finally {
       const nowMs = clock.now();
-      this.#mayHashAtMs = nowMs + hashingShare * (nowMs - startMs);
+      this.#mayHashAtMs = nowMs + hashPauseFactor * (nowMs - startMs);
     }
   }
 
@@ -145,7 +145,9 @@ export class StateHasher {
   #fingerprintOfResults(): Fingerprint | null {
     const { result: format } = this.#options.formats;
     const isComparable = (text: Text | null): text is Text =>
-      text !== null && faultOf(text) === null && text.length <= maxComparedBytes / comparedResults;
+      text !== null &&
+      encodingErrorOf(text) === null &&
+      text.length <= maxComparedBytes / comparedResults;
     const results = this.#results;
     if (!results.every(isComparable)) return null;
     try {

@@ -29,10 +29,10 @@ import { StateCheck, type StateCheckOptions } from './state-check.ts';
 import { Warnings } from './warnings.ts';
 
 /** The state machine and options used to replay a surviving node's log. The replay has its own client sessions. */
-export type Replayer = Pick<RegistryMachineOptions<never>, 'machine' | 'initialState'> &
+export type ReplayOptions = Pick<RegistryMachineOptions<never>, 'machine' | 'initialState'> &
   Pick<StateCheckOptions, 'machine' | 'version' | 'formats' | 'clock' | 'compareStates'>;
 
-export interface Recovered {
+export interface RecoveryResult {
   /** The highest version of any command. */
   readonly usedVersion: number;
   /** Identifies the recovered state. It is the same for all copies of the directory. */
@@ -41,7 +41,7 @@ export interface Recovered {
   readonly report: string;
 }
 
-const wrongSurvivor =
+const divergedSurvivorMessage =
   'its state differs from that of a majority, according to the state hashes in its log. Use the program that wrote the log, ' +
   'another survivor or a backup. To accept the state as it is, set compareStates: false';
 
@@ -89,17 +89,17 @@ export async function checkRecoveryOptions(
 export async function replaySurvivor(
   host: Host,
   path: string,
-  replayer: Replayer,
-): Promise<Recovered> {
+  replayOptions: ReplayOptions,
+): Promise<RecoveryResult> {
   const disk = host.disk(path);
   try {
     const { identity, replay } = await readSurvivor(host, disk);
-    const old = { ...replayer, id: identity.node };
+    const old = { ...replayOptions, id: identity.node };
     const check = new StateCheck({ ...old, warnings: new Warnings(() => {}), onDiverged() {} });
     const machine = new RegistryMachine({ ...old, check });
-    check.noteStored(replay.entries);
+    check.recordStoredEntries(replay.entries);
     const last = await applyLog(disk, replay, machine).finally(() => {
-      if (check.wrongState !== null) throw new Error(wrongSurvivor);
+      if (check.wrongState !== null) throw new Error(divergedSurvivorMessage);
     });
     const committed = await committedIndexOf(disk, replay);
     return {
@@ -137,13 +137,13 @@ async function readSurvivor(
   if (names.includes('members.json')) {
     throw new Error('it belongs to a member of the key-value store. Use `raftwright restore`');
   }
-  const holder = await host.holderOf(disk.path);
+  const holder = await host.lockHolderOf(disk.path);
   if (holder !== null)
     throw new Error(`directory is in use by process ${holder}. Stop that node first`);
   const identity = await readIdentity(disk);
-  const reading = await readStore(disk, identity, loggedCommandFormat);
-  if (reading.kind === 'damaged') throw refusalOf(reading.damage, disk);
-  return { identity, replay: reading.replay };
+  const readResult = await readStore(disk, identity, loggedCommandFormat);
+  if (readResult.kind === 'damaged') throw refusalOf(readResult.damage, disk);
+  return { identity, replay: readResult.replay };
 }
 
 /** Restores the stored snapshot and applies all later entries. Returns the position of the last entry. */

@@ -9,7 +9,7 @@ import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
 import type { Formats } from './formats.ts';
 import { isInternalCommand } from './internal-commands.ts';
-import { asText, bytesOf, faultText, previewText, type Text, versionOf } from './text.ts';
+import { asText, bytesOf, errorText, previewText, type Text, versionOf } from './text.ts';
 
 /** A query to the local machine. `failure` receives the error if the machine throws. */
 export type QueryRequest<Query> = {
@@ -21,7 +21,7 @@ export type QueryRequest<Query> = {
 );
 
 /** Thrown while iterating over snapshot parts if a restore has replaced the state in the meantime. */
-export class StateReplaced extends Error {}
+export class StateReplacedError extends Error {}
 
 const emptyResult = asText(new Uint8Array(0));
 
@@ -108,7 +108,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
       return asText(this.#formats.result.encode(result));
     } catch (error) {
       // The command has taken effect on all nodes, so this is only an error for the client.
-      return faultText(messageOf(error));
+      return errorText(messageOf(error));
     }
   }
 
@@ -121,7 +121,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   query(request: QueryRequest<Query>): Text {
     if (request.failure !== null) return emptyResult; // `prepareQuery` has failed
     try {
-      if ('query' in request) return this.answer(request.query);
+      if ('query' in request) return this.queryLocal(request.query);
       if (this.files !== undefined) {
         throw new Error(
           'a backup cannot include the files of a machine: copy a snapshot of them instead',
@@ -139,7 +139,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     const iterator = parts[Symbol.iterator]();
     for (;;) {
       // Abort after a restore, because the state machine may have discarded the state that the iterator reads.
-      if (this.#generation !== generation) throw new StateReplaced();
+      if (this.#generation !== generation) throw new StateReplacedError();
       const next = iterator.next();
       if (next.done === true) return;
       yield next.value;
@@ -147,7 +147,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   }
 
   /** Queries the machine's current state. */
-  answer(query: Query): Text {
+  queryLocal(query: Query): Text {
     return asText(this.#formats.result.encode(this.#machine.query(query)));
   }
 

@@ -44,12 +44,12 @@ export function versionOf(command: Text): number {
 }
 
 /** Creates the error placeholder for a result that cannot be encoded. */
-export function faultText(fault: string): Text {
-  return `e${fault}` as Text;
+export function errorText(message: string): Text {
+  return `e${message}` as Text;
 }
 
 /** Returns the message of an error placeholder, or null for a normal result. */
-export function faultOf(text: Text): string | null {
+export function encodingErrorOf(text: Text): string | null {
   return text.startsWith('e') ? text.slice(1) : null;
 }
 

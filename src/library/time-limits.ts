@@ -20,10 +20,10 @@ const maxDefaultTimeoutMs = 60_000;
  * and leaves time for two elections.
  */
 export function timeLimits(
-  givenMs: number | undefined,
+  explicitMs: number | undefined,
   replica: Pick<Replica<never, never, never>, 'patienceMs'>,
 ): TimeLimits {
-  if (givenMs !== undefined) return { timeoutMs: givenMs, limitMs: givenMs };
+  if (explicitMs !== undefined) return { timeoutMs: explicitMs, limitMs: explicitMs };
   return {
     timeoutMs: Math.max(defaultTimeoutMs, processingAllowanceMs + 2 * replica.patienceMs()),
     limitMs: maxDefaultTimeoutMs,

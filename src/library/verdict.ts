@@ -7,7 +7,7 @@ import { type Comparison, majorityState } from './machine-registry.ts';
  * Whether a node has diverged: its state values or command results differ from those of a majority that runs the same
  * state machine version.
  */
-export function isOutvoted(comparison: Comparison, node: StateHash): boolean {
+export function differsFromMajority(comparison: Comparison, node: StateHash): boolean {
   return (['state', 'results'] as const).some((field) => {
     const majority = majorityState(comparison, field);
     const [theirs, own] = [majority?.[field], node[field]];

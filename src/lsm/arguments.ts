@@ -37,9 +37,9 @@ export function checkRange({ from, to }: KeyRange): void {
 export function checkRead(range: KeyRange, limit: number, isReverse: boolean): void {
   checkRange(range);
   if (typeof limit === 'number' && !Number.isNaN(limit) && typeof isReverse === 'boolean') return;
-  const given = `${describeValue(limit)} and ${describeValue(isReverse)}`;
+  const actual = `${describeValue(limit)} and ${describeValue(isReverse)}`;
   throw new TypeError(
-    `read(range, limit, isReverse) requires a number and a boolean, got ${given}`,
+    `read(range, limit, isReverse) requires a number and a boolean, got ${actual}`,
   );
 }
 

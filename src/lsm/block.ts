@@ -68,7 +68,7 @@ export class Block {
       throw new RangeError('invalid block length');
   }
 
-  #number(position: number): number {
+  #offsetAt(position: number): number {
     const { bytes } = this;
     if (this.#isWide) return readUint32(bytes, headerBytes + 4 * position);
     const at = headerBytes + 2 * position;
@@ -77,16 +77,16 @@ export class Block {
 
   /** The end offset of an entry's key suffix, relative to `keysAt`. */
   keyEnd(at: number): number {
-    return this.#number(2 * at);
+    return this.#offsetAt(2 * at);
   }
 
   /** The end offset of an entry's value, relative to `valuesAt`. */
   valueEnd(at: number): number {
-    return this.#number(2 * at + 1) >>> 1;
+    return this.#offsetAt(2 * at + 1) >>> 1;
   }
 
   isDeletion(at: number): boolean {
-    return (this.#number(2 * at + 1) & 1) === 1;
+    return (this.#offsetAt(2 * at + 1) & 1) === 1;
   }
 
   keyStart(at: number): number {

@@ -22,17 +22,17 @@ export function hashKey(key: Uint8Array, start: number, end: number): number {
       ((key[at + 1] as number) << 8) |
       ((key[at + 2] as number) << 16) |
       ((key[at + 3] as number) << 24);
-    hash = mixed(hash, word);
+    hash = mix(hash, word);
   }
   let rest = 0;
   for (; at < end; at++) rest = (rest << 8) | (key[at] as number);
-  hash = mixed(hash, rest) ^ (end - start);
+  hash = mix(hash, rest) ^ (end - start);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return hash ^ (hash >>> 16);
 }
 
-function mixed(hash: number, word: number): number {
+function mix(hash: number, word: number): number {
   const scrambled = Math.imul(word, 0xcc9e2d51);
   const combined = hash ^ Math.imul((scrambled << 15) | (scrambled >>> 17), 0x1b873593);
   return Math.imul((combined << 13) | (combined >>> 19), 5) + 0xe6546b64;

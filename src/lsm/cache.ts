@@ -65,7 +65,7 @@ export class BlockCache {
    *
    * @param lastReads for each block of the table, the sequence number of its last read
    */
-  noteRead(length: number, lastReads: Uint32Array, at: number): boolean {
+  recordRead(length: number, lastReads: Uint32Array, at: number): boolean {
     const before = lastReads[at] as number;
     this.#reads = (this.#reads + 1) >>> 0;
     lastReads[at] = this.#reads;
@@ -106,9 +106,9 @@ export class BlockCache {
   /** Keeps a block in the cache until `unpin`. Adds it again if it has just been evicted. */
   pin(cached: CachedBlock): CachedBlock {
     const { block, slots, at } = cached;
-    const present = slots[at] ?? this.add(block, slots, at);
-    present.pins++;
-    return present;
+    const current = slots[at] ?? this.add(block, slots, at);
+    current.pins++;
+    return current;
   }
 
   unpin(cached: CachedBlock): void {
@@ -121,7 +121,7 @@ export class BlockCache {
   /** Frees the blocks of a table that is closed. */
   drop(slots: (CachedBlock | undefined)[]): void {
     if (!slots.some((cached) => cached !== undefined)) return;
-    for (let left = this.#count; left > 0; left--) {
+    for (let remaining = this.#count; remaining > 0; remaining--) {
       const first = this.#takeFirst() as CachedBlock;
       if (first.slots === slots && first.pins === 0) this.#remove(first);
       else this.#append(first);

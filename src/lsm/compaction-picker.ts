@@ -22,7 +22,7 @@ export interface LevelLimits {
   /** The size of level 1, in bytes. */
   readonly level1Bytes: number;
   /** The size ratio between each deeper level and the one above it. */
-  readonly growth: number;
+  readonly sizeRatio: number;
 }
 
 export interface Compaction {
@@ -105,32 +105,33 @@ export function splitKeysFor(
   level: number,
   bytes: number,
 ): Uint8Array[] {
-  const cuts: Uint8Array[] = [];
-  let since = 0;
+  const splitKeys: Uint8Array[] = [];
+  let bytesSinceSplit = 0;
   const deeper = levels.slice(level + 1).flatMap((tables) => tables.map(({ info }) => info));
   for (const info of deeper.sort((a, b) => compareKeys(a.largest, b.largest))) {
-    since += info.bytes;
-    if (since < bytes) continue;
-    cuts.push(info.largest);
-    since = 0;
+    bytesSinceSplit += info.bytes;
+    if (bytesSinceSplit < bytes) continue;
+    splitKeys.push(info.largest);
+    bytesSinceSplit = 0;
   }
-  return cuts;
+  return splitKeys;
 }
 
 function pickForSize(levels: readonly Tables[], limits: LevelLimits): Compaction | null {
-  let urgent = 0;
+  let fullestLevel = 0;
   let maxFill = 1;
   let isNeeded = false;
   for (const [level, tables] of levels.entries()) {
-    const limit = limits.level1Bytes * limits.growth ** (level - 1);
+    const limit = limits.level1Bytes * limits.sizeRatio ** (level - 1);
     const fill = level === 0 ? tables.length / limits.level0Tables : bytesOf(tables) / limit;
     if (fill < maxFill) continue;
-    [urgent, maxFill, isNeeded] = [level, fill, true];
+    [fullestLevel, maxFill, isNeeded] = [level, fill, true];
   }
   if (!isNeeded) return null;
-  const tables = levels[urgent] as Tables;
-  const next = levels[urgent + 1] ?? [];
-  if (urgent > 0) return planCompaction(levels, urgent, [cheapest(tables, next)]);
+  const tables = levels[fullestLevel] as Tables;
+  const next = levels[fullestLevel + 1] ?? [];
+  if (fullestLevel > 0)
+    return planCompaction(levels, fullestLevel, [pickLeastOverlap(tables, next)]);
   const compaction = planCompaction(levels, 0, tables);
   const isWorthwhile = worthwhileRatio * bytesOf(tables) >= bytesOf(compaction.overlapped);
   return isWorthwhile ? compaction : intraLevel0(tables);
@@ -172,7 +173,7 @@ function planCompaction(levels: readonly Tables[], level: number, inputs: Tables
 }
 
 /** The table that overlaps the fewest bytes of the next level, relative to its own size. */
-function cheapest(tables: Tables, next: Tables): Table {
+function pickLeastOverlap(tables: Tables, next: Tables): Table {
   const costOf = ({ info }: Table): number =>
     bytesOf(overlapping(next, info.smallest, info.largest)) / info.bytes;
   let best = tables[0] as Table;
@@ -195,12 +196,12 @@ function rangeOf(tables: Tables): [smallest: Uint8Array, largest: Uint8Array] {
 }
 
 /** Returns the tables sorted by their smallest keys. */
-export function sorted(tables: Tables): Tables {
+export function sortByKey(tables: Tables): Tables {
   return tables.toSorted((a, b) => compareKeys(a.info.smallest, b.info.smallest));
 }
 
 function areDisjoint(tables: Tables): boolean {
-  return sorted(tables).every((table, at, all) => {
+  return sortByKey(tables).every((table, at, all) => {
     const before = all[at - 1];
     return before === undefined || compareKeys(before.info.largest, table.info.smallest) < 0;
   });
@@ -212,15 +213,15 @@ export function levelsAfter(
   { inputs, target, overlapped }: Compaction,
   outputs: Tables,
 ): readonly Tables[] {
-  const gone = new Set([...inputs, ...overlapped]);
-  const left = levels.map((tables) => tables.filter((table) => !gone.has(table)));
-  while (left.length <= target) left.push([]);
-  return left.map((tables, at) => {
+  const removed = new Set([...inputs, ...overlapped]);
+  const remaining = levels.map((tables) => tables.filter((table) => !removed.has(table)));
+  while (remaining.length <= target) remaining.push([]);
+  return remaining.map((tables, at) => {
     if (at !== target) return tables;
-    if (target > 0) return sorted([...tables, ...outputs]);
+    if (target > 0) return sortByKey([...tables, ...outputs]);
     // Level 0 is ordered by age, so the output tables must take the position of the input tables.
-    const place = (levels[0] as Tables).findIndex((table) => gone.has(table));
-    return tables.toSpliced(place, 0, ...outputs);
+    const position = (levels[0] as Tables).findIndex((table) => removed.has(table));
+    return tables.toSpliced(position, 0, ...outputs);
   });
 }
 

@@ -25,16 +25,16 @@ export interface TableOptions {
   /** The target size of an output table. Tables with very long keys may be larger. */
   readonly tableBytes: number;
   /** The sorted keys at which the output is split. The first entry after each of these keys starts a new table. */
-  readonly cuts: readonly Uint8Array[];
+  readonly splitKeys: readonly Uint8Array[];
   /** Whether an older table may have this key. If not, a tombstone for it is obsolete and is dropped. */
-  mayHide(key: Uint8Array): boolean;
+  mayShadow(key: Uint8Array): boolean;
   /** A filter that is called once for each entry, in order. Returning true drops the entry. */
-  isLeftOut?(): boolean;
+  shouldDrop?(): boolean;
   createNumber(): number;
   /** Called when the new tables have grown by `bytes`. */
   onWritten?(bytes: number): void;
   /** Called with the size of a completed table, before it is fsynced. */
-  onEnded?(bytes: number): void;
+  onTableComplete?(bytes: number): void;
   /** Yields to the event loop. */
   pause(): Promise<void>;
 }
@@ -49,27 +49,27 @@ export async function writeTables(
   source: Cursor,
   options: TableOptions,
 ): Promise<readonly TableInfo[]> {
-  const { disk, tableBytes, cuts, createNumber, pause } = options;
+  const { disk, tableBytes, splitKeys, createNumber, pause } = options;
   const tables: TableInfo[] = [];
   let writer: TableWriter | null = null;
-  let cut: Uint8Array | undefined;
+  let splitKey: Uint8Array | undefined;
   const finish = async (full: TableWriter): Promise<void> => {
-    options.onEnded?.(full.size);
+    options.onTableComplete?.(full.size);
     tables.push(await full.finish(pause));
   };
   try {
     await source.start();
     while (!source.isAtEnd) {
       writer ??= await TableWriter.create(disk, createNumber());
-      if (writer.isEmpty) cut = cuts.find((key) => !isAfter(source, key));
+      if (writer.isEmpty) splitKey = splitKeys.find((key) => !isAfter(source, key));
       const { size } = writer;
-      await addSlice(source, writer, cut, options);
+      await addSlice(source, writer, splitKey, options);
       options.onWritten?.(writer.size - size);
       await writer.write();
-      const isCut = !source.isAtEnd && isAfter(source, cut);
+      const isPastSplitKey = !source.isAtEnd && isAfter(source, splitKey);
       const keyBytes = source.isAtEnd ? 0 : source.keyEnd - source.keyStart;
       const isFull = writer.size >= Math.max(tableBytes, minKeysPerTable * keyBytes);
-      if (!writer.isEmpty && (isCut || isFull)) {
+      if (!writer.isEmpty && (isPastSplitKey || isFull)) {
         await finish(writer);
         writer = null;
       }
@@ -101,22 +101,26 @@ export async function removeTables(disk: Disk, numbers: readonly number[]): Prom
 function addSlice(
   source: Cursor,
   writer: TableWriter,
-  cut: Uint8Array | undefined,
-  { mayHide, isLeftOut }: TableOptions,
+  splitKey: Uint8Array | undefined,
+  { mayShadow, shouldDrop }: TableOptions,
 ): Promise<void> | null {
-  for (let left = sliceBytes; left > 0 && !source.isAtEnd && !isAfter(source, cut); ) {
-    left -= entryCost + source.keyEnd - source.keyStart + source.valueEnd - source.valueStart;
+  for (
+    let remainingBytes = sliceBytes;
+    remainingBytes > 0 && !source.isAtEnd && !isAfter(source, splitKey);
+  ) {
+    remainingBytes -=
+      entryCost + source.keyEnd - source.keyStart + source.valueEnd - source.valueStart;
     const { isDeletion, key, keyStart, keyEnd } = source;
-    const isKept = isLeftOut?.() !== true;
-    if (isKept && (!isDeletion || mayHide(key.subarray(keyStart, keyEnd)))) writer.add(source);
+    const isKept = shouldDrop?.() !== true;
+    if (isKept && (!isDeletion || mayShadow(key.subarray(keyStart, keyEnd)))) writer.add(source);
     const waiting = source.next();
     if (waiting !== null) return waiting;
   }
   return null;
 }
 
-const isAfter = ({ key, keyStart, keyEnd }: Cursor, cut: Uint8Array | undefined): boolean =>
-  cut !== undefined && compareBytes(key, keyStart, keyEnd, cut, 0, cut.length) > 0;
+const isAfter = ({ key, keyStart, keyEnd }: Cursor, splitKey: Uint8Array | undefined): boolean =>
+  splitKey !== undefined && compareBytes(key, keyStart, keyEnd, splitKey, 0, splitKey.length) > 0;
 
 /** Returns a block source for full sequential scans. It bypasses the block cache. */
 export function sequentialReader(): GetBlock {

@@ -13,7 +13,7 @@ import {
   pickCompaction,
   pickForPurge,
   pickNeighbours,
-  sorted,
+  sortByKey,
   splitKeysFor,
 } from './compaction-picker.ts';
 import { fullRange } from './cursor.ts';
@@ -38,7 +38,7 @@ const lowSpaceTableFactor = 2;
 
 export interface CompactorOptions {
   readonly levels: DurableLevels;
-  readonly shape: LevelLimits;
+  readonly limits: LevelLimits;
   readonly space: EngineSpace;
   readonly tables: Omit<TableOptions, 'splitKeys' | 'mayShadow'>;
   /** Called when `mustStallWrites` may have become false. */
@@ -75,34 +75,34 @@ export class Compactor {
 
   /** Whether level 0 has twice the number of tables that triggers a compaction. */
   get hasBacklog(): boolean {
-    return this.#level0Count >= 2 * this.#options.shape.level0Tables;
+    return this.#level0Count >= 2 * this.#options.limits.level0Tables;
   }
 
   /** Whether level 0 grows faster than it is merged. */
   get isLagging(): boolean {
     if (this.#lacksSpace) return false;
-    return this.#level0Count >= slowdownFactor * this.#options.shape.level0Tables;
+    return this.#level0Count >= slowdownFactor * this.#options.limits.level0Tables;
   }
 
   /** Whether writes must stall, because compaction cannot keep up or level 0 has so many tables that reads are slow. */
   get mustStallWrites(): boolean {
-    const { shape, tables } = this.#options;
+    const { limits, tables } = this.#options;
     // Do not stall writes while compaction lacks disk space. That would also block the deletions that free space.
     if (this.#lacksSpace) return false;
     if (this.isLagging && this.#debtBytes > tables.tableBytes) return true;
-    return this.#level0Count >= stallFactor * shape.level0Tables;
+    return this.#level0Count >= stallFactor * limits.level0Tables;
   }
 
   /**
    * Adds compaction debt in proportion to the backlog of level 0. Writes then stall often and briefly, instead of once
    * for a whole compaction, which can take seconds.
    */
-  noteWrite(bytes: number): void {
-    const excess = this.#level0Count - slowdownFactor * this.#options.shape.level0Tables;
+  recordWrite(bytes: number): void {
+    const excess = this.#level0Count - slowdownFactor * this.#options.limits.level0Tables;
     this.#debtBytes = excess > 0 ? this.#debtBytes + excess * bytes : 0;
   }
 
-  readonly #noteMerged = (bytes: number): void => {
+  readonly #recordMerged = (bytes: number): void => {
     this.#debtBytes = Math.max(0, this.#debtBytes - bytes);
     this.#options.onProgress();
   };
@@ -130,7 +130,7 @@ export class Compactor {
   }
 
   /** Resolves when no compaction is running. */
-  async ended(): Promise<void> {
+  async waitForIdle(): Promise<void> {
     while (this.#running !== null) await this.#running;
   }
 
@@ -150,16 +150,16 @@ export class Compactor {
 
   /** Starts the most urgent compaction for which there is disk space. Returns null if there is none. */
   #step(): Promise<void> | null {
-    const { levels, shape, space, onProgress, isStopped } = this.#options;
+    const { levels, limits, space, onProgress, isStopped } = this.#options;
     if (isStopped()) return null;
     const { tables } = levels.current;
-    const due = pickCompaction(tables, shape);
-    const merging = due && this.#attempt(due, (bytes) => space.claim(bytes));
+    const due = pickCompaction(tables, limits);
+    const merging = due && this.#tryCompact(due, (bytes) => space.claim(bytes));
     this.#lacksSpace = due !== null && merging === null;
     if (!this.#lacksSpace) return merging ?? this.#purgeStep() ?? this.#reclaimStep();
     onProgress();
-    const pair = pickNeighbours(tables, shape, lowSpaceTableFactor * space.fileBytes);
-    const joining = pair && this.#attempt(pair, (bytes) => space.claimUrgently(bytes));
+    const pair = pickNeighbours(tables, limits, lowSpaceTableFactor * space.fileBytes);
+    const joining = pair && this.#tryCompact(pair, (bytes) => space.claimUrgently(bytes));
     return joining ?? this.#purgeStep() ?? this.#reclaimStep();
   }
 
@@ -168,13 +168,13 @@ export class Compactor {
     const step = this.#purge && pickForPurge(levels.current.tables, this.#purge);
     this.#purge = null;
     if (step === null) return null;
-    const merging = this.#attempt(step.compaction, (bytes) => space.claim(bytes));
+    const merging = this.#tryCompact(step.compaction, (bytes) => space.claim(bytes));
     if (merging === null) this.reclaim();
     else this.#purge = step.next;
     return merging;
   }
 
-  #attempt(
+  #tryCompact(
     compaction: Compaction,
     claimFor: (bytes: number) => SpaceClaim | null,
   ): Promise<void> | null {
@@ -189,7 +189,7 @@ export class Compactor {
   async #compact(compaction: Compaction, claim: SpaceClaim): Promise<void> {
     const { levels } = this.#options;
     if (compaction.isMove) {
-      const moved = sorted(compaction.inputs);
+      const moved = sortByKey(compaction.inputs);
       return levels.commit([], (tables) => levelsAfter(tables, compaction, moved));
     }
     const read = levels.current.retain();
@@ -197,7 +197,7 @@ export class Compactor {
       const outputs = await this.#merge(compaction, read, claim);
       await levels.commit(outputs, (tables, added) => levelsAfter(tables, compaction, added));
       const numbers = new Set(outputs.map(({ number }) => number));
-      this.#reclaimQueue.noteMerged(
+      this.#reclaimQueue.recordMerged(
         [...compaction.inputs, ...compaction.overlapped],
         levels.current.tables.flat().filter(({ info }) => numbers.has(info.number)),
       );
@@ -226,14 +226,14 @@ export class Compactor {
     return writeTables(source, {
       ...tables,
       tableBytes,
-      cuts: splitKeysFor(levels.tables, target, maxOverlappedTables * tableBytes),
-      mayHide: (key) =>
+      splitKeys: splitKeysFor(levels.tables, target, maxOverlappedTables * tableBytes),
+      mayShadow: (key) =>
         target === 0
           ? levels.mayContainFrom(key, firstOlderRun)
           : levels.mayContain(key, target + 1),
       onWritten: (bytes) => {
         claim.use(bytes);
-        this.#noteMerged(bytes);
+        this.#recordMerged(bytes);
       },
     });
   }
@@ -258,7 +258,7 @@ export class Compactor {
   async #reclaimTable(table: Table, read: Levels): Promise<void> {
     const { levels, space, tables } = this.#options;
     const found = await scanGarbage(table, read, tables.pause);
-    if (found === null) return this.#reclaimQueue.noteClean(table);
+    if (found === null) return this.#reclaimQueue.markClean(table);
     const claim = space.claimUrgently(found.keptBytes);
     if (claim === null) return this.#reclaimQueue.postpone(table, found.keptBytes);
     try {
@@ -269,14 +269,14 @@ export class Compactor {
           ...tables,
           // Split large tables that date from when the disk had more space, so that rewriting them later needs less.
           tableBytes: lowSpaceTableFactor * space.fileBytes,
-          cuts: [],
-          mayHide: () => true,
-          isLeftOut: () => found.dropped[entry++] === 1,
+          splitKeys: [],
+          mayShadow: () => true,
+          shouldDrop: () => found.dropped[entry++] === 1,
           onWritten: (bytes) => claim.use(bytes),
         },
       );
       await levels.commit(outputs, (all, added) => levelsAfterReclaim(all, table, added));
-      this.#reclaimQueue.noteClean(table, newerThan(table, read.tables));
+      this.#reclaimQueue.markClean(table, newerThan(table, read.tables));
     } finally {
       claim.end();
     }

@@ -31,7 +31,7 @@ export class Contents {
 
   constructor(options: ContentsOptions) {
     this.#options = options;
-    this.#liveView = this.#viewOf(this.#parts());
+    this.#liveView = this.#viewOf(this.#memtableViews());
   }
 
   get(key: Uint8Array): Uint8Array | undefined | Promise<Uint8Array | undefined> {
@@ -45,15 +45,15 @@ export class Contents {
   }
 
   #view(): StoredView {
-    const parts = this.#parts().map(
+    const memtableViews = this.#memtableViews().map(
       ({ memtable }): MemtableView => ({ memtable, watermark: memtable.pinWatermark() }),
     );
-    return this.#viewOf(parts);
+    return this.#viewOf(memtableViews);
   }
 
-  #viewOf(parts: readonly MemtableView[]): StoredView {
+  #viewOf(memtableViews: readonly MemtableView[]): StoredView {
     const { levels, pause } = this.#options;
-    return new StoredView(parts, levels.current, pause);
+    return new StoredView(memtableViews, levels.current, pause);
   }
 
   read(range: KeyRange, limit: number, isReverse: boolean): Entries | Promise<Entries> {
@@ -63,12 +63,12 @@ export class Contents {
   load(needs: Needs): Loaded | Promise<Loaded> {
     const { cache, levels, pause } = this.#options;
     const onRelease = (released: LoadedView): void => void this.#loaded.delete(released);
-    const loaded = new LoadedView(this.#parts(), levels.current, cache, onRelease);
+    const loaded = new LoadedView(this.#memtableViews(), levels.current, cache, onRelease);
     this.#loaded.add(loaded);
     return loaded.load(needs, pause);
   }
 
-  #parts(): readonly MemtableView[] {
+  #memtableViews(): readonly MemtableView[] {
     return this.#options.memtables().map((memtable) => ({ memtable, watermark: latestWatermark }));
   }
 
@@ -80,7 +80,7 @@ export class Contents {
   /** Rebuilds the view that `get` reads. Call this whenever the set of memtables or SSTables changes. */
   refresh(): void {
     const last = this.#liveView;
-    this.#liveView = this.#viewOf(this.#parts());
+    this.#liveView = this.#viewOf(this.#memtableViews());
     last.release();
   }
 }

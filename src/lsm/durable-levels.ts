@@ -3,7 +3,7 @@
  * manifest replaces the previous one, and only then do readers see the new levels.
  */
 
-import { closingOnFailure } from '../persistence/closing.ts';
+import { closeOnFailure } from '../persistence/closing.ts';
 import type { Disk } from '../persistence/disk.ts';
 import {
   damageOf,
@@ -11,7 +11,7 @@ import {
   missingText,
   type ScrubStep,
 } from '../persistence/file-damage.ts';
-import { differenceOf, scrubLock } from '../persistence/small-file.ts';
+import { compareFile, scrubLock } from '../persistence/small-file.ts';
 import type { BlockCache } from './cache.ts';
 import { removeTables } from './compaction.ts';
 import { EngineFault, pathIn } from './fault.ts';
@@ -25,15 +25,15 @@ import {
   prepareManifest,
   readManifest,
 } from './manifest.ts';
-import { isHalfReceived } from './snapshot-receiver.ts';
+import { isPartiallyReceived } from './snapshot-receiver.ts';
 import { Table } from './table.ts';
 import { type TableInfo, tableName } from './table-format.ts';
 import { checkTable } from './verify.ts';
 
 /** The names of files that belong to an engine. Others are never touched. */
-const ownFile = /^(\d{10,}\.table|manifest-\d+\.tmp)$/;
+const engineFilePattern = /^(\d{10,}\.table|manifest-\d+\.tmp)$/;
 
-export const isOwnFile = (name: string): boolean => ownFile.test(name);
+export const isEngineFile = (name: string): boolean => engineFilePattern.test(name);
 
 export const emptyManifest: Manifest = {
   nextNumber: 1,
@@ -57,7 +57,7 @@ export class DurableLevels {
   /** Called when the levels have changed. */
   onChange: () => void = () => {};
   /** Called whenever a read of a table finds corruption or fails. */
-  onFault: Table['onFault'] = () => {};
+  onReadError: Table['onReadError'] = () => {};
   readonly #disk: Disk;
   readonly #cache: BlockCache;
   #current: Levels;
@@ -104,7 +104,7 @@ export class DurableLevels {
     const stored = await readManifest(disk, names);
     const manifest = stored ?? emptyManifest;
     const tables = await openTables(disk, cache, manifest.levels);
-    return await closingOnFailure(tables.flat(), async () => {
+    return await closeOnFailure(tables.flat(), async () => {
       await removeUnusedFiles(disk, names, manifest);
       // Write the manifest before any table, so that tables without a manifest always mean corruption.
       if (stored === null) await installManifest(disk, await prepareManifest(disk, manifest));
@@ -119,24 +119,26 @@ export class DurableLevels {
     names: readonly string[],
   ): Promise<DurableLevels> {
     let repaired: FileDamage | null = null;
-    const present = await readManifest(disk, names).catch((error: unknown) => {
+    const current = await readManifest(disk, names).catch((error: unknown) => {
       repaired = damageOf(error);
       return null;
     });
-    const numbers = names.map((name) => (ownFile.test(name) ? Number(/\d+/.exec(name)) : 0));
-    const nextNumber = Math.max(present?.nextNumber ?? 1, Math.max(0, ...numbers) + 1);
+    const numbers = names.map((name) =>
+      engineFilePattern.test(name) ? Number(/\d+/.exec(name)) : 0,
+    );
+    const nextNumber = Math.max(current?.nextNumber ?? 1, Math.max(0, ...numbers) + 1);
     const manifest = { ...(snapshotManifest ?? emptyManifest), nextNumber };
     const tables = await openTables(disk, cache, manifest.levels);
-    return await closingOnFailure(tables.flat(), async () => {
+    return await closeOnFailure(tables.flat(), async () => {
       // Remove unused files first, because the disk may be full.
-      const left =
-        present === null ? names : await removeUnusedFiles(disk, names, manifest, present);
-      const isPresent =
-        present !== null && Buffer.compare(encodeManifest(present), encodeManifest(manifest)) === 0;
+      const remaining =
+        current === null ? names : await removeUnusedFiles(disk, names, manifest, current);
+      const isCurrent =
+        current !== null && Buffer.compare(encodeManifest(current), encodeManifest(manifest)) === 0;
       // The manifest was fsynced before its rename, but a crash may have prevented the directory fsync.
-      if (isPresent) await disk.syncNames();
+      if (isCurrent) await disk.syncNames();
       else await installManifest(disk, await prepareManifest(disk, manifest));
-      await removeUnusedFiles(disk, left, manifest);
+      await removeUnusedFiles(disk, remaining, manifest);
       const levels = new DurableLevels(disk, cache, manifest, tables);
       levels.#repaired = repaired;
       return levels;
@@ -144,7 +146,7 @@ export class DurableLevels {
   }
 
   #add(table: Table): void {
-    table.onFault = (fault) => this.onFault(fault);
+    table.onReadError = (fault) => this.onReadError(fault);
     this.#open.add(table);
   }
 
@@ -216,7 +218,7 @@ export class DurableLevels {
 
   async #scrubManifest(): Promise<ScrubStep> {
     const expected = encodeManifest(this.#manifest);
-    const repaired = await differenceOf(this.#disk, manifestName, expected);
+    const repaired = await compareFile(this.#disk, manifestName, expected);
     if (repaired === null) return { bytes: expected.length };
     const writing = this.#commitNow({ added: [], change: (levels) => levels, position: null });
     // Ignore a failure to rewrite the manifest. The tables are still intact, and the next scrub retries.
@@ -259,8 +261,8 @@ export class DurableLevels {
   async replace({ levels, position }: Manifest, onReplaced: () => void): Promise<void> {
     const added = levels.flat();
     const change: LevelsChange = (_, tables) => {
-      const left = [...tables];
-      return levels.map(({ length }) => left.splice(0, length));
+      const remaining = [...tables];
+      return levels.map(({ length }) => remaining.splice(0, length));
     };
     await this.#commit({ added, change, position, onReplaced });
   }
@@ -323,13 +325,15 @@ async function removeUnusedFiles(
 ): Promise<readonly string[]> {
   const tables = manifests.flatMap(({ levels }) => levels.flat());
   const used = new Set(tables.map(({ number }) => tableName(number)));
-  const left: string[] = [];
+  const remaining: string[] = [];
   for (const name of names) {
-    const isUsed = ownFile.test(name) ? used.has(name) : !(await isHalfReceived(disk, name));
-    if (isUsed) left.push(name);
+    const isUsed = engineFilePattern.test(name)
+      ? used.has(name)
+      : !(await isPartiallyReceived(disk, name));
+    if (isUsed) remaining.push(name);
     else await disk.remove(name);
   }
-  return left;
+  return remaining;
 }
 
 /** @throws EngineFault if an SSTable is missing or corrupt */

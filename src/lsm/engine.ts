@@ -25,7 +25,7 @@ import { decodeManifest, type Manifest, type Position, tableRecordBytes } from '
 import { type OpenedFiles, openFiles } from './opening.ts';
 import { type EngineOptions, withDefaults } from './options.ts';
 import { StoredSnapshot } from './snapshot.ts';
-import { type EarlierFiles, SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotReceiver, type TransferHistory } from './snapshot-receiver.ts';
 import { Writer } from './writer.ts';
 
 /** An ordered key-value engine in a directory. Create it with `Engine.open`. */
@@ -35,7 +35,7 @@ export class Engine {
   readonly #writer: Writer;
   /** The snapshots that are not released. */
   readonly #snapshots = new Set<StoredSnapshot>();
-  readonly #earlierFiles: EarlierFiles = { checked: new Set(), adopted: [] };
+  readonly #transferHistory: TransferHistory = { checked: new Set(), adopted: [] };
 
   private constructor(files: OpenedFiles, options: Required<EngineOptions>) {
     this.#disk = files.disk;
@@ -49,8 +49,8 @@ export class Engine {
    * @throws EngineFault if a file is missing or corrupt. No files are modified in that case
    */
   static async open(disk: Disk, options: EngineOptions = {}): Promise<Engine> {
-    const all = withDefaults(options);
-    const engine = new Engine(await openFiles(disk, all.cacheBytes), all);
+    const resolvedOptions = withDefaults(options);
+    const engine = new Engine(await openFiles(disk, resolvedOptions.cacheBytes), resolvedOptions);
     engine.#writer.compactor.start();
     return engine;
   }
@@ -69,10 +69,13 @@ export class Engine {
     manifest: Uint8Array | null,
     options: EngineOptions = {},
   ): Promise<{ readonly engine: Engine; readonly snapshot: Snapshot }> {
-    const all = withDefaults(options);
-    const kept = manifest && decodeManifest(manifest);
-    const engine = new Engine(await openFiles(disk, all.cacheBytes, kept), all);
-    const snapshot = engine.#presentSnapshot();
+    const resolvedOptions = withDefaults(options);
+    const snapshotManifest = manifest && decodeManifest(manifest);
+    const engine = new Engine(
+      await openFiles(disk, resolvedOptions.cacheBytes, snapshotManifest),
+      resolvedOptions,
+    );
+    const snapshot = engine.#snapshotCurrentTables();
     engine.#writer.compactor.start();
     return { engine, snapshot };
   }
@@ -267,20 +270,20 @@ export class Engine {
    */
   snapshot(): Promise<Snapshot> {
     return new Promise((resolve, reject) => {
-      let isWanted = true;
+      let isPending = true;
       this.#writer
-        .flushAll(() => isWanted && resolve(this.#presentSnapshot()))
+        .flushAll(() => isPending && resolve(this.#snapshotCurrentTables()))
         .catch((error) => {
-          isWanted = false;
+          isPending = false;
           reject(error);
         });
     });
   }
 
-  #presentSnapshot(): Snapshot {
+  #snapshotCurrentTables(): Snapshot {
     const { current, position } = this.#levels;
-    const forget = (): void => void this.#snapshots.delete(snapshot);
-    const snapshot = new StoredSnapshot(this.#disk, current, position, forget);
+    const untrack = (): void => void this.#snapshots.delete(snapshot);
+    const snapshot = new StoredSnapshot(this.#disk, current, position, untrack);
     this.#snapshots.add(snapshot);
     return snapshot;
   }
@@ -295,7 +298,7 @@ export class Engine {
   receive(manifest: Uint8Array): Promise<Receiving> {
     return SnapshotReceiver.start(this.#disk, manifest, {
       tables: this.#levels.current.tables.flat().map(({ info }) => info),
-      earlier: this.#earlierFiles,
+      history: this.#transferHistory,
       adopt: (...received) => this.#levels.adopt(...received),
       replace: async (adopted) => (await this.#replace(adopted)).release(),
     });
@@ -313,7 +316,7 @@ export class Engine {
   }
 
   #replace(manifest: Manifest): Promise<Snapshot> {
-    return this.#writer.replace(manifest, () => this.#presentSnapshot());
+    return this.#writer.replace(manifest, () => this.#snapshotCurrentTables());
   }
 
   /**

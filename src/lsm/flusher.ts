@@ -37,7 +37,7 @@ export interface FlusherOptions {
 export class Flusher {
   readonly #options: FlusherOptions;
   /** The pending flushes, newest first. */
-  #waiting: readonly Flush[] = [];
+  #pending: readonly Flush[] = [];
   /** The memtables that are not in tables yet, the newest first. */
   memtables: readonly Memtable[] = [];
   #running: Promise<void> | null = null;
@@ -48,9 +48,9 @@ export class Flusher {
     this.#options = options;
   }
 
-  #setWaiting(waiting: readonly Flush[]): void {
-    this.#waiting = waiting;
-    this.memtables = waiting.flatMap(({ memtable }) => memtable ?? []);
+  #setPending(pending: readonly Flush[]): void {
+    this.#pending = pending;
+    this.memtables = pending.flatMap(({ memtable }) => memtable ?? []);
   }
 
   /**
@@ -63,18 +63,18 @@ export class Flusher {
 
   add(memtable: Memtable, position: Position, onDurable: () => void = () => {}): void {
     const source = (): Cursor => memtable.cursor(fullRange, latestWatermark, false);
-    this.#setWaiting([{ memtable, source, position, onDurable }, ...this.#waiting]);
+    this.#setPending([{ memtable, source, position, onDurable }, ...this.#pending]);
   }
 
   /** Queues a bulk load. Unlike a memtable, it is discarded if a flush fails. */
   addSorted(source: Cursor, position: Position, onDurable: () => void): void {
     const flush = { memtable: null, source: () => source, position, onDurable };
-    this.#setWaiting([flush, ...this.#waiting]);
+    this.#setPending([flush, ...this.#pending]);
   }
 
   /** Discards all pending flushes. No flush may be in progress. */
   clear(): void {
-    this.#setWaiting([]);
+    this.#setPending([]);
   }
 
   /**
@@ -88,22 +88,22 @@ export class Flusher {
   }
 
   /** Resolves when no flush is running, even if it failed. */
-  async ended(): Promise<void> {
+  async waitForIdle(): Promise<void> {
     await this.#running?.catch(() => {});
   }
 
   async #run(): Promise<void> {
     try {
-      for (let oldest = this.#waiting.at(-1); oldest !== undefined; oldest = this.#waiting.at(-1)) {
+      for (let oldest = this.#pending.at(-1); oldest !== undefined; oldest = this.#pending.at(-1)) {
         await this.#flushOne(oldest).finally(() => {
           this.#flushedBytes = 0;
         });
         oldest.onDurable();
-        this.#setWaiting(this.#waiting.slice(0, -1));
+        this.#setPending(this.#pending.slice(0, -1));
         this.#options.onFlushed();
       }
     } catch (error) {
-      this.#setWaiting(this.#waiting.filter(({ memtable }) => memtable !== null));
+      this.#setPending(this.#pending.filter(({ memtable }) => memtable !== null));
       throw error;
     } finally {
       this.#running = null;
@@ -121,10 +121,10 @@ export class Flusher {
     const written = await writeTables(source(), {
       ...tables,
       tableBytes: Number.POSITIVE_INFINITY,
-      cuts: largest === null ? [] : [largest],
-      mayHide: (key) => older.mayContain(key, 0),
+      splitKeys: largest === null ? [] : [largest],
+      mayShadow: (key) => older.mayContain(key, 0),
       onWritten: creditHalf,
-      onEnded: creditHalf,
+      onTableComplete: creditHalf,
     });
     // Only reasonably large tables may skip level 0, because small tables would never be merged in the deepest level.
     const isAppended = ({ info }: Table): boolean =>

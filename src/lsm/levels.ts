@@ -72,14 +72,14 @@ export class Levels {
         cached === undefined
           ? table.search(at, (block) => copyOf(valueIn(block, key)))
           : valueIn(cached.block, key);
-      if (found instanceof Promise) return this.#getLater(found, runIndex, key, hash);
+      if (found instanceof Promise) return this.#getAsync(found, runIndex, key, hash);
       if (found !== null) return found;
     }
     return undefined;
   }
 
-  async #getLater(
-    searching: Promise<Found>,
+  async #getAsync(
+    searching: Promise<LookupResult>,
     runIndex: number,
     key: Uint8Array,
     hash: number,
@@ -108,7 +108,7 @@ export class Levels {
   }
 
   /** Whether any sorted run that is newer than the run at index `end` has a value or a tombstone for the key. */
-  hasBefore(key: Uint8Array, end: number, first = 0): boolean | Promise<boolean> {
+  hasKeyInNewerRun(key: Uint8Array, end: number, first = 0): boolean | Promise<boolean> {
     const hash = hashKey(key, 0, key.length);
     for (let runIndex = first; runIndex < end; runIndex++) {
       const table = this.#tableAt(runIndex, key);
@@ -116,7 +116,7 @@ export class Levels {
       const cached = table.block(table.blockWith(key));
       if (cached instanceof Promise)
         return cached.then(
-          ({ block }) => hasKey(block, key) || this.hasBefore(key, end, runIndex + 1),
+          ({ block }) => hasKey(block, key) || this.hasKeyInNewerRun(key, end, runIndex + 1),
         );
       if (hasKey(cached.block, key)) return true;
     }
@@ -205,16 +205,16 @@ function indexOf(level: Tables): BlockIndex | null {
 }
 
 /** A value; undefined for a tombstone; null if the key is not there. */
-type Found = Uint8Array | undefined | null;
+type LookupResult = Uint8Array | undefined | null;
 
-function valueIn(block: Block, key: Uint8Array): Found {
+function valueIn(block: Block, key: Uint8Array): LookupResult {
   const entry = block.lowerBound(key);
   if (!block.hasAt(entry, key)) return null;
   return block.isDeletion(entry) ? undefined : block.value(entry);
 }
 
 /** `Buffer.from` takes small copies from Node's pool, which is ten times faster than allocating an array. */
-const copyOf = (found: Found): Found => found && Buffer.from(found);
+const copyOf = (found: LookupResult): LookupResult => found && Buffer.from(found);
 
 const hasKey = (block: Block, key: Uint8Array): boolean => block.hasAt(block.lowerBound(key), key);
 

@@ -70,7 +70,7 @@ export class LoadedView implements Loaded {
     for (const range of ranges) {
       if (!isEmpty(range)) loading.push(this.#loadRange(range, pause));
     }
-    return loading.length === 0 ? null : allEnded(loading);
+    return loading.length === 0 ? null : settleAll(loading);
   }
 
   readonly #pin = (cached: CachedBlock): Block => {
@@ -128,7 +128,7 @@ export class LoadedView implements Loaded {
 }
 
 /** Waits for all block reads even if one fails, so that no late read pins a block after the view is released. */
-async function allEnded(loading: readonly Promise<void>[]): Promise<void> {
+async function settleAll(loading: readonly Promise<void>[]): Promise<void> {
   const results = await Promise.allSettled(loading);
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }

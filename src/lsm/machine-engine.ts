@@ -9,7 +9,7 @@
 import type { HealableFiles } from '../machine/machine.ts';
 import type { Disk } from '../persistence/disk.ts';
 import type { FileDamage } from '../persistence/file-damage.ts';
-import { isOwnFile } from './durable-levels.ts';
+import { isEngineFile } from './durable-levels.ts';
 import { Engine } from './engine.ts';
 import type { Receiving, Snapshot } from './handles.ts';
 import { manifestName } from './manifest.ts';
@@ -29,7 +29,7 @@ export class MachineEngine {
     this.#options = options;
     this.healable = {
       directory: disk.path,
-      owns: (name) => name === manifestName || isOwnFile(name),
+      owns: (name) => name === manifestName || isEngineFile(name),
       scrub: (stepBytes) => this.engine.scrub(stepBytes),
       watch: (onDamage) => {
         this.#onDamage = onDamage;

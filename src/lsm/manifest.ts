@@ -121,7 +121,7 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
   };
   const list = <Item>(item: () => Item): Item[] => {
     const items: Item[] = [];
-    for (let left = number32(); left > 0; left--) items.push(item());
+    for (let remaining = number32(); remaining > 0; remaining--) items.push(item());
     return items;
   };
   const nextNumber = number64();
@@ -176,8 +176,8 @@ export async function readManifest(disk: Disk, names: readonly string[]): Promis
  */
 function hasNewerFormat(bytes: Uint8Array): boolean {
   if (bytes.length < headerBytes) return false;
-  const stated = readUint32(bytes, 0);
-  const isLater = stated > format && stated % 2 ** 24 === format % 2 ** 24;
+  const storedFormat = readUint32(bytes, 0);
+  const isLater = storedFormat > format && storedFormat % 2 ** 24 === format % 2 ** 24;
   return isLater && readUint32(bytes, 4) !== crc32c(bytes, headerBytes);
 }
 

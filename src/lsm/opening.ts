@@ -20,14 +20,18 @@ export interface OpenedFiles {
 export async function openFiles(
   disk: Disk,
   cacheBytes: number,
-  kept?: Manifest | null,
+  snapshotManifest?: Manifest | null,
 ): Promise<OpenedFiles> {
   checkDisk(disk);
   await disk.acquire();
   try {
-    const safe = failStopDisk(disk);
+    const failStop = failStopDisk(disk);
     const cache = new BlockCache(cacheBytes);
-    return { disk: safe, cache, levels: await DurableLevels.open(safe, cache, kept) };
+    return {
+      disk: failStop,
+      cache,
+      levels: await DurableLevels.open(failStop, cache, snapshotManifest),
+    };
   } catch (error) {
     await disk.release();
     throw error;

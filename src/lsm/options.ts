@@ -1,6 +1,6 @@
 /** The options of an engine, and its limits. */
 
-import { checkOptionalsOf, describeValue } from '../common/options.ts';
+import { checkOptionalOptions, describeValue } from '../common/options.ts';
 import { inNextTurn } from '../common/timers.ts';
 import type { FileDamage } from '../persistence/file-damage.ts';
 import type { LevelLimits } from './compaction-picker.ts';
@@ -53,7 +53,7 @@ export function withDefaults(options: EngineOptions): Required<EngineOptions> {
     onDamage: 'function',
     onReadFailure: 'function',
   } as const;
-  checkOptionalsOf('an engine', options, kinds);
+  checkOptionalOptions('an engine', options, kinds);
   const {
     memtableBytes = 16 * mebibyte,
     cacheBytes = 64 * mebibyte,
@@ -78,6 +78,6 @@ export function levelLimitsFor({ memtableBytes, space }: Required<EngineOptions>
     get level1Bytes() {
       return 8 * Math.min(memtableBytes, space.fileBytes);
     },
-    growth: 10,
+    sizeRatio: 10,
   };
 }

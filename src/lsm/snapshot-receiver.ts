@@ -14,10 +14,10 @@ import type { Receiving, SnapshotFile } from './handles.ts';
 import { decodeManifest, encodeManifest, type Manifest, type Position } from './manifest.ts';
 import { fileOf } from './snapshot.ts';
 import { type TableInfo, tableName } from './table-format.ts';
-import { faultOf } from './verify.ts';
+import { findTableError } from './verify.ts';
 
 /** The state that is carried over from one snapshot transfer to the next. */
-export interface EarlierFiles {
+export interface TransferHistory {
   /** The names of files that are already verified. Verifying them all again could take minutes. */
   checked: Set<string>;
   /** The tables of the last complete snapshot. They may not be installed yet. */
@@ -25,10 +25,10 @@ export interface EarlierFiles {
 }
 
 /** The parts of the engine that a snapshot receiver uses. */
-export interface ReceivedFiles {
+export interface ReceiverHost {
   /** The engine's current tables. */
   readonly tables: readonly TableInfo[];
-  readonly earlier: EarlierFiles;
+  readonly history: TransferHistory;
   /** Renames the received files to table names of this engine. `parts` lists them in manifest order. */
   adopt(manifest: Manifest, parts: readonly string[]): Promise<Manifest>;
   /** Replaces the engine's contents with the tables that `adopt` has returned. */
@@ -43,7 +43,7 @@ interface Part {
   /**
    * Whether this engine already has an identical table. If the caller sends the file anyway, its chunks are ignored.
    */
-  isOwn?: boolean;
+  isLocal?: boolean;
 }
 
 /**
@@ -57,7 +57,7 @@ function partName({ number, bytes, checksum }: TableInfo): string {
 const isPart = (name: string): boolean => /^received-[\d-]+\.part$/.test(name);
 
 /** Whether this is a partially received file, which cannot be resumed after a restart. */
-export async function isHalfReceived(disk: Disk, name: string): Promise<boolean> {
+export async function isPartiallyReceived(disk: Disk, name: string): Promise<boolean> {
   if (!isPart(name)) return false;
   const bytes = Number(name.split('-')[2]);
   return (await readRequiredFile(disk, name, bytes - 1, 1)).length === 0;
@@ -66,10 +66,10 @@ export async function isHalfReceived(disk: Disk, name: string): Promise<boolean>
 export class SnapshotReceiver implements Receiving {
   readonly #manifest: Manifest;
   readonly #disk: Disk;
-  readonly #engine: ReceivedFiles;
+  readonly #engine: ReceiverHost;
   readonly #parts: ReadonlyMap<string, Part>;
 
-  private constructor(disk: Disk, manifest: Manifest, engine: ReceivedFiles) {
+  private constructor(disk: Disk, manifest: Manifest, engine: ReceiverHost) {
     this.#manifest = manifest;
     this.#disk = disk;
     this.#engine = engine;
@@ -83,32 +83,32 @@ export class SnapshotReceiver implements Receiving {
   static async start(
     disk: Disk,
     manifest: Uint8Array,
-    engine: ReceivedFiles,
+    engine: ReceiverHost,
   ): Promise<SnapshotReceiver> {
     const receiving = new SnapshotReceiver(disk, decodeManifest(manifest), engine);
-    const left = new Set((await disk.list()).filter(isPart));
-    const { checked } = engine.earlier;
-    engine.earlier.checked = new Set();
+    const leftovers = new Set((await disk.list()).filter(isPart));
+    const { checked } = engine.history;
+    engine.history.checked = new Set();
     for (const part of receiving.#parts.values()) {
       const name = partName(part.info);
-      const isLeftover = left.delete(name);
-      if (!isLeftover && !(await receiving.#linkOwn(part.info))) continue;
-      if (checked.has(name) || (await faultOf(disk, part.info, name)) === null) {
+      const isLeftover = leftovers.delete(name);
+      if (!isLeftover && !(await receiving.#linkLocalTable(part.info))) continue;
+      if (checked.has(name) || (await findTableError(disk, part.info, name)) === null) {
         part.received = part.info.bytes;
-        part.isOwn = !isLeftover;
-        engine.earlier.checked.add(name);
+        part.isLocal = !isLeftover;
+        engine.history.checked.add(name);
       } else await disk.remove(name);
     }
-    for (const name of left) await disk.remove(name);
+    for (const name of leftovers) await disk.remove(name);
     return receiving;
   }
 
   /** Hard-links an identical local table instead of receiving it. False if there is none, or linking fails. */
-  async #linkOwn(info: TableInfo): Promise<boolean> {
-    const { tables, earlier } = this.#engine;
-    const own = [...tables, ...earlier.adopted].find((table) => areEqual(table, info));
-    if (own === undefined || this.#disk.link === undefined) return false;
-    return this.#disk.link(tableName(own.number), partName(info)).then(
+  async #linkLocalTable(info: TableInfo): Promise<boolean> {
+    const { tables, history } = this.#engine;
+    const localTable = [...tables, ...history.adopted].find((table) => areEqual(table, info));
+    if (localTable === undefined || this.#disk.link === undefined) return false;
+    return this.#disk.link(tableName(localTable.number), partName(info)).then(
       () => true,
       () => false,
     );
@@ -131,8 +131,8 @@ export class SnapshotReceiver implements Receiving {
   async write(name: string, offset: number, data: Uint8Array): Promise<void> {
     const part = this.#parts.get(name);
     if (part === undefined) throw new RangeError(`file ${name} not found in the snapshot`);
-    const { info, received, isOwn } = part;
-    if (isOwn) return;
+    const { info, received, isLocal } = part;
+    if (isLocal) return;
     if (offset !== received || offset + data.length > info.bytes) {
       throw new RangeError(
         `${name}: expected the chunk at offset ${received}, got offset ${offset}`,
@@ -144,9 +144,9 @@ export class SnapshotReceiver implements Receiving {
     if (part.received < info.bytes) return;
     await part.file.sync();
     await this.#closePart(part);
-    const fault = await faultOf(this.#disk, info, partName(info));
+    const fault = await findTableError(this.#disk, info, partName(info));
     if (fault === null) {
-      this.#engine.earlier.checked.add(partName(info));
+      this.#engine.history.checked.add(partName(info));
       return;
     }
     part.received = 0;
@@ -175,7 +175,7 @@ export class SnapshotReceiver implements Receiving {
     if (first !== undefined) throw new RangeError(`${first.name} is not complete`);
     const parts = [...this.#parts.values()].map(({ info }) => partName(info));
     const adopted = await this.#engine.adopt(this.#manifest, parts);
-    this.#engine.earlier.adopted = adopted.levels.flat();
+    this.#engine.history.adopted = adopted.levels.flat();
     return adopted;
   }
 

@@ -10,7 +10,7 @@ import type { Snapshot, SnapshotFile } from './handles.ts';
 import type { Levels, Tables } from './levels.ts';
 import { encodeManifest, type Position } from './manifest.ts';
 import { type TableInfo, tableName } from './table-format.ts';
-import { faultOf } from './verify.ts';
+import { findTableError } from './verify.ts';
 
 export class StoredSnapshot implements Snapshot {
   readonly position: Position;
@@ -48,8 +48,8 @@ export class StoredSnapshot implements Snapshot {
     // Verifying before the first chunk avoids a useless transfer. Verifying before the last chunk detects corruption
     // that occurred during the transfer.
     if (isWhole && offset > 0 && offset + length < bytes) return data;
-    const fault = await faultOf(this.#disk, table.info);
-    if (fault !== null) table.onFault(fault);
+    const fault = await findTableError(this.#disk, table.info);
+    if (fault !== null) table.onReadError(fault);
     if (fault !== null || isError(data)) throw fault ?? data;
     return data;
   }

@@ -66,7 +66,7 @@ export class ReclaimQueue {
   }
 
   /** Queues a compaction's output tables if any input table was queued, because the garbage may have been copied. */
-  noteMerged(inputs: Tables, outputs: Tables): void {
+  recordMerged(inputs: Tables, outputs: Tables): void {
     if (inputs.filter((table) => this.#pending.delete(table)).length > 0) this.add(outputs);
   }
 
@@ -74,7 +74,7 @@ export class ReclaimQueue {
    * Records that a table has no garbage left.
    * @param newer the newer overlapping tables, which are queued again because their tombstones may now be obsolete
    */
-  noteClean(table: Table, newer: Tables = []): void {
+  markClean(table: Table, newer: Tables = []): void {
     this.#pending.delete(table);
     this.add(newer.filter((other) => other.info.deletions > 0));
   }
@@ -110,8 +110,8 @@ export async function scanGarbage(
   for (let at = 0; !cursor.isAtEnd; at++) {
     const key = cursor.key.subarray(cursor.keyStart, cursor.keyEnd);
     const length = entryBytes + key.length + cursor.valueEnd - cursor.valueStart;
-    const isUseless = cursor.isDeletion && !levels.mayContainFrom(key, runIndex + 1);
-    const isGarbage = isUseless || levels.hasBefore(key, runIndex);
+    const isObsoleteTombstone = cursor.isDeletion && !levels.mayContainFrom(key, runIndex + 1);
+    const isGarbage = isObsoleteTombstone || levels.hasKeyInNewerRun(key, runIndex);
     allBytes += length;
     if (isNativePromise(isGarbage) ? await isGarbage : isGarbage) {
       dropped[at] = 1;
@@ -125,8 +125,10 @@ export async function scanGarbage(
     const waiting = cursor.next();
     if (waiting !== null) await waiting;
   }
-  const share = droppedBytes / allBytes;
-  return share < minGarbageRatio ? null : { dropped, keptBytes: Math.ceil((1 - share) * bytes) };
+  const garbageRatio = droppedBytes / allBytes;
+  return garbageRatio < minGarbageRatio
+    ? null
+    : { dropped, keptBytes: Math.ceil((1 - garbageRatio) * bytes) };
 }
 
 /** The levels with `outputs` in the place of a table. */

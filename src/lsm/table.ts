@@ -7,7 +7,7 @@ import { isError } from '../common/realm.ts';
 import { crc32c } from '../persistence/crc32c.ts';
 import { type Disk, openToRead, type ReadableFile } from '../persistence/disk.ts';
 import { readWithRetries } from '../persistence/file-damage.ts';
-import { ReadFailure } from '../persistence/read-failure.ts';
+import { ReadError } from '../persistence/read-failure.ts';
 import { Block } from './block.ts';
 import { BlockIndex } from './block-index.ts';
 import { mayContain } from './bloom.ts';
@@ -35,13 +35,13 @@ export class Table {
   /** The path of the file. */
   readonly #path: string;
   /** Called whenever a read finds corruption or fails. */
-  onFault: (fault: EngineFault | ReadFailure) => void = () => {};
+  onReadError: (fault: EngineFault | ReadError) => void = () => {};
   readonly #file: ReadableFile;
   readonly #cache: BlockCache;
   readonly #filter: Uint8Array;
   readonly #index: BlockIndex;
   readonly #cached: (CachedBlock | undefined)[];
-  /** See `BlockCache.noteRead`. */
+  /** See `BlockCache.recordRead`. */
   readonly #lastReads: Uint32Array;
   /** The size of the last readahead, and the index of the block that follows it. */
   #readaheadBlocks = 1;
@@ -72,11 +72,11 @@ export class Table {
     name: string = tableName(info.number),
   ): Promise<Table> {
     const where = pathIn(disk.path, name);
-    const damaged = (problem: EngineProblem, what: string): Error =>
+    const toError = (problem: EngineProblem, what: string): Error =>
       new EngineFault(problem, where, what);
-    const file = await readWithRetries(where, () => openToRead(disk, name), damaged);
+    const file = await readWithRetries(where, () => openToRead(disk, name), toError);
     try {
-      const metadata = await readWithRetries(where, () => readMetadata(file, info), damaged);
+      const metadata = await readWithRetries(where, () => readMetadata(file, info), toError);
       return new Table(where, file, info, metadata, cache);
     } catch (error) {
       await file.close();
@@ -119,7 +119,7 @@ export class Table {
   /** Reads a block for a point lookup. `find` must not retain any of its bytes, because the buffer may be reused. */
   search<Found>(at: number, find: (block: Block) => Found): Found | Promise<Found> {
     const handle = this.#handle(at);
-    if (this.#cache.noteRead(handle.length, this.#lastReads, at)) {
+    if (this.#cache.recordRead(handle.length, this.#lastReads, at)) {
       const loaded = this.#load(at);
       return loaded instanceof Promise
         ? loaded.then(({ block }) => find(block))
@@ -153,7 +153,7 @@ export class Table {
     use: (bytes: Uint8Array) => Result,
   ): Result | Promise<Result> {
     const bytes = this.#file.readAtOnce?.(start, length, into) ?? null;
-    if (bytes === null) return this.#readLater(start, length, into).then(use);
+    if (bytes === null) return this.#readAsync(start, length, into).then(use);
     try {
       return use(bytes);
     } catch (error) {
@@ -161,20 +161,20 @@ export class Table {
     }
   }
 
-  #readLater(start: number, length: number, into: Uint8Array): Promise<Uint8Array> {
+  #readAsync(start: number, length: number, into: Uint8Array): Promise<Uint8Array> {
     return readWithRetries(
       this.#path,
       () => this.#file.read(start, length, into),
-      (problem, what) => this.#fault(problem, start, what),
+      (problem, what) => this.#reportError(problem, start, what),
     ).catch((error: unknown) => {
-      if (error instanceof ReadFailure) this.onFault(error);
+      if (error instanceof ReadError) this.onReadError(error);
       throw error;
     });
   }
 
-  #fault(problem: EngineProblem, byte: number, what: string): EngineFault {
+  #reportError(problem: EngineProblem, byte: number, what: string): EngineFault {
     const fault = new EngineFault(problem, `${this.#path}, byte ${byte}`, what);
-    this.onFault(fault);
+    this.onReadError(fault);
     return fault;
   }
 
@@ -194,9 +194,12 @@ export class Table {
     const cached = this.#cached[at];
     if (cached !== undefined) return cached;
     const handle = this.#handle(at);
-    const own = bytes.subarray(handle.at - start, handle.at - start + handle.length);
+    const blockData = bytes.subarray(handle.at - start, handle.at - start + handle.length);
     // Copy the block out of a shared readahead buffer, so that blocks can be evicted and freed independently.
-    const block = this.#check(own.length < bytes.length ? new Uint8Array(own) : own, handle);
+    const block = this.#check(
+      blockData.length < bytes.length ? new Uint8Array(blockData) : blockData,
+      handle,
+    );
     return this.#cache.add(block, this.#cached, at);
   }
 
@@ -211,7 +214,7 @@ export class Table {
       bytes.length === length
         ? `checksum mismatch in a block of ${length} bytes`
         : 'the file is truncated';
-    throw this.#fault('damaged', at, what);
+    throw this.#reportError('damaged', at, what);
   }
 
   /**
@@ -247,7 +250,7 @@ export class Table {
     while (end < this.blockCount && bytes < chunkBytes) bytes += this.#handle(end++).length;
     const memory =
       free !== undefined && free.length >= bytes ? free : Buffer.allocUnsafeSlow(bytes);
-    const chunk = this.#readLater(start, bytes, memory).then((read) => ({
+    const chunk = this.#readAsync(start, bytes, memory).then((read) => ({
       start,
       end,
       bytes: read,

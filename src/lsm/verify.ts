@@ -30,14 +30,14 @@ export async function checkSnapshot(
   const checked: CheckedTable[] = [];
   for (const info of decodeManifest(manifest).levels.flat()) {
     const { number, bytes, entries } = info;
-    const fault = await faultOf(disk, info);
+    const fault = await findTableError(disk, info);
     checked.push({ file: tableName(number), bytes, entries, fault });
   }
   return checked;
 }
 
 /** Verifies a table. Returns the error, or null if the table is intact. */
-export async function faultOf(
+export async function findTableError(
   disk: Disk,
   info: TableInfo,
   name: string = tableName(info.number),

@@ -80,15 +80,15 @@ export class StoredView implements View {
       used += length;
       return entries.length < limit && !isEnough?.(length + valueEnd - valueStart);
     };
-    const ended = limit <= 0 ? null : this.#visit(range, isReverse, add);
-    return ended === null ? entries : ended.then(() => entries);
+    const scanning = limit <= 0 ? null : this.#visit(range, isReverse, add);
+    return scanning === null ? entries : scanning.then(() => entries);
   }
 
   count(range: KeyRange): number | Promise<number> {
     checkRange(range);
     let count = 0;
-    const ended = this.#visit(range, false, () => ++count > 0);
-    return ended === null ? count : ended.then(() => count);
+    const scanning = this.#visit(range, false, () => ++count > 0);
+    return scanning === null ? count : scanning.then(() => count);
   }
 
   /** @param visit returns whether to continue */
@@ -115,11 +115,11 @@ export class StoredView implements View {
       return null;
     };
     const starting = cursor.start();
-    const ending = starting === null ? run() : starting.then(() => run() ?? undefined);
-    if (ending === null) return null;
+    const scanning = starting === null ? run() : starting.then(() => run() ?? undefined);
+    if (scanning === null) return null;
     // Retain the tables until the asynchronous scan ends, because the caller may release the view before then.
     this.#levels.retain();
-    return ending.finally(() => this.#levels.release());
+    return scanning.finally(() => this.#levels.release());
   }
 
   /** Reads, and releases the view. */

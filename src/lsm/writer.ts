@@ -40,7 +40,7 @@ export class Writer {
     this.#disk = disk;
     this.#levels = levels;
     this.#options = options;
-    const stoppable = async (): Promise<void> => {
+    const pauseOrAbort = async (): Promise<void> => {
       await pause();
       if (this.#isClosed || this.#isReplacing) throw this.#closedError();
     };
@@ -50,7 +50,7 @@ export class Writer {
         return Math.min(tableBytes, space.fileBytes);
       },
       createNumber: () => levels.createNumber(),
-      pause: stoppable,
+      pause: pauseOrAbort,
     };
     this.#flusher = new Flusher({
       levels,
@@ -60,7 +60,7 @@ export class Writer {
     });
     this.compactor = new Compactor({
       levels,
-      shape: levelLimitsFor(options),
+      limits: levelLimitsFor(options),
       space,
       tables,
       onProgress: () => this.#stall.check(),
@@ -72,7 +72,7 @@ export class Writer {
     const memtables = (): readonly Memtable[] => [this.#memtable, ...this.#flusher.memtables];
     this.contents = new Contents({ cache, levels, memtables, pause: options.pauseRead });
     levels.onChange = () => this.#refresh();
-    levels.onFault = (fault) =>
+    levels.onReadError = (fault) =>
       fault instanceof EngineFault
         ? options.onDamage({ where: fault.where, what: fault.what })
         : options.onReadFailure(fault);
@@ -101,7 +101,7 @@ export class Writer {
     for (const change of all) checkChange(change);
     for (const [key, value] of all) {
       this.#memtable.set(key, hashKey(key, 0, key.length), value);
-      this.compactor.noteWrite(key.length + (value?.length ?? 0));
+      this.compactor.recordWrite(key.length + (value?.length ?? 0));
     }
     this.#isWithinEntry = position === null;
     if (position === null) return;
@@ -193,7 +193,7 @@ export class Writer {
     if (this.#failure !== null) {
       // Before retrying, wait for running flushes and compactions, which may still fail with the earlier disk error.
       // Writes are rejected until the retry succeeds.
-      await this.#ended();
+      await this.#waitForIdle();
       this.#checkOpen();
       await this.#flush();
       this.#checkOpen();
@@ -213,7 +213,7 @@ export class Writer {
 
   async compacted(): Promise<void> {
     this.compactor.start();
-    await this.compactor.ended();
+    await this.compactor.waitForIdle();
     if (this.#failure !== null) throw this.#failure;
   }
 
@@ -222,7 +222,7 @@ export class Writer {
     this.#checkOpen();
     this.#isReplacing = true;
     try {
-      await this.#ended();
+      await this.#waitForIdle();
       await this.#levels.replace(manifest, () => {
         this.#flusher.clear();
         this.compactor.clear();
@@ -241,16 +241,16 @@ export class Writer {
   }
 
   /** Resolves when no flush or compaction is running. */
-  async #ended(): Promise<void> {
-    await this.#flusher.ended();
-    await this.compactor.ended();
+  async #waitForIdle(): Promise<void> {
+    await this.#flusher.waitForIdle();
+    await this.compactor.waitForIdle();
   }
 
   #fail(error: unknown): EngineFault {
     if (this.#isClosed || this.#isReplacing) return this.#closedError();
     const what = `${messageOf(error)}. Flushed data is intact. No write is accepted until \`flush\` succeeds`;
     const isKnown = error instanceof EngineFault;
-    if (isKnown && damageOf(error) !== null) this.#levels.onFault(error);
+    if (isKnown && damageOf(error) !== null) this.#levels.onReadError(error);
     this.#failure = isKnown ? error : new EngineFault('failed', this.#disk.path, what, error);
     this.#stall.fail(this.#failure);
     return this.#failure;
@@ -267,7 +267,7 @@ export class Writer {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#stall.fail(this.#closedError());
-    await this.#ended();
+    await this.#waitForIdle();
     await this.#levels.close();
     await this.#disk.release();
   }

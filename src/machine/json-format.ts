@@ -32,7 +32,7 @@ const maxStringLength = 2 ** 29 - 24;
 
 function decodeString(data: Uint8Array): string {
   // Above 2 GiB, Node.js silently decodes only part of the input.
-  if (data.length > 3 * maxStringLength) throw tooLong();
+  if (data.length > 3 * maxStringLength) throw tooLongError();
   return withStringLimit(() => new TextDecoder('utf-8', { fatal: true }).decode(data));
 }
 
@@ -43,15 +43,15 @@ function withStringLimit<T>(action: () => T): T {
   } catch (error) {
     const { code, message } = error as { readonly code?: string; readonly message?: string };
     const isTooLong = code === 'ERR_STRING_TOO_LONG' || message === 'Invalid string length';
-    throw isTooLong ? tooLong(error) : error;
+    throw isTooLong ? tooLongError(error) : error;
   }
 }
 
-function tooLong(cause?: unknown): RangeError {
-  const what =
+function tooLongError(cause?: unknown): RangeError {
+  const message =
     'its JSON is longer than 512 MiB, the maximum string length in Node.js; linesFormat writes a large ' +
     'value in parts, and bytesFormat takes bytes of any length';
-  return new RangeError(what, { cause });
+  return new RangeError(message, { cause });
 }
 
 /** Copies bytes and preserves their class. `Buffer.prototype.slice` would return a view instead of a copy. */

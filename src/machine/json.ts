@@ -20,7 +20,7 @@ export class ExactNumber {
    * @throws Error always
    */
   toJSON(): never {
-    throw new NeedsExactWriter();
+    throw new ExactNumberError();
   }
 }
 
@@ -37,7 +37,7 @@ export type Json =
 /** The maximum nesting depth of arrays and objects. Deeper values could exhaust the stack. */
 export const maxJsonDepth = 500;
 
-class NeedsExactWriter extends Error {}
+class ExactNumberError extends Error {}
 
 /** The shortest JSON document that can exceed `maxJsonDepth`, since each nesting level needs two brackets. */
 const deepTextLength = 2 * (maxJsonDepth + 1);
@@ -67,7 +67,7 @@ export class JsonTexts {
  */
 export function parseJson(text: string, batch: JsonTexts | null = null): Json {
   const rounded: Json = JSON.parse(text);
-  if (text.length >= deepTextLength && isDeeperThan(maxJsonDepth, rounded)) throw tooDeep();
+  if (text.length >= deepTextLength && isDeeperThan(maxJsonDepth, rounded)) throw tooDeepError();
   const isSuspicious = batch?.hasUnusualNumber !== false && hasUnusualNumber(text);
   if (!isSuspicious || !hasInexactNumber(text)) return rounded;
   return withExactNumbers(rounded, JSON.parse(quoteInexactNumbers(text)));
@@ -131,7 +131,7 @@ export function stringifyJson(value: unknown): string {
   try {
     return JSON.stringify(value);
   } catch (error) {
-    if (error instanceof NeedsExactWriter) return writeExactly(value);
+    if (error instanceof ExactNumberError) return writeExactly(value);
     throw error;
   }
 }
@@ -242,7 +242,7 @@ export function isDeeperThan(levels: number, value: Json): boolean {
   return false;
 }
 
-function tooDeep(): SyntaxError {
+function tooDeepError(): SyntaxError {
   return new SyntaxError(`nested more than ${maxJsonDepth} levels deep`);
 }
 

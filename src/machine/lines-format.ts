@@ -3,7 +3,7 @@
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { type Json, parseJson, stringifyJson } from './json.ts';
 import type { Assembler } from './machine.ts';
-import { joined } from './snapshot-parts.ts';
+import { concatBytes } from './snapshot-parts.ts';
 
 const newline = 0x0a;
 
@@ -47,7 +47,7 @@ export function linesFormat<Snapshot>(
     };
   }
   return {
-    encode: (snapshot) => joined([...encodeParts(snapshot)]),
+    encode: (snapshot) => concatBytes([...encodeParts(snapshot)]),
     encodeParts,
     decode(data) {
       const decoding = decodeParts();
@@ -83,7 +83,7 @@ class LineReader {
 
   finish(): void {
     if (this.#partialLine.length === 0) return;
-    const text = this.#decoder.decode(joined(this.#partialLine));
+    const text = this.#decoder.decode(concatBytes(this.#partialLine));
     this.#partialLine = [];
     for (const line of text.split('\n')) this.#onLine(line);
   }

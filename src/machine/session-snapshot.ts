@@ -51,14 +51,14 @@ export function encodeSessions<Result>(
   writer.number(state.sessions.size);
   for (const { id, node, usedAt, floor, results } of state.sessions.values()) {
     writer.number(id);
-    writer.sized(encodeUtf8(node));
+    writer.lengthPrefixed(encodeUtf8(node));
     writer.number(usedAt);
     writer.number(floor);
     writer.number(results.size);
     for (const [sequence, { result, appliedAt }] of results) {
       writer.number(sequence);
       writer.number(appliedAt);
-      writer.sized(format.encode(result));
+      writer.lengthPrefixed(format.encode(result));
     }
   }
   writer.bytes(machine);
@@ -110,12 +110,14 @@ export function tryDecodeSessions<Result>(
 function readSession<Result>(reader: Reader, format: SnapshotFormat<Result>): Session<Result> {
   const id = reader.number();
   // Preserve a leading byte order mark in the node ID. Stripping it could make two different IDs equal.
-  const node = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(reader.sized());
+  const node = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(
+    reader.lengthPrefixed(),
+  );
   const [usedAt, floor, count] = [reader.number(), reader.number(), reader.number()];
   const results = new TransientMap<number, CachedResult<Result>>();
   for (let at = 0; at < count; at++) {
     const [sequence, appliedAt] = [reader.number(), reader.number()];
-    results.set(sequence, { result: format.decode(reader.sized()), appliedAt });
+    results.set(sequence, { result: format.decode(reader.lengthPrefixed()), appliedAt });
   }
   return { id, node, usedAt, floor, results };
 }
@@ -146,7 +148,7 @@ class Writer {
     this.#length += bytes.length;
   }
 
-  sized(bytes: Uint8Array): void {
+  lengthPrefixed(bytes: Uint8Array): void {
     this.number(bytes.length);
     this.bytes(bytes);
   }
@@ -185,7 +187,7 @@ class Reader {
     return bytes;
   }
 
-  sized(): Uint8Array {
+  lengthPrefixed(): Uint8Array {
     return this.bytes(this.number());
   }
 

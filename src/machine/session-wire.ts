@@ -4,7 +4,7 @@ import { objectOf } from './fields.ts';
 import type { SessionCommand, SessionOwner, SessionResult } from './session-command.ts';
 
 /** The maximum length of a node ID. */
-const maxNameLength = 1000;
+const maxNodeIdLength = 1000;
 
 /**
  * @param parse parses a command of the wrapped machine
@@ -19,9 +19,9 @@ export function parseSessionCommand<Command>(
     case 'openSession':
       return { kind: 'openSession', owner: parseOwner(fields['owner']) };
     case 'command': {
-      const session = number(fields, 'session');
-      const sequence = number(fields, 'sequence');
-      const firstOpen = number(fields, 'firstOpen');
+      const session = positiveIntegerField(fields, 'session');
+      const sequence = positiveIntegerField(fields, 'sequence');
+      const firstOpen = positiveIntegerField(fields, 'firstOpen');
       if (firstOpen > sequence) throw new TypeError('firstOpen must not exceed sequence');
       const command = parse(fields['command']);
       return { kind: 'command', session, sequence, firstOpen, command };
@@ -43,7 +43,7 @@ export function parseSessionResult<Result>(
   const { kind } = fields;
   switch (kind) {
     case 'opened':
-      return { kind, session: number(fields, 'session') };
+      return { kind, session: positiveIntegerField(fields, 'session') };
     case 'applied':
     case 'answered':
       return { kind, result: parse(fields['result']) };
@@ -58,7 +58,7 @@ export function parseSessionResult<Result>(
 function parseOwner(value: unknown): SessionOwner {
   const fields = objectOf(value, 'an owner');
   const node = fields['node'];
-  if (typeof node !== 'string' || node === '' || node.length > maxNameLength) {
+  if (typeof node !== 'string' || node === '' || node.length > maxNodeIdLength) {
     throw new TypeError('node is not a valid node ID');
   }
   const life = fields['life'];
@@ -68,7 +68,10 @@ function parseOwner(value: unknown): SessionOwner {
 }
 
 /** Reads a session ID or sequence number. Both start at 1. */
-function number(fields: { readonly [member: string]: unknown }, name: string): number {
+function positiveIntegerField(
+  fields: { readonly [member: string]: unknown },
+  name: string,
+): number {
   const value = fields[name];
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 1) {
     throw new TypeError(`${name} must be a positive integer`);

@@ -18,7 +18,7 @@
  * like the machine itself.
  */
 
-import { checkOptionalsOf, checkOptionsOf, kindsLike } from '../common/options.ts';
+import { checkOptionalOptions, checkOptionTypes, inferOptionKinds } from '../common/options.ts';
 import { isNativePromise } from '../common/realm.ts';
 import { TransientMap } from '../common/transient-map.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
@@ -190,8 +190,8 @@ export class SessionMachine<Command, Query, Result>
   #open({ node }: SessionOwner): SessionResult<Result> {
     const state = this.#state;
     const all = [...state.sessions.values()];
-    const ofNode = all.filter((session) => session.node === node);
-    if (ofNode.length >= maxSessionsPerNode) this.#evict(leastRecentlyUsed(ofNode));
+    const nodeSessions = all.filter((session) => session.node === node);
+    if (nodeSessions.length >= maxSessionsPerNode) this.#evict(leastRecentlyUsed(nodeSessions));
     else if (all.length >= this.#limits.maxSessions) this.#evict(leastRecentlyUsed(all));
     const id = state.nextSession++;
     state.sessions.set(id, { id, node, usedAt: state.now, floor: 1, results: new TransientMap() });
@@ -290,13 +290,13 @@ function leastRecentlyUsed<Result>(sessions: readonly Session<Result>[]): Sessio
 
 /** @throws TypeError when an option or a limit is misspelt */
 function limitsOf<Result>(options: SessionOptions<Result>): SessionLimits {
-  checkOptionsOf('a SessionMachine', options, {
+  checkOptionTypes('a SessionMachine', options, {
     sizeOf: 'function',
     results: 'any',
     limits: 'object',
   });
   const limits = options.limits ?? {};
-  checkOptionalsOf('limits', limits, kindsLike(defaultSessionLimits));
-  const given = Object.entries(limits).filter(([, limit]) => limit !== undefined);
-  return { ...defaultSessionLimits, ...Object.fromEntries(given) };
+  checkOptionalOptions('limits', limits, inferOptionKinds(defaultSessionLimits));
+  const overrides = Object.entries(limits).filter(([, limit]) => limit !== undefined);
+  return { ...defaultSessionLimits, ...Object.fromEntries(overrides) };
 }

@@ -16,7 +16,7 @@ function* prepend(first: Uint8Array, rest: Iterable<Uint8Array>): Iterable<Uint8
 }
 
 /** Produces the first chunk eagerly, because a generator captures the machine's state only when it first runs. */
-export function primed<Part>(parts: Iterable<Part>): Iterable<Part> {
+export function primeIterable<Part>(parts: Iterable<Part>): Iterable<Part> {
   const iterator = parts[Symbol.iterator]();
   const first = iterator.next();
   return (function* () {
@@ -39,7 +39,7 @@ export function bufferingAssembler<Whole>(
     add(part) {
       if (part.length === bytes) whole = part;
       else {
-        if (length === 0) whole = allocated(bytes);
+        if (length === 0) whole = allocateBuffer(bytes);
         whole.set(part, length);
       }
       length += part.length;
@@ -85,7 +85,7 @@ export function headerAssembler(
   return {
     add(part) {
       if (assembler !== null) return assembler.add(part);
-      buffered = buffered.length === 0 ? part : joined([buffered, part]);
+      buffered = buffered.length === 0 ? part : concatBytes([buffered, part]);
       const isComplete = buffered.length >= bytes;
       // Try to parse the header again only once the buffer has doubled, which keeps the total parsing cost linear.
       if (buffered.length < nextBytes && !isComplete) return;
@@ -99,7 +99,7 @@ export function headerAssembler(
   };
 }
 
-function allocated(bytes: number): Uint8Array {
+function allocateBuffer(bytes: number): Uint8Array {
   try {
     return new Uint8Array(bytes);
   } catch (error) {
@@ -110,7 +110,7 @@ function allocated(bytes: number): Uint8Array {
   }
 }
 
-export function joined(parts: readonly Uint8Array[]): Uint8Array {
+export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((bytes, part) => bytes + part.length, 0));
   let at = 0;
   for (const part of parts) {

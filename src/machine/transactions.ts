@@ -97,8 +97,8 @@ export class TransactionsMachine
   restore(snapshot: TransactionsSnapshot): void {
     this.#items.clear();
     for (const item of snapshot) {
-      const own = item.kind === 'list' ? { ...item, elements: elementsOf(item) } : item;
-      this.#items.set(canonicalJson(item.key), own);
+      const copy = item.kind === 'list' ? { ...item, elements: elementsOf(item) } : item;
+      this.#items.set(canonicalJson(item.key), copy);
     }
   }
 }

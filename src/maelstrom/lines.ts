@@ -17,7 +17,7 @@ export type Line =
 const newline = 0x0a;
 
 /** The number of leading bytes kept from an oversized line. */
-const keptBytes = 1024;
+const prefixBytes = 1024;
 
 export class LineReader {
   readonly #maxBytes: number;
@@ -72,7 +72,7 @@ export class LineReader {
 
   /** The beginning of the line whose end has not arrived yet. */
   get unfinished(): string {
-    return Buffer.concat(this.#parts).subarray(0, keptBytes).toString();
+    return Buffer.concat(this.#parts).subarray(0, prefixBytes).toString();
   }
 
   /** Ends the stream. The last line need not end in a newline. */
@@ -86,7 +86,7 @@ export class LineReader {
     this.#parts.push(Buffer.from(part));
     if (this.#partBytes > this.#maxBytes) {
       this.#isOversized = true;
-      this.#parts = [Buffer.concat(this.#parts).subarray(0, keptBytes)];
+      this.#parts = [Buffer.concat(this.#parts).subarray(0, prefixBytes)];
     }
   }
 

@@ -11,10 +11,10 @@ export class MalformedLineLog {
     this.#log = log;
   }
 
-  note(fault: string, text: string): void {
+  record(problem: string, text: string): void {
     this.#count++;
     if (this.#count <= maxLogged) {
-      this.#log(`malformed line ignored (${fault}): ${abbreviate(text)}`);
+      this.#log(`malformed line ignored (${problem}): ${abbreviate(text)}`);
     }
     if (this.#count === maxLogged) this.#log('further malformed lines are not logged');
   }

@@ -15,7 +15,7 @@ import {
 } from './message.ts';
 
 /** A valid message, or a parse error with the address to report it to, if known. */
-export type Received =
+export type ParsedLine =
   | {
       readonly ok: true;
       readonly message: MaelstromMessage;
@@ -33,16 +33,16 @@ export type Received =
 const oversizeFactor = 4;
 
 export class MessageReader {
-  readonly #onReceived: (received: Received) => void;
+  readonly #onReceived: (received: ParsedLine) => void;
   readonly #lines: LineReader;
   /** Messages that were parsed and not handled yet. */
-  #received: Received[] = [];
+  #received: ParsedLine[] = [];
 
   /** @param maxLineBytes a longer line is refused, whatever it contains */
-  constructor(maxLineBytes: number, onReceived: (received: Received) => void) {
+  constructor(maxLineBytes: number, onReceived: (received: ParsedLine) => void) {
     this.#onReceived = onReceived;
     this.#lines = new LineReader(maxLineBytes * oversizeFactor, (line) => {
-      this.#received.push(read(line, maxLineBytes));
+      this.#received.push(parseLine(line, maxLineBytes));
     });
   }
 
@@ -64,7 +64,7 @@ export class MessageReader {
   }
 }
 
-function read(line: Line, maxLineBytes: number): Received {
+function parseLine(line: Line, maxLineBytes: number): ParsedLine {
   const { text } = line;
   if (line.kind === 'faulty') return rejected(line.fault, text, tryParse(text));
   let value: Json;
@@ -79,7 +79,7 @@ function read(line: Line, maxLineBytes: number): Received {
   return { ok: true, message: checked.message, bytes: line.bytes + 1 };
 }
 
-function rejected(fault: string, text: string, value: Json): Received {
+function rejected(fault: string, text: string, value: Json): ParsedLine {
   return { ok: false, fault, text, replyTo: returnAddress(value) };
 }
 

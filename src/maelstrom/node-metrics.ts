@@ -8,7 +8,7 @@ import { registerNodejsFamilies } from '../observe/metrics/nodejs-families.ts';
 import { registerProcessFamilies } from '../observe/metrics/process-families.ts';
 import type { Registry } from '../observe/metrics/registry.ts';
 import type { Clock } from '../replica/index.ts';
-import { registerLines } from './metrics/lines.ts';
+import { registerMessageMetrics } from './metrics/lines.ts';
 import { registerLinkTraffic } from './metrics/link-traffic.ts';
 import { type CountedWorkload, registerRequests } from './metrics/requests.ts';
 import type { NodeObserver } from './node.ts';
@@ -39,7 +39,7 @@ export function registerNodeMetrics<Machine>(
   );
   const traffic = registerLinkTraffic(registry);
   const requests = registerRequests(registry, workload);
-  const lines = registerLines(registry, Object.keys(workload.requests), bufferedBytes);
+  const lines = registerMessageMetrics(registry, Object.keys(workload.requests), bufferedBytes);
   registerProcessFamilies(registry);
   registerNodejsFamilies(registry);
 

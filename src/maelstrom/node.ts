@@ -5,7 +5,7 @@ import type { Readable, Writable } from 'node:stream';
 import { escapeControls } from '../common/escape-controls.ts';
 import { messageOf, stackOf } from '../common/message-of.ts';
 import { onAbort } from '../common/on-abort.ts';
-import { checkOptionalsOf, checkOptionsOf, type OptionKinds } from '../common/options.ts';
+import { checkOptionalOptions, checkOptionTypes, type OptionKinds } from '../common/options.ts';
 import { isNativePromise } from '../common/realm.ts';
 import { inNextTurn } from '../common/timers.ts';
 import { type Cancel, type Clock, realClock } from '../replica/index.ts';
@@ -14,7 +14,7 @@ import { isStdin, readChunks } from './input.ts';
 import { logToStderr } from './log-line.ts';
 import { abbreviate, MalformedLineLog } from './malformed-line-log.ts';
 import { type Body, checkNodeIds, type MaelstromMessage, type ReturnAddress } from './message.ts';
-import { MessageReader, type Received } from './message-reader.ts';
+import { MessageReader, type ParsedLine } from './message-reader.ts';
 import { lineWriterTo, type MessageSink } from './output.ts';
 
 /** Request metadata that is passed to a handler along with the body. */
@@ -138,18 +138,18 @@ export class MaelstromNode {
   readonly #rpcs = new Map<number, PendingRpc>();
   readonly #initializers: (() => void | Promise<void>)[] = [];
   readonly #endCallbacks: (() => void)[] = [];
-  #explain: (error: RpcError, body: Body) => RpcError = (error) => error;
+  #mapUnknownTypeError: (error: RpcError, body: Body) => RpcError = (error) => error;
   #identity: Identity | null = null;
   #isReady = false;
   #initId = 0;
   /** Messages that arrived after `init`, but before the initializers are done. */
-  readonly #early: MaelstromMessage[] = [];
+  readonly #earlyMessages: MaelstromMessage[] = [];
   #nextMsgId: number;
   #runningHandlers = 0;
   #onIdle: (() => void) | null = null;
 
   constructor(options: NodeOptions = {}) {
-    checkOptionsOf('MaelstromNode', options, optionKinds);
+    checkOptionTypes('MaelstromNode', options, optionKinds);
     this.#options = options;
     const log = options.log ?? logToStderr;
     this.#log = (line) => log(escapeControls(line));
@@ -214,7 +214,7 @@ export class MaelstromNode {
 
   /** Sets a callback that can replace the "not supported" error (code 10) for unknown message types after `init`. */
   onUnknownType(explain: (error: RpcError, body: Body) => RpcError): void {
-    this.#explain = explain;
+    this.#mapUnknownTypeError = explain;
   }
 
   /** Writes a log line, prefixed with the node ID. Throws if `init` has not arrived yet. */
@@ -236,7 +236,7 @@ export class MaelstromNode {
    * still take effect.
    */
   rpc(dest: string, body: Reply, options: RpcOptions = {}): Promise<Body> {
-    checkOptionalsOf('rpc', options, rpcOptionKinds);
+    checkOptionalOptions('rpc', options, rpcOptionKinds);
     const { timeoutMs = 1000, signal } = options;
     const msgId = this.#nextMsgId++;
     return new Promise((resolve, reject) => {
@@ -250,7 +250,7 @@ export class MaelstromNode {
       const fail = (error: unknown): void => end(() => reject(error));
       this.#rpcs.set(msgId, {
         dest,
-        resolve: (answer) => end(() => resolve(answer)),
+        resolve: (reply) => end(() => resolve(reply)),
         reject: fail,
       });
       const onTimeout = (): void =>
@@ -299,14 +299,14 @@ export class MaelstromNode {
   }
 
   /** Handles a parsed line. If it is malformed, replies with an error, provided that the sender is known. */
-  #handleLine(received: Received): void {
+  #handleLine(received: ParsedLine): void {
     if (received.ok) {
       this.#observer.onLineRead?.(received.message.src, received.bytes);
       return this.receive(received.message);
     }
     const { fault, text, replyTo } = received;
     this.#observer.onMalformedLine?.();
-    this.#malformedLineLog.note(fault, text);
+    this.#malformedLineLog.record(fault, text);
     this.#replyError(replyTo, malformed(fault));
   }
 
@@ -322,12 +322,12 @@ export class MaelstromNode {
       const error = new RpcError(errorCodes.notSupported, `unknown type: ${abbreviate(type)}`);
       return this.#replyError(
         replyTo,
-        this.#identity === null ? error : this.#explain(error, body),
+        this.#identity === null ? error : this.#mapUnknownTypeError(error, body),
       );
     }
     if (!this.#isReady && type !== 'init') {
-      const mayWait = this.#identity !== null && this.#early.length < maxEarlyMessages;
-      if (mayWait) return void this.#early.push(message);
+      const mayWait = this.#identity !== null && this.#earlyMessages.length < maxEarlyMessages;
+      if (mayWait) return void this.#earlyMessages.push(message);
       const text = 'not initialized yet';
       return this.#reply(replyTo, { type: 'error', code: errorCodes.temporarilyUnavailable, text });
     }
@@ -366,7 +366,7 @@ export class MaelstromNode {
   /** Calls `onIdle` now if no request is pending, and otherwise when the last one completes. */
   #checkIdle(onIdle = this.#onIdle): void {
     this.#onIdle = onIdle;
-    if (this.#runningHandlers === 0 && this.#early.length === 0) onIdle?.();
+    if (this.#runningHandlers === 0 && this.#earlyMessages.length === 0) onIdle?.();
   }
 
   #asRpcError(error: unknown): RpcError {
@@ -433,7 +433,7 @@ export class MaelstromNode {
 
   /** Handles the messages that were queued during initialization, or rejects them if initialization failed. */
   #receiveEarly(): void {
-    for (const message of this.#early.splice(0)) this.receive(message);
+    for (const message of this.#earlyMessages.splice(0)) this.receive(message);
     this.#checkIdle();
   }
 

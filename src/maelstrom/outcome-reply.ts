@@ -16,13 +16,13 @@ export function outcomeReply<Result>(
     case 'done':
       return toReply(outcome.result);
     case 'refused':
-      return errorReply(errorCodes.temporarilyUnavailable, refusals[outcome.reason]);
+      return errorReply(errorCodes.temporarilyUnavailable, refusalMessages[outcome.reason]);
     case 'unknown':
       return errorReply(errorCodes.timeout, 'request timed out; it may have been applied');
   }
 }
 
-const refusals: { readonly [R in RefusedReason]: string } = {
+const refusalMessages: { readonly [R in RefusedReason]: string } = {
   notLeader: 'not the leader',
   noLeader: 'no leader was found in time',
   overloaded: 'overloaded',

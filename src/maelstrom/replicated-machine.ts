@@ -23,7 +23,7 @@ import { checkedSizeOf, sizeOf } from './command-size.ts';
 import { errorCodes, RpcError } from './errors.ts';
 import type { MaelstromNode } from './node.ts';
 import { type ServeOptions, settingsOf } from './serve-options.ts';
-import { Peers } from './transport/peer-transport.ts';
+import { PeerTransport } from './transport/peer-transport.ts';
 import type { OpenedStore } from './workload-store.ts';
 
 /** The interface through which request handlers use Raft. */
@@ -44,7 +44,7 @@ export interface ReplicationOptions<Command, Query, Result, Machine>
   readonly openStore: () => Promise<OpenedStore<Command>>;
 }
 
-interface Running<Command, Query, Result, Machine> {
+interface RunningReplica<Command, Query, Result, Machine> {
   readonly replica: Replica<Command, Query, Result>;
   readonly machine: Machine;
   readonly settings: Settings;
@@ -61,8 +61,8 @@ export class ReplicatedMachine<
   readonly #node: MaelstromNode;
   readonly #kit: MachineKit<Command, Query, Result, Snapshot, Machine>;
   readonly #options: ReplicationOptions<Command, Query, Result, Machine>;
-  readonly #peers: Peers<Command, Result>;
-  #running: Running<Command, Query, Result, Machine> | null = null;
+  readonly #peers: PeerTransport<Command, Result>;
+  #running: RunningReplica<Command, Query, Result, Machine> | null = null;
 
   /** @param kit creates the state machine, and parses its commands, results and snapshots */
   constructor(
@@ -73,7 +73,7 @@ export class ReplicatedMachine<
     this.#node = node;
     this.#kit = kit;
     this.#options = options;
-    this.#peers = new Peers(node, kit, options);
+    this.#peers = new PeerTransport(node, kit, options);
     node.onInit(() => this.#start());
     node.onEnd(() => this.#running?.replica.stop());
   }
@@ -138,7 +138,7 @@ export class ReplicatedMachine<
     });
   }
 
-  #requireRunning(): Running<Command, Query, Result, Machine> {
+  #requireRunning(): RunningReplica<Command, Query, Result, Machine> {
     if (this.#running === null)
       throw new RpcError(errorCodes.temporarilyUnavailable, 'the node is still starting');
     return this.#running;

@@ -9,7 +9,7 @@ import { outcomeReply } from './outcome-reply.ts';
 import type { Deadlines } from './quirks/deadlines.ts';
 import type { RaftService } from './replicated-machine.ts';
 import type { RequestType, Workload } from './workload.ts';
-import { createAdviser } from './wrong-workload.ts';
+import { createWorkloadHinter } from './wrong-workload.ts';
 
 export interface RequestOptions {
   readonly deadlines: Deadlines;
@@ -18,7 +18,7 @@ export interface RequestOptions {
 }
 
 /** Answers one request. workloads/lin-kv.ts has `toOperation` and `toReply` for read, write and cas. */
-async function answer<Command, Query, Result>(
+async function serveRequest<Command, Query, Result>(
   body: Body,
   request: RequestType<Command, Query, Result>,
   raft: RaftService<Command, Query, Result>,
@@ -40,9 +40,9 @@ export function handleRequests<Command, Query, Result>(
   raft: RaftService<Command, Query, Result>,
   { deadlines, observer, clock = realClock }: RequestOptions,
 ): void {
-  const withAdvice = createAdviser(workload.name, (line) => node.log(line));
+  const withHint = createWorkloadHinter(workload.name, (line) => node.log(line));
   const withoutLateReplies = deadlines.lateReplyFilter(node);
-  node.onUnknownType(withAdvice);
+  node.onUnknownType(withHint);
   for (const [type, request] of Object.entries(workload.requests)) {
     const handler = async (body: Body): Promise<Reply> => {
       const startMs = clock.now();
@@ -50,12 +50,17 @@ export function handleRequests<Command, Query, Result>(
         observer.onReply?.(type, code, clock.now() - startMs);
       observer.onRequest?.(type);
       try {
-        const reply = await answer(body, request, raft, deadlines.timeoutMs(raft.roundTripMs));
+        const reply = await serveRequest(
+          body,
+          request,
+          raft,
+          deadlines.timeoutMs(raft.roundTripMs),
+        );
         report(reply.type === 'error' ? Number(reply['code']) : null);
         return reply;
       } catch (error) {
         report(error instanceof RpcError ? error.code : errorCodes.crash);
-        throw error instanceof RpcError ? withAdvice(error, body) : error;
+        throw error instanceof RpcError ? withHint(error, body) : error;
       }
     };
     node.handle(type, withoutLateReplies(handler));

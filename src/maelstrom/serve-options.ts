@@ -1,6 +1,6 @@
 /** The options of `serveWorkload`. */
 
-import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
+import { checkOptionTypes, type OptionKinds } from '../common/options.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { SessionLimits } from '../machine/sessions.ts';
 import { defaultSettings, type Settings, settingsForSize } from '../raft/index.ts';
@@ -64,7 +64,7 @@ const optionKinds: OptionKinds<ServeOptions<never, never, never, never>> = {
 
 /** @throws TypeError when an option is misspelt or has the wrong type */
 export function checkServeOptions<C, Q, R, M>(options: ServeOptions<C, Q, R, M>): void {
-  checkOptionsOf<ServeOptions<C, Q, R, M>>('serveWorkload', options, optionKinds);
+  checkOptionTypes<ServeOptions<C, Q, R, M>>('serveWorkload', options, optionKinds);
 }
 
 /** Computes the Raft settings from the cluster size and the options. */

@@ -6,7 +6,7 @@ import { realClock } from '../replica/index.ts';
 import type { MaelstromNode } from './node.ts';
 import { Deadlines } from './quirks/deadlines.ts';
 import { findLauncher, isTestHarness } from './quirks/launcher.ts';
-import { givenStore, isKnownRestart, storeForRun } from './quirks/run-store.ts';
+import { isKnownRestart, storeForRun, useCustomStore } from './quirks/run-store.ts';
 import { ReplicatedMachine } from './replicated-machine.ts';
 import { handleRequests } from './requests.ts';
 import { checkServeOptions, type ServeOptions } from './serve-options.ts';
@@ -33,17 +33,17 @@ export function serveWorkload<
     createStore,
     warmUp,
   } = options;
-  const found = findLauncher();
+  const detectedLauncher = findLauncher();
   // A custom clock outside a test harness implies a simulation, which must not wait for real file I/O.
-  const launcher = clock === realClock || isTestHarness(found) ? found : null;
+  const launcher = clock === realClock || isTestHarness(detectedLauncher) ? detectedLauncher : null;
   const { isUnderMaelstrom = !createStore && launcher?.kind === 'maelstrom' } = options;
   const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom, clock });
 
   const openStore = async (): Promise<OpenedStore<Command>> => {
-    const kept = createStore ? null : await storeForRun(node, workload, launcher);
-    const isRestarted = kept?.mayHaveData || isKnownRestart(node, launcher);
+    const runStore = createStore ? null : await storeForRun(node, workload, launcher);
+    const isRestarted = runStore?.mayHaveData || isKnownRestart(node, launcher);
     if (!isRestarted) await warmUp?.();
-    return kept ?? givenStore(node, createStore?.() ?? new MemoryStore(), launcher);
+    return runStore ?? useCustomStore(node, createStore?.() ?? new MemoryStore(), launcher);
   };
   const raft = new ReplicatedMachine(node, workload.machine, { ...options, openStore });
   handleRequests(node, workload, raft, { deadlines, observer, clock });

@@ -3,7 +3,7 @@
  * "Services").
  */
 
-import { checkOptionalsOf } from '../common/options.ts';
+import { checkOptionalOptions } from '../common/options.ts';
 import type { Json } from '../machine/json.ts';
 import { errorCodes, RpcError } from './errors.ts';
 import { type MaelstromNode, type RpcOptions, rpcOptionKinds } from './node.ts';
@@ -42,7 +42,7 @@ export class KeyValueService {
     to: Json,
     options: RpcOptions & { readonly createIfNotExists?: boolean } = {},
   ): Promise<void> {
-    checkOptionalsOf('cas', options, { createIfNotExists: 'boolean', ...rpcOptionKinds });
+    checkOptionalOptions('cas', options, { createIfNotExists: 'boolean', ...rpcOptionKinds });
     const { createIfNotExists = false, ...rpcOptions } = options;
     const body = { type: 'cas', key, from, to, create_if_not_exists: createIfNotExists };
     await this.#node.rpc(this.#name, body, rpcOptions);

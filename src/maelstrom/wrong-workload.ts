@@ -48,7 +48,7 @@ function workloadsTransacting({ txn }: Body): readonly string[] {
  * Returns a function that adds a hint to an error if the failed request belongs to a different workload. The hint gives
  * the command line that serves that workload, and is logged once. Other errors are returned unchanged.
  */
-export function createAdviser(
+export function createWorkloadHinter(
   served: string,
   log: (line: string) => void,
 ): (error: RpcError, body: Body) => RpcError {

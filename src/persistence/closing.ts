@@ -6,7 +6,7 @@
 import type { Disk } from './disk.ts';
 
 /** Runs `use`. If that fails, closes the files, and rejects with the error of `use`. */
-export async function closingOnFailure<Result>(
+export async function closeOnFailure<Result>(
   files: readonly { close(): Promise<void> }[],
   use: () => Promise<Result>,
 ): Promise<Result> {

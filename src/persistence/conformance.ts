@@ -9,7 +9,7 @@
  */
 
 import { type FailingStoreHarness, failingRules } from './conformance/failing.ts';
-import { ownSnapshotRules } from './conformance/own-snapshots.ts';
+import { localSnapshotRules } from './conformance/own-snapshots.ts';
 import { randomWalkRules } from './conformance/random-walk.ts';
 import type { StoreRule } from './conformance/rule.ts';
 import { snapshotPartsRules } from './conformance/snapshot-parts.ts';
@@ -24,7 +24,7 @@ export type { StoreHarness } from './conformance/store-tester.ts';
 export const storeConformance: readonly StoreRule[] = [
   ...writingRules,
   ...receivedSnapshotRules,
-  ...ownSnapshotRules,
+  ...localSnapshotRules,
   ...snapshotPartsRules,
   ...randomWalkRules,
 ];

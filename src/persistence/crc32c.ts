@@ -28,16 +28,16 @@ export function crc32c(
   data: Uint8Array,
   start: number = 0,
   end: number = data.length,
-  before: number = 0,
+  initialCrc: number = 0,
 ): number {
-  if (end - start < minFoldingBytes) return ~divide(data, start, end, ~before) >>> 0;
+  if (end - start < minFoldingBytes) return ~divide(data, start, end, ~initialCrc) >>> 0;
   const wordsEnd = end - ((end - start) % 8);
-  const folded = fold(data, start, wordsEnd, ~before);
+  const folded = fold(data, start, wordsEnd, ~initialCrc);
   return ~divide(data, wordsEnd, end, divide(folded, 0, folded.length, 0)) >>> 0;
 }
 
 /** A stage of the CRC computation. It processes `data` from `start` to `end`, continuing from `initialCrc`. */
-type Step<Result> = (data: Uint8Array, start: number, end: number, before: number) => Result;
+type Step<Result> = (data: Uint8Array, start: number, end: number, initialCrc: number) => Result;
 
 /** Creates the table-driven CRC function, using the slicing-by-8 algorithm. (Kounavis and Berry, 2005) */
 function createDivision(): Step<number> {
@@ -53,8 +53,8 @@ function createDivision(): Step<number> {
     const crc = tables[at - 256] as number;
     tables[at] = (tables[crc & 0xff] as number) ^ (crc >>> 8);
   }
-  return (data, start, end, before) => {
-    let crc = before | 0;
+  return (data, start, end, initialCrc) => {
+    let crc = initialCrc | 0;
     let at = start;
     for (; at + 8 <= end; at += 8) {
       crc =
@@ -101,13 +101,13 @@ function createFolding(): Step<Uint8Array> {
   };
   const view = new DataView(words.buffer);
   const folded = bytes.subarray(16 * span, 24 * span);
-  return (data, start, end, before) => {
+  return (data, start, end, initialCrc) => {
     const last = end - 8 * span;
     bytes.fill(0, 0, 8 * span);
     for (let at = start; at < last; at += partBytes) {
       const length = Math.min(partBytes, last - at);
       bytes.set(data.subarray(at, at + length), 8 * span);
-      if (at === start) view.setInt32(8 * span, view.getInt32(8 * span, true) ^ before, true);
+      if (at === start) view.setInt32(8 * span, view.getInt32(8 * span, true) ^ initialCrc, true);
       add(span, length / 8);
       bytes.copyWithin(0, length, length + 8 * span);
     }

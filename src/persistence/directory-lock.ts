@@ -27,17 +27,17 @@ import { StoreRefusal } from './refusal.ts';
 interface Claim {
   readonly pid: number;
   /** The start time of the process, in the system's own units; empty if it is not known. */
-  readonly started: string;
+  readonly startTime: string;
   /** A random number that makes the claim unique, even if two containers have the same PID and start time. */
-  readonly number: number;
+  readonly nonce: number;
 }
 
 /** A lock file line that repeats an earlier line with this prefix cancels that attempt to take the lock. */
 const withdrawnPrefix = '-';
 
 /** The lock file lines of all locks that this process holds or is acquiring. */
-const held = new Set<string>();
-const maxNumber = 2 ** 47;
+const heldClaims = new Set<string>();
+const maxNonce = 2 ** 47;
 
 export class DirectoryLock {
   readonly #path: string;
@@ -64,12 +64,12 @@ export class DirectoryLock {
    */
   static async acquire(path: string, directory: string): Promise<DirectoryLock> {
     const { pid } = process;
-    const claim = { pid, started: startTimeOf(pid) ?? '', number: randomInt(maxNumber) };
-    const socket = await LivenessSocket.open(socketOf(path, claim));
-    held.add(nameOf(claim));
+    const claim = { pid, startTime: startTimeOf(pid) ?? '', nonce: randomInt(maxNonce) };
+    const socket = await LivenessSocket.open(socketPathOf(path, claim));
+    heldClaims.add(nameOf(claim));
     try {
       for (;;) {
-        const found = await firstAlive(path, claim);
+        const found = await appendClaimAndFindHolder(path, claim);
         // The previous holder has probably exited, and removed the file that we wrote to.
         if (found === null) continue;
         const { holder, text } = found;
@@ -77,10 +77,10 @@ export class DirectoryLock {
           const what = `directory is in use by ${describe(holder)}`;
           throw new StoreRefusal('inUse', directory, what, directory);
         }
-        return new DirectoryLock(path, claim, socket, await takeOver(path, claim, text));
+        return new DirectoryLock(path, claim, socket, await removeDeadClaims(path, claim, text));
       }
     } catch (error) {
-      held.delete(nameOf(claim));
+      heldClaims.delete(nameOf(claim));
       await socket?.close();
       throw error;
     }
@@ -113,19 +113,21 @@ export class DirectoryLock {
   }
 
   #repair(): boolean {
-    const [path, own] = [this.#path, this.#claim];
+    const [path, ownClaim] = [this.#path, this.#claim];
     // Do not repair if our liveness socket is gone: the directory was replaced, or another host has taken the lock.
-    if (this.#isLost || !existsSync(socketOf(path, own))) return false;
+    if (this.#isLost || !existsSync(socketPathOf(path, ownClaim))) return false;
     // Our own line in the lock file may be corrupt. Recognize it by its random number, or by PID and start time.
     const isOtherProcess = (claim: Claim): boolean =>
-      claim.number !== own.number &&
-      (claim.pid !== own.pid || claim.started !== own.started || existsSync(socketOf(path, claim)));
+      claim.nonce !== ownClaim.nonce &&
+      (claim.pid !== ownClaim.pid ||
+        claim.startTime !== ownClaim.startTime ||
+        existsSync(socketPathOf(path, claim)));
     try {
       appendFileSync(path, this.#line);
       const text = readFileSync(path, 'latin1');
       if (parseClaims(text).some(isOtherProcess)) {
         this.#isLost = true;
-        appendFileSync(path, `\n${withdrawnPrefix}${nameOf(own)}\n`);
+        appendFileSync(path, `\n${withdrawnPrefix}${nameOf(ownClaim)}\n`);
         return false;
       }
       this.#position = text.lastIndexOf(this.#line.toString());
@@ -137,11 +139,11 @@ export class DirectoryLock {
     return true;
   }
 
-  /** Releases the lock. The lock file is removed before the liveness socket is closed, as `firstAlive` requires. */
+  /** Releases the lock. The lock file is removed before the liveness socket is closed, as `appendClaimAndFindHolder` requires. */
   async release(): Promise<void> {
-    if (!held.has(nameOf(this.#claim))) return;
+    if (!heldClaims.has(nameOf(this.#claim))) return;
     if (this.isHeld()) await unlink(this.#path).catch(() => {});
-    held.delete(nameOf(this.#claim));
+    heldClaims.delete(nameOf(this.#claim));
     await this.#socket?.close();
   }
 }
@@ -154,13 +156,13 @@ export class DirectoryLock {
  */
 export async function lockHolder(path: string): Promise<number | null> {
   const text = await readFile(path, 'latin1').catch(() => '');
-  return (await holderAmong(path, parseClaims(text)))?.pid ?? null;
+  return (await findLiveClaim(path, parseClaims(text)))?.pid ?? null;
 }
 
-function describe({ pid, started }: Claim): string {
-  if (pid === process.pid && started === (startTimeOf(pid) ?? ''))
+function describe({ pid, startTime }: Claim): string {
+  if (pid === process.pid && startTime === (startTimeOf(pid) ?? ''))
     return `process ${pid} (this one)`;
-  const isVisible = started === '' || startTimeOf(pid) === started;
+  const isVisible = startTime === '' || startTimeOf(pid) === startTime;
   return `process ${pid}${isVisible ? '' : ' in another container'}`;
 }
 
@@ -171,13 +173,13 @@ function parseClaims(text: string): Claim[] {
   return lines.filter((line) => !isWithdrawn(line)).flatMap((line) => parseClaim(line) ?? []);
 }
 
-async function holderAmong(path: string, claims: readonly Claim[]): Promise<Claim | null> {
+async function findLiveClaim(path: string, claims: readonly Claim[]): Promise<Claim | null> {
   for (const claim of claims) if (await isAlive(path, claim)) return claim;
   return null;
 }
 
-function nameOf({ pid, started, number }: Claim): string {
-  return `${pid} ${started} ${number}`;
+function nameOf({ pid, startTime, nonce }: Claim): string {
+  return `${pid} ${startTime} ${nonce}`;
 }
 
 /** Encodes a lock file line. It starts with a newline, in case a full disk truncated the previous line. */
@@ -185,23 +187,23 @@ function lineOf(claim: Claim): Buffer {
   return Buffer.from(`\n${nameOf(claim)}\n`);
 }
 
-function socketOf(path: string, { number }: Claim): string {
-  return `${path}-${number}`;
+function socketPathOf(path: string, { nonce }: Claim): string {
+  return `${path}-${nonce}`;
 }
 
 /**
  * Appends our claim to the lock file, and returns the first claim whose process is alive. That is ours unless another
  * process holds the lock. Returns null if the file was removed in the meantime, or if our append was torn.
  */
-async function firstAlive(
+async function appendClaimAndFindHolder(
   path: string,
   claim: Claim,
 ): Promise<{ readonly holder: Claim; readonly text: string } | null> {
   const file = await open(path, 'a+');
   try {
     await file.appendFile(lineOf(claim));
-    const text = await readFrom(file);
-    const holder = await holderAmong(path, parseClaims(text));
+    const text = await readWholeFile(file);
+    const holder = await findLiveClaim(path, parseClaims(text));
     if (holder !== null && nameOf(holder) !== nameOf(claim)) {
       await file.appendFile(`\n${withdrawnPrefix}${nameOf(claim)}\n`).catch(() => {});
     }
@@ -216,29 +218,29 @@ async function firstAlive(
  * Cleans up after the lock is acquired: if the lock file starts with lines from dead processes, replaces it with a file
  * that has only our line. Returns the byte offset of our line.
  */
-async function takeOver(path: string, claim: Claim, text: string): Promise<number> {
+async function removeDeadClaims(path: string, claim: Claim, text: string): Promise<number> {
   const claims = parseClaims(text);
   const dead = claims.slice(
     0,
-    claims.findIndex(({ number }) => number === claim.number),
+    claims.findIndex(({ nonce }) => nonce === claim.nonce),
   );
-  const draft = `${path}.tmp`;
+  const tempPath = `${path}.tmp`;
   try {
     if (dead.length > 0) {
-      await writeFile(draft, lineOf(claim));
-      await rename(draft, path);
-      for (const other of dead) await removeSocket(socketOf(path, other));
+      await writeFile(tempPath, lineOf(claim));
+      await rename(tempPath, path);
+      for (const other of dead) await removeSocket(socketPathOf(path, other));
       return 0;
     }
   } catch {
     // The cleanup fails if the disk is full. That is harmless, because lines from dead processes are ignored.
-    await unlink(draft).catch(() => {});
+    await unlink(tempPath).catch(() => {});
   }
   return text.indexOf(lineOf(claim).toString());
 }
 
 /** Reads the whole file from offset 0, because the append has moved the file position to the end. */
-async function readFrom(file: FileHandle): Promise<string> {
+async function readWholeFile(file: FileHandle): Promise<string> {
   const { size } = await file.stat();
   const { buffer } = await file.read(Buffer.alloc(size), 0, size, 0);
   return buffer.toString('latin1');
@@ -247,24 +249,24 @@ async function readFrom(file: FileHandle): Promise<string> {
 function parseClaim(line: string): Claim | null {
   const match = /^([0-9]+) ([0-9a-f-]*) ([0-9]+)$/.exec(line);
   if (match === null) return null;
-  return { pid: Number(match[1]), started: match[2] ?? '', number: Number(match[3]) };
+  return { pid: Number(match[1]), startTime: match[2] ?? '', nonce: Number(match[3]) };
 }
 
 async function isAlive(path: string, claim: Claim): Promise<boolean> {
-  if (held.has(nameOf(claim))) return true;
-  return (await isListening(socketOf(path, claim))) ?? isRunning(claim);
+  if (heldClaims.has(nameOf(claim))) return true;
+  return (await isListening(socketPathOf(path, claim))) ?? isRunning(claim);
 }
 
 /** Checks by PID and start time whether a lock claimant is running. Used if it has no liveness socket. */
-function isRunning({ pid, started }: Claim): boolean {
+function isRunning({ pid, startTime }: Claim): boolean {
   // A claim by this process is stale here, because the caller has already looked for it in `heldClaims`.
-  if (pid === process.pid && started === (startTimeOf(pid) ?? '')) return false;
+  if (pid === process.pid && startTime === (startTimeOf(pid) ?? '')) return false;
   const now = startTimeOf(pid);
-  return now === null ? isProcess(pid) && started === '' : now === started;
+  return now === null ? processExists(pid) && startTime === '' : now === startTime;
 }
 
 /** Whether a process with this id exists, of any user. */
-export function isProcess(pid: number): boolean {
+export function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;

@@ -54,10 +54,10 @@ export interface Disk {
 }
 
 /** The read-only subset of `Disk`. These operations take no lock. */
-export type DiskReading = Pick<Disk, 'path' | 'pathOf' | 'list' | 'read'>;
+export type ReadOnlyDisk = Pick<Disk, 'path' | 'pathOf' | 'list' | 'read'>;
 
 /** The path of a file, for messages. */
-export const pathIn = (disk: DiskReading, name: string): string =>
+export const pathIn = (disk: ReadOnlyDisk, name: string): string =>
   disk.pathOf?.(name) ?? `${disk.path}/${name}`;
 
 /** Whether an error was caused by a full disk (ENOSPC: no space or inodes) or an exhausted quota (EDQUOT). */

@@ -3,7 +3,7 @@
  */
 
 import type { HardState } from '../raft/index.ts';
-import type { DiskReading } from './disk.ts';
+import type { ReadOnlyDisk } from './disk.ts';
 import { formatVersion, type Identity, identityFile, readIdentity, seedOf } from './identity.ts';
 import {
   type CorruptionPoint,
@@ -15,7 +15,7 @@ import {
 } from './later-records.ts';
 import type { Damage, LogReadResult, RecordLocation, SegmentReadResult } from './log-reading.ts';
 import { type LogRecord, readRecord, type SnapshotReference } from './log-record.ts';
-import { type OpaqueCommand, opaqueCommands } from './opaque-command.ts';
+import { type OpaqueCommand, opaqueCommandDecoder } from './opaque-command.ts';
 import type { StoreRepair } from './opening.ts';
 import { headerBytes, isBodyIntact, readHeader, unverifiedHeader } from './record.ts';
 import { readRequiredFile, StoreRefusal } from './refusal.ts';
@@ -78,7 +78,7 @@ export type OnExamined = (
 
 /** @throws Error if a file system call fails */
 export async function examineStore(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   onExamined: OnExamined = () => {},
 ): Promise<Examination> {
   const names = await disk.list();
@@ -87,7 +87,7 @@ export async function examineStore(
   const { identity, damage } = isStore ? await examineIdentity(disk, names) : unknownIdentity;
   const examined =
     identity === null
-      ? { ...notRead, segments: await examineSegments(disk, names, null, new Tallies()) }
+      ? { ...notRead, segments: await examineSegments(disk, names, null, new SegmentTallies()) }
       : await examineLog(disk, names, identity, onExamined);
   return {
     ...examined,
@@ -109,7 +109,7 @@ const unknownIdentity: ExaminedIdentity = { identity: null, damage: null };
 
 /** Reads the store's identity from its own file, or from the log if that file is lost. */
 export async function examineIdentity(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   names: readonly string[],
 ): Promise<ExaminedIdentity> {
   if (!names.includes(identityFile)) {
@@ -131,7 +131,7 @@ export async function examineIdentity(
  * valid checksum confirms the identity.
  */
 async function identityInLog(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   names: readonly string[],
 ): Promise<Identity | null> {
   for (const number of segmentNumbers(names)) {
@@ -150,7 +150,7 @@ function identityAtStart(bytes: Buffer): Identity | null {
     const record = readRecord(
       kind,
       bytes.subarray(headerBytes, headerBytes + length),
-      opaqueCommands,
+      opaqueCommandDecoder,
     );
     if (record.kind !== 'segmentStart') return null;
     const { format, store, node, cluster } = record.start;
@@ -163,23 +163,29 @@ function identityAtStart(bytes: Buffer): Identity | null {
 }
 
 async function examineSegments(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   names: readonly string[],
   log: LogReadResult | null,
-  tallies: Tallies,
+  tallies: SegmentTallies,
 ): Promise<SegmentInfo[]> {
   const infos: SegmentInfo[] = [];
   for (const number of segmentNumbers(names)) {
     const file = segmentName(number);
-    const reading = log?.segments.find((segment) => segment.number === number);
-    const fileBytes = reading?.fileBytes ?? (await disk.read(file)).length;
-    infos.push({ number, file, fileBytes, ...tallies.of(number), ending: reading?.ending ?? null });
+    const readResult = log?.segments.find((segment) => segment.number === number);
+    const fileBytes = readResult?.fileBytes ?? (await disk.read(file)).length;
+    infos.push({
+      number,
+      file,
+      fileBytes,
+      ...tallies.of(number),
+      ending: readResult?.ending ?? null,
+    });
   }
   return infos;
 }
 
 async function examineSnapshots(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   names: readonly string[],
   identity: Identity | null,
 ): Promise<SnapshotInfo[]> {
@@ -193,20 +199,20 @@ async function examineSnapshots(
 }
 
 async function examineLog(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   names: readonly string[],
   identity: Identity,
   onExamined: OnExamined,
 ): Promise<Omit<Examination, 'contents' | 'identity' | 'snapshots'>> {
-  const tallies = new Tallies();
-  const reading = await readStore(disk, identity, opaqueCommands, (record, location) => {
-    tallies.note(record, location);
+  const tallies = new SegmentTallies();
+  const readResult = await readStore(disk, identity, opaqueCommandDecoder, (record, location) => {
+    tallies.countRecord(record, location);
     onExamined(record, location, false);
   });
-  const { log, replay } = reading;
+  const { log, replay } = readResult;
   const point = log.damage === null ? null : corruptionPoint(log, log.damage, replay.hardState);
   const onFound: OnFound = (record, location) => {
-    tallies.noteFound(location);
+    tallies.countLaterRecord(location);
     onExamined(record, location, true);
   };
   const later = point === null ? null : await findLaterRecords(disk, identity, point, onFound);
@@ -214,8 +220,8 @@ async function examineLog(
     segments: await examineSegments(disk, names, log, tallies),
     replay,
     log,
-    tornTail: reading.kind === 'sound' ? tornTailOf(reading.current) : null,
-    findings: reading.kind === 'sound' ? [] : [reading.damage],
+    tornTail: readResult.kind === 'sound' ? tornTailOf(readResult.current) : null,
+    findings: readResult.kind === 'sound' ? [] : [readResult.damage],
     point,
     later,
   };
@@ -246,7 +252,7 @@ function tornTailOf({ number, ending }: SegmentReadResult): StoreRepair | null {
 type SegmentTally = Pick<SegmentInfo, 'records' | 'numbers' | 'indices' | 'found' | 'hasEndRecord'>;
 
 /** Accumulates record counts and index ranges for each segment. */
-class Tallies {
+class SegmentTallies {
   readonly #tallies = new Map<number, SegmentTally>();
 
   of(segment: number): SegmentTally {
@@ -254,7 +260,7 @@ class Tallies {
     return this.#tallies.get(segment) ?? emptyTally;
   }
 
-  note(record: LogRecord<OpaqueCommand>, { segment, number }: RecordLocation): void {
+  countRecord(record: LogRecord<OpaqueCommand>, { segment, number }: RecordLocation): void {
     const { records, numbers, indices, found } = this.of(segment);
     this.#tallies.set(segment, {
       records: records + 1,
@@ -265,7 +271,7 @@ class Tallies {
     });
   }
 
-  noteFound({ segment }: RecordLocation): void {
+  countLaterRecord({ segment }: RecordLocation): void {
     const tally = this.of(segment);
     this.#tallies.set(segment, { ...tally, found: tally.found + 1 });
   }

@@ -2,7 +2,7 @@
 
 import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
-import { isDiskError, ReadFailure } from './read-failure.ts';
+import { isDiskError, ReadError } from './read-failure.ts';
 
 /** File corruption: a file was modified or truncated, or is missing. */
 export interface FileDamage {
@@ -42,35 +42,39 @@ export interface ScrubStep {
   readonly repaired?: FileDamage;
 }
 
-type Damaged = (problem: 'damaged' | 'missing', what: string) => Error;
+type DamageErrorFactory = (problem: 'damaged' | 'missing', what: string) => Error;
 
 /**
  * Classifies the error from reading a file that must exist.
  *
  * @param createError creates the error for a file that is gone
  */
-export function classifyReadError(path: string, error: unknown, damaged: Damaged): unknown {
+export function classifyReadError(
+  path: string,
+  error: unknown,
+  createError: DamageErrorFactory,
+): unknown {
   const code = systemCodeOf(error);
-  if (code === 'ENOENT') return damaged('missing', missingText);
-  if (code === 'EISDIR') return damaged('damaged', 'the file was replaced by a directory');
-  return isDiskError(error) ? new ReadFailure(path, error as Error) : error;
+  if (code === 'ENOENT') return createError('missing', missingText);
+  if (code === 'EISDIR') return createError('damaged', 'the file was replaced by a directory');
+  return isDiskError(error) ? new ReadError(path, error as Error) : error;
 }
 
 /** The maximum number of read attempts. This is generous: giving up restarts the replica and may force an election. */
-const readAttempts = 8;
+const maxReadAttempts = 8;
 
 /** Reads a file that must exist, and retries after I/O errors. @throws see `classifyReadError` */
 export async function readWithRetries<Result>(
   path: string,
   read: () => Promise<Result>,
-  damaged: Damaged,
+  createError: DamageErrorFactory,
 ): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await read();
     } catch (cause) {
-      const error = classifyReadError(path, cause, damaged);
-      if (!(error instanceof ReadFailure) || attempt === readAttempts) throw error;
+      const error = classifyReadError(path, cause, createError);
+      if (!(error instanceof ReadError) || attempt === maxReadAttempts) throw error;
     }
   }
 }

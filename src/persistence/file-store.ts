@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { withOtherWrites } from '../common/end-of-turn.ts';
+import { deferToWritePhase } from '../common/end-of-turn.ts';
 import { messageOf } from '../common/message-of.ts';
-import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
+import { checkOptionTypes, type OptionKinds } from '../common/options.ts';
 import { inMicrotask } from '../common/timers.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import { failStopDisk } from './fail-stop-disk.ts';
@@ -78,7 +78,7 @@ export class FileStore<Command> implements LogStore<Command> {
 
   /** @throws TypeError when an option is misspelt */
   constructor(options: FileStoreOptions<Command>) {
-    checkOptionsOf('FileStore', options, optionKinds);
+    checkOptionTypes('FileStore', options, optionKinds);
     const { segmentBytes = defaultSegmentBytes } = options;
     if (!(segmentBytes <= maxSegmentBytes)) {
       throw new TypeError(
@@ -161,7 +161,7 @@ export class FileStore<Command> implements LogStore<Command> {
   }
 
   saveSnapshotParts(meta: SnapshotMeta, parts: Iterable<Uint8Array>, done: Done): void {
-    const { log, snapshots } = this.#opened();
+    const { log, snapshots } = this.#requireLoaded();
     const adopt: Done = (failure) => {
       if (failure === null) snapshots.adopt(log.snapshot);
       done(failure);
@@ -181,7 +181,7 @@ export class FileStore<Command> implements LogStore<Command> {
     maxBytes: number,
     done: (part: SnapshotPart | null) => void,
   ): void {
-    const { snapshots } = this.#opened();
+    const { snapshots } = this.#requireLoaded();
     const read = (): void => {
       snapshots.read(index, offset, maxBytes).then(done, (failure) => {
         this.#fail(failure as Error);
@@ -193,14 +193,14 @@ export class FileStore<Command> implements LogStore<Command> {
 
   /** Opens the snapshot at `index` for reading. See `LogStore.openSnapshot`. */
   openSnapshot(index: LogIndex): Promise<OpenSnapshot | null> {
-    const { snapshots } = this.#opened();
+    const { snapshots } = this.#requireLoaded();
     return new Promise((resolve) => {
       this.#queue({ kind: 'read', read: () => resolve(snapshots.open(index)) });
     });
   }
 
   compact(index: LogIndex): void {
-    const { log } = this.#opened();
+    const { log } = this.#requireLoaded();
     const covered = log.snapshot?.meta.index ?? 0;
     log.compact(Math.min(index, covered) as LogIndex);
   }
@@ -222,14 +222,14 @@ export class FileStore<Command> implements LogStore<Command> {
     }
   }
 
-  #opened(): { readonly log: SegmentedLog<Command>; readonly snapshots: SnapshotFiles } {
+  #requireLoaded(): { readonly log: SegmentedLog<Command>; readonly snapshots: SnapshotFiles } {
     if (this.#log === null || this.#snapshots === null)
       throw new Error('FileStore is not loaded: call load() first');
     return { log: this.#log, snapshots: this.#snapshots };
   }
 
   #queue(task: Task<Command>): void {
-    this.#opened();
+    this.#requireLoaded();
     this.#tasks.push(task);
     if (this.#isBusy) return;
     this.#isBusy = true;
@@ -239,7 +239,7 @@ export class FileStore<Command> implements LogStore<Command> {
 
   #scheduleWork(): void {
     if (this.#options.disk.neverSyncs === true) this.#work();
-    else withOtherWrites(() => this.#work(), inMicrotask);
+    else deferToWritePhase(() => this.#work(), inMicrotask);
   }
 
   #work(): void {
@@ -256,7 +256,7 @@ export class FileStore<Command> implements LogStore<Command> {
         next.done(this.#failure);
         continue;
       }
-      return next.kind === 'part' ? this.#writePart(next) : this.#writeGroup();
+      return next.kind === 'part' ? this.#writeSnapshotChunk(next) : this.#writeGroup();
     }
     this.#isBusy = false;
     this.#onIdle?.();
@@ -265,7 +265,7 @@ export class FileStore<Command> implements LogStore<Command> {
   /** Whether `task` records a local snapshot that a newer one superseded during the save. If so, discards its file. */
   #isOutdated(task: Task<Command>): boolean {
     if (task.kind !== 'snapshotSaved') return false;
-    const { log, snapshots } = this.#opened();
+    const { log, snapshots } = this.#requireLoaded();
     const { snapshot } = task;
     if (snapshot.meta.index > (log.snapshot?.meta.index ?? 0)) return false;
     snapshots.discard(snapshot);
@@ -295,8 +295,8 @@ export class FileStore<Command> implements LogStore<Command> {
   }
 
   /** Writes a received snapshot chunk before its log records, so the log never references an incomplete snapshot. */
-  #writePart({ write, chunk, done }: Extract<Task<Command>, { kind: 'part' }>): void {
-    const { log, snapshots } = this.#opened();
+  #writeSnapshotChunk({ write, chunk, done }: Extract<Task<Command>, { kind: 'part' }>): void {
+    const { log, snapshots } = this.#requireLoaded();
     this.#tasks.shift();
     snapshots.receive(chunk).then(
       (installed) => {
@@ -313,7 +313,7 @@ export class FileStore<Command> implements LogStore<Command> {
   }
 
   #append(writes: readonly LogWrite<Command>[], done: Done): void {
-    const { log } = this.#opened();
+    const { log } = this.#requireLoaded();
     log.append(writes, (failure) => {
       const damage = damageOf(failure);
       if (damage !== null) this.#options.onDamage?.(damage);

@@ -24,14 +24,14 @@ export function hasBytesAt(path: string, position: number, expected: Uint8Array)
 }
 
 /** A reusable buffer, because the check runs after every write. */
-const found = new Uint8Array(256);
+const readBuffer = new Uint8Array(256);
 
 function matchesAt(file: number, position: number, expected: Uint8Array): boolean {
   for (let done = 0; done < expected.length; ) {
-    const maxBytes = Math.min(found.length, expected.length - done);
-    const count = readSync(file, found, 0, maxBytes, position + done);
+    const maxBytes = Math.min(readBuffer.length, expected.length - done);
+    const count = readSync(file, readBuffer, 0, maxBytes, position + done);
     if (count === 0) return false;
-    for (let at = 0; at < count; at++) if (found[at] !== expected[done++]) return false;
+    for (let at = 0; at < count; at++) if (readBuffer[at] !== expected[done++]) return false;
   }
   return true;
 }

@@ -2,7 +2,7 @@
 
 import { writeAndClose } from './closing.ts';
 import { crc32c } from './crc32c.ts';
-import type { Disk, DiskReading } from './disk.ts';
+import type { Disk, ReadOnlyDisk } from './disk.ts';
 import { readRequiredFile, StoreRefusal } from './refusal.ts';
 
 /** The version of the on-disk format, which is described in docs/internals/log-on-disk.md. */
@@ -31,22 +31,22 @@ export function seedOf({ store }: Identity): number {
 }
 
 /** The temporary name of the identity file while the store is being created. */
-export const identityDraft: string = `${identityFile}.tmp`;
+export const identityTempFile: string = `${identityFile}.tmp`;
 
 /** Writes the identity file under its temporary name, which marks the store as still being created. */
-export async function draftIdentity(disk: Disk, identity: Identity): Promise<void> {
-  await writeAndClose(disk, identityDraft, encodeIdentity(identity));
+export async function writeTempIdentity(disk: Disk, identity: Identity): Promise<void> {
+  await writeAndClose(disk, identityTempFile, encodeIdentity(identity));
   await disk.syncNames();
 }
 
 /** Renames the identity file to its final name, which marks the store as fully created. */
 export async function publishIdentity(disk: Disk): Promise<void> {
-  await disk.rename(identityDraft, identityFile);
+  await disk.rename(identityTempFile, identityFile);
   await disk.syncNames();
 }
 
 /** @throws StoreRefusal when the identity cannot be read, or has a newer format */
-export async function readIdentity(disk: DiskReading): Promise<Identity> {
+export async function readIdentity(disk: ReadOnlyDisk): Promise<Identity> {
   const where = `${disk.path}/${identityFile}`;
   const text = Buffer.from(await readRequiredFile(disk, identityFile)).toString();
   let value: Partial<Identity & { readonly checksum: string }>;

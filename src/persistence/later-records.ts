@@ -7,11 +7,11 @@
  */
 
 import type { HardState } from '../raft/index.ts';
-import type { DiskReading } from './disk.ts';
+import type { ReadOnlyDisk } from './disk.ts';
 import { type Identity, seedOf } from './identity.ts';
 import type { RecordLocation } from './log-reading.ts';
 import { type LogRecord, readRecord } from './log-record.ts';
-import { type OpaqueCommand, opaqueCommands } from './opaque-command.ts';
+import { type OpaqueCommand, opaqueCommandDecoder } from './opaque-command.ts';
 import { headerBytes, isBodyIntact, overheadBytes, readHeader } from './record.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import { lastNonZero } from './segment-scan.ts';
@@ -47,12 +47,12 @@ export interface CorruptionPoint {
 }
 
 export async function findLaterRecords(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   identity: Identity,
   from: CorruptionPoint,
   onFound: OnFound,
 ): Promise<LaterRecords> {
-  const tally = new Tally(from);
+  const tally = new LaterRecordTally(from);
   const numbers = segmentNumbers(await disk.list()).filter((number) => number >= from.segment);
   for (const segment of numbers) {
     const bytes = Buffer.from(await disk.read(segmentName(segment)));
@@ -62,7 +62,7 @@ export async function findLaterRecords(
       end = found.end;
       const { record, offset, number } = found;
       if (number <= tally.lastNumber) continue;
-      tally.note(record, number);
+      tally.add(record, number);
       if (record !== null) onFound(record, { segment, offset, number });
     }
     if (lastNonZero(bytes, end) !== -1) tally.isEndKnown = false;
@@ -94,13 +94,13 @@ function* recordsIn(bytes: Buffer, start: number, seed: number): Generator<Found
 
 function recordOf(kind: number, body: Buffer): LogRecord<OpaqueCommand> | null {
   try {
-    return readRecord(kind, body, opaqueCommands);
+    return readRecord(kind, body, opaqueCommandDecoder);
   } catch {
     return null;
   }
 }
 
-class Tally {
+class LaterRecordTally {
   #found = 0;
   #lost = 0;
   #firstNumber: number | null = null;
@@ -118,7 +118,7 @@ class Tally {
     this.lastNumber = number;
   }
 
-  note(record: LogRecord<OpaqueCommand> | null, number: number): void {
+  add(record: LogRecord<OpaqueCommand> | null, number: number): void {
     if (number > this.lastNumber + 1) {
       // Count the gap only if an earlier record was read, because a compacted log can start at any sequence number.
       if (this.lastNumber > 0) this.#lost += number - this.lastNumber - 1;

@@ -1,6 +1,6 @@
 /** Reads a whole log without changing it, to open a store or to examine one. */
 
-import type { DiskReading } from './disk.ts';
+import type { ReadOnlyDisk } from './disk.ts';
 import { formatVersion, type Identity, seedOf } from './identity.ts';
 import {
   type CommandDecoder,
@@ -56,7 +56,7 @@ export interface RecordLocation {
 }
 
 export async function readLog<Command>(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   identity: Identity,
   format: CommandDecoder<Command>,
   onRecord: OnRecord<Command>,
@@ -64,16 +64,21 @@ export async function readLog<Command>(
   const segments: SegmentReadResult[] = [];
   let chainEnd: ChainEnd | null = null;
   let current: SegmentReadResult | null = null;
-  const broken = (damage: Damage): LogReadResult => ({ segments, chainEnd, damage, current: null });
+  const damagedResult = (damage: Damage): LogReadResult => ({
+    segments,
+    chainEnd,
+    damage,
+    current: null,
+  });
 
   const numbers = segmentNumbers(await disk.list());
   for (const number of numbers) {
     const file = segmentName(number);
     const expected = (segments.at(-1)?.number ?? number - 1) + 1;
-    if (number !== expected) return broken(missing(expected));
+    if (number !== expected) return damagedResult(missingSegment(expected));
     const { buffer, byteOffset, length } = await readRequiredFile(disk, file);
     const bytes = Buffer.from(buffer, byteOffset, length);
-    let filledBytes = 0;
+    let preallocatedBytes = 0;
     let last = { from: 0, to: 0 };
     const scan = scanSegment(bytes, {
       seed: seedOf(identity),
@@ -81,7 +86,7 @@ export async function readLog<Command>(
       onRecord: (code, body, offset, header) => {
         const record = readRecord(code, body, format);
         checkLocation(record, offset, number, identity);
-        if (record.kind === 'segmentStart') filledBytes = record.start.fileBytes ?? 0;
+        if (record.kind === 'segmentStart') preallocatedBytes = record.start.fileBytes ?? 0;
         onRecord(record, { segment: number, offset, number: header.number });
         last = { from: header.durableBytes, to: offset + overheadBytes + header.length };
         return record.kind === 'segmentEnd';
@@ -90,34 +95,35 @@ export async function readLog<Command>(
     const ending = detectTruncation(
       scan.ending,
       bytes.length,
-      filledBytes,
+      preallocatedBytes,
       current === null && number < (numbers.at(-1) ?? 0),
     );
     const lastWrite = { from: last.from, bytes: Buffer.from(bytes.subarray(last.from, last.to)) };
-    const reading = { number, fileBytes: bytes.length, ending, lastWrite };
-    segments.push(reading);
+    const readResult = { number, fileBytes: bytes.length, ending, lastWrite };
+    segments.push(readResult);
     // An empty preallocated segment always follows a used one, so if it is the only file, its predecessor was lost.
-    if (number > 1 && numbers.length === 1 && isBlank(ending)) return broken(missing(number - 1));
-    const damage = damageOf(reading, scan.chainEnd !== null, current);
+    if (number > 1 && numbers.length === 1 && isBlank(ending))
+      return damagedResult(missingSegment(number - 1));
+    const damage = damageOf(readResult, scan.chainEnd !== null, current);
     // Do not advance the end of the readable log into a segment that should not have records at all.
     if (damage === null || ending.kind === 'damaged') chainEnd = scan.chainEnd;
-    if (damage !== null) return broken({ ...damage, file });
-    if (ending.kind === 'open') current ??= reading;
+    if (damage !== null) return damagedResult({ ...damage, file });
+    if (ending.kind === 'open') current ??= readResult;
   }
-  if (current === null) return broken(missing((segments.at(-1)?.number ?? 0) + 1));
+  if (current === null) return damagedResult(missingSegment((segments.at(-1)?.number ?? 0) + 1));
   return { segments, chainEnd, damage: null, current };
 }
 
 /**
  * Detects that a segment file was truncated. This differs from a torn write, because a crash never shortens a file.
  *
- * @param filledBytes the preallocated length of the file, according to its first record
+ * @param preallocatedBytes the preallocated length of the file, according to its first record
  * @param hasNext whether a later segment exists, which proves that this segment once had a durable record
  */
 function detectTruncation(
   ending: SegmentEnding,
   fileBytes: number,
-  filledBytes: number,
+  preallocatedBytes: number,
   hasNext: boolean,
 ): SegmentEnding {
   if (ending.kind !== 'open') return ending;
@@ -126,18 +132,18 @@ function detectTruncation(
     return { kind: 'damaged', offset, problem: 'the beginning of the segment is missing' };
   // If zeros still follow the last record, the truncation removed only unused space.
   const isLossless = tornBytes === 0 && offset < fileBytes;
-  if (fileBytes >= filledBytes || isLossless) return ending;
+  if (fileBytes >= preallocatedBytes || isLossless) return ending;
   return {
     kind: 'damaged',
     offset,
-    problem: `the file is truncated: expected ${filledBytes} bytes`,
+    problem: `the file is truncated: expected ${preallocatedBytes} bytes`,
   };
 }
 
 const isBlank = (ending: SegmentEnding): boolean =>
   ending.kind === 'open' && ending.offset === 0 && ending.tornBytes === 0;
 
-function missing(segment: number): Damage {
+function missingSegment(segment: number): Damage {
   const what = 'this segment of the log is missing';
   return { problem: 'missing', file: segmentName(segment), offset: null, what };
 }
@@ -168,7 +174,7 @@ function checkStart(start: SegmentStart, segment: number, { store, node }: Ident
  */
 function damageOf(
   { ending }: SegmentReadResult,
-  hasBegun: boolean,
+  hasRecords: boolean,
   current: SegmentReadResult | null,
 ): Omit<Damage, 'file'> | null {
   const problem = 'damaged';
@@ -177,7 +183,7 @@ function damageOf(
     const what = `this segment has records, although segment ${current.number} is not complete`;
     return { problem, offset: 0, what };
   }
-  if (!hasBegun) {
+  if (!hasRecords) {
     // The oldest segment always has a start record: a new store writes one before it is complete, and compaction
     // removes a segment only after the next segment has one.
     return { problem, offset: 0, what: 'the beginning of the segment is missing' };

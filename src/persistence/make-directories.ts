@@ -11,13 +11,17 @@ import { dirname, resolve } from 'node:path';
  * @throws Error if a file system call fails
  */
 export function makeDirectories(path: string): string | null {
-  const whole = resolve(path);
+  const absolutePath = resolve(path);
   try {
-    return makeDirectory(whole) ? whole : null;
+    return makeDirectory(absolutePath) ? absolutePath : null;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || dirname(whole) === whole) throw error;
-    const first = makeDirectories(dirname(whole));
-    return makeDirectory(whole) ? (first ?? whole) : first;
+    if (
+      (error as NodeJS.ErrnoException).code !== 'ENOENT' ||
+      dirname(absolutePath) === absolutePath
+    )
+      throw error;
+    const first = makeDirectories(dirname(absolutePath));
+    return makeDirectory(absolutePath) ? (first ?? absolutePath) : first;
   }
 }
 

@@ -2,8 +2,8 @@
 
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { finished } from '../common/finished.ts';
-import { checkOptionsOf } from '../common/options.ts';
+import { awaitCallback } from '../common/finished.ts';
+import { checkOptionTypes } from '../common/options.ts';
 import { DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
 import { makeDirectories } from './make-directories.ts';
@@ -51,8 +51,8 @@ export function nodeDisk(
   options: NodeDiskOptions = {},
 ): Disk {
   if (path === '') throw new TypeError('nodeDisk: path must not be empty');
-  checkOptionsOf('the observer of nodeDisk', observer, { onPersisted: 'function' });
-  checkOptionsOf('nodeDisk', options, { neverWaits: 'boolean' });
+  checkOptionTypes('the observer of nodeDisk', observer, { onPersisted: 'function' });
+  checkOptionTypes('nodeDisk', options, { neverWaits: 'boolean' });
   if ('neverWaits' in observer && observer !== options) {
     throw new TypeError('neverWaits belongs in the options: nodeDisk(path, observer, options)');
   }
@@ -123,14 +123,14 @@ async function readPart(path: string, offset: number, length?: number): Promise<
 }
 
 /** The error codes of file systems that cannot sync a directory, such as some network ones. */
-const cannotSync = ['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'];
+const syncUnsupportedCodes = ['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'];
 
 async function syncDirectory(path: string): Promise<void> {
   try {
     await syncPath(path).catch(ignoreUnsupportedSync);
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException;
-    if (!cannotSync.includes(code)) throw error;
+    if (!syncUnsupportedCodes.includes(code)) throw error;
     const what = `its file system cannot sync a directory (${code}), so a crash may lose new files`;
     throw new StoreRefusal('unsuitable', path, what, path);
   }
@@ -148,7 +148,7 @@ function openFile(path: string, flags: number): Promise<number> {
 }
 
 /** The statfs(2) types of file systems on which O_DSYNC is known to be as safe as `fdatasync`: ext4, XFS, Btrfs. */
-const fileSystems = [0xef53, 0x58465342, 0x9123683e];
+const dsyncFileSystems = [0xef53, 0x58465342, 0x9123683e];
 
 /**
  * Opens a file with O_DSYNC, so that each write returns only once it is durable. Returns null on file systems where
@@ -157,7 +157,7 @@ const fileSystems = [0xef53, 0x58465342, 0x9123683e];
 async function openForDurableWrites(path: string): Promise<number | null> {
   try {
     const { type } = await fs.promises.statfs(path);
-    if (!fileSystems.includes(type)) return null;
+    if (!dsyncFileSystems.includes(type)) return null;
     return await openFile(path, fs.constants.O_WRONLY | fs.constants.O_DSYNC);
   } catch {
     return null;
@@ -240,7 +240,7 @@ type Done = (failure: Error | null) => void;
 class NodeFile implements DiskFile {
   readonly #setup: NodeFileSetup;
   readonly #fd: number;
-  readonly #quickSyncs = new QuickSyncs();
+  readonly #syncScheduler = new SyncScheduler();
   #closing: Promise<void> | null = null;
 
   constructor(setup: NodeFileSetup) {
@@ -257,7 +257,7 @@ class NodeFile implements DiskFile {
         else this.#finish(data, position, startMs, startMs, done);
       });
     }
-    if (!mayBlock || !this.#quickSyncs.isExpected(data.length)) {
+    if (!mayBlock || !this.#syncScheduler.shouldSyncInline(data.length)) {
       return this.#persistInThreadPool(data, position, startMs, done);
     }
     let writtenMs: number;
@@ -297,17 +297,17 @@ class NodeFile implements DiskFile {
       return done(error as Error);
     }
     const endMs = performance.now();
-    this.#quickSyncs.note(endMs - startMs);
+    this.#syncScheduler.record(endMs - startMs);
     observer.onPersisted?.(data.length, writtenMs - startMs, endMs - writtenMs);
     done(null);
   }
 
   write(data: Uint8Array, position: number): Promise<void> {
-    return finished((done) => writeAll(this.#fd, data, position, done));
+    return awaitCallback((done) => writeAll(this.#fd, data, position, done));
   }
 
   sync(): Promise<void> {
-    return finished((done) => fs.fsync(this.#fd, done));
+    return awaitCallback((done) => fs.fsync(this.#fd, done));
   }
 
   close(): Promise<void> {
@@ -319,7 +319,7 @@ class NodeFile implements DiskFile {
 
 /** Closes file descriptors. Never close one twice, because the OS may have reused its number for another file. */
 async function closeAll(fds: readonly number[]): Promise<void> {
-  await Promise.all(fds.map((fd) => finished((done) => fs.close(fd, done))));
+  await Promise.all(fds.map((fd) => awaitCallback((done) => fs.close(fd, done))));
 }
 
 /** Writes all of `data` synchronously, continuing after short writes. */
@@ -327,7 +327,7 @@ export function writeAllSync(fd: number, data: Uint8Array, position: number): vo
   for (let written = 0; written < data.length; ) {
     const maxBytes = Math.min(data.length - written, maxOperationBytes);
     const count = fs.writeSync(fd, data, written, maxBytes, position + written);
-    if (count === 0) throw nothingWritten();
+    if (count === 0) throw zeroWriteError();
     written += count;
   }
 }
@@ -338,14 +338,14 @@ function writeAll(fd: number, data: Uint8Array, position: number, done: Done): v
     const maxBytes = Math.min(data.length - written, maxOperationBytes);
     fs.write(fd, data, written, maxBytes, position + written, (failure, count) => {
       if (failure !== null) done(failure);
-      else if (count === 0) done(nothingWritten());
+      else if (count === 0) done(zeroWriteError());
       else writeFrom(written + count);
     });
   };
   writeFrom(0);
 }
 
-function nothingWritten(): Error {
+function zeroWriteError(): Error {
   return new Error('write failed: the disk accepted 0 bytes');
 }
 
@@ -366,16 +366,16 @@ const maxQuickBytes = 64 * 1024;
  * the main thread as long as fsyncs are quick. After a slow fsync, several quick ones are needed before the main thread
  * is used again.
  */
-class QuickSyncs {
+class SyncScheduler {
   #consecutive = 0;
 
   /** Whether a write of this size and its sync are expected to be quick. */
-  isExpected(bytes: number): boolean {
+  shouldSyncInline(bytes: number): boolean {
     return this.#consecutive >= minConsecutiveQuickSyncs && bytes <= maxQuickBytes;
   }
 
   /** Records how long a sync took. */
-  note(durationMs: number): void {
+  record(durationMs: number): void {
     this.#consecutive = durationMs <= maxQuickSyncMs ? this.#consecutive + 1 : 0;
   }
 }

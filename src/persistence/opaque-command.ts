@@ -8,11 +8,11 @@ export interface OpaqueCommand {
   readonly beginning: Uint8Array;
 }
 
-const beginningBytes = 64;
+const prefixBytes = 64;
 
-export const opaqueCommands: CommandDecoder<OpaqueCommand> = {
+export const opaqueCommandDecoder: CommandDecoder<OpaqueCommand> = {
   decode: (bytes) => ({
     length: bytes.length,
-    beginning: new Uint8Array(bytes.subarray(0, beginningBytes)),
+    beginning: new Uint8Array(bytes.subarray(0, prefixBytes)),
   }),
 };

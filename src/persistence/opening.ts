@@ -1,18 +1,18 @@
 /** Opens a store: creates or reads it, and performs crash recovery. Fails if the store is corrupt. */
 
 import type { LogIndex, Term } from '../raft/index.ts';
-import { closingOnFailure } from './closing.ts';
+import { closeOnFailure } from './closing.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import type { FileDamage, ScrubStep } from './file-damage.ts';
 import {
-  draftIdentity,
   formatVersion,
   type Identity,
-  identityDraft,
+  identityTempFile,
   ownerOf,
   publishIdentity,
   readIdentity,
   seedOf,
+  writeTempIdentity,
 } from './identity.ts';
 import type { LogReadResult, SegmentReadResult } from './log-reading.ts';
 import { addSegmentStart, type CommandFormat } from './log-record.ts';
@@ -20,7 +20,7 @@ import type { StoredLog } from './log-store.ts';
 import { headerBytes, RecordBatch } from './record.ts';
 import { StoreRefusal } from './refusal.ts';
 import { scrubStore } from './scrubbing.ts';
-import { fillIfPossible, fillWithZeros, prepareSegment, segmentName } from './segment-file.ts';
+import { fillIfPossible, fillWithZeros, preallocateSegment, segmentName } from './segment-file.ts';
 import { SegmentSizes } from './segment-sizes.ts';
 import { SegmentedLog, segmentBytesOf } from './segmented-log.ts';
 import { isSnapshotFile } from './snapshot-file.ts';
@@ -63,7 +63,7 @@ export interface FileStoreOptions<Command> {
 }
 
 /** `FileStoreOptions` after defaults have been applied. */
-type OpeningOptions<Command> = Required<FileStoreOptions<Command>>;
+type ResolvedOptions<Command> = Required<FileStoreOptions<Command>>;
 
 export interface OpenedStore<Command> {
   readonly state: StoredLog<Command>;
@@ -79,7 +79,7 @@ export interface OpenedStore<Command> {
  * @throws StoreRefusal or a file system error, after releasing the lock
  */
 export async function openStore<Command>(
-  options: OpeningOptions<Command>,
+  options: ResolvedOptions<Command>,
 ): Promise<OpenedStore<Command>> {
   const { disk } = options;
   await disk.acquire();
@@ -91,21 +91,21 @@ export async function openStore<Command>(
   }
 }
 
-async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedStore<Command>> {
+async function open<Command>(options: ResolvedOptions<Command>): Promise<OpenedStore<Command>> {
   const { disk, format } = options;
   const names = await disk.list();
   if (contentsOf(names) !== 'store') await create(options, names);
   const identity = await readIdentity(disk);
   checkOwner(identity, options);
-  const reading = await readStore(disk, identity, format);
-  if (reading.kind === 'damaged') throw refusalOf(reading.damage, disk);
-  const { log: logReading, replay, current } = reading;
+  const readResult = await readStore(disk, identity, format);
+  if (readResult.kind === 'damaged') throw refusalOf(readResult.damage, disk);
+  const { log: logResult, replay, current } = readResult;
 
   // Validation has passed. Recovery modifies files only from here on, so a corrupt store is left untouched.
   const sizes = new SegmentSizes();
-  for (const { number, fileBytes } of logReading.segments) sizes.note(number, fileBytes);
-  const file = await openCurrentSegment(options, logReading, current, sizes);
-  const left = await closingOnFailure([file], async () => {
+  for (const { number, fileBytes } of logResult.segments) sizes.record(number, fileBytes);
+  const file = await openCurrentSegment(options, logResult, current, sizes);
+  const remainingFiles = await closeOnFailure([file], async () => {
     // Remove old snapshots only now, after the log record that references the current snapshot has been fsynced.
     await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
     return await disk.list();
@@ -114,18 +114,18 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
     segment: current.number,
     file,
     offset: current.ending.kind === 'open' ? current.ending.offset : 0,
-    chainEnd: logReading.chainEnd ?? { number: 0, checksum: 0 },
+    chainEnd: logResult.chainEnd ?? { number: 0, checksum: 0 },
     hardState: replay.hardState,
     lastIndex: replay.lastIndex,
     snapshot: replay.snapshot,
-    marks: replay.marks,
+    lastIndices: replay.lastIndices,
     sizes,
   });
   const snapshots = new SnapshotFiles(
     disk,
     identity.store,
     replay.snapshot,
-    left,
+    remainingFiles,
     options.onDamage,
   );
   const { hardState, entries } = replay;
@@ -137,28 +137,28 @@ async function open<Command>(options: OpeningOptions<Command>): Promise<OpenedSt
 
 function checkOwner(
   found: Identity,
-  wanted: Pick<OpeningOptions<unknown>, 'disk' | 'node' | 'cluster'>,
+  expected: Pick<ResolvedOptions<unknown>, 'disk' | 'node' | 'cluster'>,
 ): void {
-  if (found.node === wanted.node && found.cluster === wanted.cluster) return;
-  const what = `directory belongs to node ${ownerOf(found)}, but this is node ${ownerOf(wanted)}`;
-  throw new StoreRefusal('otherNode', wanted.disk.path, what, wanted.disk.path);
+  if (found.node === expected.node && found.cluster === expected.cluster) return;
+  const what = `directory belongs to node ${ownerOf(found)}, but this is node ${ownerOf(expected)}`;
+  throw new StoreRefusal('otherNode', expected.disk.path, what, expected.disk.path);
 }
 
 /** Matches the temporary files left by an interrupted write of the identity file, a snapshot or a repair. */
-const draftName = /^(store\.json|[0-9]{10,}\.snapshot|.*\.repair)\.tmp$/;
+const tempFilePattern = /^(store\.json|[0-9]{10,}\.snapshot|.*\.repair)\.tmp$/;
 
 /** Removes unfinished files, and snapshots that the log does not refer to. */
 async function removeUnusedFiles(disk: Disk, snapshotFile: string | null): Promise<void> {
-  const strays = (await disk.list()).filter(
-    (name) => draftName.test(name) || (isSnapshotFile(name) && name !== snapshotFile),
+  const unusedFiles = (await disk.list()).filter(
+    (name) => tempFilePattern.test(name) || (isSnapshotFile(name) && name !== snapshotFile),
   );
-  for (const name of strays) await disk.remove(name);
-  if (strays.length > 0) await disk.syncNames();
+  for (const name of unusedFiles) await disk.remove(name);
+  if (unusedFiles.length > 0) await disk.syncNames();
 }
 
 /** Opens the active segment for appending. First discards any torn write, and makes the recovered records durable. */
 async function openCurrentSegment<Command>(
-  options: OpeningOptions<Command>,
+  options: ResolvedOptions<Command>,
   { segments }: LogReadResult,
   current: SegmentReadResult,
   sizes: SegmentSizes,
@@ -173,14 +173,14 @@ async function openCurrentSegment<Command>(
   }
   const name = segmentName(number);
   const file = await disk.open(name);
-  return await closingOnFailure([file], async () => {
+  return await closeOnFailure([file], async () => {
     if (ending.kind === 'open' && ending.tornBytes > 0) {
       const { offset, tornBytes: bytes } = ending;
       await zeroTornTail(file, offset, Math.max(fileBytes, offset + bytes));
       onRepair({ kind: 'tornTail', file: name, offset, bytes });
     }
     if (fileBytes < segmentBytes)
-      sizes.note(number, await fillIfPossible(file, fileBytes, segmentBytes));
+      sizes.record(number, await fillIfPossible(file, fileBytes, segmentBytes));
     await rewriteLast(file, current);
     await disk.syncNames();
     return file;
@@ -214,19 +214,19 @@ async function zeroTornTail(file: DiskFile, from: number, to: number): Promise<v
  * identity file. No write is acknowledged before that rename, so an interrupted creation can safely be redone.
  */
 async function create<Command>(
-  options: OpeningOptions<Command>,
+  options: ResolvedOptions<Command>,
   names: readonly string[],
 ): Promise<void> {
   const { disk, node, cluster, createId } = options;
   const segmentBytes = segmentBytesOf(options);
   if (contentsOf(names) === 'withoutIdentity') throw refusalOf(missingIdentity, disk);
   // Remove any files left by an earlier, interrupted attempt to create the store.
-  for (const name of [segmentName(1), identityDraft]) {
+  for (const name of [segmentName(1), identityTempFile]) {
     if (names.includes(name)) await disk.remove(name);
   }
   const identity: Identity = { format: formatVersion, store: createId(), node, cluster };
-  await draftIdentity(disk, identity);
-  const { file, fileBytes } = await prepareSegment(disk, 1, segmentBytes);
+  await writeTempIdentity(disk, identity);
+  const { file, fileBytes } = await preallocateSegment(disk, 1, segmentBytes);
   const batch = new RecordBatch(seedOf(identity));
   batch.begin({ number: 0, checksum: 0 }, 0);
   const hardState = { currentTerm: 0 as Term, votedFor: null };

@@ -1,16 +1,16 @@
 /** A read-only view of a directory with planned changes applied, for dry runs of a repair. */
 
-import type { DiskReading } from './disk.ts';
+import type { ReadOnlyDisk } from './disk.ts';
 
 /** A file change that a repair plans to make. The repair keeps the original file under a backup name. */
-export type Change =
+export type FileChange =
   /** Replaces or creates the file. */
   | { readonly kind: 'write'; readonly file: string; readonly bytes: Uint8Array }
   /** Quarantines the file. */
   | { readonly kind: 'setAside'; readonly file: string };
 
-export function plannedDisk(disk: DiskReading, changes: readonly Change[]): DiskReading {
-  const changed = new Map<string, Change>(changes.map((change) => [change.file, change]));
+export function plannedDisk(disk: ReadOnlyDisk, changes: readonly FileChange[]): ReadOnlyDisk {
+  const changed = new Map<string, FileChange>(changes.map((change) => [change.file, change]));
   return {
     path: disk.path,
     async list() {

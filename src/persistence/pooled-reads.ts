@@ -8,7 +8,7 @@
  * read-ahead". Prefetching rarely triggers when reads are spread over many gigabytes, which would not fit in the cache.
  */
 
-const maxRunning = 16;
+const maxConcurrentReads = 16;
 
 const regionBytes = 256 * 1024;
 
@@ -27,18 +27,18 @@ export class PooledReads {
   readonly #counts = new Map<Read, Map<number, number>>();
   #reads = 0;
   /** A scratch buffer shared by all read-aheads, which only serve to fill the page cache. */
-  #discarded: Uint8Array | null = null;
+  #prefetchBuffer: Uint8Array | null = null;
 
   /** Runs a read within the concurrency limit. `read` identifies the file, so pass the same function each time. */
   async run(read: Read, offset: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
-    if (this.#running < maxRunning) this.#running++;
+    if (this.#running < maxConcurrentReads) this.#running++;
     else await new Promise<void>((begin) => this.#waiting.push(begin));
     try {
       const region = Math.floor(offset / regionBytes);
       if (this.#count(read, region) === hotReads) {
-        this.#discarded ??= new Uint8Array(regionBytes);
+        this.#prefetchBuffer ??= new Uint8Array(regionBytes);
         // An I/O error in another part of the region must not fail this read.
-        await read(region * regionBytes, regionBytes, this.#discarded).catch(() => {});
+        await read(region * regionBytes, regionBytes, this.#prefetchBuffer).catch(() => {});
       }
       return await read(offset, length, into);
     } finally {

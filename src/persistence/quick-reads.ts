@@ -10,7 +10,7 @@
 const maxQuickReadMs = 0.2;
 
 /** The fraction of the main thread's time that slow reads may take. */
-const slowShare = 0.05;
+const maxSlowReadFraction = 0.05;
 
 /**
  * How long slow reads may block the main thread in one burst. Some allowance is needed, because on a busy host even a
@@ -23,7 +23,7 @@ const maxQuickBytes = 64 * 1024;
 
 export class QuickReads {
   readonly #now: () => number;
-  /** The time at which the blocking caused by past slow reads will have averaged out to `slowShare`. */
+  /** The time at which the blocking caused by past slow reads will have averaged out to `maxSlowReadFraction`. */
   #budgetRestoredAtMs = 0;
 
   constructor(now: () => number = () => performance.now()) {
@@ -33,12 +33,13 @@ export class QuickReads {
   /** Runs `read` synchronously. Returns null instead if the read is large, or if recent reads have been too slow. */
   attempt<Result>(bytes: number, read: () => Result): Result | null {
     const startMs = this.#now();
-    if (bytes > maxQuickBytes || this.#budgetRestoredAtMs - startMs > burstMs / slowShare)
+    if (bytes > maxQuickBytes || this.#budgetRestoredAtMs - startMs > burstMs / maxSlowReadFraction)
       return null;
     const result = read();
     const tookMs = this.#now() - startMs;
     if (tookMs > maxQuickReadMs)
-      this.#budgetRestoredAtMs = Math.max(this.#budgetRestoredAtMs, startMs) + tookMs / slowShare;
+      this.#budgetRestoredAtMs =
+        Math.max(this.#budgetRestoredAtMs, startMs) + tookMs / maxSlowReadFraction;
     return result;
   }
 }

@@ -20,7 +20,7 @@ export function isDiskError(error: unknown): boolean {
   return code !== null && !configurationErrorCodes.includes(code);
 }
 
-export class ReadFailure extends Error {
+export class ReadError extends Error {
   readonly path: string;
   /** `code` and `syscall` are copied from the system's error. */
   readonly code: string | undefined;
@@ -35,12 +35,12 @@ export class ReadFailure extends Error {
 }
 
 /** Finds a failed read in `error` or its causes. */
-export function readFailureOf(error: unknown): ReadFailure | null {
-  if (error instanceof ReadFailure) return error;
+export function readErrorOf(error: unknown): ReadError | null {
+  if (error instanceof ReadError) return error;
   if (!isError(error)) return null;
   // A readdir error already contains the directory's path, so callers do not need to wrap it.
   const { syscall, path } = error as NodeJS.ErrnoException;
   if (syscall === 'scandir' && path !== undefined && isDiskError(error))
-    return new ReadFailure(path, error);
-  return readFailureOf(error.cause);
+    return new ReadError(path, error);
+  return readErrorOf(error.cause);
 }

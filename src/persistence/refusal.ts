@@ -1,8 +1,15 @@
 /** Errors that prevent a store from opening or writing, with advice for the operator. */
 
-import { either, joined, phrase, raftwright, rejoinSetting, type Text } from '../common/phrase.ts';
+import {
+  byAudience,
+  joinPhrases,
+  phrase,
+  raftwright,
+  rejoinSetting,
+  type Text,
+} from '../common/phrase.ts';
 import { systemRemedy } from '../common/system-remedy.ts';
-import { type DiskReading, pathIn } from './disk.ts';
+import { pathIn, type ReadOnlyDisk } from './disk.ts';
 import { problemText, readWithRetries } from './file-damage.ts';
 
 /** The kind of problem that prevents a store from being opened or written. */
@@ -68,10 +75,10 @@ export function isSystemError(error: unknown): boolean {
  * Reads a file that must exist: see `Disk.read`.
  *
  * @throws StoreRefusal when it is missing
- * @throws ReadFailure
+ * @throws ReadError
  */
 export function readRequiredFile(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   name: string,
   offset?: number,
   length?: number,
@@ -81,7 +88,7 @@ export function readRequiredFile(
 
 /** Runs a custom file operation with the same retries and error handling as `readRequiredFile`. */
 export function withReadErrors<Result>(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   name: string,
   read: () => Promise<Result>,
 ): Promise<Result> {
@@ -107,9 +114,9 @@ function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Te
   switch (problem) {
     case 'damaged':
     case 'missing':
-      return joined([
+      return joinPhrases([
         'Nothing was changed. If other nodes have the data, start this one with',
-        either({
+        byAudience({
           operator: '`rejoinAs` (the store: `--rejoin`),',
           programmer: phrase`${rejoinSetting},`,
         }),

@@ -3,13 +3,13 @@
  * open. Lossless repairs are preferred.
  */
 
-import type { DiskReading } from './disk.ts';
+import type { ReadOnlyDisk } from './disk.ts';
 import { type Examination, examineStore } from './examine.ts';
 import { encodeIdentity, formatVersion, identityFile, seedOf } from './identity.ts';
 import type { CorruptionPoint } from './later-records.ts';
 import { addSegmentEnd, addSegmentStart, readRecord } from './log-record.ts';
-import { opaqueCommands } from './opaque-command.ts';
-import { type Change, plannedDisk } from './planned-disk.ts';
+import { opaqueCommandDecoder } from './opaque-command.ts';
+import { type FileChange, plannedDisk } from './planned-disk.ts';
 import { headerBytes, isBodyIntact, RecordBatch, readHeader } from './record.ts';
 import { changesOf, type RepairContext, type RepairStep, zeroPadded } from './repair-step.ts';
 import { planTruncation } from './repair-truncate.ts';
@@ -27,7 +27,7 @@ export type RepairPlan =
 const maxRepairSteps = 16;
 
 /** @throws Error if a file system call fails */
-export async function planRepair(disk: DiskReading): Promise<RepairPlan> {
+export async function planRepair(disk: ReadOnlyDisk): Promise<RepairPlan> {
   const repairSteps: RepairStep[] = [];
   for (;;) {
     const planned = plannedDisk(disk, changesOf(repairSteps));
@@ -37,7 +37,7 @@ export async function planRepair(disk: DiskReading): Promise<RepairPlan> {
     }
     const step =
       repairSteps.length < maxRepairSteps
-        ? await stepFor(planned, examination)
+        ? await planNextStep(planned, examination)
         : 'too much of the data directory is damaged';
     if (typeof step === 'string') return { kind: 'impossible', why: step };
     repairSteps.push(step);
@@ -45,7 +45,10 @@ export async function planRepair(disk: DiskReading): Promise<RepairPlan> {
 }
 
 /** Plans the next repair step, or returns the reason why the store cannot be repaired. */
-async function stepFor(disk: DiskReading, examination: Examination): Promise<RepairStep | string> {
+async function planNextStep(
+  disk: ReadOnlyDisk,
+  examination: Examination,
+): Promise<RepairStep | string> {
   const { identity, findings, point } = examination;
   const [finding] = findings;
   if (finding?.problem === 'newerFormat')
@@ -59,23 +62,23 @@ async function stepFor(disk: DiskReading, examination: Examination): Promise<Rep
       loss: null,
     };
   }
-  const found = { disk, examination, identity };
-  const lossless = (await clearAfterEnd(found)) ?? (await quarantineOldSegments(found));
+  const context = { disk, examination, identity };
+  const lossless = (await clearAfterEnd(context)) ?? (await quarantineOldSegments(context));
   if (lossless !== null) return lossless;
   if (point !== null) {
-    const isFromNewer = await isIntactAt(found, point);
-    return isFromNewer ? newerRecord : planTruncation(found, point);
+    const isFromNewer = await isFromNewerVersion(context, point);
+    return isFromNewer ? newerRecordReason : planTruncation(context, point);
   }
-  const lostEnd = findLostEnd(found);
-  if (lostEnd !== null) return planTruncation(found, lostEnd);
-  return (await dropSnapshot(found)) ?? explainUnrepairable(found);
+  const lostTail = findLostTail(context);
+  if (lostTail !== null) return planTruncation(context, lostTail);
+  return (await dropSnapshot(context)) ?? explainUnrepairable(context);
 }
 
 /**
  * Detects a log that looks complete but has lost its tail. A snapshot is deleted only after a log record references a
  * newer one. If the referenced snapshot is missing and a newer one exists, that later record must have been lost.
  */
-function findLostEnd({ examination }: RepairContext): CorruptionPoint | null {
+function findLostTail({ examination }: RepairContext): CorruptionPoint | null {
   const { replay, log, snapshots } = examination;
   if (replay === null || log === null || log.current === null) return null;
   const { snapshot, hardState } = replay;
@@ -98,11 +101,11 @@ function explainUnrepairable({ examination }: RepairContext): string {
   return `the snapshot cannot be rebuilt from the log, which has ${rest}`;
 }
 
-const newerRecord =
+const newerRecordReason =
   'the record at that offset is intact, but cannot be decoded; a newer version may have written it';
 
 /** Whether the record at `point` has valid checksums but an unknown format, which suggests a newer writer. */
-async function isIntactAt(
+async function isFromNewerVersion(
   { disk, identity }: RepairContext,
   point: CorruptionPoint,
 ): Promise<boolean> {
@@ -114,7 +117,7 @@ async function isIntactAt(
   const start = point.offset + headerBytes;
   try {
     const body = bytes.subarray(start, start + header.length);
-    const record = readRecord(header.kind, body, opaqueCommands);
+    const record = readRecord(header.kind, body, opaqueCommandDecoder);
     return record.kind === 'segmentStart' && record.start.format > formatVersion;
   } catch {
     return true;
@@ -127,8 +130,8 @@ async function clearAfterEnd({ disk, examination }: RepairContext): Promise<Repa
   const segment = segments.find(({ number }) => number === point?.segment);
   if (point === null || segment?.ending?.kind !== 'damaged' || !segment.hasEndRecord) return null;
   const { file, fileBytes } = segment;
-  const kept = (await disk.read(file)).subarray(0, point.offset);
-  const changes: Change[] = [{ kind: 'write', file, bytes: zeroPadded([kept], fileBytes) }];
+  const retained = (await disk.read(file)).subarray(0, point.offset);
+  const changes: FileChange[] = [{ kind: 'write', file, bytes: zeroPadded([retained], fileBytes) }];
   return { kind: 'afterEnd', changes, loss: null };
 }
 
@@ -136,8 +139,8 @@ async function clearAfterEnd({ disk, examination }: RepairContext): Promise<Repa
  * Plans dropping corrupt old segments without data loss. Each segment begins with a copy of the term, vote and snapshot
  * reference, so old segments are redundant if the remaining ones contain every entry after the snapshot.
  */
-async function quarantineOldSegments(found: RepairContext): Promise<RepairStep | null> {
-  const { disk, identity, examination } = found;
+async function quarantineOldSegments(context: RepairContext): Promise<RepairStep | null> {
+  const { disk, identity, examination } = context;
   const { segments, point } = examination;
   let lastQuarantined = hasGap(examination) ? segments[0]?.number : point?.segment;
   while (lastQuarantined !== undefined) {
@@ -145,8 +148,8 @@ async function quarantineOldSegments(found: RepairContext): Promise<RepairStep |
     if (!segments.some(({ number }) => number > last)) return null;
     const changes = segments
       .filter(({ number }) => number <= last)
-      .map(({ file }): Change => ({ kind: 'setAside', file }));
-    const reading = await readStore(plannedDisk(disk, changes), identity, opaqueCommands);
+      .map(({ file }): FileChange => ({ kind: 'setAside', file }));
+    const reading = await readStore(plannedDisk(disk, changes), identity, opaqueCommandDecoder);
     if (reading.kind === 'sound') return { kind: 'oldSegments', changes, loss: null };
     // Retry only if a later segment is also corrupt. If entries are missing, dropping more segments cannot help.
     lastQuarantined = segmentNumbers([reading.log.damage?.file ?? '']).find(
@@ -175,12 +178,12 @@ async function dropSnapshot({
 
   const batch = new RecordBatch(seedOf(identity));
   batch.begin(log.chainEnd ?? { number: 0, checksum: 0 }, ending.offset);
-  const changes: Change[] = [];
+  const changes: FileChange[] = [];
   let segment = number;
   if (ending.offset > 0) {
-    const kept = (await disk.read(segmentName(number))).subarray(0, ending.offset);
+    const retained = (await disk.read(segmentName(number))).subarray(0, ending.offset);
     addSegmentEnd(batch);
-    const bytes = zeroPadded([kept, batch.bytes], fileBytes);
+    const bytes = zeroPadded([retained, batch.bytes], fileBytes);
     changes.push({ kind: 'write', file: segmentName(number), bytes });
     batch.begin(batch.end, 0);
     segment++;

@@ -1,22 +1,22 @@
 /** One step in the repair of a store, and the data that it loses. */
 
 import type { HardState } from '../raft/index.ts';
-import type { DiskReading } from './disk.ts';
+import type { ReadOnlyDisk } from './disk.ts';
 import type { Examination } from './examine.ts';
 import type { Identity } from './identity.ts';
 import type { Range } from './later-records.ts';
 import type { SnapshotReference } from './log-record.ts';
-import type { Change } from './planned-disk.ts';
+import type { FileChange } from './planned-disk.ts';
 
 export interface RepairStep {
   readonly kind: 'identity' | 'afterEnd' | 'oldSegments' | 'withoutSnapshot' | 'cut';
   /** The changes, in the order in which they are applied. An interrupted repair can be run again. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly FileChange[];
   /** The data that this step discards, or null if the step is lossless. */
-  readonly loss: Loss | null;
+  readonly loss: DataLoss | null;
 }
 
-export interface Loss {
+export interface DataLoss {
   /** The position at which the log is truncated. */
   readonly segment: number;
   readonly offset: number;
@@ -35,7 +35,7 @@ export interface Loss {
 
 /** The inputs for planning a repair step. */
 export interface RepairContext {
-  readonly disk: DiskReading;
+  readonly disk: ReadOnlyDisk;
   readonly examination: Examination;
   readonly identity: Identity;
 }
@@ -46,6 +46,6 @@ export function zeroPadded(parts: readonly Uint8Array[], length: number): Buffer
   return Buffer.concat([bytes, Buffer.alloc(Math.max(0, length - bytes.length))]);
 }
 
-export function changesOf(repairSteps: readonly RepairStep[]): readonly Change[] {
+export function changesOf(repairSteps: readonly RepairStep[]): readonly FileChange[] {
   return repairSteps.flatMap(({ changes }) => changes);
 }

@@ -13,10 +13,10 @@ import {
   addSnapshot,
   type SnapshotReference,
 } from './log-record.ts';
-import { type OpaqueCommand, opaqueCommands } from './opaque-command.ts';
-import { type Change, plannedDisk } from './planned-disk.ts';
+import { type OpaqueCommand, opaqueCommandDecoder } from './opaque-command.ts';
+import { type FileChange, plannedDisk } from './planned-disk.ts';
 import { type ChainEnd, RecordBatch } from './record.ts';
-import { type Loss, type RepairContext, type RepairStep, zeroPadded } from './repair-step.ts';
+import { type DataLoss, type RepairContext, type RepairStep, zeroPadded } from './repair-step.ts';
 import { Replay } from './replay.ts';
 import { segmentName } from './segment-file.ts';
 import { readStore } from './store-reading.ts';
@@ -41,10 +41,10 @@ interface AppendedRecords {
 
 /** Plans the truncation, or returns the reason why it is impossible. */
 export async function planTruncation(
-  found: RepairContext,
+  context: RepairContext,
   point: CorruptionPoint,
 ): Promise<RepairStep | string> {
-  const { disk, examination } = found;
+  const { disk, examination } = context;
   const file = segmentName(point.segment);
   const old = examination.segments.find(({ number }) => number === point.segment);
   const oldBytes = old === undefined ? null : Buffer.from(await disk.read(file));
@@ -52,38 +52,42 @@ export async function planTruncation(
   const length = old === undefined ? 0 : Math.max(old.fileBytes, point.offset + 1);
   const bytes = oldBytes?.subarray(0, point.offset) ?? Buffer.alloc(0);
   const later = examination.segments.filter(({ number }) => number > point.segment);
-  const quarantines = later.reverse().map(({ file }): Change => ({ kind: 'setAside', file }));
+  const quarantines = later.reverse().map(({ file }): FileChange => ({ kind: 'setAside', file }));
 
-  const kept = await readKept(found, bytes, [
+  const retained = await readRetainedLog(context, bytes, [
     { kind: 'write', file, bytes: zeroPadded([bytes], length) },
     ...quarantines,
   ]);
-  const added = missingRecords(found, kept);
-  if (kept.chainEnd === null && added.snapshot === null) {
+  const added = missingRecords(context, retained);
+  if (retained.chainEnd === null && added.snapshot === null) {
     return 'no part of the log can be read before the damage, and there is no snapshot';
   }
   const newBytes = zeroPadded(
-    [bytes, recordsFor(found, point, kept, added), Buffer.alloc(1)],
+    [bytes, recordsFor(context, point, retained, added), Buffer.alloc(1)],
     length,
   );
   // Rewrite the truncated segment before removing later segments. If the repair is interrupted in between, startup
   // still rejects the store, instead of silently losing data.
-  const writes: Change[] =
+  const writes: FileChange[] =
     oldBytes?.equals(newBytes) === true ? [] : [{ kind: 'write', file, bytes: newBytes }];
-  const changes = [...writes, ...quarantines, ...unusedSnapshots(found, kept, added)];
+  const changes = [...writes, ...quarantines, ...unusedSnapshots(context, retained, added)];
   const { findings } = await examineStore(plannedDisk(disk, changes));
   const [finding] = findings;
   if (finding !== undefined)
     return `the log can be truncated before the damage, but then ${finding.what}`;
-  return { kind: 'cut', changes, loss: lossOf(found, point, kept, added) };
+  return { kind: 'cut', changes, loss: lossOf(context, point, retained, added) };
 }
 
-async function readKept(
+async function readRetainedLog(
   { disk, identity }: RepairContext,
   bytes: Uint8Array,
-  changes: readonly Change[],
+  changes: readonly FileChange[],
 ): Promise<RetainedLog> {
-  const { log, replay } = await readStore(plannedDisk(disk, changes), identity, opaqueCommands);
+  const { log, replay } = await readStore(
+    plannedDisk(disk, changes),
+    identity,
+    opaqueCommandDecoder,
+  );
   if (log.chainEnd === null) return { replay: new Replay(), chainEnd: null, bytes };
   return { replay, chainEnd: log.chainEnd, bytes };
 }
@@ -137,7 +141,7 @@ function unusedSnapshots(
   { examination }: RepairContext,
   { replay }: RetainedLog,
   added: AppendedRecords,
-): Change[] {
+): FileChange[] {
   const used = added.snapshot ?? replay.snapshot;
   return examination.snapshots
     .filter(({ file }) => file !== used?.file)
@@ -149,7 +153,7 @@ function lossOf(
   { segment, offset }: CorruptionPoint,
   { replay, chainEnd }: RetainedLog,
   { hardState, snapshot, keepsEntries }: AppendedRecords,
-): Loss {
+): DataLoss {
   const covered = (snapshot ?? replay.snapshot)?.meta.index ?? 0;
   const lastIndex = Math.max(covered, keepsEntries ? replay.lastIndex : 0);
   const { later } = examination;
@@ -159,14 +163,14 @@ function lossOf(
     offset,
     lastNumber: chainEnd?.number ?? 0,
     lastIndex,
-    entries: beyond(later?.indices ?? null, lastIndex),
+    entries: rangeAfter(later?.indices ?? null, lastIndex),
     hardState,
     isTermKnown,
     snapshot,
   };
 }
 
-function beyond(indices: Range | null, lastIndex: number): Range | null {
+function rangeAfter(indices: Range | null, lastIndex: number): Range | null {
   if (indices === null || indices.last <= lastIndex) return null;
   return { first: Math.max(indices.first, lastIndex + 1), last: indices.last };
 }

@@ -6,7 +6,7 @@
 import { writeAndClose } from './closing.ts';
 import type { Disk } from './disk.ts';
 import { examineStore } from './examine.ts';
-import type { Change } from './planned-disk.ts';
+import type { FileChange } from './planned-disk.ts';
 import { changesOf, type RepairStep } from './repair-step.ts';
 import { temporarySuffix } from './snapshot-files.ts';
 
@@ -26,23 +26,23 @@ export async function repairStore(
   disk: Disk,
   repairSteps: readonly RepairStep[],
 ): Promise<readonly QuarantinedFile[]> {
-  const kept: QuarantinedFile[] = [];
+  const quarantined: QuarantinedFile[] = [];
   for (const change of changesOf(repairSteps)) {
     const quarantinedAs = await applyChange(disk, change);
-    if (quarantinedAs !== null) kept.push({ file: change.file, quarantinedAs });
+    if (quarantinedAs !== null) quarantined.push({ file: change.file, quarantinedAs });
   }
   const [finding] = (await examineStore(disk)).findings;
   if (finding !== undefined)
     throw new Error(`the store is still damaged after the repair: ${finding.what}`);
-  return kept;
+  return quarantined;
 }
 
 /** Applies one planned file change. Returns the name of the original's backup, or null if the original had no data. */
-async function applyChange(disk: Disk, change: Change): Promise<string | null> {
+async function applyChange(disk: Disk, change: FileChange): Promise<string | null> {
   const { file } = change;
   const names = await disk.list();
   if (change.kind === 'setAside') {
-    const quarantinedAs = freeName(names, file);
+    const quarantinedAs = unusedQuarantineName(names, file);
     await disk.rename(file, quarantinedAs);
     await disk.syncNames();
     return quarantinedAs;
@@ -64,7 +64,7 @@ async function copyToQuarantine(
   for (const name of names.filter((name) => name.startsWith(`${file}${quarantineSuffix}`))) {
     if (Buffer.from(await disk.read(name)).equals(bytes)) return name;
   }
-  const quarantinedAs = freeName(names, file);
+  const quarantinedAs = unusedQuarantineName(names, file);
   await replace(disk, quarantinedAs, bytes);
   return quarantinedAs;
 }
@@ -79,7 +79,7 @@ async function replace(disk: Disk, name: string, bytes: Uint8Array): Promise<voi
   await disk.syncNames();
 }
 
-function freeName(names: readonly string[], file: string): string {
+function unusedQuarantineName(names: readonly string[], file: string): string {
   let quarantinedAs = `${file}${quarantineSuffix}`;
   for (let number = 2; names.includes(quarantinedAs); number++)
     quarantinedAs = `${file}${quarantineSuffix}.${number}`;

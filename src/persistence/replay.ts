@@ -2,13 +2,13 @@
 
 import type { Entry, HardState, LogIndex, Term } from '../raft/index.ts';
 import type { LogRecord, SnapshotReference } from './log-record.ts';
-import { SegmentMarks } from './segment-marks.ts';
+import { SegmentLastIndices } from './segment-marks.ts';
 
 export class Replay<Command> {
   hardState: HardState = { currentTerm: 0 as Term, votedFor: null };
   snapshot: SnapshotReference | null = null;
   entries: Entry<Command>[] = [];
-  readonly marks: SegmentMarks = new SegmentMarks();
+  readonly lastIndices: SegmentLastIndices = new SegmentLastIndices();
   /** Index of the last entry, which may have been in a segment that was removed. */
   lastIndex: LogIndex = 0 as LogIndex;
 
@@ -20,8 +20,8 @@ export class Replay<Command> {
   apply(record: LogRecord<Command>): void {
     switch (record.kind) {
       case 'segmentStart':
-        if (this.marks.count === 0) this.lastIndex = record.start.lastIndex;
-        this.marks.begin(record.start.segment);
+        if (this.lastIndices.count === 0) this.lastIndex = record.start.lastIndex;
+        this.lastIndices.begin(record.start.segment);
         this.hardState = record.start.hardState;
         this.snapshot = record.start.snapshot;
         return;
@@ -57,14 +57,14 @@ export class Replay<Command> {
     }
     this.entries.push(entry);
     this.lastIndex = entry.index;
-    this.marks.append(entry.index);
+    this.lastIndices.append(entry.index);
   }
 
   #truncate(from: LogIndex): void {
     const first = this.entries[0]?.index ?? from;
     this.entries.length = Math.max(0, Math.min(this.entries.length, from - first));
     this.lastIndex = lastIndexAfterTruncation(this.lastIndex, from);
-    this.marks.truncate(from);
+    this.lastIndices.truncate(from);
   }
 
   /** Describes any gap between the snapshot and the first log entry, or returns null if there is none. */

@@ -25,7 +25,7 @@ export async function* scrubStore(
   stepBytes: number,
 ): AsyncIterable<ScrubStep> {
   yield scrubLock(disk);
-  const memory = Buffer.allocUnsafeSlow(Math.max(stepBytes, headerBytes));
+  const buffer = Buffer.allocUnsafeSlow(Math.max(stepBytes, headerBytes));
   let after: ChainEnd | null = null;
   for (const segment of log.segments) {
     const extent = () => log.extentOf(segment);
@@ -36,7 +36,7 @@ export async function* scrubStore(
       seed: seedOf(identity),
       after,
     });
-    yield* check.steps(memory);
+    yield* check.steps(buffer);
     after = check.chainEnd;
   }
   yield* snapshots.scrub(stepBytes);

@@ -56,7 +56,7 @@ export class SegmentCheck {
    * @param buffer reused by all steps, to avoid frequent garbage collections
    * @throws StoreRefusal when the segment is damaged
    */
-  async *steps(memory: Uint8Array): AsyncIterable<ScrubStep> {
+  async *steps(buffer: Uint8Array): AsyncIterable<ScrubStep> {
     const { disk, segment } = this.#target;
     const name = segmentName(segment);
     const extent = this.#target.extent();
@@ -65,13 +65,13 @@ export class SegmentCheck {
       const file = await withReadErrors(disk, name, () => openToRead(disk, name));
       const read: Read = async (length) => {
         const bytes = await withReadErrors(disk, name, () =>
-          file.read(this.#offset, length, memory),
+          file.read(this.#offset, length, buffer),
         );
         return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
       };
       try {
-        yield* this.#records(read, extent, memory.length);
-        yield* this.#zeros(read, extent, memory.length);
+        yield* this.#checkRecords(read, extent, buffer.length);
+        yield* this.#checkUnusedSpace(read, extent, buffer.length);
       } finally {
         await file.close();
       }
@@ -81,7 +81,7 @@ export class SegmentCheck {
     }
   }
 
-  async *#records(
+  async *#checkRecords(
     read: Read,
     { durableBytes }: SegmentExtent,
     stepBytes: number,
@@ -90,7 +90,7 @@ export class SegmentCheck {
     while (!this.#isComplete && this.#offset < end) {
       const start = this.#offset;
       this.#check(await read(Math.min(stepBytes, end - start)));
-      if (this.#offset === start) throw this.#damaged(start, 'the file is truncated');
+      if (this.#offset === start) throw this.#damageError(start, 'the file is truncated');
       yield { bytes: this.#offset - start };
     }
   }
@@ -109,10 +109,10 @@ export class SegmentCheck {
   #checkHeader(bytes: Buffer, at: number): void {
     const offset = this.#offset;
     const header = readHeader(bytes, at, this.#target.seed);
-    if (header === null) throw this.#changed(offset);
+    if (header === null) throw this.#checksumError(offset);
     if (this.#last !== null && !isNext(header, this.#last)) {
       const what = `record ${header.number} does not follow record ${this.#last.number}`;
-      throw this.#damaged(offset, what);
+      throw this.#damageError(offset, what);
     }
     this.#record = { header, offset, checksum: 0 };
     this.#offset += headerBytes;
@@ -125,14 +125,18 @@ export class SegmentCheck {
     this.#offset += Math.min(bodyEnd + 1, bytes.length) - at;
     if (bodyEnd >= bytes.length) return;
     if (record.checksum !== header.bodyChecksum || bytes[bodyEnd] !== endMark) {
-      throw this.#changed(offset);
+      throw this.#checksumError(offset);
     }
     this.#record = null;
     this.#last = header;
     this.#isComplete = endsSegment(header.kind);
   }
 
-  async *#zeros(read: Read, before: SegmentExtent, stepBytes: number): AsyncIterable<ScrubStep> {
+  async *#checkUnusedSpace(
+    read: Read,
+    before: SegmentExtent,
+    stepBytes: number,
+  ): AsyncIterable<ScrubStep> {
     for (;;) {
       const start = this.#offset;
       const bytes = await read(stepBytes);
@@ -141,20 +145,20 @@ export class SegmentCheck {
       if (now === null || (now.durableBytes === null && !this.#isComplete)) return;
       const changed = firstNonZero(bytes, Math.max(0, now.touchedBytes - start));
       if (changed !== null)
-        throw this.#damaged(start + changed, 'the unused space of the segment has changed');
+        throw this.#damageError(start + changed, 'the unused space of the segment has changed');
       this.#offset += bytes.length;
       yield { bytes: bytes.length };
       if (bytes.length === stepBytes) continue;
       if (this.#offset >= before.fileBytes) return;
-      throw this.#damaged(this.#offset, 'the file is truncated');
+      throw this.#damageError(this.#offset, 'the file is truncated');
     }
   }
 
-  #changed(offset: number): StoreRefusal {
-    return this.#damaged(offset, 'a record has changed: its checksum is wrong');
+  #checksumError(offset: number): StoreRefusal {
+    return this.#damageError(offset, 'a record has changed: its checksum is wrong');
   }
 
-  #damaged(offset: number, what: string): StoreRefusal {
+  #damageError(offset: number, what: string): StoreRefusal {
     const { disk, segment } = this.#target;
     const where = `${pathIn(disk, segmentName(segment))}, byte ${offset}`;
     return new StoreRefusal('damaged', where, what, disk.path);

@@ -1,6 +1,6 @@
 /** Names WAL segment files, and preallocates them by filling them with zeros. */
 
-import { closingOnFailure } from './closing.ts';
+import { closeOnFailure } from './closing.ts';
 import { bytesPerSync, type Disk, type DiskFile, isDiskFull } from './disk.ts';
 
 const suffix = '.wal';
@@ -54,20 +54,20 @@ export async function fillIfPossible(file: DiskFile, from: number, to: number): 
   }
 }
 
-export interface BlankSegment {
+export interface PreallocatedSegment {
   readonly file: DiskFile;
   /** The length that was successfully preallocated. The file may be longer. */
   readonly fileBytes: number;
 }
 
 /** Creates a segment file and preallocates `bytes` zeros, or as many as fit on the disk. */
-export async function prepareSegment(
+export async function preallocateSegment(
   disk: Disk,
   number: number,
   bytes: number,
-): Promise<BlankSegment> {
+): Promise<PreallocatedSegment> {
   const file = await disk.open(segmentName(number));
-  return await closingOnFailure([file], async () => {
+  return await closeOnFailure([file], async () => {
     const fileBytes = await fillIfPossible(file, 0, bytes);
     await disk.syncNames();
     return { file, fileBytes };

@@ -2,7 +2,7 @@
 
 import type { LogIndex } from '../raft/index.ts';
 
-export class SegmentMarks {
+export class SegmentLastIndices {
   /** For each segment, oldest first: the highest index in it that was not truncated. */
   readonly #lastIndices = new Map<number, number>();
   #current = 0;

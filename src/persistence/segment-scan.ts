@@ -152,14 +152,14 @@ function isZero(bytes: Buffer, start: number, end: number): boolean {
   return true;
 }
 
-const blank = Buffer.alloc(4096);
+const zeros = Buffer.alloc(4096);
 
 /** The position of the last byte from `offset` on that is not 0, or -1. */
 export function lastNonZero(bytes: Buffer, offset: number): number {
   // Most of a new segment is zeros, and comparing whole blocks is much faster than looping over bytes.
-  for (let end = bytes.length; end > offset; end -= blank.length) {
-    const start = Math.max(offset, end - blank.length);
-    if (bytes.compare(blank, 0, end - start, start, end) === 0) continue;
+  for (let end = bytes.length; end > offset; end -= zeros.length) {
+    const start = Math.max(offset, end - zeros.length);
+    if (bytes.compare(zeros, 0, end - start, start, end) === 0) continue;
     return start + bytes.subarray(start, end).findLastIndex((byte) => byte !== 0);
   }
   return -1;

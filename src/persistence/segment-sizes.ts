@@ -12,7 +12,7 @@ export class SegmentSizes {
   readonly #bytes = new Map<number, number>();
 
   /** Records that a segment has at least this size. */
-  note(segment: number, bytes: number): void {
+  record(segment: number, bytes: number): void {
     this.#bytes.set(segment, Math.max(bytes, this.#bytes.get(segment) ?? 0));
   }
 
@@ -26,7 +26,7 @@ export class SegmentSizes {
     return this.#bytes.get(segment) ?? 0;
   }
 
-  removed(segment: number): void {
+  remove(segment: number): void {
     this.#bytes.delete(segment);
   }
 

@@ -20,8 +20,8 @@ import {
 import type { StoreWrite } from './log-store.ts';
 import { type ChainEnd, overheadBytes, RecordBatch } from './record.ts';
 import { lastIndexAfterTruncation } from './replay.ts';
-import { prepareSegment, segmentName } from './segment-file.ts';
-import type { SegmentMarks } from './segment-marks.ts';
+import { preallocateSegment, segmentName } from './segment-file.ts';
+import type { SegmentLastIndices } from './segment-marks.ts';
 import type { LogUsage, SegmentSizes } from './segment-sizes.ts';
 
 /** A write for the log. Queued writes are made durable together. */
@@ -44,7 +44,7 @@ export interface LogPosition {
   readonly hardState: HardState;
   readonly lastIndex: LogIndex;
   readonly snapshot: SnapshotReference | null;
-  readonly marks: SegmentMarks;
+  readonly lastIndices: SegmentLastIndices;
   readonly sizes: SegmentSizes;
 }
 
@@ -77,13 +77,13 @@ type Done = (failure: Error | null) => void;
 export class SegmentedLog<Command> {
   readonly #options: LogOptions<Command>;
   readonly #batch: RecordBatch;
-  readonly #marks: SegmentMarks;
+  readonly #lastIndices: SegmentLastIndices;
   readonly #sizes: SegmentSizes;
   #segment: number;
   #file: DiskFile;
   #offset: number;
   /** The end offset of the latest write to the current segment, including a write that is still in progress. */
-  #touched: number;
+  #touchedBytes: number;
   /** The highest segment number that compaction has removed or scheduled for removal. */
   #lastObsolete = 0;
   #chainEnd: ChainEnd;
@@ -104,12 +104,12 @@ export class SegmentedLog<Command> {
     this.#segment = position.segment;
     this.#file = position.file;
     this.#offset = position.offset;
-    this.#touched = position.offset;
+    this.#touchedBytes = position.offset;
     this.#chainEnd = position.chainEnd;
     this.#hardState = position.hardState;
     this.#lastIndex = position.lastIndex;
     this.#snapshot = position.snapshot;
-    this.#marks = position.marks;
+    this.#lastIndices = position.lastIndices;
     this.#sizes = position.sizes;
     this.#plannedBytes = Math.max(segmentBytesOf(options), this.#sizes.of(this.#segment));
     if (position.offset > 0) this.#prepareNext();
@@ -135,7 +135,7 @@ export class SegmentedLog<Command> {
     const fileBytes = this.#sizes.of(segment);
     if (segment < this.#segment) return { durableBytes: null, touchedBytes: 0, fileBytes };
     if (segment > this.#segment) return { durableBytes: 0, touchedBytes: 0, fileBytes };
-    return { durableBytes: this.#offset, touchedBytes: this.#touched, fileBytes };
+    return { durableBytes: this.#offset, touchedBytes: this.#touchedBytes, fileBytes };
   }
 
   /** Makes writes durable, in order, and calls `done`. Only one call may be in progress. */
@@ -179,23 +179,23 @@ export class SegmentedLog<Command> {
         snapshot: this.#snapshot,
       });
     }
-    for (const each of writes) {
-      if (each.kind === 'write') addWrite(batch, each.write, each.installed, format);
-      else addSnapshot(batch, 'snapshotSaved', each.snapshot);
+    for (const logWrite of writes) {
+      if (logWrite.kind === 'write') addWrite(batch, logWrite.write, logWrite.installed, format);
+      else addSnapshot(batch, 'snapshotSaved', logWrite.snapshot);
     }
     return batch;
   }
 
   #persist(batch: RecordBatch, writes: readonly LogWrite<Command>[], done: Done): void {
     if (batch.length === 0) return done(null);
-    this.#touched = this.#offset + batch.length;
+    this.#touchedBytes = this.#offset + batch.length;
     this.#file.persist(batch.bytes, this.#offset, (failure) => {
       if (failure !== null) return done(failure);
-      if (this.#offset === 0) this.#begin();
+      if (this.#offset === 0) this.#onSegmentStarted();
       this.#offset += batch.length;
-      this.#sizes.note(this.#segment, this.#offset);
+      this.#sizes.record(this.#segment, this.#offset);
       this.#chainEnd = batch.end;
-      for (const each of writes) this.#note(each);
+      for (const logWrite of writes) this.#applyToState(logWrite);
       done(null);
     });
   }
@@ -203,32 +203,32 @@ export class SegmentedLog<Command> {
   /**
    * Called once a new segment's first record is durable. Allows compacting earlier segments, and preallocates the next.
    */
-  #begin(): void {
-    this.#marks.begin(this.#segment);
+  #onSegmentStarted(): void {
+    this.#lastIndices.begin(this.#segment);
     this.#prepareNext();
   }
 
-  #note(each: LogWrite<Command>): void {
-    if (each.kind === 'snapshotSaved') {
-      this.#snapshot = each.snapshot;
+  #applyToState(logWrite: LogWrite<Command>): void {
+    if (logWrite.kind === 'snapshotSaved') {
+      this.#snapshot = logWrite.snapshot;
       return;
     }
-    const { hardState, truncateFrom, entries } = each.write;
+    const { hardState, truncateFrom, entries } = logWrite.write;
     this.#hardState = hardState ?? this.#hardState;
-    if (each.installed !== null) {
-      this.#snapshot = each.installed;
+    if (logWrite.installed !== null) {
+      this.#snapshot = logWrite.installed;
       this.#truncate(0 as LogIndex);
     }
     if (truncateFrom !== null) this.#truncate(truncateFrom);
     const last = entries.at(-1);
     if (last === undefined) return;
     this.#lastIndex = last.index;
-    this.#marks.append(last.index);
+    this.#lastIndices.append(last.index);
   }
 
   #truncate(from: LogIndex): void {
     this.#lastIndex = lastIndexAfterTruncation(this.#lastIndex, from);
-    this.#marks.truncate(from);
+    this.#lastIndices.truncate(from);
   }
 
   /** Writes the record that ends the segment, and continues in the next one. */
@@ -236,7 +236,7 @@ export class SegmentedLog<Command> {
     const batch = this.#batch;
     batch.begin(this.#chainEnd, this.#offset);
     addSegmentEnd(batch);
-    this.#touched = this.#offset + batch.length;
+    this.#touchedBytes = this.#offset + batch.length;
     this.#prepareNext();
     // Wait for the next segment file, because an end record without a following segment looks like data loss.
     void this.#next?.then(
@@ -244,13 +244,13 @@ export class SegmentedLog<Command> {
         this.#file.persist(batch.bytes, this.#offset, (failure) => {
           if (failure !== null) return done(failure);
           const full = this.#file;
-          this.#sizes.note(this.#segment, this.#offset + batch.length);
+          this.#sizes.record(this.#segment, this.#offset + batch.length);
           this.#segment++;
           this.#file = next;
           this.#next = null;
           this.#plannedBytes = Math.max(this.#nextBytes, this.#sizes.of(this.#segment));
           this.#offset = 0;
-          this.#touched = 0;
+          this.#touchedBytes = 0;
           this.#chainEnd = batch.end;
           void full.close().catch(() => {});
           done(null);
@@ -263,9 +263,9 @@ export class SegmentedLog<Command> {
     if (this.#next !== null) return;
     this.#nextBytes = segmentBytesOf(this.#options);
     const segment = this.#segment + 1;
-    this.#next = prepareSegment(this.#options.disk, segment, this.#nextBytes).then(
+    this.#next = preallocateSegment(this.#options.disk, segment, this.#nextBytes).then(
       ({ file, fileBytes }) => {
-        this.#sizes.note(segment, fileBytes);
+        this.#sizes.record(segment, fileBytes);
         return file;
       },
     );
@@ -275,7 +275,7 @@ export class SegmentedLog<Command> {
 
   /** Removes the segments whose entries are all at or before `index`. */
   compact(index: LogIndex): void {
-    for (const segment of this.#marks.takeObsolete(index)) {
+    for (const segment of this.#lastIndices.takeObsolete(index)) {
       this.#lastObsolete = segment;
       this.#removals = this.#remove(segment, this.#removals);
     }
@@ -293,7 +293,7 @@ export class SegmentedLog<Command> {
       await disk.remove(segmentName(segment)).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== 'ENOENT') throw error;
       });
-      this.#sizes.removed(segment);
+      this.#sizes.remove(segment);
       await disk.syncNames();
       return true;
     } catch {

@@ -1,7 +1,7 @@
 /** Scrubs a small file by comparing it with the contents held in memory. */
 
 import { writeAndClose } from './closing.ts';
-import { type Disk, type DiskReading, pathIn } from './disk.ts';
+import { type Disk, pathIn, type ReadOnlyDisk } from './disk.ts';
 import { changedText, damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
 import { readRequiredFile } from './refusal.ts';
 
@@ -10,14 +10,14 @@ import { readRequiredFile } from './refusal.ts';
  *
  * @throws the file system's error, unless it indicates corruption
  */
-export async function differenceOf(
-  disk: DiskReading,
+export async function compareFile(
+  disk: ReadOnlyDisk,
   name: string,
-  written: Uint8Array,
+  expected: Uint8Array,
 ): Promise<FileDamage | null> {
   try {
-    const found = await readRequiredFile(disk, name, 0, written.length + 1);
-    if (Buffer.compare(found, written) === 0) return null;
+    const found = await readRequiredFile(disk, name, 0, expected.length + 1);
+    if (Buffer.compare(found, expected) === 0) return null;
     return { where: pathIn(disk, name), what: changedText };
   } catch (error) {
     const damage = damageOf(error);
@@ -30,13 +30,13 @@ export async function differenceOf(
 export async function scrubSmallFile(
   disk: Disk,
   name: string,
-  written: Uint8Array,
+  expected: Uint8Array,
 ): Promise<ScrubStep> {
-  const bytes = written.length;
-  const repaired = await differenceOf(disk, name, written);
+  const bytes = expected.length;
+  const repaired = await compareFile(disk, name, expected);
   if (repaired === null) return { bytes };
   // Use `.repair.tmp`, which startup cleans up. A plain `store.json.tmp` would look like a partly created store.
-  await replaceSmallFile(disk, name, written, `${name}.repair.tmp`);
+  await replaceSmallFile(disk, name, expected, `${name}.repair.tmp`);
   return { bytes, repaired };
 }
 

@@ -8,7 +8,7 @@
 
 import type { SnapshotMeta } from '../raft/index.ts';
 import { crc32c } from './crc32c.ts';
-import type { DiskFile, DiskReading } from './disk.ts';
+import type { DiskFile, ReadOnlyDisk } from './disk.ts';
 import type { SnapshotReference } from './log-record.ts';
 import { isSystemError, readRequiredFile } from './refusal.ts';
 
@@ -94,19 +94,19 @@ export class SnapshotWriter {
 /** Reads a snapshot file, and checks all data against its checksums. */
 export class SnapshotReader {
   readonly reference: SnapshotReference;
-  readonly #disk: DiskReading;
+  readonly #disk: ReadOnlyDisk;
   readonly #footer: Footer;
 
-  private constructor(disk: DiskReading, reference: SnapshotReference, footer: Footer) {
+  private constructor(disk: ReadOnlyDisk, reference: SnapshotReference, footer: Footer) {
     this.#disk = disk;
     this.reference = reference;
     this.#footer = footer;
   }
 
   /** @throws Error saying how the file differs from the snapshot that the log refers to */
-  static async open(disk: DiskReading, reference: SnapshotReference): Promise<SnapshotReader> {
+  static async open(disk: ReadOnlyDisk, reference: SnapshotReference): Promise<SnapshotReader> {
     const { file, bytes, checksum } = reference;
-    const json = footerIn(Buffer.from(await readRequiredFile(disk, file, bytes)));
+    const json = extractFooter(Buffer.from(await readRequiredFile(disk, file, bytes)));
     if (json === null) throw new Error('the snapshot footer cannot be read');
     if (crc32c(json) !== checksum)
       throw new Error('the file is not the snapshot that the log refers to');
@@ -140,7 +140,7 @@ export class SnapshotReader {
 }
 
 /** Validates the bytes that follow a snapshot's data. Returns the footer's JSON, or null if they are not a footer. */
-function footerIn(end: Buffer): Buffer | null {
+function extractFooter(end: Buffer): Buffer | null {
   const tail = end.subarray(-tailBytes);
   const json = end.subarray(0, -tailBytes);
   const isIntact =
@@ -152,7 +152,7 @@ function footerIn(end: Buffer): Buffer | null {
 }
 
 /** Determines a file's length by reading it in chunks, because the whole file may not fit in memory. */
-export async function lengthOf(disk: DiskReading, file: string): Promise<number> {
+export async function lengthOf(disk: ReadOnlyDisk, file: string): Promise<number> {
   for (let length = 0; ; length += partBytes) {
     const part = await disk.read(file, length, partBytes);
     if (part.length < partBytes) return length + part.length;
@@ -161,7 +161,7 @@ export async function lengthOf(disk: DiskReading, file: string): Promise<number>
 
 /** Verifies a snapshot file and reads its metadata, without using the log. Null if it is corrupt or another store's. */
 export async function findSnapshot(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   file: string,
   store: string,
 ): Promise<SnapshotReference | null> {
@@ -169,7 +169,7 @@ export async function findSnapshot(
     const fileBytes = await lengthOf(disk, file);
     const tail = Buffer.from(await disk.read(file, fileBytes - tailBytes));
     const bytes = fileBytes - tailBytes - tail.readUInt32LE(0);
-    const json = footerIn(Buffer.from(await disk.read(file, Math.max(0, bytes))));
+    const json = extractFooter(Buffer.from(await disk.read(file, Math.max(0, bytes))));
     if (json === null) return null;
     const footer = JSON.parse(json.toString()) as Footer;
     if (footer.store !== store || footer.bytes !== bytes) return null;

@@ -6,7 +6,7 @@
 
 import { messageOf } from '../common/message-of.ts';
 import type { SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
-import type { Disk, DiskReading } from './disk.ts';
+import type { Disk, ReadOnlyDisk } from './disk.ts';
 import { damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
 import type { SnapshotReference } from './log-record.ts';
 import type { OpenSnapshot, SnapshotPart } from './log-store.ts';
@@ -15,11 +15,11 @@ import { partBytes, SnapshotReader, SnapshotWriter, snapshotFileSuffix } from '.
 
 export const temporarySuffix = '.tmp';
 
-interface Current {
+interface TrackedSnapshot {
   readonly reference: SnapshotReference;
   /** The snapshot's reader, opened lazily on the first read. */
   reader: Promise<SnapshotReader> | null;
-  reads: number;
+  openCount: number;
 }
 
 export class SnapshotFiles {
@@ -27,9 +27,9 @@ export class SnapshotFiles {
   readonly #store: string;
   readonly #onDamage: (damage: FileDamage) => void;
   #nextNumber: number;
-  #current: Current | null;
+  #current: TrackedSnapshot | null;
   /** Superseded snapshots whose files are kept because they are still open, for example by a pending restore. */
-  readonly #held = new Set<Current>();
+  readonly #superseded = new Set<TrackedSnapshot>();
   #receiving: { readonly writer: SnapshotWriter; readonly file: string } | null = null;
 
   /** @param names the names of all files in the directory */
@@ -43,7 +43,7 @@ export class SnapshotFiles {
     this.#onDamage = onDamage;
     this.#disk = disk;
     this.#store = store;
-    this.#current = current === null ? null : notYetRead(current);
+    this.#current = current === null ? null : trackSnapshot(current);
     this.#nextNumber = Math.max(0, ...names.map(numberOf)) + 1;
   }
 
@@ -84,9 +84,9 @@ export class SnapshotFiles {
   adopt(reference: SnapshotReference | null): void {
     const previous = this.#current;
     if (reference === null || reference.file === previous?.reference.file) return;
-    this.#current = notYetRead(reference);
+    this.#current = trackSnapshot(reference);
     if (previous === null) return;
-    this.#held.add(previous);
+    this.#superseded.add(previous);
     this.#removeIfUnused(previous);
   }
 
@@ -120,7 +120,7 @@ export class SnapshotFiles {
     if (current?.reference.meta.index !== index) return null;
     const { reference } = current;
     let isOpen = true;
-    current.reads++;
+    current.openCount++;
     return {
       bytes: reference.bytes,
       read: async (offset, maxBytes) => {
@@ -132,7 +132,7 @@ export class SnapshotFiles {
           // Discard the cached reader, so that the next read reopens the file and can succeed.
           current.reader = null;
           if (isSystemError(error)) throw error;
-          const refusal = damagedSnapshot(this.#disk, reference, error as Error);
+          const refusal = damagedSnapshotError(this.#disk, reference, error as Error);
           this.#onDamage({ where: refusal.where, what: refusal.what });
           throw refusal;
         }
@@ -140,7 +140,7 @@ export class SnapshotFiles {
       close: () => {
         if (!isOpen) return;
         isOpen = false;
-        current.reads--;
+        current.openCount--;
         this.#removeIfUnused(current);
       },
     };
@@ -148,13 +148,13 @@ export class SnapshotFiles {
 
   /** Verifies the checksums of the current snapshot, and of superseded snapshots that are still open. */
   async *scrub(stepBytes: number): AsyncIterable<ScrubStep> {
-    for (const snapshot of [this.#current, ...this.#held])
+    for (const snapshot of [this.#current, ...this.#superseded])
       if (snapshot !== null) yield* this.#scrubFile(snapshot, stepBytes);
   }
 
-  async *#scrubFile(snapshot: Current, stepBytes: number): AsyncIterable<ScrubStep> {
+  async *#scrubFile(snapshot: TrackedSnapshot, stepBytes: number): AsyncIterable<ScrubStep> {
     const { reference } = snapshot;
-    const isInUse = (): boolean => snapshot === this.#current || this.#held.has(snapshot);
+    const isInUse = (): boolean => snapshot === this.#current || this.#superseded.has(snapshot);
     try {
       const reader = await SnapshotReader.open(this.#disk, reference);
       for (let at = 0; at < reference.bytes && isInUse(); at += stepBytes) {
@@ -162,7 +162,9 @@ export class SnapshotFiles {
       }
     } catch (error) {
       if (!isInUse()) return;
-      throw isSystemError(error) ? error : damagedSnapshot(this.#disk, reference, error as Error);
+      throw isSystemError(error)
+        ? error
+        : damagedSnapshotError(this.#disk, reference, error as Error);
     }
   }
 
@@ -202,13 +204,14 @@ export class SnapshotFiles {
     await this.#disk.remove(file + temporarySuffix).catch(() => {});
   }
 
-  #removeIfUnused(snapshot: Current): void {
-    if (snapshot.reads === 0 && this.#held.delete(snapshot)) this.discard(snapshot.reference);
+  #removeIfUnused(snapshot: TrackedSnapshot): void {
+    if (snapshot.openCount === 0 && this.#superseded.delete(snapshot))
+      this.discard(snapshot.reference);
   }
 }
 
-function notYetRead(reference: SnapshotReference): Current {
-  return { reference, reader: null, reads: 0 };
+function trackSnapshot(reference: SnapshotReference): TrackedSnapshot {
+  return { reference, reader: null, openCount: 0 };
 }
 
 /** The number in the name of a snapshot file, temporary or not; 0 for other names. */
@@ -216,8 +219,8 @@ function numberOf(name: string): number {
   return Number(/^([0-9]{10})\.snapshot/.exec(name)?.[1] ?? 0);
 }
 
-export function damagedSnapshot(
-  disk: DiskReading,
+export function damagedSnapshotError(
+  disk: ReadOnlyDisk,
   { file, meta }: SnapshotReference,
   error: Error,
 ): StoreRefusal {

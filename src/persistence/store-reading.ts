@@ -2,8 +2,8 @@
  * Reads and validates a whole store. Startup and `examineStore` both use it, so that they always agree.
  */
 
-import { type DiskReading, pathIn } from './disk.ts';
-import { type Identity, identityDraft, identityFile } from './identity.ts';
+import { pathIn, type ReadOnlyDisk } from './disk.ts';
+import { type Identity, identityFile, identityTempFile } from './identity.ts';
 import {
   type Damage,
   type LogReadResult,
@@ -16,7 +16,7 @@ import { isSystemError, StoreRefusal } from './refusal.ts';
 import { Replay } from './replay.ts';
 import { segmentName, segmentNumbers } from './segment-file.ts';
 import { SnapshotReader, snapshotFileSuffix } from './snapshot-file.ts';
-import { damagedSnapshot } from './snapshot-files.ts';
+import { damagedSnapshotError } from './snapshot-files.ts';
 
 export type DirectoryContents =
   | 'store'
@@ -33,7 +33,7 @@ export function contentsOf(names: readonly string[]): DirectoryContents {
   const hasSnapshot = names.some((name) => name.endsWith(snapshotFileSuffix));
   // A store that is being created has at most its first segment.
   const isNew = !hasSnapshot && segments.every((number) => number === 1);
-  if (names.includes(identityDraft) && isNew) return 'unfinished';
+  if (names.includes(identityTempFile) && isNew) return 'unfinished';
   return hasSnapshot || segments.length > 0 ? 'withoutIdentity' : 'nothing';
 }
 
@@ -59,7 +59,7 @@ export type StoreReadResult<Command> = {
 
 /** @param onRecord called for each valid record, in order */
 export async function readStore<Command>(
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
   identity: Identity,
   format: CommandDecoder<Command>,
   onRecord: OnRecord<Command> = () => {},
@@ -88,14 +88,14 @@ export async function readStore<Command>(
     return { kind: 'sound', log, replay, current };
   } catch (error) {
     if (isSystemError(error)) throw error;
-    const { problem, what } = damagedSnapshot(disk, reference, error as Error);
+    const { problem, what } = damagedSnapshotError(disk, reference, error as Error);
     return damaged({ problem, file: reference.file, offset: null, what });
   }
 }
 
 export function refusalOf(
   { problem, file, offset, what }: Damage,
-  disk: DiskReading,
+  disk: ReadOnlyDisk,
 ): StoreRefusal {
   const { path } = disk;
   const location = file === null ? path : pathIn(disk, file);

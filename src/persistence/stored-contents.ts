@@ -53,7 +53,7 @@ export class StoredContents<Command> implements StoredState<Command> {
     if (offset === 0) this.#parts = [];
     this.#parts.push(data);
     if (!isLast) return;
-    this.snapshot = { meta: snapshot, data: concatenated(this.#parts, this.receivedBytes) };
+    this.snapshot = { meta: snapshot, data: concatenate(this.#parts, this.receivedBytes) };
     this.#parts = [];
     this.entries.length = 0;
   }
@@ -98,7 +98,7 @@ export function partsOf<Command>(write: StoreWrite<Command>): StoreWrite<Command
   return parts;
 }
 
-function concatenated(parts: readonly Uint8Array[], bytes: number): Uint8Array {
+function concatenate(parts: readonly Uint8Array[], bytes: number): Uint8Array {
   const whole = new Uint8Array(bytes);
   let offset = 0;
   for (const part of parts) {

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { isWindows } from '../common/is-windows.ts';
 
-const isOnWindows = (error: unknown, codes: readonly string[]): boolean =>
+const isWindowsError = (error: unknown, codes: readonly string[]): boolean =>
   isWindows() && codes.includes((error as NodeJS.ErrnoException).code ?? '');
 
 /** The open flags for an fsync. Windows requires write access, whereas POSIX forbids it for directories. */
@@ -16,22 +16,22 @@ export const syncFlags = (): string => (isWindows() ? 'r+' : 'r');
  * depends on the NTFS journal.
  */
 export function ignoreUnsupportedSync(error: unknown): void {
-  if (!isOnWindows(error, ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP'])) throw error;
+  if (!isWindowsError(error, ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP'])) throw error;
 }
 
 /** The errors with which Windows rejects a rename while the file is open, for example in a virus scanner. */
 const busyCodes = ['EPERM', 'EACCES', 'EBUSY'];
 
 /** The backoff delays between rename retries, in milliseconds. */
-const pausesMs = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000];
+const retryDelaysMs = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000];
 
 /** Renames a file. On Windows, retries for some seconds until readers have closed the files. */
 export async function rename(from: string, to: string): Promise<void> {
-  for (const pauseMs of pausesMs) {
+  for (const pauseMs of retryDelaysMs) {
     try {
       return await fs.promises.rename(from, to);
     } catch (error) {
-      if (!isOnWindows(error, busyCodes)) throw error;
+      if (!isWindowsError(error, busyCodes)) throw error;
       await setTimeout(pauseMs);
     }
   }
@@ -40,11 +40,11 @@ export async function rename(from: string, to: string): Promise<void> {
 
 /** The synchronous version of `rename`. Its retries block, so they cannot help if this thread has the file open. */
 export function renameSync(from: string, to: string): void {
-  for (const pauseMs of pausesMs) {
+  for (const pauseMs of retryDelaysMs) {
     try {
       return fs.renameSync(from, to);
     } catch (error) {
-      if (!isOnWindows(error, busyCodes)) throw error;
+      if (!isWindowsError(error, busyCodes)) throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs);
     }
   }

@@ -2,13 +2,13 @@
 
 import type { LogStore } from './log-store.ts';
 
-export function withLoading<Command>(
+export function withLoadMethods<Command>(
   store: LogStore<Command>,
-  loading: Pick<LogStore<Command>, 'load' | 'loadLog'>,
+  loadMethods: Pick<LogStore<Command>, 'load' | 'loadLog'>,
 ): LogStore<Command> {
   const { openSnapshot, saveSnapshotParts } = store;
   return {
-    ...loading,
+    ...loadMethods,
     ...(openSnapshot && { openSnapshot: openSnapshot.bind(store) }),
     ...(saveSnapshotParts && { saveSnapshotParts: saveSnapshotParts.bind(store) }),
     write: (write, done) => store.write(write, done),

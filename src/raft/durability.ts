@@ -18,7 +18,7 @@ import {
 } from './log.ts';
 import { rollBackMemberships } from './membership.ts';
 import type { Message } from './messages.ts';
-import { send, takeGated } from './outbox.ts';
+import { send, takeGatedMessages } from './outbox.ts';
 import type { Durability, RaftState } from './state.ts';
 import {
   asLogIndex,
@@ -100,15 +100,15 @@ export function sendWithNextWrite<Command>(
 export function truncate(state: RaftState<unknown>, from: LogIndex): void {
   assert(from > state.commitIndex, 'a committed entry must not be truncated');
   const { durability } = state;
-  const kept = asLogIndex(from - 1);
+  const lastKeptIndex = asLogIndex(from - 1);
   truncateLog(state.log, from);
   rollBackMemberships(state, from);
   if (from <= durability.submittedIndex) {
     durability.truncateFrom = from;
-    durability.submittedIndex = kept;
+    durability.submittedIndex = lastKeptIndex;
   }
-  capDurableIndex(durability, kept);
-  withdrawAcknowledgements(state, kept);
+  capDurableIndex(durability, lastKeptIndex);
+  withdrawAcknowledgements(state, lastKeptIndex);
 }
 
 /** Caps the durable index, including that of in-flight writes, because stored entries after `index` are obsolete. */
@@ -123,8 +123,8 @@ function capDurableIndex(durability: Durability, index: LogIndex): void {
  * Discards unsent acknowledgements of entries after `lastKeptIndex`, because those entries were deleted.
  * Acknowledgements addressed to an earlier term's leader would be harmless, but are discarded too.
  */
-function withdrawAcknowledgements({ outbox }: RaftState<unknown>, kept: LogIndex): void {
-  outbox.gated = outbox.gated.filter((message) => acknowledgedIndex(message) <= kept);
+function withdrawAcknowledgements({ outbox }: RaftState<unknown>, lastKeptIndex: LogIndex): void {
+  outbox.gated = outbox.gated.filter((message) => acknowledgedIndex(message) <= lastKeptIndex);
 }
 
 function acknowledgedIndex(message: Message<unknown>): number {
@@ -175,7 +175,7 @@ export function takePersist<Command>(state: RaftState<Command>): PersistEffect<C
       last > durability.submittedIndex
         ? entriesBetween(log, asLogIndex(durability.submittedIndex + 1), last)
         : [],
-    messages: takeGated(state),
+    messages: takeGatedMessages(state),
   };
   const installs = snapshotChunk?.isLast === true ? snapshotChunk.snapshot : null;
   const bytes = bytesOf(effect.entries);

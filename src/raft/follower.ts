@@ -93,8 +93,8 @@ function conflictsWithBase(
   { prevIndex, entries }: AppendRequest<unknown>,
 ): boolean {
   if (prevIndex >= log.baseIndex) return false;
-  const atBase = entries[log.baseIndex - prevIndex - 1];
-  return atBase !== undefined && atBase.term !== log.baseTerm;
+  const baseEntry = entries[log.baseIndex - prevIndex - 1];
+  return baseEntry !== undefined && baseEntry.term !== log.baseTerm;
 }
 
 /**

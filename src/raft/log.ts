@@ -133,7 +133,7 @@ export function bytesBetween(log: Log<unknown>, from: LogIndex, to: LogIndex): n
 }
 
 /** Returns the lowest index such that the entries after it, up to `index`, fit in `maxEntries` and `maxBytes`. */
-export function indexBefore(
+export function trailingBaseIndex(
   log: Log<unknown>,
   index: LogIndex,
   maxEntries: number,

@@ -39,9 +39,9 @@ export function committedMembership(state: RaftState<unknown>): Membership {
 
 /** The membership in effect at an index, for a snapshot that ends there. */
 export function membershipAt(state: RaftState<unknown>, index: LogIndex): MembershipAt {
-  const at = state.memberships.findLast((it) => it.index <= index);
-  assert(at !== undefined, 'a membership must be known for every index of the log');
-  return at;
+  const found = state.memberships.findLast((it) => it.index <= index);
+  assert(found !== undefined, 'a membership must be known for every index of the log');
+  return found;
 }
 
 /**

@@ -14,7 +14,9 @@ export function takeEffects<Command>({ outbox }: RaftState<Command>): Effect<Com
 }
 
 /** Removes and returns the messages that must wait for the next write. */
-export function takeGated<Command>({ outbox }: RaftState<Command>): readonly Message<Command>[] {
+export function takeGatedMessages<Command>({
+  outbox,
+}: RaftState<Command>): readonly Message<Command>[] {
   const { gated } = outbox;
   if (gated.length === 0) return [];
   outbox.gated = smallArray();

@@ -55,7 +55,7 @@ export function settleProposals(
   to: LogIndex,
 ): readonly (RequestId | null)[] {
   if (isCoveredByOneRun(state, from, to)) return state.proposals.pop()?.requestIds ?? [];
-  const settled = noRequests(to - from + 1);
+  const settled = arrayOfNulls(to - from + 1);
   if (state.proposals.length === 0) return settled;
   for (const run of state.proposals) {
     assert(run.firstIndex >= from, 'proposals must be settled in log order');
@@ -82,13 +82,13 @@ function isCoveredByOneRun(
 ): boolean {
   const run = proposals[0];
   if (run === undefined || proposals.length > 1) return false;
-  const isAll = run.firstIndex === from && run.requestIds.length === to - from + 1;
+  const isExactRange = run.firstIndex === from && run.requestIds.length === to - from + 1;
   // If the last entry is still the one that was proposed, so are those before it. (Log matching)
-  return isAll && termAt(log, to) === run.term;
+  return isExactRange && termAt(log, to) === run.term;
 }
 
 /** Returns an array of `count` nulls. It uses a loop, because `fill` is slow for short arrays. */
-function noRequests(count: number): (RequestId | null)[] {
+function arrayOfNulls(count: number): (RequestId | null)[] {
   const list = new Array<RequestId | null>(count);
   for (let i = 0; i < count; i++) list[i] = null;
   return list;

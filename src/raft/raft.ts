@@ -57,7 +57,7 @@ import {
   recordSnapshotTaken,
   restartSnapshot,
   sendChunk,
-  skipKnown,
+  skipKnownBytes,
   takeRestore,
   takeSnapshot,
 } from './snapshots.ts';
@@ -267,10 +267,10 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
     outbox: { effects: [], gated: [], readsReady: [] },
     haltReason: null,
   };
-  const known = state.memberships[0]?.index ?? 0;
+  const baseMembershipIndex = state.memberships[0]?.index ?? 0;
   adoptMemberships(
     state,
-    log.entries.filter(({ index }) => index > known),
+    log.entries.filter(({ index }) => index > baseMembershipIndex),
   );
   resetElectionTimer(state);
   return state;
@@ -334,7 +334,7 @@ function handleInput<Command>(state: RaftState<Command>, input: Input<Command>):
       if (state.role.kind === 'leader') preferSnapshot(state, state.role, input.peer);
       break;
     case 'snapshotKnown':
-      skipKnown(state, input);
+      skipKnownBytes(state, input);
       break;
     case 'snapshotTaken':
       recordSnapshotTaken(state, input.index);

@@ -26,7 +26,7 @@ import {
   sendWithNextWrite,
 } from './durability.ts';
 import { isSecondLeader, verifyTo } from './follower.ts';
-import { compactTo, indexBefore, termAt } from './log.ts';
+import { compactTo, termAt, trailingBaseIndex } from './log.ts';
 import { forgetMembershipsBefore, membershipAt } from './membership.ts';
 import type { SnapshotRequest, SnapshotResponse, SnapshotResult } from './messages.ts';
 import { drop, send } from './outbox.ts';
@@ -67,7 +67,7 @@ export function createSnapshots(latest: SnapshotMeta | null): Snapshots {
 const thresholdFactorWhileSending = 8;
 
 /** Whether a snapshot is being sent to a reachable follower. */
-function isSending(state: RaftState<unknown>): boolean {
+function isSendingSnapshot(state: RaftState<unknown>): boolean {
   const { role } = state;
   if (role.kind !== 'leader') return false;
   return role.progress.some(
@@ -77,7 +77,7 @@ function isSending(state: RaftState<unknown>): boolean {
 }
 
 /** Whether the entries passed to the driver since the last snapshot reach either snapshot threshold. */
-function isDue(
+function isSnapshotDue(
   { snapshots, settings, applyingIndex }: RaftState<unknown>,
   thresholdFactor: number,
 ): boolean {
@@ -101,9 +101,9 @@ export function takeSnapshot(
   state: RaftState<unknown>,
 ): Extract<Effect<unknown>, { kind: 'takeSnapshot' }> | null {
   const { snapshots, applyingIndex } = state;
-  if (!isDue(state, 1)) return null;
+  if (!isSnapshotDue(state, 1)) return null;
   if (applyingIndex <= (snapshots.latest?.index ?? 0)) return null;
-  if (isSending(state) && !isDue(state, thresholdFactorWhileSending)) return null;
+  if (isSendingSnapshot(state) && !isSnapshotDue(state, thresholdFactorWhileSending)) return null;
   if (snapshots.taking !== null || snapshots.installing !== null) return null;
   // A snapshot must cover only entries that are durable on this node.
   if (state.durability.durableIndex < applyingIndex || !isHardStateDurable(state)) return null;
@@ -131,7 +131,7 @@ export function recordSnapshotTaken(state: RaftState<unknown>, index: LogIndex):
   snapshots.latest = taking;
   snapshots.askedIndex = index;
   const { trailingEntries, snapshotBytes, trailingBytes = snapshotBytes } = settings;
-  const base = indexBefore(log, index, trailingEntries, trailingBytes);
+  const base = trailingBaseIndex(log, index, trailingEntries, trailingBytes);
   if (base <= log.baseIndex) return;
   compactTo(log, base);
   forgetMembershipsBefore(state, base);
@@ -203,7 +203,7 @@ export function handleSnapshot(state: RaftState<unknown>, message: SnapshotReque
  * Skips bytes that the follower already has from an earlier snapshot. Under load, the leader may
  * replace a large snapshot before all of it has arrived. Without this, the transfer could restart forever.
  */
-export function skipKnown(
+export function skipKnownBytes(
   { snapshots }: RaftState<unknown>,
   { index, from, to }: Extract<Input<unknown>, { kind: 'snapshotKnown' }>,
 ): void {
@@ -259,7 +259,7 @@ export function takeRestore(
 export function requestChunk(state: RaftState<unknown>, progress: Progress): void {
   const { mode, peer } = progress;
   if (mode.kind !== 'snapshot' || mode.phase !== 'idle') return;
-  enter(mode, 'reading');
+  setPhase(mode, 'reading');
   state.outbox.effects.push({
     kind: 'readSnapshot',
     peer,
@@ -281,7 +281,7 @@ export function sendChunk(
   const progress = progressOf(leader, peer);
   const mode = modeOf(progress, snapshotIndex);
   if (progress === null || mode?.phase !== 'reading' || mode.offset !== part.offset) return;
-  enter(mode, 'sent');
+  setPhase(mode, 'sent');
   mode.isLargeSent ||= part.data.length > smallPayloadBytes;
   progress.ticksSinceAccept = 0;
   progress.ticksSinceSent = 0;
@@ -330,7 +330,7 @@ export function recordChunkResponse(progress: Progress, message: SnapshotRespons
   if (!isAwaited || message.result.kind !== 'expects') return false;
   mode.offset = message.result.offset;
   mode.isLargeSent = false;
-  enter(mode, 'idle');
+  setPhase(mode, 'idle');
   return true;
 }
 
@@ -346,10 +346,10 @@ export function tickSnapshot(
 ): void {
   mode.ticks++;
   const isInTransit = mode.phase === 'sent' && ticksSinceAnswer >= mode.ticks / 2;
-  if (mode.phase !== 'idle' && mode.ticks >= timeoutTicks && !isInTransit) enter(mode, 'idle');
+  if (mode.phase !== 'idle' && mode.ticks >= timeoutTicks && !isInTransit) setPhase(mode, 'idle');
 }
 
-function enter(mode: SnapshotMode, phase: SnapshotMode['phase']): void {
+function setPhase(mode: SnapshotMode, phase: SnapshotMode['phase']): void {
   mode.phase = phase;
   mode.ticks = 0;
 }

@@ -115,11 +115,11 @@ function endTransfer(state: RaftState<unknown>, leader: Leader): void {
 export function settleTransfer(
   state: RaftState<unknown>,
   leader: Leader,
-  isForLaterTerm: boolean,
+  isDueToHigherTerm: boolean,
 ): void {
   const requestId = leader.transfer?.requestId ?? null;
   if (requestId === null) return;
-  if (isForLaterTerm) state.outbox.effects.push({ kind: 'transferred', requestId });
+  if (isDueToHigherTerm) state.outbox.effects.push({ kind: 'transferred', requestId });
   else refuse(state, requestId, { kind: 'transferTimedOut', definite: false });
 }
 

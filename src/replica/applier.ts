@@ -38,7 +38,7 @@ type OnResult<Command, Result> = (
 interface SnapshotTask {
   readonly parts: Iterator<Uint8Array>;
   /** The chunks produced so far. They are buffered only if the log store cannot save a snapshot incrementally. */
-  readonly taken: Uint8Array[];
+  readonly bufferedParts: Uint8Array[];
   readonly meta: SnapshotMeta;
   readonly startMs: number;
   readonly done: (failure: Error | null) => void;
@@ -53,7 +53,7 @@ export class Applier<Command, Query, Result> {
   readonly #onSnapshotError: (error: unknown) => void;
   readonly #onFailure: (error: unknown) => void;
   #snapshotTask: SnapshotTask | null = null;
-  #waiting: (() => void)[] | null = null;
+  #queuedActions: (() => void)[] | null = null;
   #isStopped = false;
   readonly #meter: ApplyMeter;
 
@@ -86,10 +86,10 @@ export class Applier<Command, Query, Result> {
   ): void {
     const parts = this.#machine.prepare === undefined ? [entries] : batchesOf(entries);
     const last = parts.pop() ?? [];
-    this.#meter.noteQueued();
+    this.#meter.recordQueued();
     for (const part of parts) this.#applyPrepared(part, onResult, () => {});
     this.#applyPrepared(last, onResult, () => {
-      this.#meter.noteFinished();
+      this.#meter.recordFinished();
       done();
     });
   }
@@ -98,7 +98,7 @@ export class Applier<Command, Query, Result> {
   #runInSlice(action: () => void): void {
     this.#run(() => {
       if (!this.#meter.mustYield) return action();
-      this.#meter.noteYield();
+      this.#meter.recordYield();
       const resume = this.#pause();
       this.#clock.after(0, () => resume(action));
     });
@@ -147,7 +147,7 @@ export class Applier<Command, Query, Result> {
       if (applied === entries.length) done();
       else this.#applyPrepared(entries.slice(applied), onResult, done);
     };
-    this.#meter.noteIdle();
+    this.#meter.recordIdle();
     for (let position = 0; position < entries.length; position++) {
       const entry = entries[position];
       if (entry?.kind !== 'command') continue;
@@ -158,32 +158,32 @@ export class Applier<Command, Query, Result> {
           : machine.applyInSteps(entry.command);
       if (isNativePromise(result)) {
         return this.#continueAfter(result, (resolved) => {
-          this.#meter.noteIdle();
-          onResult(entry, resolved, this.#meter.noteResult());
+          this.#meter.recordIdle();
+          onResult(entry, resolved, this.#meter.recordResult());
           end(position + 1);
         });
       }
-      this.#meter.noteWork();
-      onResult(entry, result, this.#meter.noteResult());
+      this.#meter.recordWork();
+      onResult(entry, result, this.#meter.recordResult());
       if (this.#meter.mustYield) return end(position + 1);
     }
     end(entries.length);
   }
 
   query(query: Query, done: (result: Result, tookMs: number) => void): void {
-    const answer = (): void => {
-      this.#meter.noteIdle();
+    const runQuery = (): void => {
+      this.#meter.recordIdle();
       const result = this.#machine.query(query);
-      this.#meter.noteWork();
-      const tookMs = this.#meter.noteResult();
-      this.#meter.noteFinished();
+      this.#meter.recordWork();
+      const tookMs = this.#meter.recordResult();
+      this.#meter.recordFinished();
       done(result, tookMs);
     };
-    this.#meter.noteQueued();
+    this.#meter.recordQueued();
     this.#runInSlice(() => {
       const preparing = this.#machine.prepareQuery?.(query) ?? null;
-      if (preparing === null) return answer();
-      this.#continueAfter(preparing, answer);
+      if (preparing === null) return runQuery();
+      this.#continueAfter(preparing, runQuery);
     });
   }
 
@@ -193,7 +193,7 @@ export class Applier<Command, Query, Result> {
       if (!this.#wantsSnapshot(meta.index))
         return done(new Error('the snapshot was declined by wantsSnapshot'));
       const parts = snapshotPartsOf(this.#machine);
-      const task = { parts, taken: [], meta, startMs: this.#clock.now(), done };
+      const task = { parts, bufferedParts: [], meta, startMs: this.#clock.now(), done };
       this.#snapshotTask = task;
       if (this.#store.saveSnapshotParts === undefined) return this.#takePart(task);
       const first = this.#nextPartOrFail(task);
@@ -255,16 +255,16 @@ export class Applier<Command, Query, Result> {
   /** Produces one chunk, then yields to the event loop. Saves the snapshot after the last chunk. */
   #takePart(task: SnapshotTask): void {
     if (this.#snapshotTask !== task) return;
-    const { taken, meta } = task;
+    const { bufferedParts, meta } = task;
     const part = this.#nextPartOrFail(task);
     if (part === null) return;
     if (part.done !== true) {
-      taken.push(part.value);
+      bufferedParts.push(part.value);
       this.#clock.after(0, () => this.#try(() => this.#takePart(task)));
       return;
     }
     this.#snapshotTask = null;
-    const data = Buffer.concat(taken);
+    const data = Buffer.concat(bufferedParts);
     this.#store.saveSnapshot(meta, data, (failure) =>
       this.#finishSnapshot(task, data.length, failure),
     );
@@ -296,10 +296,10 @@ export class Applier<Command, Query, Result> {
 
   /** Pauses the applier, so that later work is queued. The returned function runs `first` and then the queued work. */
   #pause(): (first: () => void) => void {
-    this.#waiting = [];
+    this.#queuedActions = [];
     return (first) => {
-      const waiting = this.#waiting ?? [];
-      this.#waiting = null;
+      const waiting = this.#queuedActions ?? [];
+      this.#queuedActions = null;
       this.#run(first);
       for (const next of waiting) this.#run(next);
     };
@@ -332,8 +332,8 @@ export class Applier<Command, Query, Result> {
 
   #run(action: () => void): void {
     if (this.#isStopped) return;
-    if (this.#waiting !== null) {
-      this.#waiting.push(action);
+    if (this.#queuedActions !== null) {
+      this.#queuedActions.push(action);
       return;
     }
     this.#try(action);
@@ -371,6 +371,6 @@ export function batchesOf<Command>(entries: readonly Entry<Command>[]): Entry<Co
 }
 
 /** Formats an error as the replica's halt reason, including the stack trace if there is one. */
-export function reasonOf(error: unknown): string {
+export function haltReasonOf(error: unknown): string {
   return stackOf(error);
 }

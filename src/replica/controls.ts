@@ -14,7 +14,7 @@ export type ControlOutcome =
   | { readonly kind: 'stopped' };
 
 export class Controls {
-  readonly #open = new Map<RequestId, (outcome: ControlOutcome) => void>();
+  readonly #pending = new Map<RequestId, (outcome: ControlOutcome) => void>();
   /** The next admin request ID. These IDs are negative, so that they never collide with client request IDs. */
   #nextId = -1;
 
@@ -22,7 +22,7 @@ export class Controls {
   open(submit: (requestId: RequestId) => void): Promise<ControlOutcome> {
     const requestId = asRequestId(this.#nextId--);
     return new Promise((resolve) => {
-      this.#open.set(requestId, resolve);
+      this.#pending.set(requestId, resolve);
       submit(requestId);
     });
   }
@@ -30,11 +30,11 @@ export class Controls {
   /** Resolves the pending membership change or leadership transfer with this ID. Unknown IDs are ignored. */
   settle(requestId: RequestId | null, outcome: ControlOutcome): void {
     if (requestId === null) return;
-    this.#open.get(requestId)?.(outcome);
-    this.#open.delete(requestId);
+    this.#pending.get(requestId)?.(outcome);
+    this.#pending.delete(requestId);
   }
 
   stop(): void {
-    for (const requestId of [...this.#open.keys()]) this.settle(requestId, { kind: 'stopped' });
+    for (const requestId of [...this.#pending.keys()]) this.settle(requestId, { kind: 'stopped' });
   }
 }

@@ -9,25 +9,25 @@ import type { Outcome } from './operation.ts';
 export type OutcomeCallback<Result> = (outcome: Outcome<SessionResult<Result>>) => void;
 
 type CoreRequest<Query, Result> =
-  | { readonly answer: OutcomeCallback<Result> }
-  | { readonly answer: OutcomeCallback<Result>; readonly query: Query };
+  | { readonly onOutcome: OutcomeCallback<Result> }
+  | { readonly onOutcome: OutcomeCallback<Result>; readonly query: Query };
 
 /** Keeps each request until the core has answered it. */
 export class CoreRequests<Query, Result> {
-  readonly #open = new TransientMap<RequestId, CoreRequest<Query, Result>>();
+  readonly #pending = new TransientMap<RequestId, CoreRequest<Query, Result>>();
   #nextId = 1;
 
   open(request: CoreRequest<Query, Result>): RequestId {
     const id = asRequestId(this.#nextId++);
-    this.#open.set(id, request);
+    this.#pending.set(id, request);
     return id;
   }
 
   /** Removes and returns the request that the core has answered; null if the ID is unknown. */
   take(id: RequestId | null): CoreRequest<Query, Result> | null {
     if (id === null) return null;
-    const request = this.#open.get(id) ?? null;
-    this.#open.delete(id);
+    const request = this.#pending.get(id) ?? null;
+    this.#pending.delete(id);
     return request;
   }
 }

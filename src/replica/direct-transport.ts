@@ -5,17 +5,17 @@ import type { Packet } from './relaying/packet.ts';
 import type { Addressed, RelayingTransportOptions } from './relaying/relaying-transport.ts';
 
 /** A node's links and message codec. `RelayingTransport` accepts the same options. */
-export type Wiring<Message extends Addressed, Payload> = Pick<
+export type DirectTransportOptions<Message extends Addressed, Payload> = Pick<
   RelayingTransportOptions<Message, Payload>,
   'sendOver' | 'encode' | 'decode' | 'deliver'
 >;
 
 export class DirectTransport<Message extends Addressed, Payload> {
-  readonly #wiring: Wiring<Message, Payload>;
+  readonly #options: DirectTransportOptions<Message, Payload>;
   #isStopped = false;
 
-  constructor(wiring: Wiring<Message, Payload>) {
-    this.#wiring = wiring;
+  constructor(options: DirectTransportOptions<Message, Payload>) {
+    this.#options = options;
   }
 
   /** Always reports the node as reachable, because this transport does not monitor its links. */
@@ -24,12 +24,12 @@ export class DirectTransport<Message extends Addressed, Payload> {
   }
 
   send(message: Message): void {
-    this.carry(message.to, this.#wiring.encode(message));
+    this.carry(message.to, this.#options.encode(message));
   }
 
   /** Sends a raw payload, which need not be a Raft message. The receiver passes it to `decode`. */
   carry(to: NodeId, payload: Payload): void {
-    if (!this.#isStopped) this.#wiring.sendOver(to, { kind: 'direct', payload });
+    if (!this.#isStopped) this.#options.sendOver(to, { kind: 'direct', payload });
   }
 
   /** @throws Error when the sender uses relaying; it must be enabled on all nodes of a cluster or on none */
@@ -37,8 +37,8 @@ export class DirectTransport<Message extends Addressed, Payload> {
     if (this.#isStopped) return;
     if (packet.kind !== 'direct')
       throw new Error(`relaying is enabled on ${from}, but not on this node`);
-    const message = this.#wiring.decode(from, packet.payload);
-    if (message !== null) this.#wiring.deliver(message);
+    const message = this.#options.decode(from, packet.payload);
+    if (message !== null) this.#options.deliver(message);
   }
 
   stop(): void {

@@ -16,7 +16,7 @@ import type { CommandEntry, LogIndex, NodeId } from '../raft/index.ts';
 import type { Clock } from './clock.ts';
 import type { OutcomeCallback } from './core-requests.ts';
 import type { Outcome } from './operation.ts';
-import { OwnSession } from './own-session.ts';
+import { LocalSession } from './own-session.ts';
 import {
   type Attempt,
   beginAttempt,
@@ -45,10 +45,10 @@ export interface DispatcherOptions<Command, Query, Result> {
   readonly propose: (
     command: SessionCommand<Command>,
     bytes: number,
-    answer: OutcomeCallback<Result>,
+    onOutcome: OutcomeCallback<Result>,
   ) => void;
   /** Asks the local core to answer a query. */
-  readonly read: (query: Query, answer: OutcomeCallback<Result>) => void;
+  readonly read: (query: Query, onOutcome: OutcomeCallback<Result>) => void;
   readonly onForwarded: (outcome: Outcome<SessionResult<Result>>) => void;
   /** See `ReplicaOptions.isLargeResult`. */
   readonly isLargeResult?: ((result: Result) => boolean) | undefined;
@@ -68,17 +68,17 @@ const rejectionBackoffStepMs = 20;
 export class Dispatcher<Command, Query, Result> {
   readonly #options: DispatcherOptions<Command, Query, Result>;
   readonly #requests = new Requests<Command, Query, Result>((request) => this.#release(request));
-  readonly #session = new OwnSession();
+  readonly #session = new LocalSession();
   readonly #sendQueues = new SendQueues<Request<Command, Query, Result>>();
-  #opening: Request<Command, Query, Result> | null = null;
+  #openSessionRequest: Request<Command, Query, Result> | null = null;
   #leader: NodeId | null = null;
   #nextAttempt: number;
   /** A lower bound on the next retry time of all pending requests. */
   #earliestRetryMs = Number.POSITIVE_INFINITY;
   /** The last time that a large message was reported to be in transit to or from the leader. */
-  #slowAtMs = Number.NEGATIVE_INFINITY;
+  #lastSlowTransferMs = Number.NEGATIVE_INFINITY;
   /** Whether the `beforeSend` hook has deferred a command since `tick` last retried the pending requests. */
-  #hasHeldCommands = false;
+  #hasDeferredCommands = false;
   /** The log index at which this incarnation first opened a session; infinite until then. */
   firstSessionIndex: number = Number.POSITIVE_INFINITY;
 
@@ -110,13 +110,13 @@ export class Dispatcher<Command, Query, Result> {
   submit(request: NewRequest<Command, Query, Result>): void {
     const opened = this.#requests.open(request);
     // If `beforeSend` has deferred earlier commands, defer this one to the next tick too, to preserve their order.
-    if (this.#hasHeldCommands && opened.operation?.kind === 'command') this.#retryAt(opened, 0);
+    if (this.#hasDeferredCommands && opened.operation?.kind === 'command') this.#retryAt(opened, 0);
     else this.#dispatch(opened);
   }
 
   /** Records that a large message is still in transit to or from `node`. */
   recordSlowTransfer(node: NodeId): void {
-    if (node === this.#leader) this.#slowAtMs = this.#options.clock.now();
+    if (node === this.#leader) this.#lastSlowTransferMs = this.#options.clock.now();
   }
 
   /** Handles a leader change by sending all pending requests to the new leader, even those already sent elsewhere. */
@@ -142,7 +142,7 @@ export class Dispatcher<Command, Query, Result> {
     this.#requests.expire(nowMs, this.#options.slowUntilMs);
     if (this.#leader === null || nowMs < this.#earliestRetryMs) return;
     this.#earliestRetryMs = Number.POSITIVE_INFINITY;
-    this.#hasHeldCommands = false;
+    this.#hasDeferredCommands = false;
     for (const request of this.#requests.all) {
       if (request.retryAtMs <= nowMs) this.#dispatch(request);
       else this.#retryAt(request, request.retryAtMs);
@@ -171,20 +171,20 @@ export class Dispatcher<Command, Query, Result> {
     if (leader === null || !canServe(leader)) return;
     const { operation, bytes } = request;
     if (operation?.kind === 'query') {
-      return this.#submitToCore(request, (answer) => read(operation.query, answer));
+      return this.#submitToCore(request, (onOutcome) => read(operation.query, onOutcome));
     }
-    if (!this.#finalize(request)) return;
+    if (!this.#runBeforeSend(request)) return;
     if (!this.#sendQueues.tryAcquire(request)) return;
     const command = this.#toSessionCommand(request);
     if (command === null) return;
     if (leader !== id) return this.#forward(request, leader, command);
-    this.#submitToCore(request, (answer) => propose(command, bytes, answer));
+    this.#submitToCore(request, (onOutcome) => propose(command, bytes, onOutcome));
   }
 
   /** Submits a request to the local core, unless it is already pending there. Local requests need no retry timer. */
   #submitToCore(
     request: Request<Command, Query, Result>,
-    callCore: (answer: OutcomeCallback<Result>) => void,
+    callCore: (onOutcome: OutcomeCallback<Result>) => void,
   ): void {
     const { id } = this.#options;
     request.retryAtMs = Number.POSITIVE_INFINITY;
@@ -207,7 +207,7 @@ export class Dispatcher<Command, Query, Result> {
     request.retryAtMs = nowMs + request.retryDelayMs;
     // Do not retry while a large message is in transit on the leader's link. The command or its result may be that
     // message, or be queued behind it.
-    if (isOverdue && nowMs - this.#slowAtMs < retryTimeoutMs()) return;
+    if (isOverdue && nowMs - this.#lastSlowTransferMs < retryTimeoutMs()) return;
     // A request without a deadline will be retried soon, so a short timeout at the leader is enough.
     const isUnlimited = request.latestMs === Number.POSITIVE_INFINITY;
     const untilMs = isUnlimited ? nowMs + 2 * request.retryDelayMs : request.latestMs;
@@ -248,20 +248,20 @@ export class Dispatcher<Command, Query, Result> {
    */
   #toSessionCommand(request: Request<Command, Query, Result>): SessionCommand<Command> | null {
     const { operation, command } = request;
-    const isOfOldSession = command?.kind === 'command' && command.session !== this.#session.id;
-    if (isOfOldSession && definitelyHadNoEffect(request)) this.#releaseSequence(request);
+    const hasStaleSession = command?.kind === 'command' && command.session !== this.#session.id;
+    if (hasStaleSession && definitelyHadNoEffect(request)) this.#releaseSequence(request);
     if (operation?.kind === 'command')
       request.command ??= this.#session.assignSequence(operation.command);
     return request.command;
   }
 
   /** Runs the `beforeSend` hook on a command before it is first sent. Returns false if the hook defers the command. */
-  #finalize(request: Request<Command, Query, Result>): boolean {
+  #runBeforeSend(request: Request<Command, Query, Result>): boolean {
     const { beforeSend } = this.#options;
     const { operation } = request;
     if (!beforeSend || operation?.kind !== 'command' || request.command !== null) return true;
     const command = beforeSend(operation.command);
-    if (command === null) this.#hasHeldCommands = true;
+    if (command === null) this.#hasDeferredCommands = true;
     else request.operation = { kind: 'command', command };
     return command !== null;
   }
@@ -272,9 +272,9 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   #openSession(): void {
-    if (this.#session.id !== null || this.#opening !== null) return;
+    if (this.#session.id !== null || this.#openSessionRequest !== null) return;
     const { id, incarnation } = this.#options;
-    this.#opening = this.#requests.open({
+    this.#openSessionRequest = this.#requests.open({
       operation: null,
       command: { kind: 'openSession', owner: { node: id, life: incarnation } },
       bytes: 0,
@@ -282,7 +282,7 @@ export class Dispatcher<Command, Query, Result> {
       latestMs: Number.POSITIVE_INFINITY,
       settle: () => {},
     });
-    this.#retryAt(this.#opening, 0);
+    this.#retryAt(this.#openSessionRequest, 0);
   }
 
   /** Handles the response to a forwarded command. */
@@ -393,10 +393,10 @@ export class Dispatcher<Command, Query, Result> {
     switch (result.kind) {
       case 'applied':
       case 'answered':
-        if (request === this.#opening) return;
+        if (request === this.#openSessionRequest) return;
         return this.#requests.settle(request, { kind: 'done', result: result.result, index });
       case 'opened':
-        if (request === this.#opening)
+        if (request === this.#openSessionRequest)
           return this.#handleSessionOpened(request, result.session, index);
         // A correct leader returns `opened` only for `openSession`, so treat this request's outcome as unknown.
         request.hasUnknownAttempt = true;
@@ -416,7 +416,7 @@ export class Dispatcher<Command, Query, Result> {
     index: LogIndex,
   ): void {
     this.firstSessionIndex = Math.min(this.firstSessionIndex, index);
-    this.#session.opened(session);
+    this.#session.recordOpened(session);
     this.#requests.end(request);
     const isWaiting = ({ operation, command }: Request<Command, Query, Result>): boolean =>
       operation?.kind === 'command' && command === null;
@@ -424,7 +424,7 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   #handleSessionExpired(session: number): void {
-    this.#session.expired(session);
+    this.#session.recordExpired(session);
     this.#openSession();
   }
 
@@ -443,6 +443,6 @@ export class Dispatcher<Command, Query, Result> {
   #release(request: Request<Command, Query, Result>): void {
     this.#releaseSequence(request);
     this.#sendQueues.end(request);
-    if (request === this.#opening) this.#opening = null;
+    if (request === this.#openSessionRequest) this.#openSessionRequest = null;
   }
 }

@@ -14,7 +14,7 @@ import type {
   RequestId,
   SnapshotMeta,
 } from '../raft/index.ts';
-import { Applier, reasonOf } from './applier.ts';
+import { Applier, haltReasonOf } from './applier.ts';
 import { type ControlOutcome, Controls } from './controls.ts';
 import { CoreRequests, type OutcomeCallback, outcomeOf } from './core-requests.ts';
 import { StoreWithFiles } from './log-store-with-files.ts';
@@ -37,27 +37,24 @@ interface EffectsHost<Command, Result> {
 
 export class Effects<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
-  readonly #owner: EffectsHost<Command, Result>;
+  readonly #host: EffectsHost<Command, Result>;
   readonly #applier: Applier<SessionCommand<Command>, Query, SessionResult<Result>>;
   readonly #coreRequests = new CoreRequests<Query, Result>();
   readonly #controls = new Controls();
-  readonly #ownSpeed = new ApplySpeed();
+  readonly #localApplySpeed = new ApplySpeed();
   /** The first storage write error. It is kept as the halt's cause, because the core receives only its message. */
   #storeFailure: Error | undefined;
   /** The size of the entries that were passed to the applier and are not applied yet. */
   applyingBytes = 0;
 
-  constructor(
-    options: ReplicaOptions<Command, Query, Result>,
-    owner: EffectsHost<Command, Result>,
-  ) {
+  constructor(options: ReplicaOptions<Command, Query, Result>, host: EffectsHost<Command, Result>) {
     this.#options = options;
-    this.#owner = owner;
-    this.#applier = new Applier(options, (error) => owner.halt(reasonOf(error), error));
+    this.#host = host;
+    this.#applier = new Applier(options, (error) => host.halt(haltReasonOf(error), error));
   }
 
   get machineLoad(): MachineLoad {
-    return { delayMs: this.#applier.delayMs, ownBytesPerMs: this.#ownSpeed.bytesPerMs };
+    return { delayMs: this.#applier.delayMs, ownBytesPerMs: this.#localApplySpeed.bytesPerMs };
   }
 
   execute(effect: Effect<SessionCommand<Command>>): void {
@@ -84,11 +81,11 @@ export class Effects<Command, Query, Result> {
         return this.#handleRejection(effect.requestId, effect.refusal);
       case 'roleChange':
         this.#options.observer?.onRoleChange?.(effect);
-        return this.#owner.onLeader(effect.leader);
+        return this.#host.onLeader(effect.leader);
       case 'drop':
         return this.#options.observer?.onDropped?.(effect.message, effect.from, effect.reason);
       case 'halt':
-        return this.#owner.halt(effect.reason, this.#storeFailure);
+        return this.#host.halt(effect.reason, this.#storeFailure);
     }
   }
 
@@ -101,40 +98,40 @@ export class Effects<Command, Query, Result> {
     this.#options.store.write(effect, (failure) => {
       this.#storeFailure ??= failure ?? undefined;
       if (failure !== null)
-        return this.#owner.step({ kind: 'storageFailed', reason: messageOf(failure) });
-      if (this.#owner.isStopped()) return;
+        return this.#host.step({ kind: 'storageFailed', reason: messageOf(failure) });
+      if (this.#host.isStopped()) return;
       for (const message of effect.messages) this.send(message);
       if (effect.snapshotChunk !== null) this.#skipKnownFiles();
-      this.#owner.step({ kind: 'persisted', token: effect.token });
+      this.#host.step({ kind: 'persisted', token: effect.token });
     });
   }
 
   #skipKnownFiles(): void {
     const { store } = this.#options;
     const known = store instanceof StoreWithFiles ? store.known : null;
-    if (known !== null) this.#owner.step({ kind: 'snapshotKnown', ...known });
+    if (known !== null) this.#host.step({ kind: 'snapshotKnown', ...known });
   }
 
   #takeSnapshot(snapshot: SnapshotMeta): void {
     this.#applier.takeSnapshot(snapshot, (failure) => {
       const kind = failure === null ? 'snapshotTaken' : 'snapshotFailed';
-      this.#owner.step({ kind, index: snapshot.index });
+      this.#host.step({ kind, index: snapshot.index });
     });
   }
 
   #restore(snapshot: SnapshotMeta): void {
     this.#applier.restore(snapshot, (isRestored) => {
-      if (isRestored) this.#owner.step({ kind: 'applied', index: snapshot.index });
-      else this.#owner.halt(`snapshot at index ${snapshot.index} not found in the log store`);
+      if (isRestored) this.#host.step({ kind: 'applied', index: snapshot.index });
+      else this.#host.halt(`snapshot at index ${snapshot.index} not found in the log store`);
     });
   }
 
   #readSnapshot(effect: Extract<Effect<SessionCommand<Command>>, { kind: 'readSnapshot' }>): void {
     const { peer, snapshotIndex, offset, maxBytes } = effect;
     this.#options.store.readSnapshot(snapshotIndex, offset, maxBytes, (part) => {
-      if (part === null) this.#owner.step({ kind: 'snapshotLost', peer, snapshotIndex });
+      if (part === null) this.#host.step({ kind: 'snapshotLost', peer, snapshotIndex });
       else
-        this.#owner.step({ kind: 'snapshotRead', peer, chunk: { snapshotIndex, offset, ...part } });
+        this.#host.step({ kind: 'snapshotRead', peer, chunk: { snapshotIndex, offset, ...part } });
     });
   }
 
@@ -144,20 +141,20 @@ export class Effects<Command, Query, Result> {
     let bytes = 0;
     for (const entry of entries) bytes += entry.bytes;
     this.applyingBytes += bytes;
-    this.#owner.onApplying(entries);
+    this.#host.onApplying(entries);
     this.#applier.apply(
       entries,
       (entry, result, tookMs) => {
-        if (this.#owner.isOwn(entry.command)) this.#ownSpeed.note(entry.bytes, tookMs);
+        if (this.#host.isOwn(entry.command)) this.#localApplySpeed.record(entry.bytes, tookMs);
         const request = this.#coreRequests.take(requestIds[entry.index - firstIndex] ?? null);
-        if (request === null) this.#owner.onResult(entry, result);
-        else request.answer({ kind: 'done', result, index: entry.index });
+        if (request === null) this.#host.onResult(entry, result);
+        else request.onOutcome({ kind: 'done', result, index: entry.index });
       },
       () => {
         this.applyingBytes -= bytes;
         for (const requestId of requestIds) this.#controls.settle(requestId, { kind: 'done' });
         const last = entries.at(-1);
-        if (last !== undefined) this.#owner.step({ kind: 'applied', index: last.index });
+        if (last !== undefined) this.#host.step({ kind: 'applied', index: last.index });
       },
     );
   }
@@ -169,47 +166,56 @@ export class Effects<Command, Query, Result> {
     this.#applier.query(request.query, (result, tookMs) => {
       // Include queries in the throughput estimate only with load shedding, where they count towards the in-flight
       // limit.
-      if (this.#options.shedsLoad) this.#ownSpeed.note(0, tookMs);
-      request.answer({ kind: 'done', result, index });
+      if (this.#options.shedsLoad) this.#localApplySpeed.record(0, tookMs);
+      request.onOutcome({ kind: 'done', result, index });
     });
   }
 
   #handleRejection(requestId: RequestId, refusal: Refusal): void {
     const request = this.#coreRequests.take(requestId);
     if (request === null) return this.#controls.settle(requestId, { kind: 'refused', refusal });
-    request.answer(outcomeOf(refusal));
+    request.onOutcome(outcomeOf(refusal));
   }
 
-  read(query: Query, answer: OutcomeCallback<Result>): void {
+  read(query: Query, onOutcome: OutcomeCallback<Result>): void {
     const { readConsistency: consistency = 'linearizable' } = this.#options;
-    const requestId = this.#coreRequests.open({ answer, query });
-    this.#owner.step({ kind: 'read', requestId, consistency });
+    const requestId = this.#coreRequests.open({ onOutcome, query });
+    this.#host.step({ kind: 'read', requestId, consistency });
   }
 
-  propose(command: SessionCommand<Command>, bytes: number, answer: OutcomeCallback<Result>): void {
+  propose(
+    command: SessionCommand<Command>,
+    bytes: number,
+    onOutcome: OutcomeCallback<Result>,
+  ): void {
     const { beforeAppend } = this.#options;
-    if (!beforeAppend || command.kind !== 'command') return this.#propose(command, bytes, answer);
+    if (!beforeAppend || command.kind !== 'command')
+      return this.#propose(command, bytes, onOutcome);
     const final = beforeAppend(command.command);
-    if (final === null) return answer({ kind: 'refused', reason: 'notLeader' });
+    if (final === null) return onOutcome({ kind: 'refused', reason: 'notLeader' });
     this.#propose(
       final === command.command ? command : { ...command, command: final },
       bytes,
-      answer,
+      onOutcome,
     );
   }
 
-  #propose(command: SessionCommand<Command>, bytes: number, answer: OutcomeCallback<Result>): void {
-    const requestId = this.#coreRequests.open({ answer });
+  #propose(
+    command: SessionCommand<Command>,
+    bytes: number,
+    onOutcome: OutcomeCallback<Result>,
+  ): void {
+    const requestId = this.#coreRequests.open({ onOutcome });
     const input = { kind: 'propose', requestId, command, bytes: sessionBytes + bytes } as const;
-    if (!this.#options.gather || command.kind !== 'command') return this.#owner.step(input);
-    this.#options.gather(command.command, () => this.#owner.step(input));
+    if (!this.#options.gather || command.kind !== 'command') return this.#host.step(input);
+    this.#options.gather(command.command, () => this.#host.step(input));
   }
 
   control(
     input: (requestId: RequestId) => Input<SessionCommand<Command>>,
   ): Promise<ControlOutcome> {
-    if (this.#owner.isStopped()) return Promise.resolve({ kind: 'stopped' });
-    return this.#controls.open((requestId) => this.#owner.step(input(requestId)));
+    if (this.#host.isStopped()) return Promise.resolve({ kind: 'stopped' });
+    return this.#controls.open((requestId) => this.#host.step(input(requestId)));
   }
 
   stop(): void {

@@ -1,6 +1,6 @@
 /** An event loop abstraction that lets long tasks yield to other work. Simulations supply a virtual one. */
 
-import { grouping } from '../common/end-of-turn.ts';
+import { groupingPhase } from '../common/end-of-turn.ts';
 import { inNextTurn } from '../common/timers.ts';
 import { type Clock, realClock } from './clock.ts';
 
@@ -16,5 +16,5 @@ export const realLoop: EventLoop = {
   now: realClock.now,
   after: realClock.after,
   nextTurn: inNextTurn,
-  afterRequests: grouping.add,
+  afterRequests: groupingPhase.add,
 };

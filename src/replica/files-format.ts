@@ -37,9 +37,9 @@ export async function partsOf(
   if (bytes < trailerBytes) return withoutManifest;
   const trailer = await snapshot.read(bytes - trailerBytes, trailerBytes);
   if (!hasMagic(trailer, 4)) return withoutManifest;
-  const stateBytes = bytes - trailerBytes - numberAt(trailer, 0);
+  const stateBytes = bytes - trailerBytes - uint32At(trailer, 0);
   if (stateBytes < 0) return withoutManifest;
-  return { stateBytes, manifest: await snapshot.read(stateBytes, numberAt(trailer, 0)) };
+  return { stateBytes, manifest: await snapshot.read(stateBytes, uint32At(trailer, 0)) };
 }
 
 /** Encodes the header that is sent before a snapshot with files. */
@@ -52,10 +52,10 @@ export function headerOf(dataBytes: number): Uint8Array {
 
 /** Reads the data length from a header. Returns null if there is no header, as in a snapshot without files. */
 export const dataBytesIn = (header: Uint8Array): number | null =>
-  header.length >= headerBytes && hasMagic(header, 0) ? numberAt(header, magic.length) : null;
+  header.length >= headerBytes && hasMagic(header, 0) ? uint32At(header, magic.length) : null;
 
 const hasMagic = (bytes: Uint8Array, at: number): boolean =>
   magic.every((byte, offset) => bytes[at + offset] === byte);
 
-const numberAt = (bytes: Uint8Array, at: number): number =>
+const uint32At = (bytes: Uint8Array, at: number): number =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(at, true);

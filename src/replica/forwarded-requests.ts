@@ -29,7 +29,7 @@ export interface ForwardedRequestsOptions<Command, Result> {
   readonly propose: (
     command: SessionCommand<Command>,
     bytes: number,
-    answer: OutcomeCallback<Result>,
+    onOutcome: OutcomeCallback<Result>,
   ) => void;
 }
 
@@ -57,10 +57,10 @@ const responseTransitFactor = 2;
 
 export class ForwardedRequests<Command, Result> {
   readonly #options: ForwardedRequestsOptions<Command, Result>;
-  readonly #open = new TransientMap<ForwardedRequest, true>();
+  readonly #pending = new TransientMap<ForwardedRequest, true>();
   readonly #commands = new TransientMap<string, ForwardedRequest>();
   /** For each recently answered large command, oldest first, the time until which its response may be in transit. */
-  readonly #answered = new Map<string, number>();
+  readonly #responseInTransitUntilMs = new Map<string, number>();
   /** A lower bound on the deadlines of all pending forwarded requests. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
 
@@ -69,7 +69,7 @@ export class ForwardedRequests<Command, Result> {
   }
 
   get size(): number {
-    return this.#open.size;
+    return this.#pending.size;
   }
 
   /** The earliest time at which a forwarded request may expire. */
@@ -109,7 +109,7 @@ export class ForwardedRequests<Command, Result> {
       deadlineMs,
     };
     if (isFull) return this.#respond(request, { kind: 'refused', reason: 'overloaded' });
-    this.#open.set(request, true);
+    this.#pending.set(request, true);
     if (known === undefined) this.#commands.set(key, request);
     this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, deadlineMs);
     this.#options.propose(command, bytes, (outcome) => this.#end(request, outcome));
@@ -133,7 +133,7 @@ export class ForwardedRequests<Command, Result> {
     }
     // Ignore the poll while the command's response may still be in transit. Replying `unknown` could overtake that
     // response and cause a needless retransmission.
-    if (nowMs < (this.#answered.get(sequenceKeyOf(message)) ?? 0)) return;
+    if (nowMs < (this.#responseInTransitUntilMs.get(sequenceKeyOf(message)) ?? 0)) return;
     const outcome = { kind: 'unknown', reason: 'compacted' } as const;
     this.#options.send({ kind: 'forwardResponse', from: to, to: from, id, attempt, outcome });
   }
@@ -142,24 +142,24 @@ export class ForwardedRequests<Command, Result> {
   expire(nowMs: number): void {
     if (nowMs < this.#earliestDeadlineMs) return;
     this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
-    for (const request of [...this.#open.keys()]) {
-      if (request.deadlineMs <= nowMs) this.#giveUp(request, 'timedOut');
+    for (const request of [...this.#pending.keys()]) {
+      if (request.deadlineMs <= nowMs) this.#abandon(request, 'timedOut');
       else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, request.deadlineMs);
     }
   }
 
   /** Ends all requests when the replica stops. */
   stop(): void {
-    for (const request of [...this.#open.keys()]) this.#giveUp(request, 'stopped');
+    for (const request of [...this.#pending.keys()]) this.#abandon(request, 'stopped');
   }
 
   /** Ends a request that the core has not answered. It may still take effect. */
-  #giveUp(request: ForwardedRequest, reason: 'timedOut' | 'stopped'): void {
+  #abandon(request: ForwardedRequest, reason: 'timedOut' | 'stopped'): void {
     this.#end(request, { kind: 'unknown', reason });
   }
 
   #end(request: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {
-    if (!this.#open.delete(request)) return;
+    if (!this.#pending.delete(request)) return;
     const { key } = request;
     if (this.#commands.get(key) === request) this.#commands.delete(key);
     if (request.isLarge && outcome.kind === 'done') this.#recordAnswered(request);
@@ -169,19 +169,22 @@ export class ForwardedRequests<Command, Result> {
   #recordAnswered({ from, key }: ForwardedRequest): void {
     const { clock, responseTimeoutMs } = this.#options;
     const nowMs = clock.now();
-    for (const [old, untilMs] of this.#answered) {
+    for (const [old, untilMs] of this.#responseInTransitUntilMs) {
       if (untilMs > nowMs) break;
-      this.#answered.delete(old);
+      this.#responseInTransitUntilMs.delete(old);
     }
-    this.#answered.set(key, nowMs + responseTransitFactor * responseTimeoutMs(from));
+    this.#responseInTransitUntilMs.set(
+      key,
+      nowMs + responseTransitFactor * responseTimeoutMs(from),
+    );
   }
 
   #respond({ from, attempts }: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {
-    const { id: own, send, isLargeResult } = this.#options;
+    const { id: localId, send, isLargeResult } = this.#options;
     const result = outcome.kind === 'done' ? outcome.result : null;
     if (result?.kind === 'applied' && isLargeResult?.(result.result)) return;
     for (const { id, attempt } of attempts) {
-      send({ kind: 'forwardResponse', from: own, to: from, id, attempt, outcome });
+      send({ kind: 'forwardResponse', from: localId, to: from, id, attempt, outcome });
     }
   }
 }

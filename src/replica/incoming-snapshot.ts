@@ -25,12 +25,12 @@ export class IncomingSnapshot {
   #state: Uint8Array = new Uint8Array(0);
   #receiving: ReceivingFiles | null = null;
   /** The files not fully received yet. The first may be partly received. */
-  #expected: StateFile[] = [];
-  #received = 0;
+  #remainingFiles: StateFile[] = [];
+  #receivedFileBytes = 0;
   /** The end offset of the latest chunk. */
   #offset = 0;
   /** The names of the snapshot's files that this node lacks. It has the other files from an earlier transfer. */
-  #needed: ReadonlySet<string> = new Set();
+  #missingNames: ReadonlySet<string> = new Set();
   /** The log index of the most recent incoming snapshot. */
   #index = 0;
   #discarding: Promise<void> | undefined;
@@ -60,7 +60,7 @@ export class IncomingSnapshot {
     while (rest.length > 0) rest = await this.#consumeFile(rest);
     this.known = this.#skippableRange(chunk.snapshot.index);
     if (!chunk.isLast) return null;
-    if (this.#receiving === null || this.#expected.length > 0) {
+    if (this.#receiving === null || this.#remainingFiles.length > 0) {
       throw new Error('invalid snapshot from the leader: it ends before its last file');
     }
     const tail = trailerOf(await this.#receiving.keep());
@@ -74,9 +74,9 @@ export class IncomingSnapshot {
    * because its final chunk marks the end of the snapshot.
    */
   #skippableRange(index: LogIndex): KnownBytes | null {
-    let to = this.#offset - this.#received;
-    for (const { name, bytes } of this.#expected.slice(0, -1)) {
-      if (this.#needed.has(name)) break;
+    let to = this.#offset - this.#receivedFileBytes;
+    for (const { name, bytes } of this.#remainingFiles.slice(0, -1)) {
+      if (this.#missingNames.has(name)) break;
       to += bytes;
     }
     return to > this.#offset ? { index, from: this.#offset, to } : null;
@@ -84,11 +84,11 @@ export class IncomingSnapshot {
 
   #skipTo(offset: number): void {
     while (this.#offset !== offset) {
-      const file = this.#expected.shift();
-      if (file === undefined || this.#needed.has(file.name))
+      const file = this.#remainingFiles.shift();
+      if (file === undefined || this.#missingNames.has(file.name))
         throw new Error('invalid snapshot from the leader: a chunk is missing');
-      this.#offset += file.bytes - this.#received;
-      this.#received = 0;
+      this.#offset += file.bytes - this.#receivedFileBytes;
+      this.#receivedFileBytes = 0;
     }
   }
 
@@ -105,23 +105,24 @@ export class IncomingSnapshot {
     if (manifest === null) throw new Error('invalid snapshot from the leader: no file manifest');
     this.#state = data.subarray(0, stateBytes);
     this.#receiving = await this.#files.receive(manifest);
-    this.#expected = [...this.#receiving.files];
-    this.#needed = new Set(this.#receiving.missing.map(({ name }) => name));
+    this.#remainingFiles = [...this.#receiving.files];
+    this.#missingNames = new Set(this.#receiving.missing.map(({ name }) => name));
     return part.subarray(taken.length);
   }
 
   /** Consumes the bytes that belong to the current file, and returns the remaining bytes. */
   async #consumeFile(part: Uint8Array): Promise<Uint8Array> {
-    const [file] = this.#expected;
+    const [file] = this.#remainingFiles;
     if (file === undefined)
       throw new Error('invalid snapshot from the leader: data after its last file');
     const { name, bytes } = file;
-    const data = part.subarray(0, bytes - this.#received);
-    if (this.#needed.has(name)) await this.#receiving?.write(name, this.#received, data);
-    this.#received += data.length;
-    if (this.#received === bytes) {
-      this.#expected.shift();
-      this.#received = 0;
+    const data = part.subarray(0, bytes - this.#receivedFileBytes);
+    if (this.#missingNames.has(name))
+      await this.#receiving?.write(name, this.#receivedFileBytes, data);
+    this.#receivedFileBytes += data.length;
+    if (this.#receivedFileBytes === bytes) {
+      this.#remainingFiles.shift();
+      this.#receivedFileBytes = 0;
     }
     return part.subarray(data.length);
   }
@@ -140,8 +141,8 @@ export class IncomingSnapshot {
   async close(): Promise<void> {
     const receiving = this.#receiving;
     this.#receiving = null;
-    this.#expected = [];
-    this.#received = 0;
+    this.#remainingFiles = [];
+    this.#receivedFileBytes = 0;
     this.#offset = 0;
     this.#prefix = new Uint8Array(0);
     this.#state = new Uint8Array(0);

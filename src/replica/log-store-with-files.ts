@@ -47,7 +47,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
    */
   readonly #possiblySaved: StateFiles[] = [];
   /** Writes queued until the preceding snapshot chunk has been passed to the state machine. */
-  #waiting: (() => void)[] | null = null;
+  #queuedWrites: (() => void)[] | null = null;
   #failure: Error | null = null;
 
   constructor(store: LogStore<Command>, files: MachineFiles) {
@@ -166,14 +166,14 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     if (files === null) return this.#store.readSnapshot(index, offset, maxBytes, done);
     if (offset < headerBytes)
       return done({ data: headerOf(dataBytes).subarray(offset), isLast: false });
-    const inData = offset - headerBytes;
+    const dataOffset = offset - headerBytes;
     const hasFiles = files.files.length > 0;
-    if (inData < dataBytes || !hasFiles) {
-      return this.#store.readSnapshot(index, inData, maxBytes, (part) =>
+    if (dataOffset < dataBytes || !hasFiles) {
+      return this.#store.readSnapshot(index, dataOffset, maxBytes, (part) =>
         done(part && { ...part, isLast: part.isLast && !hasFiles }),
       );
     }
-    readFile(files, inData - dataBytes, maxBytes).then(done, (error) => {
+    readFile(files, dataOffset - dataBytes, maxBytes).then(done, (error) => {
       // The error is expected if a newer snapshot has replaced this one, whose files may have been deleted.
       if (this.#current === current) this.#failure ??= error;
       done(null);
@@ -181,14 +181,14 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   }
 
   write(write: StoreWrite<Command>, done: Done): void {
-    if (this.#waiting !== null) {
-      this.#waiting.push(() => this.write(write, done));
+    if (this.#queuedWrites !== null) {
+      this.#queuedWrites.push(() => this.write(write, done));
       return;
     }
     if (this.#failure !== null) return done(this.#failure);
     const { snapshotChunk } = write;
     if (snapshotChunk === null) return this.#store.write(write, done);
-    this.#waiting = [];
+    this.#queuedWrites = [];
     this.#incoming.receiveChunk(snapshotChunk).then(
       (rest) =>
         this.#resumeWrites(() => this.#store.write({ ...write, snapshotChunk: rest }, done)),
@@ -200,8 +200,8 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   }
 
   #resumeWrites(first: () => void): void {
-    const waiting = this.#waiting ?? [];
-    this.#waiting = null;
+    const waiting = this.#queuedWrites ?? [];
+    this.#queuedWrites = null;
     first();
     for (const next of waiting) next();
   }

@@ -7,7 +7,7 @@
 import { TransientMap } from '../common/transient-map.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 
-export class OwnSession {
+export class LocalSession {
   #id: number | null = null;
   /**
    * The next command's sequence number. It continues across sessions, so numbers are unique until the node restarts.
@@ -15,19 +15,19 @@ export class OwnSession {
   #nextSequence = 1;
   #firstOpen = 1;
   /** The sequence numbers of commands whose clients are still waiting. */
-  readonly #open = new TransientMap<number, true>();
+  readonly #pendingSequences = new TransientMap<number, true>();
 
   /** The id of the open session, or null. */
   get id(): number | null {
     return this.#id;
   }
 
-  opened(id: number): void {
+  recordOpened(id: number): void {
     this.#id = id;
   }
 
   /** Forgets the session with this ID, because the cluster has evicted it. */
-  expired(id: number): void {
+  recordExpired(id: number): void {
     if (this.#id === id) this.#id = null;
   }
 
@@ -35,7 +35,7 @@ export class OwnSession {
   assignSequence<Command>(command: Command): SessionCommand<Command> | null {
     if (this.#id === null) return null;
     const sequence = this.#nextSequence++;
-    this.#open.set(sequence, true);
+    this.#pendingSequences.set(sequence, true);
     const firstOpen = this.#firstOpen;
     return { kind: 'command', session: this.#id, sequence, firstOpen, command };
   }
@@ -43,8 +43,8 @@ export class OwnSession {
   /** Releases a command's sequence number, because no client waits for its response any more. */
   release(command: SessionCommand<unknown>): void {
     if (command.kind !== 'command') return;
-    this.#open.delete(command.sequence);
-    while (this.#firstOpen < this.#nextSequence && !this.#open.has(this.#firstOpen)) {
+    this.#pendingSequences.delete(command.sequence);
+    while (this.#firstOpen < this.#nextSequence && !this.#pendingSequences.has(this.#firstOpen)) {
       this.#firstOpen++;
     }
   }

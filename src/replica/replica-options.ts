@@ -1,4 +1,4 @@
-import { checkOptionsOf, type OptionKinds } from '../common/options.ts';
+import { checkOptionTypes, type OptionKinds } from '../common/options.ts';
 import type { SteppingMachine } from '../machine/machine.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { LogStore } from '../persistence/log-store.ts';
@@ -145,7 +145,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
 export function validateOptions<C, Q, R>(
   options: ReplicaOptions<C, Q, R>,
 ): ReplicaOptions<C, Q, R> {
-  checkOptionsOf<ReplicaOptions<C, Q, R>>('Replica.start', options, kinds);
+  checkOptionTypes<ReplicaOptions<C, Q, R>>('Replica.start', options, kinds);
   return options;
 }
 

@@ -12,7 +12,7 @@ import {
   type RaftStatus,
 } from '../raft/index.ts';
 import { linkTicks, maxResponseTimeout, responseTimeoutFor } from '../raft/timing/links.ts';
-import { reasonOf } from './applier.ts';
+import { haltReasonOf } from './applier.ts';
 import type { ControlOutcome } from './controls.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { Effects } from './effects.ts';
@@ -64,7 +64,7 @@ export class Replica<Command, Query, Result> {
   readonly #forwarded: ForwardedRequests<Command, Result>;
   readonly #ticks: Ticks;
   /** The last time that a large message was known to be in transit on any link. */
-  #slowAtMs = Number.NEGATIVE_INFINITY;
+  #lastSlowTransferMs = Number.NEGATIVE_INFINITY;
   #isDrainDue = false;
   #isStopped = false;
   #stopReason: string | null = null;
@@ -86,7 +86,7 @@ export class Replica<Command, Query, Result> {
       },
       onApplying: (entries) => {
         // Keep request deadlines extended after a large entry commits, as the entries behind it still need replicating.
-        if (entries.some(isLargeEntry)) this.#slowAtMs = clock.now();
+        if (entries.some(isLargeEntry)) this.#lastSlowTransferMs = clock.now();
       },
       onResult: (entry, result) => this.#dispatcher.handleApplied(entry, result),
     });
@@ -101,8 +101,8 @@ export class Replica<Command, Query, Result> {
       slowUntilMs: () => this.slowUntilMs,
       canServe: (leader) => this.#canServe(leader),
       send: (message) => this.#effects.send(message),
-      propose: (command, bytes, answer) => this.#effects.propose(command, bytes, answer),
-      read: (query, answer) => this.#effects.read(query, answer),
+      propose: (command, bytes, onOutcome) => this.#effects.propose(command, bytes, onOutcome),
+      read: (query, onOutcome) => this.#effects.read(query, onOutcome),
       onForwarded: (outcome) => options.observer?.onForwarded?.(outcome),
     });
     this.#forwarded = new ForwardedRequests({
@@ -112,7 +112,7 @@ export class Replica<Command, Query, Result> {
       sizeOf,
       isLargeResult,
       send: (message) => this.#effects.send(message),
-      propose: (command, bytes, answer) => this.#effects.propose(command, bytes, answer),
+      propose: (command, bytes, onOutcome) => this.#effects.propose(command, bytes, onOutcome),
     });
     this.#shedder = options.shedsLoad ? this.#createShedder() : null;
     this.#ticks = new Ticks(clock, tickMs, () => this.#onTimer(), options.isHeld);
@@ -131,14 +131,14 @@ export class Replica<Command, Query, Result> {
 
   /** Loads the store and starts the node. Rejects when the store cannot be read. */
   static async start<Command, Query, Result>(
-    given: ReplicaOptions<Command, Query, Result>,
+    rawOptions: ReplicaOptions<Command, Query, Result>,
   ): Promise<Replica<Command, Query, Result>> {
-    const options = withFiles(validateOptions(given));
+    const options = withFiles(validateOptions(rawOptions));
     const { id, membership, seed, settings = defaultSettings } = options;
-    const from = { id, membership, seed, settings, ...(await load(options)) };
-    const core = Raft.create<SessionCommand<Command>>(from);
-    const ticks = options.isHeld?.(core.view) ? 0 : headStartTicks(from.hardState, settings);
-    options.observer?.onLoaded?.(core.view, { options: from, headStartTicks: ticks });
+    const coreOptions = { id, membership, seed, settings, ...(await load(options)) };
+    const core = Raft.create<SessionCommand<Command>>(coreOptions);
+    const ticks = options.isHeld?.(core.view) ? 0 : headStartTicks(coreOptions.hardState, settings);
+    options.observer?.onLoaded?.(core.view, { options: coreOptions, headStartTicks: ticks });
     for (let tick = 0; tick < ticks; tick++) core.step({ kind: 'tick' });
     return new Replica(options, core);
   }
@@ -194,7 +194,7 @@ export class Replica<Command, Query, Result> {
     const byLeaderMs = waiting.some(isLargeEntry)
       ? this.#options.clock.now() + largeEntryPollMs
       : 0;
-    return Math.max(this.#slowAtMs + slowGraceMs, byLeaderMs);
+    return Math.max(this.#lastSlowTransferMs + slowGraceMs, byLeaderMs);
   }
 
   /** Returns a point-in-time summary of this node's state. */
@@ -343,7 +343,7 @@ export class Replica<Command, Query, Result> {
   notePeerAlive(peer: NodeId): void {
     this.notePeerMeasured(peer);
     this.#step({ kind: 'peerAlive', peer });
-    this.#slowAtMs = this.#options.clock.now();
+    this.#lastSlowTransferMs = this.#options.clock.now();
     this.#dispatcher.recordSlowTransfer(peer);
   }
 
@@ -390,7 +390,7 @@ export class Replica<Command, Query, Result> {
       this.#options.observer?.onStep?.(input, this.#core.view);
     } catch (error) {
       // After a broken invariant, this replica must stop.
-      this.#halt(reasonOf(error), error, input);
+      this.#halt(haltReasonOf(error), error, input);
     }
     if (this.#isDrainDue) return;
     this.#isDrainDue = true;
@@ -410,7 +410,7 @@ export class Replica<Command, Query, Result> {
         for (const effect of effects) this.#effects.execute(effect);
       }
     } catch (error) {
-      this.#halt(reasonOf(error), error);
+      this.#halt(haltReasonOf(error), error);
     }
     this.#isDrainDue = false;
     this.#setTimer();

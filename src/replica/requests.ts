@@ -56,7 +56,7 @@ export type NewRequest<Command, Query, Result> = Pick<
 const maxAttempts = 8;
 
 export class Requests<Command, Query, Result> {
-  readonly #open = new TransientMap<number, Request<Command, Query, Result>>();
+  readonly #pending = new TransientMap<number, Request<Command, Query, Result>>();
   readonly #onEnded: (request: Request<Command, Query, Result>) => void;
   #nextId = 1;
   /** A lower bound on the deadlines of all pending requests. */
@@ -68,7 +68,7 @@ export class Requests<Command, Query, Result> {
   }
 
   get size(): number {
-    return this.#open.size;
+    return this.#pending.size;
   }
 
   /** The earliest time at which a pending request may time out. */
@@ -98,13 +98,13 @@ export class Requests<Command, Query, Result> {
       retryDelayMs: 0,
       refusalDelayMs: 0,
     };
-    this.#open.set(request.id, request);
+    this.#pending.set(request.id, request);
     this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, deadlineMs);
     return request;
   }
 
   get(id: number): Request<Command, Query, Result> | null {
-    return this.#open.get(id) ?? null;
+    return this.#pending.get(id) ?? null;
   }
 
   /** Settles a request. Later responses to it are ignored. */
@@ -114,14 +114,14 @@ export class Requests<Command, Query, Result> {
 
   /** Removes a request without reporting an outcome to its client. Returns false if it was not pending. */
   end(request: Request<Command, Query, Result>): boolean {
-    if (!this.#open.delete(request.id)) return false;
+    if (!this.#pending.delete(request.id)) return false;
     this.#onEnded(request);
     return true;
   }
 
   /** A copy of the list of pending requests, oldest first. */
   get all(): Request<Command, Query, Result>[] {
-    return [...this.#open.values()];
+    return [...this.#pending.values()];
   }
 
   /** Times out the requests whose deadline has passed. Deadlines may be extended up to `slowUntilMs()`. */

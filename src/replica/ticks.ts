@@ -26,7 +26,7 @@ export class Ticks {
   /** The number of ticks delivered or skipped since startup. */
   #elapsedTicks = 0;
   /** The tick for which the timer is set. */
-  #due = Number.POSITIVE_INFINITY;
+  #dueTick = Number.POSITIVE_INFINITY;
   #suspendedMs: number;
   #cancelTimer: Cancel = () => {};
 
@@ -42,34 +42,34 @@ export class Ticks {
 
   /** Whether the timer is set for the very next tick. */
   get isNextDue(): boolean {
-    return this.#due <= this.#elapsedTicks + 1;
+    return this.#dueTick <= this.#elapsedTicks + 1;
   }
 
   /** Sets the timer to fire after this many ticks, or at `untilMs` if that is earlier. */
   wakeAfter(ticks: number, untilMs: number): void {
     const last = Math.ceil((untilMs - this.#startMs) / this.#tickMs);
     const due = Math.max(this.#elapsedTicks + 1, Math.min(this.#elapsedTicks + ticks, last));
-    if (due >= this.#due) return;
+    if (due >= this.#dueTick) return;
     this.#cancelTimer();
-    this.#due = due;
+    this.#dueTick = due;
     const waitMs = this.#startMs + due * this.#tickMs - this.#clock.now();
     this.#cancelTimer = this.#clock.after(Math.max(0, waitMs), this.#onTimer);
   }
 
   /** How late the timer fires, in milliseconds. */
   get lateMs(): number {
-    return Math.max(0, this.#clock.now() - this.#startMs - this.#due * this.#tickMs);
+    return Math.max(0, this.#clock.now() - this.#startMs - this.#dueTick * this.#tickMs);
   }
 
   /** The ticks to deliver when the timer fires. The first one reports how late the timer was. */
   atTimer(core: RaftView): TickInput[] {
     const lateTicks = Math.floor(this.lateMs / this.#tickMs);
     // A timer may fire slightly early.
-    const now = Math.max(this.#now, this.#due);
-    const last = holdsLease(core) ? now : this.#due;
+    const now = Math.max(this.#currentTick, this.#dueTick);
+    const last = holdsLease(core) ? now : this.#dueTick;
     const count = last - this.#elapsedTicks;
     this.#elapsedTicks = now;
-    this.#due = Number.POSITIVE_INFINITY;
+    this.#dueTick = Number.POSITIVE_INFINITY;
     return this.#isHeld(core) ? [] : ticks(count, core, lateTicks);
   }
 
@@ -78,7 +78,7 @@ export class Ticks {
     if (core.settings.leaseReads) this.#countSuspend(core);
     const hasLease = holdsLease(core);
     if (this.isNextDue && !hasLease) return noTicks;
-    const now = hasLease ? this.#now : Math.min(this.#now, this.#due - 1);
+    const now = hasLease ? this.#currentTick : Math.min(this.#currentTick, this.#dueTick - 1);
     const count = now - this.#elapsedTicks;
     if (count <= 0) return noTicks;
     this.#elapsedTicks = now;
@@ -98,7 +98,7 @@ export class Ticks {
   }
 
   /** The number of ticks since the start. */
-  get #now(): number {
+  get #currentTick(): number {
     return Math.floor((this.#clock.now() - this.#startMs) / this.#tickMs);
   }
 }
@@ -108,7 +108,11 @@ const noTicks: readonly TickInput[] = [];
 /** Builds `count` tick inputs, capped at the maximum election timeout, by which a leader would have stepped down. */
 function ticks(count: number, { settings }: RaftView, lateTicks: number): TickInput[] {
   const inputs: TickInput[] = [];
-  for (let left = Math.min(count, settings.electionTimeoutTicks.max); left > 0; left--) {
+  for (
+    let remaining = Math.min(count, settings.electionTimeoutTicks.max);
+    remaining > 0;
+    remaining--
+  ) {
     const isLate = inputs.length === 0 && lateTicks > 0;
     inputs.push(isLate ? { kind: 'tick', lateTicks } : { kind: 'tick' });
   }

@@ -9,11 +9,11 @@ import { codes, GrpcError } from './grpc/status.ts';
 /** The number of bytes that a connection may hold even when the pool is full. */
 export const guaranteedBytes: number = 16 * 1024;
 
-export class Pool {
+export class MemoryPool {
   readonly limitBytes: number;
   heldBytes = 0;
   /** Set when a request for memory has been denied. */
-  wasShort = false;
+  wasExhausted = false;
 
   constructor(limitBytes: number = Number.POSITIVE_INFINITY) {
     this.limitBytes = limitBytes;
@@ -21,17 +21,17 @@ export class Pool {
 }
 
 /** One connection's usage of a pool. */
-export class Share {
-  readonly pool: Pool;
+export class MemoryShare {
+  readonly pool: MemoryPool;
   heldBytes = 0;
 
-  constructor(pool: Pool) {
+  constructor(pool: MemoryPool) {
     this.pool = pool;
   }
 
   hasCapacity(bytes: number): boolean {
     const hasCapacity = this.fits(bytes);
-    if (!hasCapacity) this.pool.wasShort = true;
+    if (!hasCapacity) this.pool.wasExhausted = true;
     return hasCapacity;
   }
 
@@ -81,15 +81,15 @@ export class Share {
 }
 
 /** The server's memory accounting for one connection. */
-export interface Account {
+export interface MemoryAccount {
   /** The memory used by open calls and their associated state. */
-  readonly calls: Share;
+  readonly calls: MemoryShare;
   /** The memory used by partially received requests. */
-  readonly arriving: Share;
+  readonly arriving: MemoryShare;
   /** The memory used by requests that are waiting to be executed. */
-  readonly requests: Share;
+  readonly requests: MemoryShare;
   /** The memory used by responses that are being built, or that the client has not read. */
-  readonly answers: Share;
+  readonly answers: MemoryShare;
   /** The time without progress after which the client counts as stalled. */
   readonly stalledMs: number;
   /** Charges the bytes of a sent response to this connection until the client has read them. */
@@ -101,10 +101,10 @@ export interface Account {
 /** The estimated memory overhead of an open call or request, excluding its payload. */
 export const callBytes = 2000;
 
-const unlimitedShare = new Share(new Pool());
+const unlimitedShare = new MemoryShare(new MemoryPool());
 
 /** The account of a connection without limits. */
-export const unlimited: Account = {
+export const unlimitedAccount: MemoryAccount = {
   calls: unlimitedShare,
   arriving: unlimitedShare,
   requests: unlimitedShare,

@@ -13,14 +13,14 @@ import { type Folders, realFolders } from './folders.ts';
 export const damagedFolder = 'damaged';
 
 /** The maximum number of automatic recoveries from corruption per day. Beyond that, the disk must be replaced. */
-export const healingsPerDay = 3;
+export const maxHealingsPerDay = 3;
 
 const dayMs = 24 * 3600_000;
 
 /** The file in a quarantine folder that describes the corruption. Written last, it marks the folder as complete. */
-const noteFile = 'damage.txt';
+const descriptionFile = 'damage.txt';
 
-interface Healing {
+interface QuarantineFolder {
   readonly name: string;
   readonly number: number;
   readonly isRecent: boolean;
@@ -28,7 +28,7 @@ interface Healing {
 }
 
 export class DamagedFiles {
-  readonly #home: string;
+  readonly #mainDirectory: string;
   readonly #directories: readonly string[];
   readonly #folders: Folders;
 
@@ -38,31 +38,31 @@ export class DamagedFiles {
    */
   constructor(home: string, others: readonly string[] = [], folders: Folders = realFolders) {
     this.#folders = folders;
-    this.#home = home;
+    this.#mainDirectory = home;
     this.#directories = [home, ...others];
   }
 
   /** Lists the quarantine folders of past recoveries from corruption, oldest first. */
-  async #healings(): Promise<Healing[]> {
-    const healings: Healing[] = [];
-    for (const name of await this.#folders.namesIn(join(this.#home, damagedFolder))) {
+  async #listQuarantineFolders(): Promise<QuarantineFolder[]> {
+    const healings: QuarantineFolder[] = [];
+    for (const name of await this.#folders.namesIn(join(this.#mainDirectory, damagedFolder))) {
       const [, number, day, ...time] = /^(\d+)-([\d-]{10})T(\d\d)(\d\d)(\d\d)Z$/.exec(name) ?? [];
       if (number === undefined) continue;
       // Use the absolute difference, because the timestamp is in the future if the clock has been set back.
       const ageMs = Math.abs(this.#folders.timeOfDayMs() - Date.parse(`${day}T${time.join(':')}Z`));
-      const names = await this.#folders.namesIn(join(this.#home, damagedFolder, name));
-      const isFinished = names.includes(noteFile);
+      const names = await this.#folders.namesIn(join(this.#mainDirectory, damagedFolder, name));
+      const isFinished = names.includes(descriptionFile);
       healings.push({ name, number: Number(number), isRecent: ageMs < dayMs, isFinished });
     }
     return healings.sort((a, b) => a.number - b.number);
   }
 
-  /** Whether the node may self-heal again: false if it has done so `healingsPerDay` times in the last 24 hours. */
+  /** Whether the node may self-heal again: false if it has done so `maxHealingsPerDay` times in the last 24 hours. */
   async mayHeal(): Promise<boolean> {
     // Ignore read errors here. `quarantine` will hit the same error and report it.
-    const healings = await this.#healings().catch(() => []);
+    const healings = await this.#listQuarantineFolders().catch(() => []);
     const recent = healings.filter((it) => it.isRecent && it.isFinished);
-    return recent.length < healingsPerDay;
+    return recent.length < maxHealingsPerDay;
   }
 
   /**
@@ -76,15 +76,19 @@ export class DamagedFiles {
    * for a complete one
    */
   async quarantine(paths: readonly string[], { damage, cluster }: RepairApproval): Promise<string> {
-    const last = (await this.#healings()).at(-1);
+    const last = (await this.#listQuarantineFolders()).at(-1);
     const time = new Date(this.#folders.timeOfDayMs()).toISOString().replace(/:|\.\d+/g, '');
     const name = last?.isFinished === false ? last.name : `${(last?.number ?? 0) + 1}-${time}`;
-    const folder = join(this.#home, damagedFolder, name);
+    const folder = join(this.#mainDirectory, damagedFolder, name);
     await this.#folders.create(folder);
-    await this.#moveToQuarantine(join(this.#home, stateFile), name);
-    await writeState(this.#folders.disk(this.#home), { cluster, pledge: null, isRejoining: true });
+    await this.#moveToQuarantine(join(this.#mainDirectory, stateFile), name);
+    await writeState(this.#folders.disk(this.#mainDirectory), {
+      cluster,
+      pledge: null,
+      isRejoining: true,
+    });
     for (const path of paths) await this.#moveToQuarantine(path, name);
-    await writeAndClose(this.#folders.disk(folder), noteFile, Buffer.from(`${damage}\n`));
+    await writeAndClose(this.#folders.disk(folder), descriptionFile, Buffer.from(`${damage}\n`));
     await this.#folders.disk(folder).syncNames();
     return folder;
   }
@@ -96,16 +100,18 @@ export class DamagedFiles {
    * @param kept 1, or 0 if the disk is short of space
    */
   async deleteAllExcept(kept: 0 | 1): Promise<boolean> {
-    const healings = (await this.#healings()).filter(({ isFinished }) => isFinished);
+    const healings = (await this.#listQuarantineFolders()).filter(({ isFinished }) => isFinished);
     let hasDeleted = false;
     for (const { name, isRecent } of healings.slice(0, healings.length - kept)) {
       for (const directory of this.#directories) {
         const folder = join(directory, damagedFolder, name);
-        const files = (await this.#folders.namesIn(folder)).filter((file) => file !== noteFile);
+        const files = (await this.#folders.namesIn(folder)).filter(
+          (file) => file !== descriptionFile,
+        );
         for (const file of files) await this.#folders.remove(join(folder, file));
         hasDeleted ||= files.length > 0;
-        // Keep a recent quarantine folder and its damage.txt, because it still counts towards `healingsPerDay`.
-        if (!isRecent || directory !== this.#home) await this.#folders.remove(folder);
+        // Keep a recent quarantine folder and its damage.txt, because it still counts towards `maxHealingsPerDay`.
+        if (!isRecent || directory !== this.#mainDirectory) await this.#folders.remove(folder);
       }
     }
     return hasDeleted;

@@ -12,12 +12,12 @@
 import type { Guard, RepairApproval } from '../identity/index.ts';
 import { type Disk, isDiskFull } from '../persistence/disk.ts';
 import { damageOf, damageText, type FileDamage } from '../persistence/file-damage.ts';
-import { type ReadFailure, readFailureOf } from '../persistence/read-failure.ts';
+import { type ReadError, readErrorOf } from '../persistence/read-failure.ts';
 import type { Cancel, Replica } from '../replica/index.ts';
 import type { DamagedFiles } from './damaged-files.ts';
-import type { Step } from './life-cycle.ts';
+import type { LifeCycleStep } from './life-cycle.ts';
 import { type DamageStatus, type RepairConditions, repairabilityOf } from './repairability.ts';
-import { type FileCheck, Scrub, type ScrubOptions } from './scrub.ts';
+import { type FileCheck, Scrubber, type ScrubOptions } from './scrub.ts';
 import { whenReadable } from './when-readable.ts';
 
 export interface FileMonitorOptions
@@ -44,10 +44,10 @@ export interface MonitoredNode {
 const pollIntervalMs = 1000;
 
 export class FileMonitor {
-  readonly scrub: Scrub;
-  unreadable: ReadFailure | null = null;
+  readonly scrub: Scrubber;
+  unreadable: ReadError | null = null;
   readonly #options: FileMonitorOptions;
-  #watched: MonitoredNode | null = null;
+  #node: MonitoredNode | null = null;
   /** The first corruption found since the last scrub in which all files were intact, or null. */
   #damage: FileDamage | null = null;
   /** When corruption was last seen; null if it never was. */
@@ -61,10 +61,10 @@ export class FileMonitor {
 
   constructor(options: FileMonitorOptions) {
     this.#options = options;
-    this.scrub = new Scrub({
+    this.scrub = new Scrubber({
       ...options,
-      onDamage: (damage) => this.noteDamage(damage),
-      onFailure: (error) => this.noteFailure(error),
+      onDamage: (damage) => this.reportDamage(damage),
+      onFailure: (error) => this.reportFailure(error),
       onIntact: (beganMs) => {
         if (this.#damageSeenMs !== null && this.#damageSeenMs < beganMs) this.#damage = null;
         this.#publishState();
@@ -74,11 +74,11 @@ export class FileMonitor {
   }
 
   /** Starts monitoring. Call it once all files are open. */
-  begin(watched: MonitoredNode): void {
+  begin(node: MonitoredNode): void {
     if (this.#isStopped) return;
-    this.#watched = watched;
-    this.scrub.begin(watched.checks);
-    this.#stopPolling = this.#options.clock.every(pollIntervalMs, () => this.#poll(watched));
+    this.#node = node;
+    this.scrub.begin(node.checks);
+    this.#stopPolling = this.#options.clock.every(pollIntervalMs, () => this.#poll(node));
     this.#publishState();
   }
 
@@ -91,7 +91,7 @@ export class FileMonitor {
     await this.#cleanup;
   }
 
-  noteDamage(damage: FileDamage): void {
+  reportDamage(damage: FileDamage): void {
     this.#damageSeenMs = this.#options.clock.now();
     if (this.#damage !== null) return;
     this.#damage = damage;
@@ -100,8 +100,8 @@ export class FileMonitor {
     void this.scrub.checkNow();
   }
 
-  noteFailure(error: unknown): void {
-    const failure = readFailureOf(error);
+  reportFailure(error: unknown): void {
+    const failure = readErrorOf(error);
     if (failure === null) return this.#options.onFailure(error);
     if (this.unreadable !== null || this.#isStopped) return;
     this.unreadable = failure;
@@ -113,9 +113,9 @@ export class FileMonitor {
   }
 
   get damaged(): DamageStatus | null {
-    const damage = this.#damage ?? this.#watched?.otherDamage?.();
-    if (!damage || this.#watched === null) return null;
-    const { guard, replica } = this.#watched;
+    const damage = this.#damage ?? this.#node?.otherDamage?.();
+    if (!damage || this.#node === null) return null;
+    const { guard, replica } = this.#node;
     const { clock, isSupported, mayRejoin } = this.#options;
     const { id, membership } = replica.status();
     const repairability = repairabilityOf(damage, {
@@ -128,12 +128,16 @@ export class FileMonitor {
     });
     if (this.#repairRequestedMs === null) return { damage, repairability, repairRequest: null };
     const waitedMs = clock.now() - this.#repairRequestedMs;
-    return { damage, repairability, repairRequest: { obstacle: guard.obstacle, waitedMs } };
+    return {
+      damage,
+      repairability,
+      repairRequest: { reason: guard.pendingApprovalReason, waitedMs },
+    };
   }
 
   /** Decides how to recover after the replica has halted: wait for the disk, request a repair, restart, or stop. */
-  stepAfter(cause: unknown): Step {
-    const failure = readFailureOf(cause);
+  stepAfter(cause: unknown): LifeCycleStep {
+    const failure = readErrorOf(cause);
     if (failure !== null) return { kind: 'reread', failure };
     if (this.#damage !== null) return { kind: 'requestRepair', damage: this.#damage };
     if (isDiskFull(cause)) return { kind: 'awaitSpace', error: cause };
@@ -147,15 +151,15 @@ export class FileMonitor {
    * peer's repair on the assumption that its own files are intact. Its own recovery actions are deferred.
    */
   #publishState(): void {
-    const watched = this.#watched;
-    if (watched === null) return;
-    this.#updateGuard(watched.guard);
-    this.#options.clock.defer(() => this.#poll(watched));
+    const node = this.#node;
+    if (node === null) return;
+    this.#updateGuard(node.guard);
+    this.#options.clock.defer(() => this.#poll(node));
   }
 
   #updateGuard(guard: Guard): void {
     const { damaged } = this;
-    guard.noteFiles(damaged && damageText(damaged.damage), this.unreadable !== null);
+    guard.reportFileHealth(damaged && damageText(damaged.damage), this.unreadable !== null);
     if (damaged === null) this.#repairRequestedMs = null;
   }
 
@@ -175,7 +179,7 @@ export class FileMonitor {
       );
       return;
     }
-    const [successor] = guard.successors;
+    const [successor] = guard.transferTargets;
     if (successor !== undefined) void replica.transferLeadership(successor);
     if (damaged.repairability !== 'heals' || this.#repairRequestedMs !== null) return;
     this.#repairRequestedMs = clock.now();

@@ -17,7 +17,7 @@ import { systemCodeOf } from '../common/system-remedy.ts';
 import { type RepairApproval, RepairRequest, type SurvivingIdentity } from '../identity/index.ts';
 import { type Disk, isDiskFull } from '../persistence/disk.ts';
 import { damageOf, damageText, type FileDamage } from '../persistence/file-damage.ts';
-import { ReadFailure, readFailureOf } from '../persistence/read-failure.ts';
+import { ReadError, readErrorOf } from '../persistence/read-failure.ts';
 import type { Cancel, Clock } from '../replica/index.ts';
 import type { Network } from '../transport/index.ts';
 import {
@@ -28,9 +28,9 @@ import {
 } from './repairability.ts';
 import { whenReadable } from './when-readable.ts';
 
-export type Step =
+export type LifeCycleStep =
   | { readonly kind: 'start' }
-  | { readonly kind: 'reread'; readonly failure: ReadFailure }
+  | { readonly kind: 'reread'; readonly failure: ReadError }
   | { readonly kind: 'awaitSpace'; readonly error: unknown }
   /** Asks the peers to approve repairing this node. `error` is set if the corruption made startup fail. */
   | { readonly kind: 'requestRepair'; readonly damage: FileDamage; readonly error?: unknown }
@@ -54,7 +54,7 @@ export interface LifeCycleOptions {
   /**
    * Starts the replica and calls `onStarted`. Resolves to the next step once the replica and its resources are closed.
    */
-  readonly runIncarnation: (onStarted: () => void) => Promise<Step>;
+  readonly runIncarnation: (onStarted: () => void) => Promise<LifeCycleStep>;
   /** Gathers the information for a repair request. Resolves to null if the node has no data directory to repair. */
   readonly repairRequester: () => Promise<RepairRequester | null>;
   readonly quarantine: (approval: RepairApproval) => Promise<void>;
@@ -62,11 +62,15 @@ export interface LifeCycleOptions {
   readonly onDamaged: (damaged: DamageStatus) => void;
   /** Called and awaited just before the node asks its peers to approve a repair. */
   readonly onRepairRequest?: (() => Promise<void>) | undefined;
-  readonly onUnreadable: (failure: ReadFailure) => void;
+  readonly onUnreadable: (failure: ReadError) => void;
   /** Decides what happens when a step fails because the disk is full. Default: `run` rejects. */
   readonly onNoSpace?: (error: unknown) => 'wait' | 'fail';
   /** Creates the error, including recovery advice, for a corrupt node that cannot repair itself. */
-  readonly refusal: (damage: FileDamage, repairability: Repairability, error: unknown) => Error;
+  readonly createUnrepairableError: (
+    damage: FileDamage,
+    repairability: Repairability,
+    error: unknown,
+  ) => Error;
 }
 
 const start = { kind: 'start' } as const;
@@ -90,8 +94,8 @@ export class LifeCycle {
 
   /** Runs the node, restarting it after recoverable failures, until it stops. Rejects if it cannot start or recover. */
   async run(): Promise<void> {
-    for (let step: Step = start; step.kind !== 'stop' && !this.isStopped; ) {
-      const { kind }: Step = step;
+    for (let step: LifeCycleStep = start; step.kind !== 'stop' && !this.isStopped; ) {
+      const { kind }: LifeCycleStep = step;
       step = await this.#runStep(step).catch((error: unknown) => this.#stepAfter(error, kind));
     }
   }
@@ -102,7 +106,7 @@ export class LifeCycle {
     this.#interrupt();
   }
 
-  async #runStep(step: Exclude<Step, { kind: 'stop' }>): Promise<Step> {
+  async #runStep(step: Exclude<LifeCycleStep, { kind: 'stop' }>): Promise<LifeCycleStep> {
     const { runIncarnation, quarantine, onUnreadable, onNoSpace, clock } = this.#options;
     switch (step.kind) {
       case 'start':
@@ -125,7 +129,7 @@ export class LifeCycle {
     }
   }
 
-  #wait(begin: (done: () => void) => Cancel): Promise<Step> {
+  #wait(begin: (done: () => void) => Cancel): Promise<LifeCycleStep> {
     return new Promise((resolve) => {
       const cancel = begin(() => resolve(start));
       this.#interrupt = () => {
@@ -144,57 +148,58 @@ export class LifeCycle {
     return ms;
   }
 
-  #stepAfter(error: unknown, failed: Step['kind']): Step {
+  #stepAfter(error: unknown, failed: LifeCycleStep['kind']): LifeCycleStep {
     const damage = damageOf(error);
     if (damage !== null && failed === 'start') return { kind: 'requestRepair', damage, error };
     if (isDiskFull(error) && failed !== 'awaitSpace') return { kind: 'awaitSpace', error };
-    const failure = readFailureOf(error);
+    const failure = readErrorOf(error);
     // Wait for the file only if the node has run before. On the first start, fail, because the caller is waiting.
     if (failure !== null && this.#hasRun) return { kind: 'reread', failure };
     // After a read failure, treat any further system error as the same disk outage, and keep waiting.
     if (this.#unreadable === null || systemCodeOf(error) === null) throw error;
-    return { kind: 'reread', failure: new ReadFailure(this.#unreadable, error as Error) };
+    return { kind: 'reread', failure: new ReadError(this.#unreadable, error as Error) };
   }
 
-  async #requestRepair(damage: FileDamage, error: unknown): Promise<Step> {
-    const { repairRequester, onDamaged, refusal } = this.#options;
-    let self = await repairRequester();
-    if (self === null) throw error;
-    if (repairabilityOf(damage, self) !== 'heals') {
+  async #requestRepair(damage: FileDamage, error: unknown): Promise<LifeCycleStep> {
+    const { repairRequester, onDamaged, createUnrepairableError } = this.#options;
+    let requester = await repairRequester();
+    if (requester === null) throw error;
+    if (repairabilityOf(damage, requester) !== 'heals') {
       // Notify the peers, so that they can report the corruption. Their list of voters is also more reliable.
-      const response = await this.#contactPeers(self, damage, false).catch(() => null);
-      self = { ...self, voters: response?.voters ?? self.voters };
+      const response = await this.#contactPeers(requester, damage, false).catch(() => null);
+      requester = { ...requester, voters: response?.voters ?? requester.voters };
     }
-    const repairability = repairabilityOf(damage, self);
-    if (repairability !== 'heals') throw refusal(damage, repairability, error);
+    const repairability = repairabilityOf(damage, requester);
+    if (repairability !== 'heals') throw createUnrepairableError(damage, repairability, error);
     onDamaged({ damage, repairability, repairRequest: null });
     await this.#options.onRepairRequest?.();
-    const approval = (await this.#contactPeers(self, damage, true))?.approval;
+    const approval = (await this.#contactPeers(requester, damage, true))?.approval;
     return approval ? { kind: 'setAside', approval } : start;
   }
 
   /** Reports the corruption to the peers, and optionally requests a repair. Null if no peer can be contacted. */
-  async #contactPeers(self: RepairRequester, damage: FileDamage, requestsRepair: boolean) {
+  async #contactPeers(requester: RepairRequester, damage: FileDamage, requestsRepair: boolean) {
     const { clock, onDamaged } = this.#options;
-    const hasOthers = self.voters.some((voter) => voter !== self.node);
-    const network = hasOthers && self.isSupported && self.isIdentified && (await self.network());
+    const hasOthers = requester.voters.some((voter) => voter !== requester.node);
+    const network =
+      hasOthers && requester.isSupported && requester.isIdentified && (await requester.network());
     if (!network || this.isStopped) return null;
     const sinceMs = clock.now();
     const repairRequest: RepairRequest = new RepairRequest({
-      ...self,
+      ...requester,
       damage: damageText(damage),
       requestsRepair,
       network,
       clock,
-      onWaiting(obstacle) {
+      onWaiting(reason) {
         const repairability = repairabilityOf(damage, {
-          ...self,
-          voters: repairRequest.voters ?? self.voters,
+          ...requester,
+          voters: repairRequest.voters ?? requester.voters,
         });
         onDamaged({
           damage,
           repairability,
-          repairRequest: { obstacle, waitedMs: clock.now() - sinceMs },
+          repairRequest: { reason, waitedMs: clock.now() - sinceMs },
         });
       },
     });

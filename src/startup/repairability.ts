@@ -34,7 +34,7 @@ export interface DamageStatus {
   readonly damage: FileDamage;
   readonly repairability: Repairability;
   /** The pending repair request, or null. `reason` describes the state of each peer. */
-  readonly repairRequest: { readonly obstacle: string; readonly waitedMs: number } | null;
+  readonly repairRequest: { readonly reason: string; readonly waitedMs: number } | null;
 }
 
 export function repairabilityOf(

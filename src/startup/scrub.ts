@@ -52,11 +52,11 @@ const maxStepMs = 20;
 const passPauseFactor = 3;
 const maxPauseMs = 3600_000;
 
-export class Scrub {
+export class Scrubber {
   readonly #options: ScrubOptions;
   readonly #pace: ScrubPace;
   /** The callers of `checkNow` that are waiting for the next scrub to finish. */
-  readonly #callers: (() => void)[] = [];
+  readonly #waiters: (() => void)[] = [];
   #running: Promise<void> | null = null;
   #isStopped = false;
   #wake = (): void => {};
@@ -99,7 +99,7 @@ export class Scrub {
    */
   checkNow(): Promise<void> {
     return new Promise((resolve) => {
-      this.#callers.push(resolve);
+      this.#waiters.push(resolve);
       this.#wake();
     });
   }
@@ -113,16 +113,16 @@ export class Scrub {
 
   async #run(checks: readonly FileCheck[]): Promise<void> {
     const { scrubPauseMs } = this.#pace;
-    if (this.#callers.length === 0) await this.#pause(scrubPauseMs / 10);
+    if (this.#waiters.length === 0) await this.#pause(scrubPauseMs / 10);
     while (!this.#isStopped) {
-      const callers = this.#callers.splice(0);
+      const waiters = this.#waiters.splice(0);
       const bytesBefore = this.#readBytes;
-      const hasResult = await this.#pass(checks, callers.length > 0);
-      if (hasResult) for (const resolve of callers.splice(0)) resolve();
-      if (callers.length > 0) {
-        this.#callers.push(...callers);
+      const hasResult = await this.#pass(checks, waiters.length > 0);
+      if (hasResult) for (const resolve of waiters.splice(0)) resolve();
+      if (waiters.length > 0) {
+        this.#waiters.push(...waiters);
         await this.#pause(scrubPauseMs / 10);
-      } else if (this.#callers.length === 0) {
+      } else if (this.#waiters.length === 0) {
         const pauseMs = Math.min(
           maxPauseMs,
           passPauseFactor * this.#msFor(this.#readBytes - bytesBefore),
@@ -133,10 +133,10 @@ export class Scrub {
   }
 
   /** Runs one scrub. Returns true if it was conclusive, that is, it verified all files or found corruption. */
-  async #pass(checks: readonly FileCheck[], isQuick: boolean): Promise<boolean> {
+  async #pass(checks: readonly FileCheck[], isUnthrottled: boolean): Promise<boolean> {
     const { clock, budget = backgroundIo, onDamage, onRepaired, onFailure } = this.#options;
     const { scrubStepBytes } = this.#pace;
-    const isOver = (): boolean => this.#isStopped || (!isQuick && this.#callers.length > 0);
+    const isOver = (): boolean => this.#isStopped || (!isUnthrottled && this.#waiters.length > 0);
     const beganMs = clock.now();
     let lastPause = { atMs: beganMs, atBytes: this.#readBytes };
     try {
@@ -146,7 +146,7 @@ export class Scrub {
           if (repaired !== undefined) onRepaired(repaired);
           // Sleep only after `scrubStepBytes` have been read in total, not after every small file.
           const stepBytes = this.#readBytes - lastPause.atBytes;
-          if (!isQuick && !isOver() && stepBytes >= scrubStepBytes) {
+          if (!isUnthrottled && !isOver() && stepBytes >= scrubStepBytes) {
             const tookMs = Math.min(clock.now() - lastPause.atMs, maxStepMs);
             await this.#pause(Math.max(stepPauseFactor * tookMs, this.#msFor(stepBytes)));
             lastPause = { atMs: clock.now(), atBytes: this.#readBytes };

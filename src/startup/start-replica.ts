@@ -10,7 +10,7 @@
 
 import type { Guard } from '../identity/index.ts';
 import type { StoredLog } from '../persistence/log-store.ts';
-import { withLoading } from '../persistence/with-loading.ts';
+import { withLoadMethods } from '../persistence/with-loading.ts';
 import { asNodeId, membershipOf } from '../raft/index.ts';
 import {
   joinObservers,
@@ -88,7 +88,7 @@ export async function startReplica<Command, Query, Result>(
     id: asNodeId(node),
     membership: membershipOf(first.map(asNodeId)),
     observer: joinObservers(guard?.observer ?? {}, observer),
-    store: withLoading(store, {
+    store: withLoadMethods(store, {
       async load() {
         const stored = await store.load();
         await join({ ...stored, snapshot: stored.snapshot?.meta ?? null });

@@ -24,7 +24,9 @@ const names: readonly string[] = `
   .split(/\s+/)
   .map(interned);
 
-const numberOf: ReadonlyMap<string, number> = new Map(names.map((name, at) => [name, 32 + at]));
+const simpleValueByName: ReadonlyMap<string, number> = new Map(
+  names.map((name, at) => [name, 32 + at]),
+);
 
 const major = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, other: 7 } as const;
 const simple = { false: 20, true: 21, null: 22, byte: 24, double: 27 } as const;
@@ -172,7 +174,7 @@ class CborWriter {
   }
 
   #text(text: string): void {
-    const number = numberOf.get(text);
+    const number = simpleValueByName.get(text);
     if (number !== undefined) return this.#head(major.other, number);
     const bytes = Buffer.byteLength(text);
     this.#head(major.text, bytes);
@@ -183,13 +185,13 @@ class CborWriter {
 
 const writer = new CborWriter();
 
-const fault = (what: string): Error => new Error(`malformed message: ${what}`);
+const malformed = (what: string): Error => new Error(`malformed message: ${what}`);
 
 /** @throws Error when the bytes are not exactly one supported CBOR value */
 export function decodeCbor(bytes: Uint8Array): CborValue {
   const reader = new CborReader(bytes);
   const value = reader.value(0);
-  if (reader.at !== bytes.length) throw fault('unexpected trailing bytes');
+  if (reader.at !== bytes.length) throw malformed('unexpected trailing bytes');
   return value;
 }
 
@@ -205,7 +207,7 @@ class CborReader {
   /** Consumes `bytes` bytes, and returns their offset. */
   #take(bytes: number): number {
     const at = this.at;
-    if (bytes > this.#buffer.length - at) throw fault('the CBOR data is truncated');
+    if (bytes > this.#buffer.length - at) throw malformed('the CBOR data is truncated');
     this.at = at + bytes;
     return at;
   }
@@ -222,17 +224,17 @@ class CborReader {
       case 27: {
         const at = this.#take(8);
         const value = buffer.readUInt32BE(at) * 2 ** 32 + buffer.readUInt32BE(at + 4);
-        if (!Number.isSafeInteger(value)) throw fault('integer is too large');
+        if (!Number.isSafeInteger(value)) throw malformed('integer is too large');
         return value;
       }
       default:
-        if (info > 27) throw fault('unsupported length encoding');
+        if (info > 27) throw malformed('unsupported length encoding');
         return info;
     }
   }
 
   value(depth: number): CborValue {
-    if (depth > maxDepth) throw fault('the CBOR data is nested too deeply');
+    if (depth > maxDepth) throw malformed('the CBOR data is nested too deeply');
     const first = this.#buffer[this.#take(1)] as number;
     const type = first >>> 5;
     if (first === ((major.other << 5) | simple.double)) {
@@ -259,23 +261,23 @@ class CborReader {
       case major.other:
         return simpleValue(argument);
       default:
-        throw fault(`unknown CBOR major type ${type}`);
+        throw malformed(`unknown CBOR major type ${type}`);
     }
   }
 
   #array(length: number, depth: number): CborValue {
-    if (length > this.#buffer.length - this.at) throw fault('the CBOR data is truncated');
+    if (length > this.#buffer.length - this.at) throw malformed('the CBOR data is truncated');
     const items: CborValue[] = [];
     for (let at = 0; at < length; at++) items.push(this.value(depth + 1));
     return items;
   }
 
   #map(length: number, depth: number): CborValue {
-    if (length > this.#buffer.length - this.at) throw fault('the CBOR data is truncated');
+    if (length > this.#buffer.length - this.at) throw malformed('the CBOR data is truncated');
     const fields: { [name: string]: CborValue } = {};
     for (let at = 0; at < length; at++) {
       const name = this.value(depth + 1);
-      if (typeof name !== 'string') throw fault('a map key is not a string');
+      if (typeof name !== 'string') throw malformed('a map key is not a string');
       const value = this.value(depth + 1);
       if (name === '__proto__') Object.defineProperty(fields, name, { value, enumerable: true });
       else fields[name] = value;
@@ -289,5 +291,5 @@ function simpleValue(number: number): CborValue {
   if (name !== undefined) return name;
   if (number === simple.false || number === simple.true) return number === simple.true;
   if (number === simple.null) return null;
-  throw fault(`unknown CBOR simple value ${number}`);
+  throw malformed(`unknown CBOR simple value ${number}`);
 }

@@ -3,7 +3,7 @@
 import { messageOf } from '../common/message-of.ts';
 import { randomIncarnation } from '../raft/incarnation.ts';
 import { asNodeId, createRandom, type NodeId } from '../raft/index.ts';
-import { DirectTransport, type Wiring } from '../replica/direct-transport.ts';
+import { DirectTransport, type DirectTransportOptions } from '../replica/direct-transport.ts';
 import {
   type Clock,
   type LinkMeasures,
@@ -48,7 +48,7 @@ export interface ConnectOptions<Command, Result> {
   /** See `NetworkPlace`. */
   readonly alive: (peer: NodeId) => void;
   readonly measured: (peer: NodeId) => void;
-  readonly onMalformed: (from: string, fault: string) => void;
+  readonly onMalformed: (from: string, reason: string) => void;
   /** Receives the out-of-band messages that another node has sent with `sendOutOfBand`. */
   readonly onOutOfBand?: (from: string, bytes: Uint8Array) => void;
 }
@@ -97,7 +97,7 @@ export async function connect<Command, Result>(
       }
     }),
     lost(peer) {
-      lanes.noteOpened(peer);
+      lanes.recordOpened(peer);
       lost(asNodeId(peer));
     },
     alive(peer) {
@@ -112,7 +112,7 @@ export async function connect<Command, Result>(
     },
   })) ?? { peers: [], send: () => {}, close: async () => {} };
   const entries = new EntryEncoder(format.command);
-  const wiring: Wiring<PeerMessage<Command, Result>, TypedFields> = {
+  const wiring: DirectTransportOptions<PeerMessage<Command, Result>, TypedFields> = {
     sendOver(to, packet) {
       const bytes = encodePacket(packet);
       const lane = lanes.choose(to, packet, bytes.length);

@@ -35,18 +35,18 @@ export class SendingMeter {
     return nowMs - (this.#pings[0]?.atMs ?? nowMs);
   }
 
-  noteWritten(bytes: number): void {
+  recordWritten(bytes: number): void {
     this.#writtenBytes += bytes;
   }
 
   /** Records that a ping was just written. */
-  notePing(nowMs: number): void {
+  recordPing(nowMs: number): void {
     if (this.#pings.length < maxPings)
       this.#pings.push({ endBytes: this.#writtenBytes, atMs: nowMs });
   }
 
   /** Returns the round trip of the oldest ping that this pong answers, or null. */
-  notePong({ receivedBytes }: Pong, nowMs: number): number | null {
+  recordPong({ receivedBytes }: Pong, nowMs: number): number | null {
     this.#receivedBytes = Math.min(receivedBytes, this.#writtenBytes);
     const count = this.#pings.findLastIndex(({ endBytes }) => endBytes <= receivedBytes) + 1;
     const [oldest] = this.#pings.splice(0, count);
@@ -88,7 +88,7 @@ export class ReceivingMeter {
   }
 
   /** Records a received chunk. Returns the pong to send in response, or null if none is due. */
-  noteArrival({ bytes, hasPing, hasEnd, isUnfinished }: Arrival, nowMs: number): Pong | null {
+  recordArrival({ bytes, hasPing, hasEnd, isUnfinished }: Arrival, nowMs: number): Pong | null {
     this.#receivedBytes += bytes;
     if (hasEnd) this.#bursts = 0;
     if (isUnfinished && (this.#bursts === 0 || nowMs - this.#burstAtMs >= burstGapMs)) {

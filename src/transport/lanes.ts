@@ -66,7 +66,7 @@ export class Lanes {
   }
 
   /** Records that the direct link to a peer has opened, so that its relay route will soon be abandoned. */
-  noteOpened(peer: string): void {
+  recordOpened(peer: string): void {
     this.#relayedSinceMs.delete(peer);
   }
 

@@ -65,7 +65,7 @@ export class LinkMeter {
   /** When the current backlog of the bulk lane was first observed; null if there is none. */
   #backlogSinceMs: number | null = null;
   /** The start of the current throughput sample: the bulk connection's last pong. Null unless it is saturated. */
-  #full: { readonly receivedBytes: number; readonly atMs: number } | null = null;
+  #rateSampleStart: { readonly receivedBytes: number; readonly atMs: number } | null = null;
   /** The bytes that the saturated lane has carried, and the time that took. Older samples have less weight. */
   readonly #transferred = { bytes: 0, ms: 0 };
 
@@ -85,10 +85,10 @@ export class LinkMeter {
     this.#lanes = createLanes();
     this.#samples = [];
     this.#backlogSinceMs = null;
-    this.#full = null;
+    this.#rateSampleStart = null;
   }
 
-  noteRoundTrip(ms: number): void {
+  recordRoundTrip(ms: number): void {
     const samples = this.#samples;
     const nowMs = this.#clock.now();
     const isAfterOutage = (samples.at(-1) ?? 0) > withLossMs(this.#medianMs ?? ms);
@@ -106,17 +106,17 @@ export class LinkMeter {
   }
 
   /** Records a pong. Returns true if transfers to the peer are slow. */
-  notePong(lane: Lane, pong: Pong): boolean {
-    const roundTripMs = this.#lanes[lane].notePong(pong, this.#clock.now());
-    if (lane === 'main' && roundTripMs !== null) this.noteRoundTrip(roundTripMs);
+  recordPong(lane: Lane, pong: Pong): boolean {
+    const roundTripMs = this.#lanes[lane].recordPong(pong, this.#clock.now());
+    if (lane === 'main' && roundTripMs !== null) this.recordRoundTrip(roundTripMs);
     const isSlow = (lane === 'bulk' && this.#hasLastingBacklog()) || pong.isSlow;
-    if (isSlow) this.noteSlow();
+    if (isSlow) this.recordSlowTransfer();
     if (lane === 'bulk') this.#measureRate(isSlow);
     return isSlow;
   }
 
   /** Records a slow transfer of a large message to or from the peer. */
-  noteSlow(): void {
+  recordSlowTransfer(): void {
     this.#slowAtMs = this.#clock.now();
   }
 
@@ -133,13 +133,18 @@ export class LinkMeter {
 
   #measureRate(isSlow: boolean): void {
     const { receivedBytes, waitingBytes } = this.#lanes.bulk;
-    const [full, transferred, atMs] = [this.#full, this.#transferred, this.#clock.now()];
-    if (full !== null) {
-      const decay = Math.exp((full.atMs - atMs) / rateWindowMs);
-      transferred.bytes = decay * transferred.bytes + receivedBytes - full.receivedBytes;
-      transferred.ms = decay * transferred.ms + atMs - full.atMs;
+    const [sampleStart, transferred, atMs] = [
+      this.#rateSampleStart,
+      this.#transferred,
+      this.#clock.now(),
+    ];
+    if (sampleStart !== null) {
+      const decay = Math.exp((sampleStart.atMs - atMs) / rateWindowMs);
+      transferred.bytes = decay * transferred.bytes + receivedBytes - sampleStart.receivedBytes;
+      transferred.ms = decay * transferred.ms + atMs - sampleStart.atMs;
     }
-    this.#full = isSlow && waitingBytes >= minBacklogBytes ? { receivedBytes, atMs } : null;
+    this.#rateSampleStart =
+      isSlow && waitingBytes >= minBacklogBytes ? { receivedBytes, atMs } : null;
   }
 
   get #backlogMs(): number {
@@ -158,7 +163,7 @@ export class LinkMeter {
   }
 
   /** Whether the peer is considered dead, given how long each lane has been silent. */
-  isGone(mainMs: number, bulkMs: number): boolean {
+  isPeerDead(mainMs: number, bulkMs: number): boolean {
     const limitMs = this.silenceMs;
     return (
       Math.min(mainMs, bulkMs) >= limitMs ||

@@ -3,7 +3,7 @@
  * sent as bytes here too, so that nodes share no data.
  */
 
-import { checkOptionalsOf } from '../common/options.ts';
+import { checkOptionalOptions } from '../common/options.ts';
 import type { Links, Network, NetworkPlace } from './network.ts';
 
 /** The options of a network within one process. */
@@ -22,12 +22,12 @@ export class LocalNetwork implements Network {
   readonly #isolated = new Set<string>();
 
   constructor(options: LocalNetworkOptions = {}) {
-    checkOptionalsOf('LocalNetwork', options, { delayMs: 'number' });
+    checkOptionalOptions('LocalNetwork', options, { delayMs: 'number' });
     this.#delayMs = options.delayMs ?? 0;
   }
 
-  async open(place: NetworkPlace): Promise<Links> {
-    const { id } = place;
+  async open(endpoint: NetworkPlace): Promise<Links> {
+    const { id } = endpoint;
     if (this.#endpoints.has(id)) throw new Error(`node ${id} already exists in this network`);
     if (this.#stoppedVolatileNodes.has(id)) {
       throw new Error(
@@ -37,7 +37,7 @@ export class LocalNetwork implements Network {
       );
     }
     for (const other of this.#endpoints.values()) other.added(id);
-    this.#endpoints.set(id, place);
+    this.#endpoints.set(id, endpoint);
     const endpoints = this.#endpoints;
     let hasSent = false;
     return {
@@ -46,11 +46,11 @@ export class LocalNetwork implements Network {
       },
       send: (to, message) => {
         hasSent = true;
-        this.#send(place, to, message);
+        this.#send(endpoint, to, message);
       },
       close: async () => {
-        if (this.#endpoints.get(id) === place) this.#endpoints.delete(id);
-        if (hasSent && !place.isDurable) this.#stoppedVolatileNodes.add(id);
+        if (this.#endpoints.get(id) === endpoint) this.#endpoints.delete(id);
+        if (hasSent && !endpoint.isDurable) this.#stoppedVolatileNodes.add(id);
       },
     };
   }

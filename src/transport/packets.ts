@@ -1,7 +1,7 @@
 /** Encodes peer messages as CBOR. Commands and results use the same encoding as in the log. */
 
 import { isUint8Array } from '../common/realm.ts';
-import { Slabs } from '../common/slabs.ts';
+import { SlabAllocator } from '../common/slabs.ts';
 import type { Entry } from '../raft/index.ts';
 import { check, FieldFault } from '../raft/parsing/fields.ts';
 import {
@@ -101,7 +101,7 @@ const kinds: ReadonlyMap<string, PeerMessageKind> = new Map(
 );
 
 /** Received commands are copied into slabs, because they stay in the log for a long time. */
-const commandMemory = new Slabs();
+const commandMemory = new SlabAllocator();
 
 /**
  * Parses a peer message. All byte fields are copied, so the result does not alias the receive buffer.

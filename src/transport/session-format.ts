@@ -49,20 +49,20 @@ const maxCacheBytes = 8 * 1024 * 1024;
 
 /** Caches the encodings of recent large commands, because the log and each peer need the same bytes. */
 class EncodingCache<Command> {
-  readonly #known = new Map<Command, Uint8Array>();
+  readonly #encodings = new Map<Command, Uint8Array>();
   #bytes = 0;
 
   get(command: Command): Uint8Array | undefined {
-    return this.#bytes === 0 ? undefined : this.#known.get(command);
+    return this.#bytes === 0 ? undefined : this.#encodings.get(command);
   }
 
   add(command: Command, encoded: Uint8Array): Uint8Array {
     if (encoded.length < minCachedBytes) return encoded;
     if (this.#bytes > maxCacheBytes) {
-      this.#known.clear();
+      this.#encodings.clear();
       this.#bytes = 0;
     }
-    this.#known.set(command, encoded);
+    this.#encodings.set(command, encoded);
     this.#bytes += encoded.length;
     return encoded;
   }

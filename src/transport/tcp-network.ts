@@ -7,7 +7,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { checkOptionsOf } from '../common/options.ts';
+import { checkOptionTypes } from '../common/options.ts';
 import { isMap } from '../common/realm.ts';
 import { LinkMeter } from './link-meter.ts';
 import { isBorrowing, type Links, type Network, type NetworkPlace } from './network.ts';
@@ -45,10 +45,10 @@ export class TcpNetwork implements Network {
 
   /** @throws TypeError when an option is misspelt, or an address or a limit is not valid */
   constructor(options: TcpNetworkOptions) {
-    checkOptionsOf('TcpNetwork', options, tcpOptionKinds);
+    checkOptionTypes('TcpNetwork', options, tcpOptionKinds);
     const { addresses, tls, observer } = options;
-    if (tls) checkOptionsOf('tls of TcpNetwork', tls, tlsOptionKinds);
-    if (observer) checkOptionsOf('observer of TcpNetwork', observer, tcpObserverKinds);
+    if (tls) checkOptionTypes('tls of TcpNetwork', tls, tlsOptionKinds);
+    if (observer) checkOptionTypes('observer of TcpNetwork', observer, tcpObserverKinds);
     if (!addresses) {
       throw new TypeError(
         "TcpNetwork requires the option addresses, such as { a: '10.0.0.1:7000' }",
@@ -128,14 +128,14 @@ export class TcpNetwork implements Network {
    * @throws Error when they cannot be used, or the network has no TLS
    */
   renewTls(tls: NonNullable<TcpNetworkOptions['tls']>): void {
-    checkOptionsOf('tls of TcpNetwork', tls, tlsOptionKinds);
+    checkOptionTypes('tls of TcpNetwork', tls, tlsOptionKinds);
     if (this.#tls === undefined) throw new Error('this network was created without tls');
     for (const { listener } of this.#open) listener.renewTls(tls);
     this.#tls = tls;
   }
 
-  async open(place: NetworkPlace): Promise<Links> {
-    const { id, cluster, isDurable, clock, random, gate } = place;
+  async open(endpoint: NetworkPlace): Promise<Links> {
+    const { id, cluster, isDurable, clock, random, gate } = endpoint;
     const { observer = {}, introduction, about, admit } = this.#options;
     const { listen = this.#addresses.get(id) } = this.#options;
     if (listen === undefined) {
@@ -158,12 +158,12 @@ export class TcpNetwork implements Network {
       onWelcomed: (peer) => links.get(peer)?.retryNow(),
       silenceMs: (peer) => links.get(peer)?.meter.silenceMs ?? 0,
       onSlow(peer) {
-        links.get(peer)?.meter.noteSlow();
-        place.alive?.(peer);
+        links.get(peer)?.meter.recordSlowTransfer();
+        endpoint.alive?.(peer);
       },
-      receive: isBorrowing(place)
-        ? place.receive
-        : (from, message) => place.receive(from, Buffer.from(message)),
+      receive: isBorrowing(endpoint)
+        ? endpoint.receive
+        : (from, message) => endpoint.receive(from, Buffer.from(message)),
     });
     gate?.begin();
     const tls = (): TcpNetworkOptions['tls'] => this.#tls;
@@ -185,9 +185,9 @@ export class TcpNetwork implements Network {
         random,
         observer,
         meter: new LinkMeter(clock),
-        onLost: () => place.lost(to),
-        onAlive: () => place.alive?.(to),
-        onMeasured: () => place.measured?.(to),
+        onLost: () => endpoint.lost(to),
+        onAlive: () => endpoint.alive?.(to),
+        onMeasured: () => endpoint.measured?.(to),
       });
       links.set(to, link);
     };
@@ -197,14 +197,14 @@ export class TcpNetwork implements Network {
       added(node) {
         if (node === id) return;
         dial(node);
-        place.added(node);
+        endpoint.added(node);
       },
       moved: (node) => links.get(node)?.retryNow(),
       removed(node) {
         void links.get(node)?.close();
         links.delete(node);
         listener.drop(node);
-        place.removed?.(node);
+        endpoint.removed?.(node);
       },
     };
     this.#open.add(open);

@@ -83,8 +83,8 @@ export class DrivenCluster {
       logDirectory: this.#directory.nodeLogs,
       network: this.#network,
       clock: realClock,
-      onBadLine: ({ node, fault }) => {
-        throw new Error(`node ${node} printed an invalid message: ${fault}`);
+      onBadLine: ({ node, problem }) => {
+        throw new Error(`node ${node} printed an invalid message: ${problem}`);
       },
       onStderrLine: () => {},
       onRestarted: () => {},

@@ -8,7 +8,7 @@ import { get as getSecure } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
-import { selfSigned } from '../../src/store/server/tls/self-signed.ts';
+import { generateSelfSigned } from '../../src/store/server/tls/self-signed.ts';
 import { repositoryFile } from '../support/process.ts';
 import { cpuMsOf, mainThreadMsOf } from './cpu-time.ts';
 
@@ -162,7 +162,7 @@ function spaceOf(directory: string, counts: (path: string) => boolean): number {
 function writeCertificate(directory: string): { tls: Tls; flags: readonly string[] } {
   const dayMs = 86_400_000;
   const times = { fromMs: Date.now() - dayMs, toMs: Date.now() + 365 * dayMs };
-  const { cert, key } = selfSigned({ hosts: ['127.0.0.1'], ...times });
+  const { cert, key } = generateSelfSigned({ hosts: ['127.0.0.1'], ...times });
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
   mkdirSync(directory, { recursive: true });
   writeFileSync(certFile, cert);

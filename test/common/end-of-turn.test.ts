@@ -3,7 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { grouping, withOtherWrites, working, writing } from '../../src/common/end-of-turn.ts';
+import {
+  deferToWritePhase,
+  effectsPhase,
+  groupingPhase,
+  writePhase,
+} from '../../src/common/end-of-turn.ts';
 
 function setUp() {
   const done: string[] = [];
@@ -17,13 +22,13 @@ function setUp() {
 
 test('end of turn: work added to a later phase runs in the same event loop turn', async () => {
   const { done, note, turn } = setUp();
-  writing.add(note('ready answer'));
-  grouping.add(() => {
+  writePhase.add(note('ready answer'));
+  groupingPhase.add(() => {
     done.push('group');
-    working.add(() => {
+    effectsPhase.add(() => {
       done.push('work');
-      writing.add(note('message'));
-      void Promise.resolve().then(() => writing.add(note('answer')));
+      writePhase.add(note('message'));
+      void Promise.resolve().then(() => writePhase.add(note('answer')));
     });
   });
   assert.deepEqual(done, []);
@@ -31,7 +36,7 @@ test('end of turn: work added to a later phase runs in the same event loop turn'
 });
 
 test('end of turn: work added to the running phase waits for the next event loop turn', async () => {
-  for (const phase of [grouping, working, writing]) {
+  for (const phase of [groupingPhase, effectsPhase, writePhase]) {
     const { done, turn } = setUp();
     let left = 5;
     const again = (): void => {
@@ -49,9 +54,9 @@ test('end of turn: work added to the running phase waits for the next event loop
 test('withOtherWrites defers a write to the end of the turn only if other work is scheduled', async () => {
   const { done, note, turn } = setUp();
   const atOnce = (write: () => void): void => write();
-  withOtherWrites(note('alone'), atOnce);
-  working.add(note('work'));
-  withOtherWrites(note('together'), atOnce);
+  deferToWritePhase(note('alone'), atOnce);
+  effectsPhase.add(note('work'));
+  deferToWritePhase(note('together'), atOnce);
   assert.deepEqual(done, ['alone']);
   assert.deepEqual(await turn(), ['alone', 'together', 'work']);
 });

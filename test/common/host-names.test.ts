@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BackgroundIo } from '../../src/common/background-io.ts';
-import { Lookups } from '../../src/common/host-names.ts';
+import { HostResolver } from '../../src/common/host-names.ts';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 
 /** The system's resolver takes five seconds, and knows only `slow`. DNS knows only `near`. */
@@ -11,7 +11,7 @@ function slowServer() {
   const clock = new VirtualClock();
   const asked: string[] = [];
   const answers: string[] = [];
-  const lookups = new Lookups(new BackgroundIo(clock), clock);
+  const lookups = new HostResolver(new BackgroundIo(clock), clock);
   const attempt = (host: string): void => {
     const system = async (): Promise<string[]> => {
       asked.push(host);

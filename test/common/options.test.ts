@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkOptionsOf, nearest, type OptionKinds } from '../../src/common/options.ts';
+import { checkOptionTypes, closestName, type OptionKinds } from '../../src/common/options.ts';
 
 interface Options {
   readonly timeoutMs?: number;
@@ -20,7 +20,7 @@ const known: OptionKinds<Options> = {
   onHalted: 'function',
 };
 
-const check = (given: object): void => checkOptionsOf<Options>('start', given, known);
+const check = (given: object): void => checkOptionTypes<Options>('start', given, known);
 
 const misspelt: readonly [given: object, meant: string][] = [
   [{ timeoutMS: 1 }, 'timeoutMs'],
@@ -81,7 +81,7 @@ test('an option of the wrong type is rejected, and the error shows its value', (
 });
 
 test('the suggestion for a misspelt option is the closest known name', () => {
-  assert.equal(nearest('comand', ['command', 'commend']), 'command');
-  assert.equal(nearest('qeury', ['command', 'query']), 'query');
-  assert.equal(nearest('delete', ['command', 'query']), null);
+  assert.equal(closestName('comand', ['command', 'commend']), 'command');
+  assert.equal(closestName('qeury', ['command', 'query']), 'query');
+  assert.equal(closestName('delete', ['command', 'query']), null);
 });

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { deflateRawSync, gzipSync } from 'node:zlib';
-import { readTextFile, readTextPieces, TextFileFault } from '../../src/common/text-file.ts';
+import { readTextChunks, readTextFile, TextFileError } from '../../src/common/text-file.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-text-'));
 after(() => rmSync(scratch, { recursive: true }));
@@ -40,9 +40,9 @@ test('readTextFile returns the same text for every encoding, line ending and com
 
 test('readTextPieces returns the same text as readTextFile, except for line endings', () => {
   const long = 'é\n'.repeat(300_000);
-  assert.equal([...readTextPieces(fileOf(`\uFEFF${long}`))].join(''), long);
+  assert.equal([...readTextChunks(fileOf(`\uFEFF${long}`))].join(''), long);
   for (const [how, bytes] of forms) {
-    const read = [...readTextPieces(fileOf(bytes))].join('');
+    const read = [...readTextChunks(fileOf(bytes))].join('');
     assert.equal(read.replaceAll(/\r\n?/g, '\n'), text, how);
   }
 });
@@ -63,7 +63,7 @@ test('readTextFile rejects binary files and says what to do instead', () => {
     const path = fileOf(bytes);
     assert.throws(
       () => readTextFile(path),
-      (error) => error instanceof TextFileFault && message.test(error.message),
+      (error) => error instanceof TextFileError && message.test(error.message),
       `${message}`,
     );
   }

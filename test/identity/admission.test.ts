@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { claims } from '../../src/identity/admission.ts';
+import { newClaims } from '../../src/identity/admission.ts';
 import type { Handshake } from '../../src/identity/handshake.ts';
-import { bindingOf, type ClusterRecord, unbound } from '../../src/identity/record.ts';
+import { bindingOf, type ClusterRecord, vacantBinding } from '../../src/identity/record.ts';
 import { byRole, Scenario } from './scenario.ts';
 
 test('a stale handshake from a removed member does not bind its name to its old data directory again', async () => {
   const [{ process }, { node }] = byRole(await new Scenario().cluster());
   const [before, core] = [process?.guard.cluster, process?.core];
   assert.ok(before && core);
-  const released = { ...before, bindings: [{ ...unbound(node), generation: 1 }] };
+  const released = { ...before, bindings: [{ ...vacantBinding(node), generation: 1 }] };
   const isClaimed = (directory: string, cluster: ClusterRecord): boolean => {
     const handshake = { directory, cluster, loss: null } as Handshake;
-    return claims(released, core, new Map([[node, handshake]])).length > 0;
+    return newClaims(released, core, new Map([[node, handshake]])).length > 0;
   };
   const holder = bindingOf(before, node)?.directory ?? '';
   assert.equal(isClaimed(holder, before), false);

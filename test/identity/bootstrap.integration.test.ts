@@ -123,7 +123,7 @@ test('the only initial member of a grown cluster does not bootstrap a second clu
   const scenario = new Scenario();
   const machines = scenario.site();
   const [n1, n2, n3] = machines;
-  for (const machine of machines) machine.first = ['n1'];
+  for (const machine of machines) machine.initialMembers = ['n1'];
   await scenario.start(...machines);
   await scenario.changeVoters(machines, machines);
   assert.ok(await scenario.write(n2, 'x'));

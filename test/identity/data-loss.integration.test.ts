@@ -165,7 +165,7 @@ test('a rejoining initial member does not elect itself using the first configura
   const scenario = new Scenario();
   const machines = scenario.site();
   const [n1, n2] = machines;
-  for (const machine of machines) machine.first = ['n1'];
+  for (const machine of machines) machine.initialMembers = ['n1'];
   await scenario.start(...machines);
   await scenario.changeVoters(machines, machines);
   assert.ok(await scenario.write(n2, 'x'));

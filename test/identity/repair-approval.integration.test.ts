@@ -15,7 +15,7 @@ import { admissionStatusOf, byRole, identityOf, leaderOf, Scenario, wipe } from 
 /** Starts a repair request on a running node. The approval is appended to the returned array. */
 function requestRepair({ process }: Machine): RepairApproval[] {
   const approvals: RepairApproval[] = [];
-  process?.guard.noteFiles('a table is damaged', false);
+  process?.guard.reportFileHealth('a table is damaged', false);
   process?.guard.requestRepair((approval) => approvals.push(approval));
   return approvals;
 }
@@ -58,7 +58,10 @@ test('a corrupt follower keeps voting, and gets no approval to replace its files
   const approvals = requestRepair(damaged);
   await scenario.clock.advance(3000);
   assert.equal(approvals.length, 0);
-  assert.match(damaged.process?.guard.obstacle ?? '', new RegExp(`${other.node} does not respond`));
+  assert.match(
+    damaged.process?.guard.pendingApprovalReason ?? '',
+    new RegExp(`${other.node} does not respond`),
+  );
   assert.equal(leader.process?.guard.damageOf(damaged.node), 'a table is damaged');
   assert.ok(await scenario.write(leader, 'second'));
   await scenario.start(other);
@@ -116,9 +119,9 @@ test('repairs of two corrupt members are approved in a five-node cluster, but no
 test('a corrupt leader finds an intact voter to transfer leadership to', async () => {
   const scenario = new Scenario();
   const [leader, damaged, intact] = byRole(await scenario.cluster());
-  damaged.process?.guard.noteFiles('a table is damaged', false);
+  damaged.process?.guard.reportFileHealth('a table is damaged', false);
   await scenario.clock.advance(100);
-  assert.equal(leader.process?.guard.successors[0], intact.node);
+  assert.equal(leader.process?.guard.transferTargets[0], intact.node);
 });
 
 test('a node too corrupt to start gets repair approval if its cluster record or directory ID is still readable', async () => {

@@ -9,9 +9,9 @@ import { isDeep } from '../support/tiers.ts';
 test('simulated directory and address faults never mix cluster histories or lose a write', async () => {
   const stories: string[] = [];
   for (let seed = 1; seed <= (isDeep ? 100 : 12); seed++) {
-    const { violation, story } = await simulateIdentity(seed);
+    const { violation, trace } = await simulateIdentity(seed);
     assert.equal(violation, null, `seed ${seed}`);
-    stories.push(...story);
+    stories.push(...trace);
   }
   for (const accident of [
     /an empty disk/,
@@ -27,8 +27,8 @@ test('simulated directory and address faults never mix cluster histories or lose
 test('simulate --identity prints the same trace for the same seed', async () => {
   const args = ['simulate', '--identity', '--seed', '2'];
   const { status, stdout } = await run(repositoryFile('bin/raftwright'), args);
-  const { story } = await simulateIdentity(2);
+  const { trace } = await simulateIdentity(2);
   assert.equal(status, 0);
-  assert.ok(stdout.startsWith(story.join('\n')));
+  assert.ok(stdout.startsWith(trace.join('\n')));
   assert.match(stdout, /\nVALID\n$/);
 });

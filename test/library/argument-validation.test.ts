@@ -82,7 +82,10 @@ test('the simulator and the checkers reject invalid arguments', async () => {
     [() => simulator.drawPlan(js({ seed: 1 })), /seed must be a number/],
     [() => simulator.drawPlan(1, js({ node: 3 })), /did you mean nodes/],
     [() => simulator.runPlan(plan, js({ onEvents() {} })), /did you mean onEvent/],
-    [() => simulator.simulate(js({ seed: 1, workload() {} })), /machine is required when workload is set/],
+    [
+      () => simulator.simulate(js({ seed: 1, workload() {} })),
+      /machine is required when workload is set/,
+    ],
     [() => simulator.explainFailure(plan, simulator.runPlan, js({ runs: 1 })), /maxRuns/],
     [() => checker.checkHistory(js([])), /readHistory/],
     [() => checker.checkHistory({ keys: [] }, js({ model: 'queue' })), /unknown option model/],

@@ -149,7 +149,10 @@ test('public APIs other than startNode also report misspelt options', async () =
       /plan: unknown option node: did you mean nodes/,
     ],
     [simulate({ seed: 1, machin: () => new Sum() } as never), /did you mean machine/],
-    [serveMetrics({ registry: new Registry(), port: 1 } as never), /the option basePort is required/],
+    [
+      serveMetrics({ registry: new Registry(), port: 1 } as never),
+      /the option basePort is required/,
+    ],
     [serveMetrics({ registery: new Registry() } as never), /did you mean registry/],
   ];
   for (const [promise, message] of promised) {

@@ -10,7 +10,7 @@ import {
 import type { Table } from '../../src/lsm/table.ts';
 import { bytesOf } from './reference-engine.ts';
 
-const shape: LevelLimits = { level0Tables: 4, level1Bytes: 100, growth: 10 };
+const shape: LevelLimits = { level0Tables: 4, level1Bytes: 100, sizeRatio: 10 };
 
 function tableOf(smallest: string, largest: string, bytes: number): Table {
   const keys = { smallest: bytesOf(smallest), largest: bytesOf(largest) };

@@ -8,17 +8,17 @@ import { MemoryDisk } from '../persistence/memory-disk.ts';
 test('the compactor reports lag well before it stalls writes', () => {
   const stateWith = (newest: number) => {
     const levels = { current: { tables: [Array(newest), Array(100)] } };
-    const shape: CompactorOptions['shape'] = { level0Tables: 4, level1Bytes: 1, growth: 10 };
+    const limits: CompactorOptions['limits'] = { level0Tables: 4, level1Bytes: 1, sizeRatio: 10 };
     return new Compactor({
       levels,
-      shape,
+      limits,
       tables: { tableBytes: 1 },
     } as unknown as CompactorOptions);
   };
   assert.deepEqual(
     [0, 15, 16, 31, 32].map((newest) => {
-      const { isLagging, mustStallWrites: isFarBehind } = stateWith(newest);
-      return [isLagging, isFarBehind];
+      const { isLagging, mustStallWrites } = stateWith(newest);
+      return [isLagging, mustStallWrites];
     }),
     [
       [false, false],

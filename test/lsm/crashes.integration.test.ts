@@ -221,7 +221,7 @@ test('the engine reports a missing, bit-flipped or truncated file by name', asyn
     }
     for (let end = 0; end < length; end += isDeep ? 5 : 59) {
       const disk = sound.copy();
-      disk.files.get(name)?.cut(end);
+      disk.files.get(name)?.truncate(end);
       assert.ok(await isRefused(disk, plain, name), `${name} ends at byte ${end}`);
     }
   }
@@ -234,7 +234,7 @@ test('the engine rejects writes on a full disk, and accepts them again once spac
   const random = createRandom(5);
   let failures = 0;
   for (let index = 1; index <= 300; index++) {
-    if (index % 30 === 0) disk.makeRoom(1500);
+    if (index % 30 === 0) disk.limitFreeSpace(1500);
     const changes = drawChanges(random);
     const write = (): void => engine.write(toChanges(changes), positionAt(index));
     try {

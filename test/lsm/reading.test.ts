@@ -30,7 +30,7 @@ test('closing an SSTable evicts its blocks from the cache, unless they are pinne
   cache.add(block, open, 0);
   cache.add(block, closed, 0);
   cache.pin(cache.add(block, closed, 1));
-  const hasRoom = (): boolean => cache.noteRead(10_000, new Uint32Array(1), 0);
+  const hasRoom = (): boolean => cache.recordRead(10_000, new Uint32Array(1), 0);
   assert.equal(hasRoom(), false);
   cache.drop(closed);
   assert.equal(hasRoom(), true);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Engine, type FileDamage } from '../../src/lsm/index.ts';
-import { readFailureOf } from '../../src/persistence/read-failure.ts';
+import { readErrorOf } from '../../src/persistence/read-failure.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
 import { damagesOf, scrubbed, systemError } from '../persistence/scrubbed.ts';
 
@@ -120,7 +120,7 @@ for (const [name, use] of Object.entries(uses)) {
     broken = table;
     await assert.rejects(
       use(engine, table),
-      (error) => readFailureOf(error)?.path === `/data/n1/${table}`,
+      (error) => readErrorOf(error)?.path === `/data/n1/${table}`,
     );
     assert.deepEqual(reported, []);
   });
@@ -129,7 +129,7 @@ for (const [name, use] of Object.entries(uses)) {
 test('a read failure while sending or receiving a snapshot reports the failing path', async () => {
   const { disk, engine, table } = await usedEngine();
   const snapshot = await engine.snapshot();
-  const isOf = (path: string) => (error: unknown) => readFailureOf(error)?.path === path;
+  const isOf = (path: string) => (error: unknown) => readErrorOf(error)?.path === path;
   const read = disk.read.bind(disk);
   disk.read = (name, offset, length) =>
     offset === 7 ? Promise.reject(systemError('EIO')) : read(name, offset, length);

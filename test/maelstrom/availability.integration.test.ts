@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawPartition } from '../../src/lab/ground/faults/partitions.ts';
+import { randomPartition } from '../../src/lab/ground/faults/partitions.ts';
 import type { Grudge } from '../../src/lab/ground/network/maelstrom-network.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';
@@ -46,7 +46,7 @@ for (const size of [3, 5]) {
       const cluster = await VirtualCluster.start(size);
       await runLoad(cluster, 500);
       const terms = cluster.terms;
-      cluster.partition(drawPartition('majorities-ring', cluster.names, createRandom(3)));
+      cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
       const answers = await runLoad(cluster, 3000);
       assert.ok(answers.every(isServed));
       assert.ok(longestMs(answers) < 250, `the longest took ${longestMs(answers)} ms`);
@@ -62,7 +62,7 @@ test('one-way ring partitions that change every second delay clients only briefl
   const random = createRandom(8);
   const open: Promise<Answer>[] = [];
   for (let turn = 0; turn < 10; turn++) {
-    cluster.partition(drawPartition('majorities-ring', cluster.names, random));
+    cluster.partition(randomPartition('majorities-ring', cluster.names, random));
     await sendLoad(cluster, 1000, open);
   }
   await cluster.clock.advance(1000);
@@ -90,7 +90,7 @@ test('a node without a direct link to the leader still serves its clients', asyn
 test('messages are relayed around a broken link on a high-latency network', async () => {
   const cluster = await VirtualCluster.start(3, { meanMs: 50, distribution: 'exponential' });
   await runLoad(cluster, 3000);
-  cluster.partition(drawPartition('majorities-ring', cluster.names, createRandom(3)));
+  cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
   const answers = await runLoad(cluster, 3000);
   const served = answers.filter(isServed).length / answers.length;
   assert.ok(served > 0.9, `${served} of all`);

@@ -6,11 +6,14 @@ import {
   isTestHarness,
   type Launcher,
   launcherOf,
-  type Origin,
+  type ProcessContext,
 } from '../../src/maelstrom/quirks/launcher.ts';
 
 /** Classifies a chain of ancestor command lines, parent first. Their PIDs count down from 100. */
-function launcherAmong(commands: readonly string[], more: Partial<Origin> = {}): Launcher | null {
+function launcherAmong(
+  commands: readonly string[],
+  more: Partial<ProcessContext> = {},
+): Launcher | null {
   const ancestors = commands.map((command, at) => ({ pid: 100 - at, command }));
   return launcherOf({
     ancestors,

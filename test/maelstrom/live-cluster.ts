@@ -77,7 +77,7 @@ export class LiveCluster {
       logDirectory,
       network: this.network,
       clock: this.#clock,
-      onBadLine: ({ node, fault }) => this.#broke(`${node}: ${fault}`),
+      onBadLine: ({ node, problem }) => this.#broke(`${node}: ${problem}`),
       onStderrLine: (node, line) => this.#noteLine(node, line),
       onRestarted: () => {},
       onOverflow: () => {},

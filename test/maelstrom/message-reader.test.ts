@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MessageReader, type Received } from '../../src/maelstrom/message-reader.ts';
+import { MessageReader, type ParsedLine } from '../../src/maelstrom/message-reader.ts';
 
-function received(chunks: readonly string[], maxLineBytes = 200): Received[] {
-  const all: Received[] = [];
+function received(chunks: readonly string[], maxLineBytes = 200): ParsedLine[] {
+  const all: ParsedLine[] = [];
   const reader = new MessageReader(maxLineBytes, (each) => all.push(each));
   for (const chunk of chunks) reader.push(Buffer.from(chunk));
   reader.end();
@@ -13,7 +13,7 @@ function received(chunks: readonly string[], maxLineBytes = 200): Received[] {
 const line = (body: object): string => JSON.stringify({ src: 'c1', dest: 'n1', body });
 
 /** Summarizes the parsed lines. */
-function summarize(all: readonly Received[]): (string | null)[] {
+function summarize(all: readonly ParsedLine[]): (string | null)[] {
   return all.map((each) => (each.ok ? each.message.body.type : each.fault.slice(0, 8)));
 }
 

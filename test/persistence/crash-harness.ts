@@ -12,8 +12,8 @@ import {
 } from '../../src/lab/ground/disk/simulated-disk.ts';
 import {
   allSurvives,
-  drawSurvival,
   nothingSurvives,
+  randomSurvival,
   type Survival,
 } from '../../src/lab/ground/disk/survival.ts';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
@@ -115,7 +115,7 @@ async function problemAfter(
   } catch (error) {
     return `it is refused: ${(error as Error).message}`;
   }
-  const found = model.find(loaded);
+  const found = model.checkLoaded(loaded);
   if (found.kind === 'wrong') return found.problem;
   if (!continuesWriting) return null;
   const after = model.copy();
@@ -159,7 +159,7 @@ async function problemAfterMoreWrites(
   }
   disk.crash(nothingSurvives);
   try {
-    const found = model.find(await open(mountDisk(disk)).load());
+    const found = model.checkLoaded(await open(mountDisk(disk)).load());
     return found.kind === 'held' ? null : `after it has gone on, ${found.problem}`;
   } catch (error) {
     return `after it has gone on it is refused: ${(error as Error).message}`;
@@ -192,7 +192,7 @@ export function* disksAfter(
     }
   }
   for (let sample = 0; sample < (length === 0 ? 2 : 12); sample++) {
-    const survival = drawSurvival(random, noFaults);
+    const survival = randomSurvival(random, noFaults);
     yield { disk: crashed(survival, length), what: `${next}: sample ${sample}` };
   }
 }
@@ -318,7 +318,7 @@ async function problemAfterPowerLoss(
   disk: SimulatedDisk,
 ): Promise<string | null> {
   const loaded = await open(mountDisk(disk)).load();
-  const found = model.find(loaded);
+  const found = model.checkLoaded(loaded);
   if (found.kind === 'wrong') return found.problem;
   const read = model.copy();
   read.restart(loaded, found.parts);
@@ -346,7 +346,7 @@ export async function damage(
     return 'refused';
   }
   const finds = (point: StorePoint | undefined): boolean =>
-    point?.model.find(loaded).kind === 'held';
+    point?.model.checkLoaded(loaded).kind === 'held';
   if (finds(points.at(-1))) return 'unharmed';
   return points.some(finds) ? 'forgetful' : 'wrong';
 }

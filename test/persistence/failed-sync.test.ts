@@ -18,7 +18,7 @@ import { persist, textFormat } from './text-commands.ts';
 const noFaults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
 
 function storeOn(disk: SimulatedDisk): FileStore<string> {
-  disk.giveUp();
+  disk.unlock();
   return new FileStore({
     disk: mountDisk(disk),
     node: 'n1',

@@ -82,7 +82,7 @@ export const fileStoreCases: readonly FileStoreCase[] = [
       for (const [name, { length }] of lastDisk(points).files) {
         for (let end = 0; end < length; end += isDeep ? 1 : 7) {
           const outcome = await damage(openFileStore, points, (disk) =>
-            disk.files.get(name)?.cut(end),
+            disk.files.get(name)?.truncate(end),
           );
           assert.notEqual(outcome, 'wrong', `${name} ends at byte ${end}`);
         }

@@ -118,7 +118,7 @@ async function runSeed(seed: number, faults: Partial<FileFaults>) {
     random: createRandom(seed + 1_000_000),
     faults: { ...noFaults, files: 1, segmentBytes: 700, ...faults },
     format: textFormat,
-    witness: { onDurable() {}, onSnapshot() {} },
+    observer: { onDurable() {}, onSnapshot() {} },
     onBroken: (rule, detail) => complaints.push(`${rule}: ${detail}`),
     onFailedStart: () => void failures++,
     onTurn() {},

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Engine } from '../../src/lsm/index.ts';
 import { bytesPerSync, type Disk } from '../../src/persistence/disk.ts';
-import { prepareSegment } from '../../src/persistence/segment-file.ts';
+import { preallocateSegment } from '../../src/persistence/segment-file.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const writers: Record<string, (disk: Disk) => Promise<unknown>> = {
-  'a new segment': (disk) => prepareSegment(disk, 1, 8 * bytesPerSync),
+  'a new segment': (disk) => preallocateSegment(disk, 1, 8 * bytesPerSync),
   'an SSTable': async (disk) => {
     const engine = await Engine.open(disk);
     for (let at = 0; at < 800; at++) engine.write([[Buffer.from(`${at}`), Buffer.alloc(10_000)]]);

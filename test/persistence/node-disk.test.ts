@@ -17,7 +17,7 @@ import type { DiskFile } from '../../src/persistence/disk.ts';
 import { nodeDisk } from '../../src/persistence/node-disk.ts';
 import { StoreRefusal } from '../../src/persistence/refusal.ts';
 
-/** Enough writes for the disk to switch to synchronous fsyncs; see `QuickSyncs`. */
+/** Enough writes for the disk to switch to synchronous fsyncs; see `SyncScheduler`. */
 const manyWrites = 20;
 
 function directory(t: TestContext): string {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asLogIndex, asTerm } from '../../src/raft/index.ts';
-import { createLog, indexBefore } from '../../src/raft/log.ts';
+import { createLog, trailingBaseIndex } from '../../src/raft/log.ts';
 
 test('the trailing entries kept before a snapshot are limited by count and by size', () => {
   const base = { index: asLogIndex(10), term: asTerm(1) };
@@ -14,7 +14,7 @@ test('the trailing entries kept before a snapshot are limited by count and by si
   }));
   const log = createLog(entries, base);
   const before = (maxEntries: number, maxBytes: number): number =>
-    indexBefore(log, asLogIndex(14), maxEntries, maxBytes);
+    trailingBaseIndex(log, asLogIndex(14), maxEntries, maxBytes);
   assert.equal(before(2, 1e9), 12);
   assert.equal(before(100, 1e9), 10);
   assert.equal(before(0, 1e9), 14);

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { type AddressInfo, createServer } from 'node:net';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { CallNotStarted, GrpcClient } from '../../src/rpc/grpc/client.ts';
+import { CallNotStartedError, GrpcClient } from '../../src/rpc/grpc/client.ts';
 import { serveCall } from '../../src/rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../src/rpc/grpc/status.ts';
 import { Connection, type ConnectionOptions } from '../../src/rpc/http2/connection.ts';
@@ -45,7 +45,7 @@ test('after GOAWAY, earlier gRPC calls complete and later ones are refused', asy
     return null;
   });
   const first = client.unary('/first', nothing);
-  await assert.rejects(client.unary('/second', nothing), CallNotStarted);
+  await assert.rejects(client.unary('/second', nothing), CallNotStartedError);
   streams[0]?.sendHeaders(answer);
   streams[0]?.sendData(framed(Buffer.from('x')));
   streams[0]?.end(ok);

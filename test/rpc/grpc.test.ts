@@ -6,7 +6,7 @@ import { connect as connectHttp2, createServer as createHttp2Server } from 'node
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { CallNotStarted, GrpcClient } from '../../src/rpc/grpc/client.ts';
+import { CallNotStartedError, GrpcClient } from '../../src/rpc/grpc/client.ts';
 import { isGrpc, type Method, type StreamCall, serveCall } from '../../src/rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../src/rpc/grpc/status.ts';
 import { Connection } from '../../src/rpc/http2/connection.ts';
@@ -176,11 +176,11 @@ test('a gRPC call on a closed connection fails as not started, so it can be retr
   const call = () => client.unary('/test.Test/Echo', Buffer.from('x'));
   await call();
   client.close();
-  await assert.rejects(call(), CallNotStarted);
+  await assert.rejects(call(), CallNotStartedError);
   const retired = await clientOf(await serve());
   const last = retired.unary('/test.Test/Echo', Buffer.from('x'));
   retired.retire();
-  await assert.rejects(retired.unary('/test.Test/Echo', Buffer.from('x')), CallNotStarted);
+  await assert.rejects(retired.unary('/test.Test/Echo', Buffer.from('x')), CallNotStartedError);
   assert.equal(String(await last), 'x');
 });
 

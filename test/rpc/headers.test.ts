@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HeaderDecoder } from '../../src/rpc/http2/header-decoder.ts';
 import { HeaderEncoder } from '../../src/rpc/http2/header-encoder.ts';
-import { ConnectionFault } from '../../src/rpc/http2/protocol.ts';
+import { ConnectionError } from '../../src/rpc/http2/protocol.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
@@ -79,7 +79,7 @@ test('the HPACK decoder rejects malformed header blocks', () => {
     '82 20',
     '3f ff ff 03',
   ]) {
-    assert.throws(() => new HeaderDecoder().decode(hex(block)), ConnectionFault, block);
+    assert.throws(() => new HeaderDecoder().decode(hex(block)), ConnectionError, block);
   }
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
-import { writing } from '../../src/common/end-of-turn.ts';
+import { writePhase } from '../../src/common/end-of-turn.ts';
 import { Connection } from '../../src/rpc/http2/connection.ts';
 import { FakeSocket } from './fake-socket.ts';
 
@@ -12,9 +12,9 @@ test("every HTTP/2 ping is acknowledged in the same event loop turn, including g
   const server = new Connection(socket as unknown as Socket, { isServer: true, onStream });
   for (const payload of ['0000000000000000', '02041010090e0707']) {
     client.output.ping(Buffer.from(payload, 'hex'), false);
-    writing.run();
+    writePhase.run();
     server.receive(Buffer.concat(clientSocket.written.splice(0)));
-    writing.run();
+    writePhase.run();
     const answer = Buffer.concat(socket.written.splice(0)).toString('hex');
     assert.ok(answer.endsWith(`000008060100000000${payload}`), answer);
   }

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromJson, toJson } from '../../src/rpc/protobuf/json.ts';
-import { jsonText } from '../../src/rpc/protobuf/json-text.ts';
-import { ProtobufFault } from '../../src/rpc/protobuf/reader.ts';
+import { toJsonChunks } from '../../src/rpc/protobuf/json-text.ts';
+import { ProtobufError } from '../../src/rpc/protobuf/reader.ts';
 import {
   keyValue,
   putRequest,
@@ -67,7 +67,7 @@ test('the protobuf decoder rejects malformed input', () => {
     '18 ffffffffffffffffffff01',
     'fb01 08',
   ]) {
-    assert.throws(() => putRequest.decode(hex(bytes)), ProtobufFault, bytes);
+    assert.throws(() => putRequest.decode(hex(bytes)), ProtobufError, bytes);
   }
   let nested: Partial<RequestOp> = {};
   for (let depth = 0; depth < 150; depth++) {
@@ -95,7 +95,7 @@ test("the protobuf JSON mapping matches etcd's gRPC gateway", () => {
     { lease: 2 ** 70 },
     { prev_kv: 1 },
   ]) {
-    assert.throws(() => fromJson(putRequest, wrong), ProtobufFault, JSON.stringify(wrong));
+    assert.throws(() => fromJson(putRequest, wrong), ProtobufError, JSON.stringify(wrong));
   }
   const both = { request_put: json, request_range: { key: 'YQ==' } };
   assert.throws(
@@ -124,7 +124,7 @@ test('a large protobuf message is converted to JSON in small chunks', () => {
     [rangeResponse, rangeResponse.create()],
     [txnResponse, txn],
   ] as const) {
-    const pieces = [...jsonText<object>(type, type.encode(message))];
+    const pieces = [...toJsonChunks<object>(type, type.encode(message))];
     assert.equal(pieces.join(''), JSON.stringify(toJson<object>(type, message)));
     for (const piece of pieces) assert.ok(piece.length < 400_000, `${piece.length} characters`);
   }

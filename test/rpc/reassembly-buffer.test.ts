@@ -26,7 +26,7 @@ test('a gRPC message that arrives byte by byte uses at most a few times its size
     maxMessageBytes: message.length,
     encoding: 'identity',
     onMessage: (whole) => received.push(Buffer.from(whole)),
-    onFault: assert.fail,
+    onError: assert.fail,
   });
   const before = usedBytes();
   for (let at = 0; at < bytes.length - 1; at++) stream.push(bytes.subarray(at, at + 1));

@@ -16,7 +16,7 @@ interface Link {
 /** Sends as fast as the window and the link allow. Returns the time that it takes, and the last size of the window. */
 function transfer(bytes: number, { roundTripMs, bytesPerSecond, handOver = (atMs) => atMs }: Link) {
   const window = new ReceiveWindow(0);
-  window.acknowledged(roundTripMs);
+  window.onSettingsAck(roundTripMs);
   const credits = [{ atMs: roundTripMs, total: initialReceiveWindowBytes }];
   let [linkMs, nowMs, total] = [0, 0, initialReceiveWindowBytes];
   let sent = 0;

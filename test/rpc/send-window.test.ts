@@ -6,7 +6,7 @@ import { SendWindow } from '../../src/rpc/http2/send-window.ts';
 
 test('a connection WINDOW_UPDATE resumes ready streams, skipping blocked and closed ones', () => {
   const window = new SendWindow();
-  window.left = 0;
+  window.remainingBytes = 0;
   const sent: string[] = [];
   let calls = 0;
   /** Creates a fake stream that has `bytes` left to send, and that may be blocked by its own flow-control window. */
@@ -16,9 +16,9 @@ test('a connection WINDOW_UPDATE resumes ready streams, skipping blocked and clo
       sendWindow: 0,
       pump(mostBytes = Number.POSITIVE_INFINITY) {
         assert.ok(++calls < 100, 'it never ends');
-        const part = isAllowed ? Math.min(rest, mostBytes, window.left) : 0;
+        const part = isAllowed ? Math.min(rest, mostBytes, window.remainingBytes) : 0;
         rest -= part;
-        window.left -= part;
+        window.remainingBytes -= part;
         if (part > 0) sent.push(`${name} ${part}`);
         if (rest > 0) window.wait(stream);
       },
@@ -33,5 +33,5 @@ test('a connection WINDOW_UPDATE resumes ready streams, skipping blocked and clo
   add('short', 10, true);
   window.addCredit(30_000);
   assert.deepEqual(sent, ['long 16384', 'short 10', 'long 3616']);
-  assert.equal(window.left, 30_000 - 20_010);
+  assert.equal(window.remainingBytes, 30_000 - 20_010);
 });

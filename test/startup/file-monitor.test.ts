@@ -25,8 +25,8 @@ async function startMonitor() {
     guard: {
       isRunning: true,
       admissionStatus: { kind: 'admitted' },
-      successors: [],
-      noteFiles() {},
+      transferTargets: [],
+      reportFileHealth() {},
     },
     replica: { status: () => ({ id: 'a', membership: { voters: ['a', 'b', 'c'] } }) },
     checks: [],
@@ -38,14 +38,14 @@ async function startMonitor() {
 
 test('a node at its daily self-healing limit never reports its corruption as self-repairable', async () => {
   const { watch } = await startMonitor();
-  watch.noteDamage(fault);
+  watch.reportDamage(fault);
   assert.equal(watch.damaged?.repairability, 'tooOften');
 });
 
 test('a replica that halts on corruption restarts if a later scrub found all its files intact', async () => {
   const { clock, watch } = await startMonitor();
   assert.equal(watch.stepAfter(fault).kind, 'stop');
-  watch.noteDamage(fault);
+  watch.reportDamage(fault);
   assert.equal(watch.stepAfter(fault).kind, 'requestRepair');
   await clock.advance(60_000);
   assert.equal(watch.damaged, null);

@@ -20,7 +20,7 @@ function start(options: Partial<LifeCycleOptions> = {}) {
     quarantine: () => Promise.reject(error),
     onDamaged: unexpected,
     onUnreadable: unexpected,
-    refusal: unexpected,
+    createUnrepairableError: unexpected,
     onNoSpace: () => 'wait',
     ...options,
     runIncarnation(onStarted) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
 import { StoreRefusal } from '../../src/persistence/index.ts';
-import { Scrub } from '../../src/startup/scrub.ts';
+import { Scrubber } from '../../src/startup/scrub.ts';
 
 const mebibyte = 2 ** 20;
 
@@ -13,7 +13,7 @@ function scrubOf(bytes: number, stepMs = 0) {
   /** The start time of each scrub. */
   const starts: number[] = [];
   const files = { error: null as Error | null, open: 0 };
-  const scrub = new Scrub({
+  const scrub = new Scrubber({
     clock,
     onDamage: ({ where }) => events.push(`damage of ${where}`),
     onRepaired: ({ where }) => events.push(`repair of ${where}`),

@@ -6,7 +6,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import {
   type Frame,
-  FrameFault,
+  FrameError,
   FrameReader,
   frame,
   frameHeader,
@@ -51,14 +51,14 @@ test('every kind of peer frame survives a round trip', () => {
 
 test('an oversized peer frame is rejected from its header, before its body arrives', () => {
   const header = Buffer.from(frameHeader('message', 101));
-  assert.throws(() => read([header]), FrameFault);
+  assert.throws(() => read([header]), FrameError);
   assert.deepEqual(read([Buffer.from(frameHeader('message', 100))]), [], 'one of 100 is awaited');
 });
 
 test('the peer frame reader rejects invalid headers', () => {
   const garbage = ['GET / HTTP/1.1\r\n', '\0\0\0\0M', '\0\0\0\x01?', '\xff\xff\xff\xffM'];
   for (const text of garbage) {
-    assert.throws(() => read([Buffer.from(text, 'latin1')]), FrameFault, JSON.stringify(text));
+    assert.throws(() => read([Buffer.from(text, 'latin1')]), FrameError, JSON.stringify(text));
   }
 });
 

@@ -60,7 +60,7 @@ test('a small append is not relayed over a new route while a large append is que
   assert.equal(relayed('a', ['b'], 100), null);
   time.ms = 4800;
   assert.equal(relayed('a', ['b'], 100), 'bulk');
-  lanes.noteOpened('b');
+  lanes.recordOpened('b');
   assert.equal(relayed('a', ['b'], 100), null);
 });
 

@@ -12,7 +12,7 @@ function meterAfter(...roundTrips: number[]): { meter: LinkMeter; time: { ms: nu
   const meter = new LinkMeter({ now: () => time.ms });
   for (const ms of roundTrips) {
     time.ms += 500;
-    meter.noteRoundTrip(ms);
+    meter.recordRoundTrip(ms);
   }
   time.ms = 0;
   return { meter, time };
@@ -24,15 +24,15 @@ test('on a high-latency link, the response timeout is twice the RTT, and the dea
   assert.equal(meterAfter().meter.measures, null);
   const { meter } = meterAfter(600, 600);
   assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [600, 1200]);
-  assert.deepEqual([meter.isGone(3500, 3500), meter.isGone(4000, 4000)], [false, true]);
+  assert.deepEqual([meter.isPeerDead(3500, 3500), meter.isPeerDead(4000, 4000)], [false, true]);
 });
 
 test("a link's timeout ignores one RTT spike, adapts to two, and recovers after a minute", () => {
   const { meter } = meterAfter(...times(20, 1), 240, 1);
   assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 2]);
-  meter.noteRoundTrip(210);
+  meter.recordRoundTrip(210);
   assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 420]);
-  for (const ms of times(120, 1)) meter.noteRoundTrip(ms);
+  for (const ms of times(120, 1)) meter.recordRoundTrip(ms);
   assert.equal(meter.measures?.patienceMs, 2);
 });
 
@@ -41,18 +41,18 @@ test("outages do not lengthen a link's timeout, however frequent they are", () =
   const { bulk } = meter.lanes;
   for (let outage = 0; outage < 5; outage++) {
     for (let ping = 0; ping < 4; ping++, time.ms += 500) {
-      bulk.noteWritten(100_000);
-      bulk.notePing(time.ms);
+      bulk.recordWritten(100_000);
+      bulk.recordPing(time.ms);
     }
     // The delayed pongs arrive together.
     for (const ms of [1700, 1200, 700, 200]) {
-      meter.noteRoundTrip(ms);
-      meter.notePong('bulk', { receivedBytes: bulk.receivedBytes + 100_000, isSlow: false });
+      meter.recordRoundTrip(ms);
+      meter.recordPong('bulk', { receivedBytes: bulk.receivedBytes + 100_000, isSlow: false });
     }
     assert.equal(meter.measures?.patienceMs, 2);
     for (const ms of times(7, 1)) {
       time.ms += 500;
-      meter.noteRoundTrip(ms);
+      meter.recordRoundTrip(ms);
     }
   }
 });
@@ -66,17 +66,17 @@ test('after a reconnect, a link keeps its timeout until it has new RTT samples',
   const { meter } = meterAfter(600, 600);
   meter.restart();
   assert.equal(meter.measures?.patienceMs, 1200);
-  meter.noteRoundTrip(1);
+  meter.recordRoundTrip(1);
   assert.equal(meter.measures?.patienceMs, 2);
 });
 
 test('a peer link takes longer to be declared dead if only one of its two connections is silent', () => {
   const { meter } = meterAfter(1, 1);
   const verdicts = [
-    meter.isGone(2000, 2000),
-    meter.isGone(0, 9500),
-    meter.isGone(0, 10_000),
-    meter.isGone(10_000, 0),
+    meter.isPeerDead(2000, 2000),
+    meter.isPeerDead(0, 9500),
+    meter.isPeerDead(0, 10_000),
+    meter.isPeerDead(10_000, 0),
   ];
   assert.deepEqual(verdicts, [true, false, true, true]);
 });
@@ -84,11 +84,11 @@ test('a peer link takes longer to be declared dead if only one of its two connec
 test('a backlog of small messages marks a link as slow, and yields a throughput estimate', () => {
   const { meter, time } = meterAfter(20, 20);
   const { bulk } = meter.lanes;
-  bulk.noteWritten(1_000_000);
-  bulk.notePing(time.ms);
+  bulk.recordWritten(1_000_000);
+  bulk.recordPing(time.ms);
   const verdicts: boolean[] = [];
   for (time.ms = 250; time.ms <= 2000; time.ms += 250) {
-    verdicts.push(meter.notePong('bulk', { receivedBytes: 125 * time.ms, isSlow: false }));
+    verdicts.push(meter.recordPong('bulk', { receivedBytes: 125 * time.ms, isSlow: false }));
   }
   time.ms = 2000;
   assert.deepEqual(verdicts, [false, false, false, true, true, true, true, true]);
@@ -100,7 +100,7 @@ test('a backlog of small messages marks a link as slow, and yields a throughput 
     waitingBytes: 750_000,
     backlogMs: 1980,
   });
-  assert.equal(meter.notePong('bulk', { receivedBytes: 1_000_000, isSlow: false }), false);
+  assert.equal(meter.recordPong('bulk', { receivedBytes: 1_000_000, isSlow: false }), false);
   time.ms += 10_000;
   assert.deepEqual([meter.measures?.patienceMs, meter.measures?.backlogMs], [40, 0]);
 });
@@ -109,7 +109,7 @@ test('a backlog of small messages marks a link as slow, and yields a throughput 
 function isSlow(arrivalsMs: readonly number[], hasEnd = false): boolean {
   const meter = new ReceivingMeter(0);
   const piece = { bytes: 1000, hasPing: false, hasEnd, isUnfinished: true };
-  return arrivalsMs.some((ms) => meter.noteArrival(piece, ms)?.isSlow);
+  return arrivalsMs.some((ms) => meter.recordArrival(piece, ms)?.isSlow);
 }
 
 test('a link counts as slow if one message trickles in, but not after a process pause or many small messages', () => {

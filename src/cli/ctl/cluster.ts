@@ -1,7 +1,7 @@
 /** The `raftwright ctl` commands for cluster membership and maintenance. */
 
 import { messageOf } from '../../common/message-of.ts';
-import { sizeText } from '../../common/size-text.ts';
+import { formatSize } from '../../common/size-text.ts';
 import { compactionRequest } from '../../store/api/kv.ts';
 import {
   alarmRequest,
@@ -38,7 +38,7 @@ function statusOfAll(session: Session, members: readonly Member[]): Promise<Memb
       const request = emptyMessage.encode({});
       const options = { isRepeatable: true, endpoints };
       const status = await session.call('Maintenance/Status', request, options).then(
-        (answer) => statusResponse.decode(answer),
+        (response) => statusResponse.decode(response),
         (error: unknown) => messageOf(error),
       );
       return { member, status };
@@ -54,17 +54,17 @@ function statusRow({ member, status }: MemberStatus): string[] {
     status;
   const role = leader === ID ? 'leader' : isLearner ? 'learner' : 'follower';
   const numbers = [raftTerm, raftIndex, raftAppliedIndex].map(String);
-  return [...firstCells, role, version, sizeText(dbSize), ...numbers, errors.join('; ')];
+  return [...firstCells, role, version, formatSize(dbSize), ...numbers, errors.join('; ')];
 }
 
 function jsonStatus({ ID, ...member }: Member, status: StatusResponse | string): object {
   const identity = { id: hex(ID), ...member };
   if (typeof status === 'string') return { ...identity, error: status };
-  const { header, leader, ...more } = status;
-  return { ...identity, ...more, leader: hex(leader), revision: header?.revision };
+  const { header, leader, ...statusFields } = status;
+  return { ...identity, ...statusFields, leader: hex(leader), revision: header?.revision };
 }
 
-function idOf(text = ''): bigint {
+function parseMemberId(text = ''): bigint {
   if (/^[0-9a-f]{1,16}$/.test(text)) return BigInt(`0x${text}`);
   throw new UsageError(
     `invalid member ID "${text}": expected a hex number such as 8e9e05c52164694d (see member list)`,
@@ -82,7 +82,7 @@ const memberCommand = (
   flags,
   description,
   async run(session, [id], { json, peerURLs }) {
-    const ID = idOf(id);
+    const ID = parseMemberId(id);
     if (flags.includes('peer-urls') && peerURLs.length === 0) {
       throw new UsageError(`member ${name} requires --peer-urls`);
     }
@@ -134,21 +134,23 @@ export const clusterCommands: readonly CtlCommand[] = [
     usage: 'NAME',
     flags: ['learner', 'peer-urls'],
     description: 'add a member; start it afterwards',
-    async run(session, [first = ''], { json, learner: isLearner, peerURLs: given }) {
+    async run(session, [first = ''], { json, learner: isLearner, peerURLs: peerUrlsFlag }) {
       // Without --peer-urls, the positional argument is the new member's peer URL instead of its name.
-      const [name, peerURLs] = given.length > 0 ? [first, given] : ['NAME', [first]];
-      if (given.length === 0 && !first.includes('://')) {
+      const [name, peerURLs] = peerUrlsFlag.length > 0 ? [first, peerUrlsFlag] : ['NAME', [first]];
+      if (peerUrlsFlag.length === 0 && !first.includes('://')) {
         throw new UsageError('member add requires --peer-urls, such as http://10.0.0.4:2380');
       }
       const request = memberAddRequest.encode({ peerURLs, isLearner });
       const options = { isRepeatable: false };
-      const answer = await session.call('Cluster/MemberAdd', request, options);
-      const { member, members } = memberAddResponse.decode(answer);
+      const response = await session.call('Cluster/MemberAdd', request, options);
+      const { member, members } = memberAddResponse.decode(response);
       const id = hex(member?.ID ?? 0n);
       if (json) return printJson({ id });
       const others = members.filter(({ ID }) => ID !== member?.ID);
       const all = [...others, { name, peerURLs }];
-      const cluster = all.map(({ name: one, peerURLs: [peer = ''] }) => `${one}=${peer}`);
+      const cluster = all.map(
+        ({ name: memberName, peerURLs: [peer = ''] }) => `${memberName}=${peer}`,
+      );
       print(
         `Added ${id}. Start it with an empty data directory:\n\n`,
         `  raftwright serve --name ${name} --initial-cluster-state existing \\\n`,
@@ -167,7 +169,7 @@ export const clusterCommands: readonly CtlCommand[] = [
         ({ member, status }) => typeof status !== 'string' && status.leader === member.ID,
       );
       if (leader === undefined) throw new Error('the cluster has no leader');
-      const request = moveLeaderRequest.encode({ targetID: idOf(id) });
+      const request = moveLeaderRequest.encode({ targetID: parseMemberId(id) });
       const options = { isRepeatable: false, endpoints: leader.member.clientURLs };
       await session.call('Maintenance/MoveLeader', request, options);
       if (json) printJson({ leader: id });
@@ -180,7 +182,7 @@ export const clusterCommands: readonly CtlCommand[] = [
     flags: [],
     description: 'move leadership and clients away from a member',
     async run(session, [id], { json }) {
-      const member = (await session.members()).find(({ ID }) => ID === idOf(id));
+      const member = (await session.members()).find(({ ID }) => ID === parseMemberId(id));
       if (member === undefined) throw new UsageError(`member ${id} not found`);
       const options = { isRepeatable: false };
       await session.channel(member.clientURLs).call(drainMethod, emptyMessage.encode({}), options);
@@ -197,11 +199,11 @@ export const clusterCommands: readonly CtlCommand[] = [
     flags: [],
     description: 'print alarms, such as NOSPACE',
     async run(session, _, { json }) {
-      const answer = await session.call('Maintenance/Alarm', alarmRequest.encode({}), {
+      const response = await session.call('Maintenance/Alarm', alarmRequest.encode({}), {
         isRepeatable: true,
       });
       const names = ['NONE', 'NOSPACE', 'CORRUPT'];
-      for (const { memberID, alarm } of alarmResponse.decode(answer).alarms) {
+      for (const { memberID, alarm } of alarmResponse.decode(response).alarms) {
         const [member, name] = [hex(memberID), names[alarm] ?? `${alarm}`];
         if (json) printJson({ member, alarm: name });
         else print(`${member} ${name}\n`);

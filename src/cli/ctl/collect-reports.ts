@@ -2,7 +2,7 @@
  * Collects health reports from as many members as possible: first from all endpoints, then from members still missing.
  */
 
-import { addressText, urlAddress } from '../../common/socket-address.ts';
+import { formatAddress, urlAddress } from '../../common/socket-address.ts';
 import { after } from '../../common/timers.ts';
 import type { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
@@ -55,7 +55,7 @@ interface EndpointResponse {
   readonly endpoint: string;
   /** The health reports of the member at this endpoint (first) and of its peers. */
   readonly reports: readonly Report[];
-  readonly brief?: BasicStatus;
+  readonly basicStatus?: BasicStatus;
 }
 
 /**
@@ -63,7 +63,7 @@ interface EndpointResponse {
  * timeout (2 s by default). A member can be this slow because it waits up to a second for its peers, and may first have
  * to verify a password.
  */
-const graceShare = 0.4;
+const graceFraction = 0.4;
 
 /**
  * The wait for the remaining members is extended by this many round trips on the slowest link, to allow for the TCP and
@@ -74,18 +74,18 @@ const graceRoundTrips = 6;
 const empty = new Uint8Array(0);
 
 export async function collectReports(session: Session): Promise<CollectedReports> {
-  const answers: EndpointResponse[] = [];
+  const responses: EndpointResponse[] = [];
   const failures = new Map<string, Failure>();
   const queries = new Map<string, Promise<void>>();
   let isFinished = false;
-  let end = (): void => {};
-  const ended = new Promise<void>((resolve) => {
-    end = resolve;
+  let onTimeout = (): void => {};
+  const timedOut = new Promise<void>((resolve) => {
+    onTimeout = resolve;
   });
   // Add the allowance for network latency only when the timeout expires, because round-trip times are unknown until the
   // connections are open.
   let cancel = after(session.timeoutMs, () => {
-    cancel = after(session.distanceMs, end);
+    cancel = after(session.latencyAllowanceMs, onTimeout);
   });
   const queryEndpoint = async (urls: readonly string[]): Promise<void> => {
     const endpoint = urls.join();
@@ -99,19 +99,19 @@ export async function collectReports(session: Session): Promise<CollectedReports
       isConnecting = true;
       const client = await channel.connected();
       isConnecting = false;
-      const answer = await queryMember(channel, client, () =>
+      const response = await queryMember(channel, client, () =>
         setTimeoutFailure('waiting', 'the member is running, but has not authenticated the user'),
       );
       if (isFinished) return;
       failures.delete(endpoint);
-      if (answers.push({ endpoint, ...answer }) === 1) {
+      if (responses.push({ endpoint, ...response }) === 1) {
         cancel();
         cancel = after(
-          graceShare * session.timeoutMs + graceRoundTrips * maxRoundTripMs(answer),
-          end,
+          graceFraction * session.timeoutMs + graceRoundTrips * maxRoundTripMs(response),
+          onTimeout,
         );
       }
-      await Promise.all(missingIn(answers).map(queryOnce));
+      await Promise.all(urlsOfMissingMembers(responses).map(queryOnce));
     } catch (error) {
       const reason = explanationOf(error);
       const kind = isUnreachable(error) ? 'silent' : 'refused';
@@ -130,11 +130,11 @@ export async function collectReports(session: Session): Promise<CollectedReports
     for (const key of [urls.join(), ...urls.map(hostOf)]) queries.set(key, pending);
     await pending;
   };
-  await Promise.race([ended, Promise.all(session.endpoints.map((url) => queryOnce([url])))]);
+  await Promise.race([timedOut, Promise.all(session.endpoints.map((url) => queryOnce([url])))]);
   isFinished = true;
   cancel();
   return {
-    ...mergeReports(answers),
+    ...mergeReports(responses),
     failures: session.endpoints.flatMap((endpoint) => failures.get(endpoint) ?? []),
   };
 }
@@ -147,7 +147,7 @@ export const maxRoundTripMs = ({ reports }: Pick<EndpointResponse, 'reports'>): 
 export function hostOf(url: string): string {
   const rest = url.replace(/^\w+:\/\/|\/$/g, '');
   const { host, port } = urlAddress(`store://${rest}`) ?? {};
-  return host && port ? addressText({ host, port }) : rest;
+  return host && port ? formatAddress({ host, port }) : rest;
 }
 
 const isUnreachable = (error: unknown): boolean =>
@@ -166,13 +166,13 @@ async function queryMember(
   client: GrpcClient,
   onLogin: () => void,
 ): Promise<Omit<EndpointResponse, 'endpoint'>> {
-  const asUser = channel.metadata().then((metadata) => {
+  const authenticated = channel.metadata().then((metadata) => {
     if (metadata.length > 0) return queryWithMetadata(client, metadata);
     return anonymous;
   });
   const anonymous = queryWithMetadata(client, []);
   void anonymous.catch(onLogin);
-  return Promise.any([asUser, anonymous]).catch(() => asUser);
+  return Promise.any([authenticated, anonymous]).catch(() => authenticated);
 }
 
 async function queryWithMetadata(
@@ -186,13 +186,13 @@ async function queryWithMetadata(
     if (!(error instanceof GrpcError) || error.code !== codes.unimplemented) throw error;
     const status = statusResponse.decode(await call('/etcdserverpb.Maintenance/Status'));
     const { members } = memberListResponse.decode(await call('/etcdserverpb.Cluster/MemberList'));
-    return { reports: [], brief: { status, members } };
+    return { reports: [], basicStatus: { status, members } };
   }
 }
 
 /** Returns the client URLs of each member whose health report has not been received yet. */
-function missingIn(answers: readonly EndpointResponse[]): (readonly string[])[] {
-  const { reports } = mergeReports(answers);
+function urlsOfMissingMembers(responses: readonly EndpointResponse[]): (readonly string[])[] {
+  const { reports } = mergeReports(responses);
   return reports
     .flatMap(({ members }) => members)
     .filter(({ node }) => !reports.some((one) => one.node === node))
@@ -204,36 +204,44 @@ function missingIn(answers: readonly EndpointResponse[]): (readonly string[])[] 
  * Merges the health reports from all endpoints. If they come from several clusters, keeps only the cluster that sent
  * the most reports.
  */
-function mergeReports(answers: readonly EndpointResponse[]): Omit<CollectedReports, 'failures'> {
-  const full = answers.flatMap(({ reports }) => reports);
+function mergeReports(responses: readonly EndpointResponse[]): Omit<CollectedReports, 'failures'> {
+  const full = responses.flatMap(({ reports }) => reports);
   const countOf = ({ cluster }: Report): number =>
     cluster === '' ? 0 : full.filter((other) => other.cluster === cluster).length;
   const [best] = full.toSorted((a, b) => countOf(b) - countOf(a));
   const isSameCluster = ({ cluster }: Report): boolean =>
     cluster === '' || cluster === best?.cluster;
-  const ours = full.filter(isSameCluster);
-  const briefs = answers.flatMap(({ brief }) => brief ?? []);
+  const sameClusterReports = full.filter(isSameCluster);
+  const basicStatuses = responses.flatMap(({ basicStatus }) => basicStatus ?? []);
   // A `BasicStatus` identifies members only by ID, so look up their node names in a full health report, if any.
-  const known = (best ?? (briefs[0] && reportOf(briefs[0], [])))?.members ?? [];
+  const knownMembers =
+    (best ?? (basicStatuses[0] && reportOf(basicStatuses[0], [])))?.members ?? [];
   const isKnown = ({ status }: BasicStatus): boolean =>
-    known.some(({ listed }) => listed?.ID === status.header?.memberId);
-  const all = [...ours, ...briefs.filter(isKnown).map((brief) => reportOf(brief, known))];
+    knownMembers.some(({ listed }) => listed?.ID === status.header?.memberId);
+  const all = [
+    ...sameClusterReports,
+    ...basicStatuses.filter(isKnown).map((basicStatus) => reportOf(basicStatus, knownMembers)),
+  ];
   return {
     reports: all.filter((one, at) => all.findIndex(({ node }) => node === one.node) === at),
-    foreignEndpoints: answers
-      .filter(({ reports, brief }) => !reports.every(isSameCluster) || (brief && !isKnown(brief)))
+    foreignEndpoints: responses
+      .filter(
+        ({ reports, basicStatus }) =>
+          !reports.every(isSameCluster) || (basicStatus && !isKnown(basicStatus)),
+      )
       .map(({ endpoint }) => endpoint),
   };
 }
 
-function reportOf({ status, members }: BasicStatus, known: Report['members']): Report {
+function reportOf({ status, members }: BasicStatus, knownMembers: Report['members']): Report {
   const nodeOf = (id = 0n): string =>
-    known.find(({ listed }) => listed?.ID === id)?.node ?? (id === 0n ? '' : id.toString(16));
-  const own = status.header?.memberId;
+    knownMembers.find(({ listed }) => listed?.ID === id)?.node ??
+    (id === 0n ? '' : id.toString(16));
+  const memberId = status.header?.memberId;
   const hasAlarm = (id: bigint, name: string): boolean =>
     status.errors.some((error) => error.includes(`memberID:${id} alarm:${name}`));
   return report.create({
-    node: nodeOf(own),
+    node: nodeOf(memberId),
     isBrief: true,
     takesPart: true,
     term: status.raftTerm,

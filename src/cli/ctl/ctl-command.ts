@@ -80,42 +80,42 @@ export async function ctlCommand(args: readonly string[]): Promise<number> {
       ...Object.fromEntries(booleanFlags.map((name) => [name, { type: 'boolean' } as const])),
     },
   });
-  const given = values as { readonly [name: string]: string | boolean | undefined };
+  const rawFlags = values as { readonly [name: string]: string | boolean | undefined };
   const { command, rest } = commandOf(positionals);
   for (const name of [...booleanFlags, 'rev', 'limit', 'peer-urls']) {
-    const isGiven = given[name] !== undefined && given[name] !== '0';
-    if (isGiven && !command.flags.includes(name)) {
+    const isSet = rawFlags[name] !== undefined && rawFlags[name] !== '0';
+    if (isSet && !command.flags.includes(name)) {
       throw new UsageError(`unknown flag --${name} for ${command.name}`);
     }
   }
-  const text = (name: (typeof stringFlags)[number], fallback = ''): string => {
+  const stringFlag = (name: (typeof stringFlags)[number], fallback = ''): string => {
     const variable = `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`;
-    return String(given[name] ?? process.env[variable] ?? fallback);
+    return String(rawFlags[name] ?? process.env[variable] ?? fallback);
   };
-  const seconds = text('command-timeout', '5').replace(/s$/, '');
+  const seconds = stringFlag('command-timeout', '5').replace(/s$/, '');
   const session = new Session({
-    endpoints: text('endpoints', '127.0.0.1:2379'),
-    user: text('user'),
-    password: text('password'),
-    cacert: text('cacert'),
-    cert: text('cert'),
-    key: text('key'),
+    endpoints: stringFlag('endpoints', '127.0.0.1:2379'),
+    user: stringFlag('user'),
+    password: stringFlag('password'),
+    cacert: stringFlag('cacert'),
+    cert: stringFlag('cert'),
+    key: stringFlag('key'),
     timeoutMs: 1000 * numberFlag('command-timeout', seconds, 0.001, 1e6),
-    isStrict: text('command-timeout') !== '',
+    isTimeoutExplicit: stringFlag('command-timeout') !== '',
   });
   const flags: CtlFlags = {
-    json: given['json'] === true,
-    prefix: given['prefix'] === true,
-    fromKey: given['from-key'] === true,
-    keysOnly: given['keys-only'] === true,
-    countOnly: given['count-only'] === true,
-    printValueOnly: given['print-value-only'] === true,
-    learner: given['learner'] === true,
-    peerURLs: String(given['peer-urls'] ?? '')
+    json: rawFlags['json'] === true,
+    prefix: rawFlags['prefix'] === true,
+    fromKey: rawFlags['from-key'] === true,
+    keysOnly: rawFlags['keys-only'] === true,
+    countOnly: rawFlags['count-only'] === true,
+    printValueOnly: rawFlags['print-value-only'] === true,
+    learner: rawFlags['learner'] === true,
+    peerURLs: String(rawFlags['peer-urls'] ?? '')
       .split(',')
       .filter((url) => url !== ''),
-    rev: integerFlag('rev', String(given['rev']), 0, Number.MAX_SAFE_INTEGER),
-    limit: integerFlag('limit', String(given['limit']), 0, Number.MAX_SAFE_INTEGER),
+    rev: integerFlag('rev', String(rawFlags['rev']), 0, Number.MAX_SAFE_INTEGER),
+    limit: integerFlag('limit', String(rawFlags['limit']), 0, Number.MAX_SAFE_INTEGER),
   };
   try {
     return (await command.run(session, rest, flags)) ?? exitStatus.valid;
@@ -146,8 +146,8 @@ function commandOf(positionals: readonly string[]): {
   }
   const rest = positionals.slice(command.name.split(' ').length);
   const names = command.usage.split(' ').filter((name) => name !== '');
-  const needed = names.filter((name) => !name.startsWith('['));
-  if (rest.length < needed.length || rest.length > names.length) {
+  const required = names.filter((name) => !name.startsWith('['));
+  if (rest.length < required.length || rest.length > names.length) {
     throw new UsageError(`usage: raftwright ctl ${command.name} ${command.usage}`);
   }
   return { command, rest };

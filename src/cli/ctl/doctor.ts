@@ -1,7 +1,7 @@
 /** `raftwright ctl doctor`: diagnoses the health of a cluster, and suggests remedies. */
 
 import { escapeControls } from '../../common/escape-controls.ts';
-import { sizeText } from '../../common/size-text.ts';
+import { formatSize } from '../../common/size-text.ts';
 import { after } from '../../common/timers.ts';
 import type { Diagnosis, Finding, MemberHealth } from '../../store/api/doctor.ts';
 import { clusterViewOf } from '../../store/server/doctor/cluster-view.ts';
@@ -27,7 +27,7 @@ interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'links' | 'find
 }
 
 /** How long to wait for a leader election to finish before querying the members again, in milliseconds. */
-const electionMs = 1000;
+const electionWaitMs = 1000;
 
 /** On high-latency links an election also takes this many round trips: for the timeout, the pre-vote and the vote. */
 const electionRoundTrips = 6;
@@ -40,7 +40,7 @@ export const doctorCommand: CtlCommand = {
   async run(session, _, { json }) {
     let collected = await collectReports(session);
     if (mayBeElecting(collected)) {
-      const waitMs = electionMs + electionRoundTrips * maxRoundTripMs(collected);
+      const waitMs = electionWaitMs + electionRoundTrips * maxRoundTripMs(collected);
       await new Promise<void>((resolve) => void after(waitMs, resolve));
       collected = await collectReports(session);
     }
@@ -59,7 +59,7 @@ function mayBeElecting({ reports }: CollectedReports): boolean {
 }
 
 export function resultOf({ reports, failures, foreignEndpoints }: CollectedReports): Result {
-  if (reports.length === 0) return withoutReports(failures);
+  if (reports.length === 0) return diagnoseFailures(failures);
   // The diagnosis already lists members that are down, unresponsive or drained. Do not report their endpoints again.
   const explained = clusterViewOf(reports)
     .members.filter(
@@ -67,7 +67,7 @@ export function resultOf({ reports, failures, foreignEndpoints }: CollectedRepor
     )
     .flatMap(({ clientURLs }) => clientURLs.map(hostOf));
   const failed = failures.filter(({ endpoint }) => !explained.includes(hostOf(endpoint)));
-  const own: Finding[] = [
+  const endpointFindings: Finding[] = [
     ...failed.map(
       ({ endpoint, reason }): Finding => ({
         severity: 'attention',
@@ -86,7 +86,10 @@ export function resultOf({ reports, failures, foreignEndpoints }: CollectedRepor
       }),
     ),
   ];
-  const { verdict, summary, spareVoters, members, links, findings, facts } = diagnose(reports, own);
+  const { verdict, summary, spareVoters, members, links, findings, facts } = diagnose(
+    reports,
+    endpointFindings,
+  );
   return { verdict, summary, spareVoters, members, links, findings, facts };
 }
 
@@ -117,7 +120,7 @@ const failureDiagnoses = [
   },
 ] as const;
 
-function withoutReports(failures: readonly Failure[]): Result {
+function diagnoseFailures(failures: readonly Failure[]): Result {
   const { verdict, summary, what, remedy } =
     failureDiagnoses.find(({ kind }) => failures.some((failure) => failure.kind === kind)) ??
     failureDiagnoses[0];
@@ -135,15 +138,15 @@ const labels = { broken: 'BROKEN', attention: 'ATTENTION', note: 'NOTE' } as con
 export function formatResult(result: Result, width: number): string {
   const { summary, members, links, findings, facts } = result;
   const paragraphs = [
-    wrapped('', [summary], width),
+    wrapLines('', [summary], width),
     members.length === 0 ? [] : table([header, ...members.map(rowOf)]),
     links.length === 0 ? [] : table(roundTripRows(result)),
     ...findings.map(({ severity, what, cause, remedy }) => [
-      ...wrapped(labels[severity].padEnd(11), [what], width),
-      ...wrapped('  cause:   ', cause.split('\n'), width),
-      ...wrapped('  remedy:  ', remedy.split('\n'), width),
+      ...wrapLines(labels[severity].padEnd(11), [what], width),
+      ...wrapLines('  cause:   ', cause.split('\n'), width),
+      ...wrapLines('  remedy:  ', remedy.split('\n'), width),
     ]),
-    wrapped('', facts, width),
+    wrapLines('', facts, width),
   ];
   const texts = paragraphs.filter(({ length }) => length > 0).map((lines) => lines.join('\n'));
   return `${texts.join('\n\n')}\n`;
@@ -154,7 +157,7 @@ function rowOf(member: MemberHealth): string[] {
   const numbers = [
     lag < 0 ? '' : String(lag),
     syncMicros === 0 ? '' : timeText(syncMicros),
-    stateBytes === 0 ? '' : sizeText(stateBytes),
+    stateBytes === 0 ? '' : formatSize(stateBytes),
   ];
   const cells = [name, state, role, version, ...numbers, clientURLs.join()];
   return cells.map((cell) => escapeControls(cell) || '-');
@@ -172,7 +175,7 @@ function roundTripRows({ members, links }: Result): string[][] {
 }
 
 /** Word-wraps each string, starting on a new line. The first line begins with the label, and the rest are indented. */
-function wrapped(label: string, texts: readonly string[], width: number): string[] {
+function wrapLines(label: string, texts: readonly string[], width: number): string[] {
   const textWidth = Math.max(20, width - label.length);
   const line = new RegExp(`\\S.{0,${textWidth - 1}}(?= |$)|\\S+`, 'g');
   return texts

@@ -32,13 +32,13 @@ export const keyCommands: readonly CtlCommand[] = [
         const count = await store.count(keys, options);
         return flags.json ? printJson({ count }) : print(`${count}\n`);
       }
-      let left = flags.limit || Number.POSITIVE_INFINITY;
+      let remaining = flags.limit || Number.POSITIVE_INFINITY;
       for await (const entry of untilStdoutCloses(store.range(keys, options))) {
         if (flags.json) printJson(jsonEntry(entry));
         else if (flags.keysOnly) print(oneLine(entry.key), newline);
         else if (flags.printValueOnly) print(entry.value, newline);
         else print(oneLine(entry.key), newline, entry.value, newline);
-        if (--left === 0) break;
+        if (--remaining === 0) break;
       }
     },
   },
@@ -50,7 +50,7 @@ export const keyCommands: readonly CtlCommand[] = [
     async run({ store }, [key = '', value], flags) {
       const revision = await store.put(
         key,
-        value === undefined ? await stdin() : Buffer.from(value),
+        value === undefined ? await readStdin() : Buffer.from(value),
       );
       if (flags.json) printJson({ revision });
       else print('OK\n');
@@ -91,7 +91,7 @@ export const keyCommands: readonly CtlCommand[] = [
   },
 ];
 
-async function stdin(): Promise<Buffer> {
+async function readStdin(): Promise<Buffer> {
   const parts: Buffer[] = [];
   for await (const part of process.stdin) parts.push(part as Buffer);
   return Buffer.concat(parts);

@@ -7,7 +7,7 @@ import { apiError } from '../../store/api/errors.ts';
 import { type Member, memberListRequest, memberListResponse } from '../../store/api/maintenance.ts';
 import { Channel } from '../../store/client/channel.ts';
 import { parseEndpoints } from '../../store/client/endpoints.ts';
-import { UserMissing } from '../../store/client/errors.ts';
+import { UserMissingError } from '../../store/client/errors.ts';
 import { bytes, type Credentials, StoreClient } from '../../store/client/index.ts';
 import { UsageError } from '../exit-status.ts';
 
@@ -20,7 +20,7 @@ export interface SessionFlags {
   readonly key: string;
   readonly timeoutMs: number;
   /** Whether the user set the timeout. The default timeout is extended on high-latency or low-bandwidth links. */
-  readonly isStrict: boolean;
+  readonly isTimeoutExplicit: boolean;
 }
 
 const tlsFlags = { ca: '--cacert', cert: '--cert', key: '--key' };
@@ -29,7 +29,7 @@ export class Session {
   readonly endpoints: readonly string[];
   readonly store: StoreClient<Uint8Array>;
   readonly timeoutMs: number;
-  readonly #isStrict: boolean;
+  readonly #isTimeoutExplicit: boolean;
   readonly #tls: ConnectionOptions | undefined;
   readonly #auth: Credentials | undefined;
   readonly #channels = new Map<string, Channel>();
@@ -40,7 +40,7 @@ export class Session {
     this.timeoutMs = flags.timeoutMs;
     this.#tls = tlsOf(flags);
     this.#auth = credentialsOf(flags);
-    this.#isStrict = flags.isStrict;
+    this.#isTimeoutExplicit = flags.isTimeoutExplicit;
     try {
       this.store = new StoreClient(this.#open(this.endpoints), bytes);
     } catch (error) {
@@ -50,11 +50,11 @@ export class Session {
 
   #open(endpoints: readonly string[]): Channel {
     const parsed = parseEndpoints(endpoints, this.#tls, tlsFlags);
-    return new Channel(parsed, this.timeoutMs, this.#auth, this.#isStrict);
+    return new Channel(parsed, this.timeoutMs, this.#auth, this.#isTimeoutExplicit);
   }
 
   /** The time added to each request's timeout to allow for round trips to the server with the highest latency. */
-  get distanceMs(): number {
+  get latencyAllowanceMs(): number {
     return Math.max(0, ...[...this.#channels.values()].map(({ distanceMs }) => distanceMs));
   }
 
@@ -86,8 +86,8 @@ export class Session {
   /** Lists the members from any server's local view, which works without a leader. */
   async members(): Promise<readonly Member[]> {
     const request = memberListRequest.encode({ linearizable: false });
-    const answer = await this.call('Cluster/MemberList', request, { isRepeatable: true });
-    return memberListResponse.decode(answer).members;
+    const response = await this.call('Cluster/MemberList', request, { isRepeatable: true });
+    return memberListResponse.decode(response).members;
   }
 
   close(): void {
@@ -98,7 +98,7 @@ export class Session {
 
 /** Formats an error for the command line. A missing-user error points to `--user` instead of a library option. */
 export const explanationOf = (error: unknown): string =>
-  error instanceof UserMissing
+  error instanceof UserMissingError
     ? `${apiError('userEmpty').message}: specify a user with --user`
     : messageOf(error);
 

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { sizeText } from '../../common/size-text.ts';
+import { formatSize } from '../../common/size-text.ts';
 import { nodeDisk } from '../../persistence/index.ts';
 import type { GrpcError } from '../../rpc/grpc/status.ts';
 import { snapshotResponse } from '../../store/api/maintenance.ts';
@@ -30,7 +30,7 @@ export const snapshotCommands: readonly CtlCommand[] = [
         save(session, file, onProgress, signal),
       );
       if (json) printJson({ file, bytes });
-      else print(`Saved ${sizeText(bytes)} to ${file}\n`);
+      else print(`Saved ${formatSize(bytes)} to ${file}\n`);
     },
   },
   {
@@ -49,7 +49,7 @@ export const snapshotCommands: readonly CtlCommand[] = [
         [
           [
             ...[revision, versions, leases, users].map(String),
-            sizeText(bytes),
+            formatSize(bytes),
             sha256.slice(0, 12),
           ],
         ],
@@ -86,7 +86,7 @@ async function save(
       // The blocking write provides backpressure: a slow disk slows the member down, and no blobs pile up here.
       writeFileSync(file.fd, blob);
       bytes += blob.length;
-      onProgress(`saving ${sizeText(bytes + remainingBytes)}`, bytes, bytes + remainingBytes);
+      onProgress(`saving ${formatSize(bytes + remainingBytes)}`, bytes, bytes + remainingBytes);
     });
     if (!hash.digest().equals(last))
       throw new Error('the backup was corrupted in transit: try again');
@@ -107,15 +107,15 @@ type OnBlob = (blob: Buffer, remainingBytes: number) => void;
 /** Streams a backup from a member, and passes each chunk to `onBlob`. Stops if `onBlob` throws or `signal` aborts. */
 async function receive(session: Session, signal: AbortSignal, onBlob: OnBlob): Promise<void> {
   const channel = session.channel();
-  let hasBegun = false;
+  let hasReceivedData = false;
   // As in etcd's client, try the next member if one fails before it has sent anything.
   for (let triesLeft = session.endpoints.length; ; triesLeft--) {
     const error = await receiveOnce(channel, signal, (blob, remainingBytes) => {
-      hasBegun = true;
+      hasReceivedData = true;
       onBlob(blob, remainingBytes);
     });
     if (error === null) return;
-    if (hasBegun || triesLeft === 0 || !isTransient(error)) throw error;
+    if (hasReceivedData || triesLeft === 0 || !isTransient(error)) throw error;
   }
 }
 

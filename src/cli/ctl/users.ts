@@ -54,15 +54,15 @@ const listCommand = (
   description: string,
   method: string,
   encode: (args: readonly string[]) => Uint8Array,
-  decode: (answer: Buffer) => readonly string[],
+  decode: (response: Buffer) => readonly string[],
 ): CtlCommand => ({
   name,
   usage,
   description,
   flags: [],
   async run(session, args, { json }) {
-    const answer = await session.call(`Auth/${method}`, encode(args), { isRepeatable: true });
-    for (const line of decode(answer)) {
+    const response = await session.call(`Auth/${method}`, encode(args), { isRepeatable: true });
+    for (const line of decode(response)) {
       if (json) printJson(line);
       else print(`${oneLine(line)}\n`);
     }
@@ -88,7 +88,7 @@ export const userCommands: readonly CtlCommand[] = [
     'print whether authentication is enabled',
     'AuthStatus',
     emptyRequest,
-    (answer) => [authStatusResponse.decode(answer).enabled ? 'enabled' : 'disabled'],
+    (response) => [authStatusResponse.decode(response).enabled ? 'enabled' : 'disabled'],
   ),
   mutationCommand(
     'user add',
@@ -112,8 +112,8 @@ export const userCommands: readonly CtlCommand[] = [
     'UserChangePassword',
     ([name = '', password = '']) => passwordRequest.encode({ name, password }),
   ),
-  listCommand('user list', '', 'print all users', 'UserList', emptyRequest, (answer) => [
-    ...userListResponse.decode(answer).users,
+  listCommand('user list', '', 'print all users', 'UserList', emptyRequest, (response) => [
+    ...userListResponse.decode(response).users,
   ]),
   listCommand(
     'user get',
@@ -121,7 +121,7 @@ export const userCommands: readonly CtlCommand[] = [
     'print the roles of a user',
     'UserGet',
     ([name = '']) => nameRequest.encode({ name }),
-    (answer) => rolesResponse.decode(answer).roles,
+    (response) => rolesResponse.decode(response).roles,
   ),
   mutationCommand(
     'user grant-role',
@@ -143,8 +143,8 @@ export const userCommands: readonly CtlCommand[] = [
   mutationCommand('role delete', 'NAME', 'delete a role', 'RoleDelete', ([role = '']) =>
     roleRequest.encode({ role }),
   ),
-  listCommand('role list', '', 'print all roles', 'RoleList', emptyRequest, (answer) => [
-    ...rolesResponse.decode(answer).roles,
+  listCommand('role list', '', 'print all roles', 'RoleList', emptyRequest, (response) => [
+    ...rolesResponse.decode(response).roles,
   ]),
   listCommand(
     'role get',
@@ -152,8 +152,8 @@ export const userCommands: readonly CtlCommand[] = [
     'print the permissions of a role',
     'RoleGet',
     ([role = '']) => roleRequest.encode({ role }),
-    (answer) =>
-      roleGetResponse.decode(answer).perm.map(({ permType, key, range_end: end }) => {
+    (response) =>
+      roleGetResponse.decode(response).perm.map(({ permType, key, range_end: end }) => {
         const [from, to] = [key, end].map((bytes) => Buffer.from(bytes, 'latin1').toString());
         const range =
           end === '' ? from : end === '\0' ? `${from} and all later keys` : `${from} to ${to}`;
@@ -165,8 +165,8 @@ export const userCommands: readonly CtlCommand[] = [
     'NAME TYPE KEY [END]',
     'allow read, write or readwrite',
     'RoleGrantPermission',
-    ([name = '', ...what], isPrefix) =>
-      grantPermissionRequest.encode({ name, perm: permissionOf(what, isPrefix) }),
+    ([name = '', ...permissionArgs], isPrefix) =>
+      grantPermissionRequest.encode({ name, perm: permissionOf(permissionArgs, isPrefix) }),
   ),
   mutationCommand(
     'role revoke-permission',

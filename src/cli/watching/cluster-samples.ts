@@ -5,12 +5,12 @@
 
 import { open } from 'node:fs/promises';
 import { Agent, get, type IncomingMessage } from 'node:http';
-import type { ClusterHead, Reach } from '../../observe/pages/cluster/answer.ts';
+import type { ClusterResponseHeader, Reachability } from '../../observe/pages/cluster/answer.ts';
 import { realClock } from '../../replica/index.ts';
 import type { RecentLines } from './recent-lines.ts';
 import { samplePath } from './sample-file.ts';
 
-export const samplesType = 'application/x-ndjson';
+export const samplesContentType = 'application/x-ndjson';
 
 /** The maximum total size of all nodes' metric samples in one `/cluster` response. */
 const maxResponseBytes = 4 * 1024 * 1024;
@@ -28,12 +28,12 @@ export interface ClusterSamplesOptions {
   readonly run: string;
   /** The directory that contains the metric sample files of this test run, or null if none are written. */
   readonly folder: string | null;
-  readonly own: RecentLines;
+  readonly ownSamples: RecentLines;
   readonly portOf: (node: string) => number | null;
 }
 
 interface SamplesResponse {
-  readonly reach: Reach;
+  readonly reach: Reachability;
   readonly lines: string;
 }
 
@@ -42,30 +42,30 @@ const noResponse: SamplesResponse = { reach: 'paused', lines: '' };
 export class ClusterSamples {
   readonly #options: ClusterSamplesOptions;
   /** The maximum size of one node's samples in a response. */
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   readonly #agent = new Agent({ keepAlive: true });
   readonly #overdue = new Set<string>();
 
   constructor(options: ClusterSamplesOptions) {
     this.#options = options;
-    this.#bytesMax = Math.floor(maxResponseBytes / options.nodes.length);
+    this.#maxBytes = Math.floor(maxResponseBytes / options.nodes.length);
   }
 
   /** Returns this node's metric samples for `/samples`, or null if the query is for another node or test run. */
   localSamples(query: URLSearchParams): string | null {
-    const { node, run, own } = this.#options;
+    const { node, run, ownSamples } = this.#options;
     const isForThisNode = (query.get('node') ?? node) === node && (query.get('run') ?? run) === run;
-    return isForThisNode ? own.after(Number(query.get('after')), this.#bytesMax) : null;
+    return isForThisNode ? ownSamples.after(Number(query.get('after')), this.#maxBytes) : null;
   }
 
-  /** Returns the body of `/cluster`: a `ClusterHead` line, followed by all nodes' metric samples. Never rejects. */
+  /** Returns the body of `/cluster`: a `ClusterResponseHeader` line, followed by all nodes' metric samples. Never rejects. */
   async allSamples(query: URLSearchParams, nowMs: number): Promise<string> {
     const { node: servedBy, nodes, run, portOf } = this.#options;
-    const known = (query.get('after') ?? '').split(',').map(Number);
-    const answers = await Promise.all(
+    const lastSeenTimes = (query.get('after') ?? '').split(',').map(Number);
+    const responses = await Promise.all(
       nodes.map(async (node, position) => {
         const port = portOf(node);
-        const afterMs = known[position] || 0;
+        const afterMs = lastSeenTimes[position] || 0;
         const fromFile = afterMs === 0 ? await this.#readFile(node, 0) : '';
         const { reach, lines } = await this.#queryNode(
           node,
@@ -77,8 +77,13 @@ export class ClusterSamples {
         return { member: { node, port, reach }, lines: `${earlier}\n${lines}` };
       }),
     );
-    const head: ClusterHead = { servedBy, run, nowMs, members: answers.map((it) => it.member) };
-    return [JSON.stringify(head), ...answers.map(({ lines }) => lines)].join('\n');
+    const head: ClusterResponseHeader = {
+      servedBy,
+      run,
+      nowMs,
+      members: responses.map((it) => it.member),
+    };
+    return [JSON.stringify(head), ...responses.map(({ lines }) => lines)].join('\n');
   }
 
   /**
@@ -92,7 +97,7 @@ export class ClusterSamples {
       const file = await open(samplePath(folder, node));
       try {
         const { size } = await file.stat();
-        const bytes = Buffer.alloc(Math.min(size, this.#bytesMax));
+        const bytes = Buffer.alloc(Math.min(size, this.#maxBytes));
         await file.read(bytes, 0, bytes.length, size - bytes.length);
         // If the node has failed to write to the file, the browser may already have newer samples than the file.
         if (newestTimeIn(bytes) <= afterMs) return '';
@@ -108,9 +113,9 @@ export class ClusterSamples {
   }
 
   async #queryNode(node: string, port: number | null, afterMs: number): Promise<SamplesResponse> {
-    const { own, run } = this.#options;
+    const { ownSamples, run } = this.#options;
     if (node === this.#options.node) {
-      return { reach: 'up', lines: own.after(afterMs, this.#bytesMax) };
+      return { reach: 'up', lines: ownSamples.after(afterMs, this.#maxBytes) };
     }
     if (port === null) return { reach: 'unreachable', lines: '' };
     if (this.#overdue.has(node)) return noResponse;
@@ -120,10 +125,10 @@ export class ClusterSamples {
         this.#overdue.add(node);
         resolve(noResponse);
       });
-      void this.#fetch(`http://127.0.0.1:${port}/samples?${query}`).then((answer) => {
+      void this.#fetch(`http://127.0.0.1:${port}/samples?${query}`).then((response) => {
         cancel();
         this.#overdue.delete(node);
-        resolve(answer);
+        resolve(response);
       });
     });
   }
@@ -138,10 +143,10 @@ export class ClusterSamples {
       let lines = '';
       for await (const text of response.setEncoding('utf8')) {
         lines += text;
-        if (lines.length > this.#bytesMax)
+        if (lines.length > this.#maxBytes)
           throw new Error('the metrics response from the peer is too large');
       }
-      if (response.headers['content-type'] !== samplesType)
+      if (response.headers['content-type'] !== samplesContentType)
         throw new Error('the response from the peer does not contain metric samples');
       return { reach: 'up', lines };
     } catch (error) {

@@ -41,7 +41,7 @@ export async function createMetrics(flags: NodeFlags, testRun: TestRun): Promise
     onSample(sample) {
       const line = `${JSON.stringify(sample)}\n`;
       file.append(line);
-      site?.keepSample(sample.atMs, line);
+      site?.recordSample(sample.atMs, line);
     },
   });
   const serve = async (node: MaelstromNode): Promise<void> => {
@@ -71,9 +71,9 @@ function sampledRun(
   flag: NodeFlags['metricsSamples'],
 ): SampledRun {
   const launcherPid = launcher !== null && isTestHarness(launcher) ? launcher.pid : process.ppid;
-  const named = flag === 'off' ? null : flag;
+  const samplesDirectory = flag === 'off' ? null : flag;
   if (results !== null) {
-    const samples = flag === null ? join(results, samplesFolder) : named;
+    const samples = flag === null ? join(results, samplesFolder) : samplesDirectory;
     return { launcherPid, name: basename(results), samples };
   }
   if (isUnderMaelstrom && flag === null) {
@@ -81,5 +81,5 @@ function sampledRun(
       "metric samples are not recorded: Maelstrom's results were not found. Use --metrics-samples DIR",
     );
   }
-  return { launcherPid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: named };
+  return { launcherPid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: samplesDirectory };
 }

@@ -17,7 +17,7 @@ import { renderLivePage } from '../../observe/pages/live.ts';
 import { type PastScrape, plottedFamilies } from '../../observe/pages/live-status.ts';
 import { realClock } from '../../replica/index.ts';
 import type { NodeFlags } from '../node-flags.ts';
-import { ClusterSamples, samplesType } from './cluster-samples.ts';
+import { ClusterSamples, samplesContentType } from './cluster-samples.ts';
 import { writeTarget } from './metrics-targets.ts';
 import { PortRegistry } from './port-registry.ts';
 import { RecentLines } from './recent-lines.ts';
@@ -33,8 +33,8 @@ export interface SampledRun extends Run {
  * Size limits for the buffers of recent samples and scrapes. In a small cluster, each buffer holds at least the five
  * minutes of history that the live pages show.
  */
-const keptSamplesLength = 1024 * 1024;
-const keptScrapesLength = 4 * 1024 * 1024;
+const maxSamplesLength = 1024 * 1024;
+const maxScrapesLength = 4 * 1024 * 1024;
 
 const loopbackOrigin = /^http:\/\/(127\.0\.0\.1|localhost):\d+$/;
 
@@ -45,28 +45,28 @@ export class NodeSite {
   readonly #basePort: number;
   readonly #targets: string | null;
   readonly #registry = new Registry();
-  readonly #watch = new StatusTracker();
-  readonly #samples = new RecentLines(keptSamplesLength);
-  readonly #scrapes = new RecentLines(keptScrapesLength);
-  #served: MaelstromNode | null = null;
+  readonly #statusTracker = new StatusTracker();
+  readonly #samples = new RecentLines(maxSamplesLength);
+  readonly #scrapes = new RecentLines(maxScrapesLength);
+  #maelstromNode: MaelstromNode | null = null;
 
   constructor({ workload, dataDir, metricsTargets }: NodeFlags, basePort: number) {
-    const bufferedBytes = (): number => this.#served?.bufferedBytes ?? 0;
+    const bufferedBytes = (): number => this.#maelstromNode?.bufferedBytes ?? 0;
     const metrics = registerNodeMetrics(this.#registry, workload, version, bufferedBytes);
     this.node = metrics.node;
-    this.workload = this.#watch.wrapObserver(metrics.workload);
+    this.workload = this.#statusTracker.wrapObserver(metrics.workload);
     this.wal = dataDir === null ? {} : registerWalMetrics(this.#registry);
     this.#basePort = basePort;
     this.#targets = metricsTargets;
   }
 
-  keepSample(atMs: number, line: string): void {
+  recordSample(atMs: number, line: string): void {
     this.#samples.add(atMs, line);
   }
 
   /** Starts the HTTP server. If no port is free, it logs the reason and the node runs without the server. */
   async listen(node: MaelstromNode, run: SampledRun): Promise<void> {
-    this.#served = node;
+    this.#maelstromNode = node;
     const { id, nodeIds } = node;
     const log = (line: string): void => node.log(line);
     const ports = new PortRegistry(node, run, this.#basePort);
@@ -76,12 +76,12 @@ export class NodeSite {
       nodes: nodeIds,
       run: run.name,
       folder: run.samples,
-      own: this.#samples,
+      ownSamples: this.#samples,
       portOf,
     });
     const server = await serveWithRoutes(this.#routes(cluster), {
       registry: this.#registry,
-      status: () => this.#watch.status(nodeIds, portOf),
+      status: () => this.#statusTracker.status(nodeIds, portOf),
       basePort: this.#basePort,
       position: nodeIds.indexOf(id),
       log,
@@ -89,7 +89,7 @@ export class NodeSite {
     if (server === null) return;
     const { port } = server;
     ports.publish(port);
-    node.onEnd(realClock.every(1000, () => this.#keepScrape()));
+    node.onEnd(realClock.every(1000, () => this.#recordScrape()));
     this.#writeTarget(node, run, port);
     const base = `http://127.0.0.1:${port}`;
     log(`metrics on ${base}/metrics and a live page on ${base}/`);
@@ -108,7 +108,7 @@ export class NodeSite {
     node.onEnd(writeTarget(this.#targets, { node: id, host: '127.0.0.1', port, labels }, log));
   }
 
-  #keepScrape(): void {
+  #recordScrape(): void {
     const metrics = textFormat.encode(this.#registry.collect(plottedFamilies));
     const scrape: PastScrape = { atMs: nowMs(), metrics };
     this.#scrapes.add(scrape.atMs, `${JSON.stringify(scrape)}\n`);
@@ -144,5 +144,5 @@ function pageRoute(render: () => string): Route {
 }
 
 function linesReply(body: string): Reply {
-  return { status: 200, contentType: samplesType, body };
+  return { status: 200, contentType: samplesContentType, body };
 }

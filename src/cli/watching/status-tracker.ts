@@ -7,21 +7,21 @@ import { defaultTickMs } from '../../replica/index.ts';
 import { joinHooks } from '../join-hooks.ts';
 
 /** The number of role changes to remember: enough for some hours of a healthy node. */
-const roleChangesMax = 256;
+const maxRoleChanges = 256;
 
 type Status = Omit<LiveStatus, 'checks'>;
 
 export class StatusTracker {
   #replica: ServingReplica | null = null;
   readonly #roleChanges: LiveRoleChange[] = [];
-  #forgotten = 0;
+  #droppedRoleChanges = 0;
 
   /** Extends `observer` to record the replica and its role changes for `/status`. */
   wrapObserver<Machine>(observer: WorkloadObserver<Machine>): WorkloadObserver<Machine> {
     return joinHooks(observer, {
       onLoaded: ({ role: { kind: role }, currentTerm: term }) =>
-        this.#note({ role, term, leader: null, reason: 'started' }),
-      onRoleChange: (change) => this.#note(change),
+        this.#recordRoleChange({ role, term, leader: null, reason: 'started' }),
+      onRoleChange: (change) => this.#recordRoleChange(change),
       onStart: (replica) => {
         this.#replica = replica;
       },
@@ -70,15 +70,15 @@ export class StatusTracker {
       pendingReads: raft.pendingReads,
       electionTimeoutMs: raft.electionTicks * defaultTickMs,
       roleChanges: this.#roleChanges,
-      roleChangesForgotten: this.#forgotten,
+      roleChangesForgotten: this.#droppedRoleChanges,
     };
   }
 
-  #note({ role, term, leader, reason }: Omit<LiveRoleChange, 'atMs'>): void {
+  #recordRoleChange({ role, term, leader, reason }: Omit<LiveRoleChange, 'atMs'>): void {
     this.#roleChanges.push({ atMs: nowMs(), role, term, leader, reason });
-    if (this.#roleChanges.length <= roleChangesMax) return;
+    if (this.#roleChanges.length <= maxRoleChanges) return;
     this.#roleChanges.shift();
-    this.#forgotten++;
+    this.#droppedRoleChanges++;
   }
 }
 

@@ -5,7 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
-import { readTextFile, TextFileFault } from '../../common/text-file.ts';
+import { readTextFile, TextFileError } from '../../common/text-file.ts';
 import { MalformedHistory } from '../check/checker/index.ts';
 import { linKv } from '../check/workloads/lin-kv.ts';
 import type { WorkloadDefinition } from '../check/workloads/workload-definition.ts';
@@ -71,10 +71,10 @@ export function checkCommand(args: readonly string[]): number {
   }
   const history = readHistoryText(file);
   const { text } = history;
-  const results = resultsBeside(file, values.workload !== undefined);
+  const results = readSiblingResults(file, values.workload !== undefined);
   const workloadName = values.workload ?? results?.options?.workload;
   const workload = workloadName === undefined ? detectWorkload(text) : parseWorkload(workloadName);
-  const asked = parseConsistencyModels(values['consistency-models'], workload);
+  const requestedModels = parseConsistencyModels(values['consistency-models'], workload);
   if (workload !== linKv && (values['initial-value'] ?? values['ignore-nil-reads'])) {
     throw new UsageError(`--initial-value and --ignore-nil-reads apply only to ${linKv.name}`);
   }
@@ -82,7 +82,7 @@ export function checkCommand(args: readonly string[]): number {
   try {
     return workload === linKv
       ? checkRegisters(text, { ...values, strict })
-      : checkOther(workload, history, { results, asked });
+      : checkWorkloadHistory(workload, history, { results, requestedModels });
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error;
     throw new UsageError(`${file} is not a history of ${workload.name}: ${error.message}`);
@@ -103,7 +103,7 @@ function read(file: string): string {
   try {
     return readTextFile(file);
   } catch (error) {
-    if (!(error instanceof TextFileFault)) throw error;
+    if (!(error instanceof TextFileError)) throw error;
     throw new UsageError(`${error.message}${historyFileHint(file)}`);
   }
 }
@@ -119,7 +119,7 @@ function historyFileHint(path: string): string {
  * Reads the results.json next to a history.jsonl. Returns null if results.json is missing, or if it is malformed and
  * --workload was given.
  */
-function resultsBeside(file: string, isWorkloadKnown: boolean): HarnessResults | null {
+function readSiblingResults(file: string, isWorkloadKnown: boolean): HarnessResults | null {
   if (!basename(file).startsWith('history.jsonl')) return null;
   try {
     return readHarnessResults(new RunFiles(dirname(file)));
@@ -132,22 +132,27 @@ function resultsBeside(file: string, isWorkloadKnown: boolean): HarnessResults |
 
 interface CheckSettings {
   readonly results: HarnessResults | null;
-  readonly asked: readonly string[];
+  readonly requestedModels: readonly string[];
 }
 
-function checkOther(
+function checkWorkloadHistory(
   workload: WorkloadDefinition,
   history: HistoryText,
-  { results, asked }: CheckSettings,
+  { results, requestedModels }: CheckSettings,
 ): number {
   const { events, lines, clients } = parseHistoryText(history, workload.functions);
   const { nodes = [], concurrency = 1, consistencyModels = [] } = results?.options ?? {};
-  const models = asked.length > 0 ? asked : consistencyModels;
+  const models = requestedModels.length > 0 ? requestedModels : consistencyModels;
   const context = { nodes, concurrency, strict: false, consistencyModels: models };
   const { verdict, reasons, figures } = checkRecordedHistory(workload, events, context, lines);
   const claim = workload.claim(context);
-  const last = verdict === 'valid' ? `Valid: ${claim}.` : `${workload.name}: ${verdict}.`;
-  for (const line of [...reasons, ...describeClients(clients), ...formatStatistics(figures), last])
+  const verdictLine = verdict === 'valid' ? `Valid: ${claim}.` : `${workload.name}: ${verdict}.`;
+  for (const line of [
+    ...reasons,
+    ...describeClients(clients),
+    ...formatStatistics(figures),
+    verdictLine,
+  ])
     print(line);
   return exitStatus[verdict];
 }

@@ -3,7 +3,7 @@
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import type { FlagValues } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
-import { shellWord } from '../../common/shell-word.ts';
+import { shellQuote } from '../../common/shell-word.ts';
 import { canonicalEdn, EdnError, readEdn } from '../check/checker/edn.ts';
 import {
   type CheckResult,
@@ -34,7 +34,7 @@ export function checkRegisters(
   text: string,
   flags: FlagValues<typeof registerFlagDefinitions>,
 ): number {
-  const initial = initialValueIn(flags['initial-value']);
+  const initial = parseInitialValue(flags['initial-value']);
   const clients = new Clients();
   const history = readHistory(text, clients);
   const rules: RegisterRules = {
@@ -48,15 +48,15 @@ export function checkRegisters(
   const isUnknown = inconclusiveReason !== null && result.verdict === 'valid';
   const lines = isUnknown
     ? [inconclusiveReason, 'lin-kv: unknown.']
-    : [describeResult(result), ...hintOf(history, result, rules)];
+    : [describeResult(result), ...suggestFlags(history, result, rules)];
   for (const line of [...lines, ...describeClients(clients)]) print(line);
   return exitStatus[isUnknown ? 'unknown' : result.verdict];
 }
 
 /** Parses --initial-value as EDN, which also covers JSON scalars. An unquoted word is treated as a string. */
-function initialValueIn(text: string | undefined): Pick<RegisterRules, 'initialValue'> {
+function parseInitialValue(text: string | undefined): Pick<RegisterRules, 'initialValue'> {
   if (text === undefined) return {};
-  const [form, ...more] = formsIn(text);
+  const [form, ...more] = parseEdnFlag(text);
   const isWord = form?.kind === 'atom' && /^[a-z]/i.test(form.text);
   if (text === 'null' || form?.kind === 'nil') return { initialValue: null };
   if (form === undefined || more.length > 0 || (isWord && !/^(true|false)$/.test(text))) {
@@ -65,7 +65,7 @@ function initialValueIn(text: string | undefined): Pick<RegisterRules, 'initialV
   return { initialValue: canonicalEdn(form) };
 }
 
-function formsIn(text: string): ReturnType<typeof readEdn> {
+function parseEdnFlag(text: string): ReturnType<typeof readEdn> {
   try {
     return readEdn(text);
   } catch (error) {
@@ -81,17 +81,21 @@ const strictOnlyHint = `
 The violation is visible only in errors 20 and 22. Maelstrom ignores them, and accepts the history.`;
 
 /** Suggests flags that would make an invalid history linearizable. Usually there are none. */
-function hintOf(history: History, result: CheckResult, rules: RegisterRules): readonly string[] {
+function suggestFlags(
+  history: History,
+  result: CheckResult,
+  rules: RegisterRules,
+): readonly string[] {
   if (result.verdict !== 'invalid') return [];
-  const checkWith = (others: RegisterRules): CheckResult =>
+  const checkWith = (overrides: RegisterRules): CheckResult =>
     checkHistory(history, {
       ...rules,
-      ...others,
+      ...overrides,
       maxConfigurations: maxHintConfigurations,
     });
-  const withInitial = (before: CheckResult, others: RegisterRules): RegisterRules | null => {
+  const withInitial = (before: CheckResult, overrides: RegisterRules): RegisterRules | null => {
     const initialValue = rules.initialValue === undefined ? guessInitialValue(before) : undefined;
-    return initialValue === undefined ? null : { ...others, initialValue };
+    return initialValue === undefined ? null : { ...overrides, initialValue };
   };
   const initial = withInitial(result, {});
   if (initial !== null && checkWith(initial).verdict === 'valid') return [formatHint(initial)];
@@ -113,8 +117,8 @@ function guessInitialValue({ keys }: CheckResult): Value | undefined {
     if (key.verdict !== 'invalid') continue;
     const { operation, possible } = key.counterexample;
     const seen = operation.f === 'read' ? operation.value : operation.f === 'cas' && operation.from;
-    const isFirst = possible.some(({ kind }) => kind === 'absent');
-    if (isFirst && typeof seen === 'string') return seen;
+    const mayBeUnwritten = possible.some(({ kind }) => kind === 'absent');
+    if (mayBeUnwritten && typeof seen === 'string') return seen;
   }
   return undefined;
 }
@@ -124,7 +128,7 @@ function formatHint({ initialValue, ignoreNullReads }: RegisterRules): string {
   const conditions = [
     ...(value === null
       ? []
-      : [`every key initially held ${value} (--initial-value ${shellWord(value)})`]),
+      : [`every key initially held ${value} (--initial-value ${shellQuote(value)})`]),
     ...(ignoreNullReads === true ? ['reads of nil are ignored (--ignore-nil-reads)'] : []),
   ];
   return `\nIt is linearizable if ${conditions.join(' and ')}; see docs/testing/bench.md.`;

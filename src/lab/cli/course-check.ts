@@ -16,11 +16,11 @@ import type { Rule } from '../check/wire/violation.ts';
 import { ChildProgram } from '../teach/course/child-program.ts';
 import { failureDiagram } from '../teach/course/failure-diagram.ts';
 import { type DisplayOptions, failureText, wrap } from '../teach/course/failure-text.ts';
-import { ownCommand, pagePath } from '../teach/course/files.ts';
+import { cliCommand, pagePath } from '../teach/course/files.ts';
 import { type Launch, launchOf } from '../teach/course/launch.ts';
 import { detectWallClockUse } from '../teach/course/real-time.ts';
 import type { Failure, Stage } from '../teach/course/stage.ts';
-import { failureOfPreVotes, preVote } from '../teach/course/stages/14-pre-vote.ts';
+import { checkPreVoteIfUsed, preVote } from '../teach/course/stages/14-pre-vote.ts';
 import { stages } from '../teach/course/stages.ts';
 import { LaunchError } from '../teach/course/tools.ts';
 import { type CheckFlags, readCheckFlags } from './course-check-flags.ts';
@@ -35,7 +35,7 @@ const columns = (): number => Math.max(60, Math.min(process.stdout.columns || 10
 export async function checkCourse(args: readonly string[]): Promise<number> {
   const flags = readCheckFlags(args);
   const scratch = mkdtempSync(join(tmpdir(), 'raftwright-course-'));
-  let check: Check | null = null;
+  let check: CourseCheck | null = null;
   // The nodes are in process groups of their own, so Ctrl-C does not reach them.
   const cleanUp = (): void => {
     check?.stop();
@@ -52,7 +52,7 @@ export async function checkCourse(args: readonly string[]): Promise<number> {
   process.on('exit', cleanUp);
   for (const signal of signals) process.on(signal, onSignal);
   try {
-    check = new Check(flags, launchOf(flags.words, scratch));
+    check = new CourseCheck(flags, launchOf(flags.commandLine, scratch));
     return (await check.run()) ? exitStatus.valid : exitStatus.invalid;
   } catch (error) {
     throw error instanceof LaunchError ? new UsageError(error.message) : error;
@@ -61,13 +61,13 @@ export async function checkCourse(args: readonly string[]): Promise<number> {
   }
 }
 
-class Check {
+class CourseCheck {
   readonly #flags: CheckFlags;
   readonly #launch: Launch;
   readonly #program: ChildProgram;
   readonly #progress = new ProgressLine(process.stdout);
   #hasWarnedSlowNode = false;
-  #leftOutLines = 0;
+  #droppedLines = 0;
 
   constructor(flags: CheckFlags, launch: Launch) {
     this.#flags = flags;
@@ -97,7 +97,7 @@ class Check {
       this.#progress.clear();
       print(failure === null ? `${name} passed ${seconds.padStart(5)} s` : `${name} FAILED`);
       if (failure === null) continue;
-      const cause = await this.#causeInPreVotes(stage, failure);
+      const cause = await this.#findPreVoteCause(stage, failure);
       if (cause === null) this.#explain(stage, failure, passed);
       else {
         print(`Your pre-votes break a rule of stage ${preVote.number}, which may be the cause:`);
@@ -112,36 +112,36 @@ class Check {
   async #check(stage: Stage): Promise<Failure | null> {
     const failure = await stage.check(this.#program);
     await this.#program.stop();
-    const isWireRule = failure?.mistake.rule.guide.startsWith('course/wire.md');
+    const isWireRule = failure?.violation.rule.guide.startsWith('course/wire.md');
     if (failure === null || isWireRule || !stagesWithTimers.includes(stage.number)) return failure;
-    const mistake = await detectWallClockUse(this.#program, this.#program.lastInput, realClock);
-    return mistake === null ? failure : { ...failure, mistake };
+    const violation = await detectWallClockUse(this.#program, this.#program.lastInput, realClock);
+    return violation === null ? failure : { ...failure, violation };
   }
 
   /**
    * When a cluster test fails, runs the pre-vote checks and returns their failure, if any. A pre-vote bug can break the
    * cluster tests of earlier stages, where the cause is much harder to diagnose.
    */
-  async #causeInPreVotes(stage: Stage, { mistake }: Failure): Promise<Failure | null> {
-    const isClusterRule = Object.values<Rule>(clusterRules).includes(mistake.rule);
+  async #findPreVoteCause(stage: Stage, { violation }: Failure): Promise<Failure | null> {
+    const isClusterRule = Object.values<Rule>(clusterRules).includes(violation.rule);
     const isChosen = stage !== preVote && this.#flags.stages.includes(preVote);
-    return isClusterRule && isChosen ? failureOfPreVotes(this.#program) : null;
+    return isClusterRule && isChosen ? checkPreVoteIfUsed(this.#program) : null;
   }
 
   #explain(stage: Stage, failure: Failure, passed: number): void {
-    const { hints, again, stages: chosen } = this.#flags;
+    const { hints, rerunCommand, stages: chosen } = this.#flags;
     const text = failureText(stage, failure, {
       columns: columns(),
       hints,
-      again: again(`--stage ${stage.number} --hint ${hints + 1}`),
-      ...this.#draw(stage, failure),
+      rerunCommand: rerunCommand(`--stage ${stage.number} --hint ${hints + 1}`),
+      ...this.#writeDiagram(stage, failure),
     });
     print(`\n${text}`);
     if (chosen.length > 1) print(`Stages passed: ${passed} of ${chosen.length}.`);
   }
 
-  #draw(stage: Stage, failure: Failure): Pick<DisplayOptions, 'diagram' | 'cluster'> {
-    if (!failure.story.some(({ kind }) => kind === 'message')) return { diagram: null };
+  #writeDiagram(stage: Stage, failure: Failure): Pick<DisplayOptions, 'diagram' | 'cluster'> {
+    if (!failure.trace.some(({ kind }) => kind === 'message')) return { diagram: null };
     const name = `stage-${String(stage.number).padStart(2, '0')}.html`;
     const path = this.#flags.diagram ?? join('store', 'course', name);
     const page = failureDiagram(stage, failure);
@@ -163,27 +163,27 @@ class Check {
     const last = numbers.at(-1) ?? 0;
     const verdict = numbers.length === 1 ? `Stage ${last} passes.` : `Stages 0 to ${last} pass.`;
     const next = stages[last + 1];
-    if (next !== undefined && (!next.isExtra || stages[last]?.isExtra === true)) {
+    if (next !== undefined && (!next.isOptional || stages[last]?.isOptional === true)) {
       return `${verdict} Next: ${pagePath(`course/${next.page}`)}`;
     }
     if (numbers.length === 1) return verdict;
-    const realThing = pagePath('course/the-real-thing.md');
+    const nextPage = pagePath('course/the-real-thing.md');
     if (isWindows()) {
-      return `${verdict} You have written Raft.\n\nThe test harness and Maelstrom need Linux, such as WSL. Next: ${realThing}`;
+      return `${verdict} You have written Raft.\n\nThe test harness and Maelstrom need Linux, such as WSL. Next: ${nextPage}`;
     }
-    const { bin, beforeBench } = this.#launch;
+    const { bin, setupInstructions } = this.#launch;
     const test = `test -w lin-kv --bin ${bin} --node-count 3 --time-limit 60 --rate 30 --concurrency 2n --nemesis partition`;
     return [
       `${verdict} You have written Raft.\n`,
       wrap(
-        `Now run it in real time, under the test harness and under Maelstrom. ${beforeBench ?? ''}`.trim(),
+        `Now run it in real time, under the test harness and under Maelstrom. ${setupInstructions ?? ''}`.trim(),
         columns(),
       ),
-      `  ${ownCommand()} ${test}`,
+      `  ${cliCommand()} ${test}`,
       `  maelstrom ${test}\n`,
       'Or inject faults by hand, in your browser:',
-      `  ${ownCommand()} test --play --bin ${bin}\n`,
-      `Next: ${realThing}`,
+      `  ${cliCommand()} test --play --bin ${bin}\n`,
+      `Next: ${nextPage}`,
     ].join('\n');
   }
 
@@ -198,7 +198,7 @@ class Check {
   #showStderr(node: string, line: string): void {
     // Drop lines while stderr is backed up, so that they do not accumulate in memory.
     if (process.stderr.writableLength > 1024 * 1024) {
-      if (this.#leftOutLines++ === 0)
+      if (this.#droppedLines++ === 0)
         process.stderr.write('(too much output; some lines are omitted)\n');
       return;
     }

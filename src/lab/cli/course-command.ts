@@ -32,8 +32,8 @@ the program cannot be compiled or started.
 
 export function courseCommand(args: readonly string[]): Promise<number> | number {
   const [action, ...rest] = args;
-  const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
-  if (action === 'help' || own.includes('--help') || own.includes('-h')) {
+  const ownArgs = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
+  if (action === 'help' || ownArgs.includes('--help') || ownArgs.includes('-h')) {
     process.stdout.write(help());
     return exitStatus.valid;
   }

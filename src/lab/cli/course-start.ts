@@ -6,9 +6,9 @@ import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { messageOf } from '../../common/message-of.ts';
-import { shellWord } from '../../common/shell-word.ts';
-import { ownCommand, pagePath } from '../teach/course/files.ts';
-import { preparationOf } from '../teach/course/launch.ts';
+import { shellQuote } from '../../common/shell-word.ts';
+import { cliCommand, pagePath } from '../teach/course/files.ts';
+import { compilerInstructionsFor } from '../teach/course/launch.ts';
 import { copySkeleton, type Skeleton, skeletons } from '../teach/course/skeletons.ts';
 
 export function startCourse(args: readonly string[]): number {
@@ -23,28 +23,29 @@ export function startCourse(args: readonly string[]): number {
   }
   const skeleton = skeletonOf(values.language);
   copy(skeleton, directory);
-  const own = join(directory, skeleton.own);
+  const studentFile = join(directory, skeleton.nodeFile);
   const task = pagePath('course/01-a-single-node.md');
-  const preparation = preparationOf(own);
+  const preparation = compilerInstructionsFor(studentFile);
   const paragraphs = [
-    `Write your Raft in ${own}. ${skeleton.wire} in the same directory handles input and output, and passes stage 0.`,
+    `Write your Raft in ${studentFile}. ${skeleton.wireFile} in the same directory handles input and output, and passes stage 0.`,
     taskOf(task),
     `This task:     ${task}\nThe messages:  ${pagePath('course/wire.md')}\nThe course:    ${pagePath('course/README.md')}`,
     ...(preparation === null ? [] : [preparation]),
-    `Check your program with: ${ownCommand()} course check ${shellWord(own)}`,
+    `Check your program with: ${cliCommand()} course check ${shellQuote(studentFile)}`,
   ];
   print(paragraphs.join('\n\n'));
   return exitStatus.valid;
 }
 
 function skeletonOf(name: string | undefined): Skeleton {
-  const wanted = name?.toLowerCase() ?? '';
-  const found = skeletons.find((it) => it.language === wanted || it.aliases.includes(wanted));
+  const requested = name?.toLowerCase() ?? '';
+  const found = skeletons.find((it) => it.language === requested || it.aliases.includes(requested));
   if (found !== undefined) return found;
   const languages = skeletons.map(({ language }) => language).join(', ');
-  const fault = name === undefined ? '--language is missing' : `no skeleton for language "${name}"`;
+  const problem =
+    name === undefined ? '--language is missing' : `no skeleton for language "${name}"`;
   throw new UsageError(
-    `${fault}. Available skeletons: ${languages}.\nAny other language works, too: see ${pagePath('course/other-languages.md')}`,
+    `${problem}. Available skeletons: ${languages}.\nAny other language works, too: see ${pagePath('course/other-languages.md')}`,
   );
 }
 

@@ -7,10 +7,10 @@ import { parseFlags } from '../../cli/flags.ts';
 import { messageOf } from '../../common/message-of.ts';
 import {
   mergeTraces,
-  readPlacedTrace,
-  TraceFault,
+  readLocatedTrace,
+  TraceError,
   tracesAt,
-  withoutPlaces,
+  withoutLocations,
 } from '../../observe/trace/index.ts';
 import { renderDiagram } from '../show/pages/diagram.ts';
 
@@ -62,16 +62,16 @@ function render(files: readonly string[], title: string): string {
     if (paths.length === 0 && files.some((path) => existsSync(join(path, 'jepsen.log')))) {
       throw new UsageError('a Maelstrom run has no message trace; use raftwright report instead');
     }
-    const { header, events } = withoutPlaces(mergeTraces(paths.map(readPlacedTrace)));
+    const { header, events } = withoutLocations(mergeTraces(paths.map(readLocatedTrace)));
     return renderDiagram({ title, header, events, links: [] });
   } catch (error) {
-    if (error instanceof TraceFault) throw new UsageError(error.message);
-    throw unreadable(error);
+    if (error instanceof TraceError) throw new UsageError(error.message);
+    throw toReadError(error);
   }
 }
 
 /** Turns errors of the file system into a UsageError; other errors are bugs. */
-function unreadable(error: unknown): unknown {
+function toReadError(error: unknown): unknown {
   const isFileError = error instanceof Error && 'syscall' in error;
   return isFileError ? new UsageError(`cannot read: ${messageOf(error)}`) : error;
 }

@@ -53,12 +53,12 @@ export function exploreCommand(args: readonly string[]): number {
     const secondsSoFar = (): number => (performance.now() - startMs) / 1000;
     const onProgress = (figures: ExplorationStats): void => {
       if (process.stderr.isTTY)
-        process.stderr.write(`\r${rowOf(world.name, figures, secondsSoFar())}`);
+        process.stderr.write(`\r${formatRow(world.name, figures, secondsSoFar())}`);
     };
     const result = explore(world, values.json ? { maxStates } : { maxStates, onProgress });
     const seconds = secondsSoFar();
-    total += result.figures.states;
-    process.stdout.write(values.json ? jsonOf(result, seconds) : reportOf(result, seconds));
+    total += result.stats.states;
+    process.stdout.write(values.json ? formatJson(result, seconds) : formatReport(result, seconds));
     if (result.verdict.kind === 'violation') status = exitStatus.invalid;
     if (result.verdict.kind === 'bounded' && status === exitStatus.valid)
       status = exitStatus.unknown;
@@ -79,13 +79,13 @@ function worldNamed(name: string): (typeof worlds)[number] {
 }
 
 function describeWorlds(): string {
-  return worlds.map(({ name, aim }) => `${name.padEnd(18)} ${aim}\n`).join('');
+  return worlds.map(({ name, description }) => `${name.padEnd(18)} ${description}\n`).join('');
 }
 
 const heading = `${'world'.padEnd(18)}     states transitions depth   cuts   states/s\n`;
 
-function rowOf(name: string, figures: ExplorationStats, seconds: number): string {
-  const { states, transitions, depth, cuts } = figures;
+function formatRow(name: string, stats: ExplorationStats, seconds: number): string {
+  const { states, transitions, depth, cuts } = stats;
   const perSecond = Math.round(states / Math.max(seconds, 0.001));
   return [
     name.padEnd(18),
@@ -97,35 +97,37 @@ function rowOf(name: string, figures: ExplorationStats, seconds: number): string
   ].join(' ');
 }
 
-function reportOf({ world, verdict, figures }: Exploration, seconds: number): string {
+function formatReport({ world, verdict, stats }: Exploration, seconds: number): string {
   const lead = process.stderr.isTTY ? '\r' : '';
-  const row = `${lead}${rowOf(world.name, figures, seconds)}`;
+  const row = `${lead}${formatRow(world.name, stats, seconds)}`;
   if (verdict.kind === 'complete') return `${row}\n`;
   if (verdict.kind === 'bounded') return `${row}  stopped by --max-states\n`;
-  const { rule, tale } = verdict;
+  const { rule, counterexample } = verdict;
   const lines = [
     `Invariant violated: ${rule}`,
-    ...tale.beginning.map((line) => `     ${line}`),
-    ...tale.steps.map(
+    ...counterexample.initialStates.map((line) => `     ${line}`),
+    ...counterexample.steps.map(
       (line, i) => `${String(i + 1).padStart(3)}. ${line.replace(' -> ', '\n     ')}`,
     ),
-    `     ${tale.end}`,
+    `     ${counterexample.end}`,
   ];
   return `${row}\n${lines.join('\n')}\n`;
 }
 
-function jsonOf({ world, verdict, figures }: Exploration, seconds: number): string {
+function formatJson({ world, verdict, stats }: Exploration, seconds: number): string {
   const { kind } = verdict;
   const line = {
     verdict: kind,
     world: world.name,
-    states: figures.states,
-    transitions: figures.transitions,
-    depth: figures.depth,
-    cuts: figures.cuts,
+    states: stats.states,
+    transitions: stats.transitions,
+    depth: stats.depth,
+    cuts: stats.cuts,
     seconds: Math.round(seconds * 1000) / 1000,
     rule: kind === 'violation' ? verdict.rule : null,
-    ...(kind === 'violation' ? { steps: verdict.tale.steps, end: verdict.tale.end } : {}),
+    ...(kind === 'violation'
+      ? { steps: verdict.counterexample.steps, end: verdict.counterexample.end }
+      : {}),
   };
   return `${JSON.stringify(line)}\n`;
 }

@@ -14,9 +14,9 @@ export function identityCommand(args: readonly string[]): Promise<number> {
     flag: 'identity',
     description,
     async run(seed) {
-      const { violation, story, isReckless, acknowledged } = await simulateIdentity(seed);
+      const { violation, trace, isReckless, acknowledged } = await simulateIdentity(seed);
       const counts = { runs: 1, reckless: Number(isReckless), acknowledged };
-      return { violation, trace: story, counts };
+      return { violation, trace, counts };
     },
     summarize: ({ runs, reckless, acknowledged }) =>
       `${runs} runs, ${reckless} of them reckless, ${acknowledged} acknowledged writes`,

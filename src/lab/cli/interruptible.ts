@@ -7,7 +7,7 @@ import { realClock } from '../../replica/index.ts';
  * A signal that repeats within this interval counts only once. Programs such as `timeout` signal both this process and
  * its process group.
  */
-const sameSignalMs = 1000;
+const signalDebounceMs = 1000;
 
 /** Runs `work` with an AbortSignal that fires on the first SIGINT or SIGTERM. A second interrupt exits the process. */
 export async function interruptible<Result>(
@@ -19,7 +19,7 @@ export async function interruptible<Result>(
   const onSignal = (signal: string): void => {
     const ms = realClock.now();
     if (first !== null) {
-      if (signal === first.signal && ms - first.ms < sameSignalMs) return;
+      if (signal === first.signal && ms - first.ms < signalDebounceMs) return;
       process.exit(exitStatus.crashed);
     }
     first = { signal, ms };

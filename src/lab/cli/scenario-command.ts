@@ -2,12 +2,12 @@
 
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
-import { readTextFile, TextFileFault } from '../../common/text-file.ts';
+import { readTextFile, TextFileError } from '../../common/text-file.ts';
 import { writeTrace } from '../../observe/trace/index.ts';
 import { ScenarioRecorder } from '../simulate/scenario/recorder.ts';
 import { commands, playScenario } from '../simulate/scenario/run.ts';
-import { parseScript, type Scenario, withoutMargin } from '../simulate/scenario/script.ts';
-import { entryOf, ScriptError } from '../simulate/scenario/script-error.ts';
+import { dedent, parseScript, type Scenario } from '../simulate/scenario/script.ts';
+import { lookUp, ScriptError } from '../simulate/scenario/script-error.ts';
 
 export const scenarioHelp = `Usage: raftwright scenario FILE... [--trace FILE]
 
@@ -43,23 +43,24 @@ export function scenarioCommand(args: readonly string[]): number {
     throw new UsageError('--trace takes a single script');
   }
   const isValid = positionals
-    .map((file) => play(file, trace ?? null))
+    .map((file) => runScript(file, trace ?? null))
     .every((isAsExpected) => isAsExpected);
   return isValid ? exitStatus.valid : exitStatus.invalid;
 }
 
 /** Runs one scenario script and prints its trace. Returns whether all expectations and invariants held. */
-function play(file: string, trace: string | null): boolean {
+function runScript(file: string, trace: string | null): boolean {
   const text = read(file);
   const recorder = trace === null ? null : new ScenarioRecorder();
   try {
     const script = parseScript(file, text);
     validateCommands(script);
-    const { text: played, failures, breach } = playScenario(script, recorder);
+    const { text: played, failures, violation } = playScenario(script, recorder);
     process.stdout.write(played);
     for (const failure of failures) process.stdout.write(`${failure}\n`);
-    if (breach !== null) process.stdout.write(`${breach.place}: broken: ${breach.rule}\n`);
-    return failures.length === 0 && breach === null;
+    if (violation !== null)
+      process.stdout.write(`${violation.location}: broken: ${violation.rule}\n`);
+    return failures.length === 0 && violation === null;
   } catch (error) {
     if (!(error instanceof ScriptError)) throw error;
     throw new UsageError(error.message);
@@ -78,9 +79,9 @@ function validateCommands({ path, lines, text }: Scenario): void {
   if (lines.every(({ step }) => step === null)) {
     throw new ScriptError(`${path}: the script has no command; see test/scenarios/README.md`);
   }
-  for (const [at, row] of withoutMargin(text.split('\n')).entries()) {
+  for (const [at, row] of dedent(text.split('\n')).entries()) {
     const [, name = ''] = /^\s+([\w-]+)(?!\S)(?! \d+:)/.exec(row) ?? [];
-    if (name !== 'expect' && entryOf(commands, name) === undefined) continue;
+    if (name !== 'expect' && lookUp(commands, name) === undefined) continue;
     throw new ScriptError(
       `${path}:${at + 1}: ${row.trim()}\n  this command is indented like trace output; align it with the first line`,
     );
@@ -98,7 +99,7 @@ function read(file: string): string {
   try {
     return readTextFile(file);
   } catch (error) {
-    if (!(error instanceof TextFileFault)) throw error;
+    if (!(error instanceof TextFileError)) throw error;
     throw new UsageError(error.message);
   }
 }

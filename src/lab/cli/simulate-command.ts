@@ -9,7 +9,7 @@ import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags
 import { FileSink, type TraceHeader, TraceWriter } from '../../observe/trace/index.ts';
 import { noFaults } from '../simulate/raft/faults.ts';
 import { drawPlan, maxNodes, type PlanChanges } from '../simulate/raft/plan.ts';
-import { BadChange, mergeChanges, parseChanges } from '../simulate/raft/plan-changes.ts';
+import { mergeChanges, PlanChangeError, parseChanges } from '../simulate/raft/plan-changes.ts';
 import { runSeed, type SeedOptions, type SeedResult } from '../simulate/raft/run-seed.ts';
 import { runPlan } from '../simulate/raft/simulate.ts';
 import { soak } from '../simulate/raft/soak.ts';
@@ -197,7 +197,7 @@ function parse(args: readonly string[]): SimulateFlags | null {
           : { faultyMs: 1000 * numberFlag('time-limit', timeLimit, 0.1, 100_000) }),
         ...(values['no-faults'] ? { faults: noFaults } : {}),
       },
-      parseSets(values.set),
+      parseSetFlags(values.set),
     ),
   };
 }
@@ -212,11 +212,11 @@ function parseTrace(
   return path;
 }
 
-function parseSets(texts: readonly string[]): PlanChanges {
+function parseSetFlags(texts: readonly string[]): PlanChanges {
   try {
     return parseChanges(texts);
   } catch (error) {
-    if (!(error instanceof BadChange)) throw error;
+    if (!(error instanceof PlanChangeError)) throw error;
     throw new UsageError(`--set ${error.message}`);
   }
 }

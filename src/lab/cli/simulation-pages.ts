@@ -12,7 +12,7 @@ import { SimulationListener } from '../simulate/raft/simulation-pages.ts';
 import type { SimulationSummary } from './simulation-summary.ts';
 
 /** The maximum number of failed seeds for which HTML reports are written. Each report requires rerunning the seed. */
-const maxWithPages = 10;
+const maxSeedsWithPages = 10;
 
 /** Runs a seed and writes its HTML reports. The returned links are relative to `STORE/simulation`. */
 export async function runWithPages(
@@ -23,7 +23,7 @@ export async function runWithPages(
   const plan = drawPlan(task.seed, task.changes);
   const listener = new SimulationListener(plan);
   const result = await runSeed(task, (event) => {
-    listener.note(event);
+    listener.add(event);
     writer?.write(event);
   });
   const name = `seed-${task.seed}`;
@@ -44,12 +44,12 @@ export async function writeSoakPages(
   args: readonly string[],
 ): Promise<void> {
   const { failures: failed } = summary;
-  const forPage = summary.forPage();
+  const pageData = summary.pageData();
   const failures: SoakFailure[] = [];
   for (const [position, { seed, violation }] of failed.entries()) {
     if (violation === null) continue;
     const { links } =
-      position < maxWithPages
+      position < maxSeedsWithPages
         ? await runWithPages({ seed, changes, options }, store)
         : { links: [] };
     const [detail = ''] = violation.detail.split('\n');
@@ -59,6 +59,6 @@ export async function writeSoakPages(
   makeDirectories(directory);
   const file = join(directory, 'report.html');
   const command = ['raftwright simulate', ...args].join(' ');
-  writeFileSync(file, renderSoak({ ...forPage, failures, command }));
+  writeFileSync(file, renderSoak({ ...pageData, failures, command }));
   process.stdout.write(`report: ${file}\n`);
 }

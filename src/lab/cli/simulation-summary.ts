@@ -23,7 +23,7 @@ export interface SummaryOptions {
 }
 
 /** The interval between progress lines. */
-const progressMs = 2000;
+const progressIntervalMs = 2000;
 
 export class SimulationSummary {
   readonly #options: SummaryOptions;
@@ -31,7 +31,7 @@ export class SimulationSummary {
   readonly #startCpu = process.cpuUsage();
   #lastProgressMs = this.#startMs;
   readonly #failures: SeedResult[] = [];
-  readonly #undecided: number[] = [];
+  readonly #inconclusiveSeeds: number[] = [];
   #seeds = 0;
   #simulatedMs = 0;
   readonly #counts = new Map<string, number>();
@@ -49,13 +49,13 @@ export class SimulationSummary {
     for (const [name, count] of Object.entries(result.counts)) {
       this.#counts.set(name, (this.#counts.get(name) ?? 0) + count);
     }
-    if (result.verdict === 'unknown') this.#undecided.push(result.seed);
-    if (result.verdict === 'invalid') this.#fail(result);
+    if (result.verdict === 'unknown') this.#inconclusiveSeeds.push(result.seed);
+    if (result.verdict === 'invalid') this.#recordFailure(result);
     const nowMs = realClock.now();
-    if (nowMs - this.#lastProgressMs < progressMs) return;
+    if (nowMs - this.#lastProgressMs < progressIntervalMs) return;
     this.#lastProgressMs = nowMs;
     const { from, to } = this.#options;
-    this.#print(`${this.#seeds} of ${to - from + 1} seeds; ${this.#speed()}`);
+    this.#print(`${this.#seeds} of ${to - from + 1} seeds; ${this.#formatSpeed()}`);
   }
 
   /** The failed runs, sorted by seed. */
@@ -64,14 +64,14 @@ export class SimulationSummary {
   }
 
   /** Returns the data for the HTML summary of all seeds. The caller adds the failures and links to their reports. */
-  forPage(): Omit<SoakInput, 'failures' | 'command'> {
+  pageData(): Omit<SoakInput, 'failures' | 'command'> {
     const { from, to } = this.#options;
     return {
       verdict: this.#verdict,
       from,
       to,
       seeds: this.#seeds,
-      undecided: [...this.#undecided].sort((a, b) => a - b),
+      undecided: [...this.#inconclusiveSeeds].sort((a, b) => a - b),
       counts: [...this.#counts],
       simulatedSeconds: this.#simulatedMs / 1000,
       seconds: (realClock.now() - this.#startMs) / 1000,
@@ -82,11 +82,11 @@ export class SimulationSummary {
 
   get #verdict(): SoakInput['verdict'] {
     if (this.#failures.length > 0) return 'invalid';
-    return this.#undecided.length > 0 || this.#missing > 0 ? 'unknown' : 'valid';
+    return this.#inconclusiveSeeds.length > 0 || this.#skippedSeeds > 0 ? 'unknown' : 'valid';
   }
 
   /** How many seeds did not run, because of a signal or too many failures. */
-  get #missing(): number {
+  get #skippedSeeds(): number {
     const { from, to } = this.#options;
     return to - from + 1 - this.#seeds;
   }
@@ -99,12 +99,13 @@ export class SimulationSummary {
     const counts = Array.from(this.#counts, ([name, count]) => `${count} ${name}`).join(', ');
     this.#print(`${seeds}: ${counts}`);
     this.#print(`trace hash ${this.#traceHash()}`);
-    this.#print(this.#speed());
-    if (this.#undecided.length > 0) {
-      this.#print(`inconclusive: seeds ${this.#undecided.slice(0, 20).join(' ')}`);
+    this.#print(this.#formatSpeed());
+    if (this.#inconclusiveSeeds.length > 0) {
+      this.#print(`inconclusive: seeds ${this.#inconclusiveSeeds.slice(0, 20).join(' ')}`);
     }
     this.#print('');
-    const missing = this.#missing > 0 ? ` ${plural(this.#missing, 'more seed')} did not run.` : '';
+    const missing =
+      this.#skippedSeeds > 0 ? ` ${plural(this.#skippedSeeds, 'more seed')} did not run.` : '';
     this.#print(`${this.#verdict.toUpperCase()}: ${this.#conclusion}${missing}`);
     return exitStatus[this.#verdict];
   }
@@ -115,7 +116,7 @@ export class SimulationSummary {
     return `${this.#failures.length} of ${this.#seeds} seeds failed; see above.`;
   }
 
-  #fail(result: SeedResult): void {
+  #recordFailure(result: SeedResult): void {
     this.#failures.push(result);
     const { seed, violation } = result;
     if (violation === null) return;
@@ -138,7 +139,7 @@ export class SimulationSummary {
       to,
       seeds: this.#seeds,
       failures: failures.map(({ seed, violation }) => ({ seed, ...violation })),
-      undecided: this.#undecided,
+      undecided: this.#inconclusiveSeeds,
       counts: Object.fromEntries(this.#counts),
       simulatedSeconds: this.#simulatedMs / 1000,
       cpuSeconds: this.#cpuSeconds(),
@@ -157,7 +158,7 @@ export class SimulationSummary {
     return all.digest;
   }
 
-  #speed(): string {
+  #formatSpeed(): string {
     const seconds = (realClock.now() - this.#startMs) / 1000;
     const perCpuSecond = this.#simulatedMs / 1000 / this.#cpuSeconds();
     return [

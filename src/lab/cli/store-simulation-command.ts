@@ -8,10 +8,10 @@ import { ProgressLine } from '../../cli/progress.ts';
 import { realClock } from '../../replica/index.ts';
 import { type Exemption, exemptions } from '../simulate/store/exemptions.ts';
 import { drawPlan, type Selection } from '../simulate/store/plan.ts';
-import { reduce } from '../simulate/store/reduce.ts';
+import { shrinkRun } from '../simulate/store/reduce.ts';
 import { type StoreResult, simulateStore } from '../simulate/store/run.ts';
 import { soakStore } from '../simulate/store/soak.ts';
-import { drawnNames } from '../simulate/store/thresholds.ts';
+import { randomizedNames } from '../simulate/store/thresholds.ts';
 import { allModes, type Violation } from '../simulate/store/world.ts';
 import { interruptible } from './interruptible.ts';
 import { parseSeeds } from './seed-flags.ts';
@@ -111,24 +111,24 @@ function selectionOf(
 ): Selection {
   const items = (list: string): string[] => list.split(',').filter(Boolean);
   const { steps, thresholds, links } = values;
-  const drawnLinks = [...drawPlan(seed).network.links.keys()];
-  if (links && drawnLinks.length === 0)
+  const randomizedLinks = [...drawPlan(seed).network.links.keys()];
+  if (links && randomizedLinks.length === 0)
     throw new UsageError(`--links: seed ${seed} has no randomized links`);
   return {
     ...(steps !== undefined && {
       steps: items(steps).map((step) => integerFlag('steps', step, 1, drawPlan(seed).steps.length)),
     }),
     ...(thresholds !== undefined && {
-      thresholds: items(thresholds).map((name) => choiceFlag('thresholds', name, drawnNames)),
+      thresholds: items(thresholds).map((name) => choiceFlag('thresholds', name, randomizedNames)),
     }),
     ...(links !== undefined && {
-      links: items(links).map((name) => choiceFlag('links', name, drawnLinks)),
+      links: items(links).map((name) => choiceFlag('links', name, randomizedLinks)),
     }),
   };
 }
 
 /** The minimum interval between progress lines when stderr is not a terminal. */
-const progressMs = 10_000;
+const progressIntervalMs = 10_000;
 
 class Progress {
   readonly line = new ProgressLine(process.stderr);
@@ -149,7 +149,7 @@ class Progress {
     const left = runs === 0 ? '' : `, about ${minutes} min left`;
     const text = `${runs} of ${this.#total} seeds, ${failures.length} failed${left}`;
     this.line.show(text, 0, 0);
-    if (process.stderr.isTTY || nowMs - this.#lastPrintedMs < progressMs) return;
+    if (process.stderr.isTTY || nowMs - this.#lastPrintedMs < progressIntervalMs) return;
     this.#lastPrintedMs = nowMs;
     process.stderr.write(`${text}\n`);
   }
@@ -158,7 +158,7 @@ class Progress {
 /** For each mode (situation of interest) or checker exemption: how often it occurred, and in how many runs. */
 type Counts<Name> = ReadonlyMap<Name, { times: number; runs: number }>;
 
-const noCounts = <Name>(names: readonly Name[]): Counts<Name> =>
+const zeroCounts = <Name>(names: readonly Name[]): Counts<Name> =>
   new Map(names.map((name) => [name, { times: 0, runs: 0 }]));
 
 function addRun<Name>(all: Counts<Name>, runCounts: ReadonlyMap<Name, number>): void {
@@ -172,20 +172,20 @@ class Tally {
   runs = 0;
   readonly failures: ({ readonly seed: number } & Violation)[] = [];
   #revisions = 0;
-  readonly #modes = noCounts(allModes);
-  readonly #exemptions = noCounts(Object.keys(exemptions) as Exemption[]);
+  readonly #modes = zeroCounts(allModes);
+  readonly #exemptions = zeroCounts(Object.keys(exemptions) as Exemption[]);
   readonly #print: (line: string) => void;
 
   constructor(printLine: (line: string) => void) {
     this.#print = printLine;
   }
 
-  add({ seed, violation, trace: story, reached, excused, revisions }: StoreResult): void {
+  add({ seed, violation, trace, reached, excused, revisions }: StoreResult): void {
     this.runs++;
     this.#revisions += revisions;
     addRun(this.#modes, reached);
     addRun(this.#exemptions, excused);
-    if (story.length > 0) this.#print(story.join('\n'));
+    if (trace.length > 0) this.#print(trace.join('\n'));
     if (violation === null) return;
     this.failures.push({ seed, ...violation });
     this.#print(`seed ${seed}: broken: ${violation.rule}: ${violation.detail}`);
@@ -218,7 +218,7 @@ class Tally {
 
 async function printReduced(seed: number): Promise<void> {
   print(`\nReducing seed ${seed}, which may take a minute.`);
-  const { selection, result } = await reduce(await simulateStore(seed));
+  const { selection, result } = await shrinkRun(await simulateStore(seed));
   print(result.trace.join('\n'));
   print(`broken: ${result.violation?.rule}: ${result.violation?.detail}`);
   const flags = `--steps=${selection.steps} --thresholds=${selection.thresholds} --links=${selection.links}`;

@@ -6,8 +6,8 @@ import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { realClock } from '../../replica/index.ts';
-import { startFaultOf } from '../run/bench/start-fault.ts';
-import { ownStoreFaults, storeFaults } from '../run/store/fault-kinds.ts';
+import { diagnoseExecutable } from '../run/bench/start-fault.ts';
+import { raftwrightOnlyFaults, storeFaults } from '../run/store/fault-kinds.ts';
 import { ClusterStartError, runStoreTest, type StoreTestResult } from '../run/store/run.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
@@ -61,7 +61,7 @@ Exit status: 0 valid, 1 invalid, 254 invalid flags.
 `;
 
 /** The maximum number of violations to print. */
-const maxShown = 10;
+const maxViolationsShown = 10;
 
 function parseBin(bin: string): string {
   if (splitCommandLine(bin) !== null) {
@@ -70,8 +70,8 @@ function parseBin(bin: string): string {
     );
   }
   const path = findProgram(bin);
-  const cannotStart = startFaultOf(path);
-  if (cannotStart !== null) throw new UsageError(`--bin: ${cannotStart}`);
+  const startError = diagnoseExecutable(path);
+  if (startError !== null) throw new UsageError(`--bin: ${startError}`);
   return resolve(path);
 }
 
@@ -98,15 +98,15 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
   }
   ensureResultsDirectory(values.store);
   const count = integerFlag('node-count', values['node-count'], 1, 9);
-  const possible = storeFaults.filter(
-    (it) => values.bin === undefined || !ownStoreFaults.includes(it),
+  const supported = storeFaults.filter(
+    (it) => values.bin === undefined || !raftwrightOnlyFaults.includes(it),
   );
-  const wanted = values.nemesis?.split(',').filter((fault) => fault !== '' && fault !== 'none');
+  const requested = values.nemesis?.split(',').filter((fault) => fault !== '' && fault !== 'none');
   const faults =
-    wanted?.map((fault) => choiceFlag('nemesis', fault.trim(), storeFaults)) ?? possible;
-  const impossible = ownStoreFaults.filter((fault) => faults.includes(fault));
-  if (values.bin !== undefined && impossible.length > 0) {
-    const names = impossible.join(', ');
+    requested?.map((fault) => choiceFlag('nemesis', fault.trim(), storeFaults)) ?? supported;
+  const unsupported = raftwrightOnlyFaults.filter((fault) => faults.includes(fault));
+  if (values.bin !== undefined && unsupported.length > 0) {
+    const names = unsupported.join(', ');
     throw new UsageError(
       `--nemesis ${names} is not supported with --bin, only with the built-in store`,
     );
@@ -135,23 +135,23 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
     }),
   );
   for (const line of describe(result)) print(line);
-  return result.faults.length === 0 ? exitStatus.valid : exitStatus.invalid;
+  return result.violations.length === 0 ? exitStatus.valid : exitStatus.invalid;
 }
 
 function describe(result: StoreTestResult): string[] {
-  const { calls, faults, revisions, leases, locks, compactions, backups, directory } = result;
+  const { calls, violations, revisions, leases, locks, compactions, backups, directory } = result;
   const count = (kind: string): number => calls.filter(({ answer }) => answer.kind === kind).length;
-  const more = faults.length - maxShown;
+  const more = violations.length - maxViolationsShown;
   return [
     '',
     `${calls.length} calls: ${count('ok')} ok, ${count('refused')} refused, ${count('unknown')} unknown`,
     `${revisions} revisions, ${leases} leases, ${locks} locks, ${compactions} compactions, ${backups} backups`,
     `report: ${join(relative(process.cwd(), directory), 'report.html')}`,
-    ...faults.slice(0, maxShown).map((fault) => `FAULT: ${fault}`),
+    ...violations.slice(0, maxViolationsShown).map((fault) => `FAULT: ${fault}`),
     ...(more > 0 ? [`and ${more} more`] : []),
-    ...(result.smallest.length > 0 ? ['', 'Minimal counterexample:'] : []),
-    ...result.smallest,
+    ...(result.counterexample.length > 0 ? ['', 'Minimal counterexample:'] : []),
+    ...result.counterexample,
     '',
-    faults.length === 0 ? 'VALID' : 'INVALID',
+    violations.length === 0 ? 'VALID' : 'INVALID',
   ];
 }

@@ -8,7 +8,7 @@ import { accessSync, constants, realpathSync, statSync } from 'node:fs';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
-import { shellWord } from '../../common/shell-word.ts';
+import { shellQuote } from '../../common/shell-word.ts';
 import { FileSink } from '../../observe/trace/index.ts';
 import { workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
@@ -22,7 +22,7 @@ import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { ensureResultsDirectory } from './results-directory.ts';
 import { storeTestCommand } from './store-test-command.ts';
-import { announce, printResult } from './test-summary.ts';
+import { describeRun, printResult } from './test-summary.ts';
 import { parseWorkloadFlags, workloadFlagDefinitions } from './workload-flags.ts';
 
 export const testHelp: string = `Usage: raftwright test --bin FILE [flags] [-- ARGUMENTS OF THE NODE PROGRAM]
@@ -139,7 +139,7 @@ function checkPlayFlags(
 
 async function runOnce(options: HarnessOptions): Promise<number> {
   return interruptible(print, async (interrupt) => {
-    print(announce(options));
+    print(describeRun(options));
     try {
       const result = await runHarness({ ...options, interrupt });
       printResult(result, options);
@@ -182,8 +182,8 @@ export function parseTestFlags(
   print: (line: string) => void,
 ): { options: HarnessOptions; testCount: number; isHelp: boolean } {
   const separator = args.indexOf('--');
-  const own = separator < 0 ? args : args.slice(0, separator);
-  const { values, positionals } = parseOwnFlags(own);
+  const ownArgs = separator < 0 ? args : args.slice(0, separator);
+  const { values, positionals } = parseOwnFlags(ownArgs);
   if (positionals.length > 0) {
     const words = positionals.join(' ');
     print(`passed to the node program, because flags begin with two hyphens: ${words}`);
@@ -268,10 +268,10 @@ function parseNodes(count: string | undefined, names: string | undefined): strin
   if (nodes.includes('') || new Set(nodes).size !== nodes.length) {
     throw new UsageError(`--nodes must be distinct names, separated by commas: ${names}`);
   }
-  const wrong = nodes.find((name) => reservedNodeNames.test(name));
-  if (wrong !== undefined) {
+  const invalidName = nodes.find((name) => reservedNodeNames.test(name));
+  if (invalidName !== undefined) {
     throw new UsageError(
-      `--nodes: a node name must not contain "/" or be the name of a client or service: ${wrong}`,
+      `--nodes: a node name must not contain "/" or be the name of a client or service: ${invalidName}`,
     );
   }
   return nodes;
@@ -282,7 +282,7 @@ function parseBin(bin: string | undefined): string {
   const command = splitCommandLine(bin);
   if (command !== null) {
     throw new UsageError(
-      `--bin takes a program without arguments. They come last, after "--": --bin ${shellWord(command.program)} -- ${command.args}\n` +
+      `--bin takes a program without arguments. They come last, after "--": --bin ${shellQuote(command.program)} -- ${command.args}\n` +
         'Nodes run in the temporary directory, so paths in their arguments must be absolute.',
     );
   }
@@ -302,8 +302,8 @@ function parseBin(bin: string | undefined): string {
 /** Returns the fault kinds without duplicates, in the order of `faultKinds`. */
 function parseFaults(text: string): FaultKind[] {
   const faults = text.split(',').map((fault) => fault.trim());
-  const wanted = faults
+  const requested = faults
     .filter((fault) => fault !== '' && fault !== 'none')
     .map((fault) => choiceFlag('nemesis', fault, faultKinds));
-  return faultKinds.filter((kind) => wanted.includes(kind));
+  return faultKinds.filter((kind) => requested.includes(kind));
 }

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { print } from '../../cli/print.ts';
-import { lessons } from '../../observe/pages/cluster/story.ts';
+import { guideAnchors } from '../../observe/pages/cluster/story.ts';
 import type { AnswersAlone } from '../ground/history/availability-bound.ts';
 import {
   type HarnessOptions,
@@ -15,7 +15,7 @@ import { percent, whyAnsweredAnyway } from '../show/pages/report/words.ts';
 import type { InvariantResult } from '../show/runs/traced-cluster.ts';
 import { formatStatistics } from './workload-flags.ts';
 
-export function announce(options: HarnessOptions): string {
+export function describeRun(options: HarnessOptions): string {
   const { nodes, concurrency, rate, timeLimitSeconds, faults, latency, messageCostMs, seed } =
     options;
   const kinds = faults.map((kind) => `${kind}s`).join(', ');
@@ -123,7 +123,7 @@ export function describeInvariants(
     `${(atMs / 1000).toFixed(2)} s: ${text}`,
     ...evidence.map((line) => `  ${line}`),
     `  cluster: ${pathToFileURL(join(directory, 'report.html'))}#ms=${atMs}`,
-    `  guide: ${pathToFileURL(join(directory, 'guide.html'))}#${lessons[lesson]}`,
+    `  guide: ${pathToFileURL(join(directory, 'guide.html'))}#${guideAnchors[lesson]}`,
   ]);
   return [...blocks, ''];
 }

@@ -17,16 +17,16 @@ import {
   encodeHeader,
   eventKinds,
   FileSink,
+  type LocatedTrace,
   mergeTraces,
-  type PlacedTrace,
-  readPlacedTrace,
+  readLocatedTrace,
   shivizLines,
+  TraceError,
   type TraceEvent,
-  TraceFault,
   type TraceHeader,
   TraceWriter,
   tracesAt,
-  withoutPlaces,
+  withoutLocations,
 } from '../../observe/trace/index.ts';
 import { checkTrace, type TraceCheckResult } from '../check/invariants/trace-check.ts';
 import { forgedTraceField } from '../simulate/scenario/recorder.ts';
@@ -74,7 +74,7 @@ const flagDefinitions = {
   index: { type: 'string' },
 } as const;
 
-const flagsOf: { readonly [S in (typeof subcommands)[number]]: readonly string[] } = {
+const flagsBySubcommand: { readonly [S in (typeof subcommands)[number]]: readonly string[] } = {
   show: ['node', 'kind', 'from', 'to', 'all'],
   merge: ['output'],
   shiviz: ['from', 'to', 'output'],
@@ -102,7 +102,7 @@ export function traceCommand(args: readonly string[]): number {
   try {
     return run(subcommand, open(files, values.output), values);
   } catch (error) {
-    if (!(error instanceof TraceFault)) throw error;
+    if (!(error instanceof TraceError)) throw error;
     throw new UsageError(error.message);
   }
 }
@@ -112,19 +112,19 @@ function rejectUnsupportedFlags(subcommand: (typeof subcommands)[number], values
     const isGiven = Array.isArray(value)
       ? value.length > 0
       : value !== undefined && value !== false;
-    if (!isGiven || flagsOf[subcommand].includes(name)) continue;
+    if (!isGiven || flagsBySubcommand[subcommand].includes(name)) continue;
     throw new UsageError(`trace ${subcommand} does not accept --${name}`);
   }
 }
 
 /** Opens and merges the traces. Rejects an `output` that is also an input, since it would be overwritten mid-read. */
-function open(files: readonly string[], output: string | undefined): PlacedTrace {
+function open(files: readonly string[], output: string | undefined): LocatedTrace {
   const traces = files.flatMap(tracesAt);
-  const isRead = (path: string): boolean => traces.some((trace) => isSameFile(trace, path));
-  if (output !== undefined && withOutputError(() => isRead(output))) {
+  const isInput = (path: string): boolean => traces.some((trace) => isSameFile(trace, path));
+  if (output !== undefined && withOutputError(() => isInput(output))) {
     throw new UsageError(`--output ${output} is also an input trace; choose another path`);
   }
-  return mergeTraces(traces.map(readPlacedTrace));
+  return mergeTraces(traces.map(readLocatedTrace));
 }
 
 function isSameFile(a: string, b: string): boolean {
@@ -132,7 +132,11 @@ function isSameFile(a: string, b: string): boolean {
   return one !== undefined && one.ino === other?.ino && one.dev === other.dev;
 }
 
-function run(subcommand: (typeof subcommands)[number], trace: PlacedTrace, values: Values): number {
+function run(
+  subcommand: (typeof subcommands)[number],
+  trace: LocatedTrace,
+  values: Values,
+): number {
   switch (subcommand) {
     case 'show':
       return show(trace, values);
@@ -147,7 +151,7 @@ function run(subcommand: (typeof subcommands)[number], trace: PlacedTrace, value
   }
 }
 
-function show({ header, events }: PlacedTrace, values: Values): number {
+function show({ header, events }: LocatedTrace, values: Values): number {
   const names = new Set(values.node ?? []);
   const kinds = (values.kind ?? []).map((kind) => choiceFlag('kind', kind, eventKinds));
   const { fromMs, toMs } = windowOf(values);
@@ -175,13 +179,13 @@ function show({ header, events }: PlacedTrace, values: Values): number {
   });
   if (unknown.size === 0) return exitStatus.valid;
   const nodes = header.nodes.join(' ');
-  throw new TraceFault(
+  throw new TraceError(
     `no node or client ${[...unknown].join(' ')} in this trace; nodes: ${nodes}`,
   );
 }
 
-function merge(trace: PlacedTrace, output: string | undefined): number {
-  const { header, events } = withoutPlaces(trace);
+function merge(trace: LocatedTrace, output: string | undefined): number {
+  const { header, events } = withoutLocations(trace);
   writeLines(output ?? null, function* merged() {
     yield encodeHeader(header);
     for (const event of events) yield encodeEvent(event);
@@ -189,7 +193,7 @@ function merge(trace: PlacedTrace, output: string | undefined): number {
   return exitStatus.valid;
 }
 
-function shiviz(trace: PlacedTrace, values: Values): number {
+function shiviz(trace: LocatedTrace, values: Values): number {
   const { fromMs, toMs } = windowOf(values);
   const hasNetwork = hasNetworkEvents(trace.header);
   const formatter = new TraceFormatter({ isAll: true, hasNetwork });
@@ -199,7 +203,7 @@ function shiviz(trace: PlacedTrace, values: Values): number {
       .map((line) => line.trim())
       .join('; ');
   writeLines(values.output ?? null, () => {
-    const { events } = withoutPlaces(trace);
+    const { events } = withoutLocations(trace);
     return shivizLines(between(events, fromMs, toMs), { hasNetwork, describe });
   });
   return exitStatus.valid;
@@ -216,45 +220,45 @@ function* between(
   }
 }
 
-function explain(trace: PlacedTrace, { node = [], at, index }: Values): number {
+function explain(trace: LocatedTrace, { node = [], at, index }: Values): number {
   const [name, ...more] = node;
   if (name === undefined || more.length > 0)
     throw new UsageError('explain requires exactly one --node');
   const atMs = at === undefined ? Number.POSITIVE_INFINITY : millisFlag('at', at);
-  const wanted = index === undefined ? null : integerFlag('index', index, 1, 2 ** 53 - 1);
-  const { text, isFaithful } = explainNode(trace, { node: name, atMs, index: wanted });
+  const entryIndex = index === undefined ? null : integerFlag('index', index, 1, 2 ** 53 - 1);
+  const { text, matchesTrace } = explainNode(trace, { node: name, atMs, index: entryIndex });
   print(text);
-  return isFaithful ? exitStatus.valid : exitStatus.invalid;
+  return matchesTrace ? exitStatus.valid : exitStatus.invalid;
 }
 
-function check(trace: PlacedTrace): number {
+function check(trace: LocatedTrace): number {
   const { header } = trace;
   const isForged = header.about[forgedTraceField] !== undefined;
-  const isWhole = coversAllNodes(header) && !isForged;
-  const result = checkTrace(trace, { isWhole });
+  const hasAllNodes = coversAllNodes(header) && !isForged;
+  const result = checkTrace(trace, { hasAllNodes });
   const why = isForged
     ? 'The script creates states that no cluster can reach'
     : 'The trace does not cover all nodes';
-  const skipReason = isWhole ? null : why;
-  if (result.starts === 0) throw new TraceFault("the trace has no steps of any node's Raft core");
+  const skipReason = hasAllNodes ? null : why;
+  if (result.starts === 0) throw new TraceError("the trace has no steps of any node's Raft core");
   print(formatCheckResult(result, skipReason).map(escapeControls).join('\n'));
-  return result.breach === null ? exitStatus.valid : exitStatus.invalid;
+  return result.violation === null ? exitStatus.valid : exitStatus.invalid;
 }
 
 /** @param skipReason why the cluster-wide invariants were not checked; null if they were */
 function formatCheckResult(result: TraceCheckResult, skipReason: string | null): readonly string[] {
-  const { breach, starts, steps, drains, leaders, committed, hasInvariants } = result;
+  const { violation, starts, steps, drains, leaders, committed, hasInvariants } = result;
   const counts = `${starts} starts, ${steps} steps, ${drains} drains`;
-  if (breach !== null) {
-    const { place, timeMs, rule, node, detail, by } = breach;
+  if (violation !== null) {
+    const { location, timeMs, rule, node, detail, detector } = violation;
     const who = node === '' ? '' : ` (${node})`;
     const detailLines = detail === '' ? [] : detail.split('\n').map((line) => `  ${line}`);
     return [
       counts,
-      `${place}: at ${timeMs.toFixed(3)} ms: ${rule}${who}`,
+      `${location}: at ${timeMs.toFixed(3)} ms: ${rule}${who}`,
       ...detailLines,
       '',
-      by === 'replay'
+      detector === 'replay'
         ? 'DIFFERENT: a replayed core does not behave as recorded.'
         : 'BROKEN: see above.',
     ];

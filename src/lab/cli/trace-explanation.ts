@@ -3,10 +3,10 @@
 import {
   CoreReplay,
   isNodeEvent,
+  type LocatedTrace,
   type NodeEvent,
-  type PlacedTrace,
-  ReplayDifference,
-  TraceFault,
+  ReplayMismatchError,
+  TraceError,
 } from '../../observe/trace/index.ts';
 
 export interface ExplainRequest {
@@ -19,15 +19,15 @@ export interface ExplainRequest {
 export interface Explanation {
   readonly text: string;
   /** Whether the replayed Raft core behaved as recorded in the trace, up to the requested time. */
-  readonly isFaithful: boolean;
+  readonly matchesTrace: boolean;
 }
 
 /**
  * Replays a node up to the requested time, and describes what it is waiting for.
  *
- * @throws TraceFault if the trace is unreadable or lacks the node's events
+ * @throws TraceError if the trace is unreadable or lacks the node's events
  */
-export function explainNode(trace: PlacedTrace, request: ExplainRequest): Explanation {
+export function explainNode(trace: LocatedTrace, request: ExplainRequest): Explanation {
   return new Explainer(request).run(trace);
 }
 
@@ -35,7 +35,7 @@ class Explainer {
   readonly #request: ExplainRequest;
   #core: CoreReplay | null = null;
   #lastMs: number | null = null;
-  #lastPlace = '';
+  #lastLocation = '';
   /** Why the node is not running. */
   #downReason = 'it has not started yet';
 
@@ -43,37 +43,38 @@ class Explainer {
     this.#request = request;
   }
 
-  run({ header, events }: PlacedTrace): Explanation {
+  run({ header, events }: LocatedTrace): Explanation {
     const { node, atMs, index } = this.#request;
     if (!header.nodes.includes(node)) {
-      throw new TraceFault(`no node ${node} in this trace; nodes: ${header.nodes.join(' ')}`);
+      throw new TraceError(`no node ${node} in this trace; nodes: ${header.nodes.join(' ')}`);
     }
-    for (const { event, place } of events) {
+    for (const { event, location } of events) {
       if (event.timeMs > atMs) break;
       if (event.kind === 'fault' && event.fault === 'kill' && event.phase === 'begin') {
-        if (event.nodes.includes(node)) this.#end(`it was killed at ${formatTime(event.timeMs)}`);
+        if (event.nodes.includes(node))
+          this.#markDown(`it was killed at ${formatTime(event.timeMs)}`);
       }
       if (!isNodeEvent(event, node)) continue;
       this.#lastMs = event.timeMs;
-      this.#lastPlace = place;
+      this.#lastLocation = location;
       try {
-        this.#replay(event, event.timeMs, place);
+        this.#replay(event, event.timeMs, location);
       } catch (error) {
-        if (!(error instanceof ReplayDifference)) throw error;
-        const text = `${place}: at ${formatTime(event.timeMs)}: ${error.message}`;
-        return { text, isFaithful: false };
+        if (!(error instanceof ReplayMismatchError)) throw error;
+        const text = `${location}: at ${formatTime(event.timeMs)}: ${error.message}`;
+        return { text, matchesTrace: false };
       }
     }
     const when = Number.isFinite(atMs) ? `at ${formatTime(atMs)}` : 'at the end';
     if (this.#core === null) {
-      return { text: `${node} is not running ${when}: ${this.#downReason}`, isFaithful: true };
+      return { text: `${node} is not running ${when}: ${this.#downReason}`, matchesTrace: true };
     }
-    const last = `${when}, its last event ${this.#lastPlace} at ${formatTime(this.#lastMs ?? 0)}:`;
+    const last = `${when}, its last event ${this.#lastLocation} at ${formatTime(this.#lastMs ?? 0)}:`;
     const explanation = this.#core.explain(index ?? undefined);
-    return { text: `${node} ${last}\n${explanation}`, isFaithful: true };
+    return { text: `${node} ${last}\n${explanation}`, matchesTrace: true };
   }
 
-  #end(downReason: string): void {
+  #markDown(downReason: string): void {
     this.#core = null;
     this.#downReason = downReason;
   }
@@ -82,7 +83,7 @@ class Explainer {
     switch (event.kind) {
       case 'start':
         if (event.core === null) {
-          throw new TraceFault(
+          throw new TraceError(
             `${place}: ${event.node} traced only its role changes; a full trace is required`,
           );
         }
@@ -95,9 +96,9 @@ class Explainer {
         return;
       case 'halt':
         if (event.input !== null) this.#core?.halt(event.input);
-        return this.#end(`it halted at ${formatTime(timeMs)}: ${event.reason.split('\n')[0]}`);
+        return this.#markDown(`it halted at ${formatTime(timeMs)}: ${event.reason.split('\n')[0]}`);
       case 'crash':
-        return this.#end(`it crashed at ${formatTime(timeMs)}`);
+        return this.#markDown(`it crashed at ${formatTime(timeMs)}`);
       default:
         return;
     }

@@ -40,9 +40,9 @@ export function parseWorkloadFlags(
 ): WorkloadFlags {
   const workload = parseWorkload(values.workload);
   const defaults = defaultWorkloadOptions;
-  const count = (name: 'key-count' | 'max-txn-length' | 'max-writes-per-key', other: number) => {
+  const count = (name: 'key-count' | 'max-txn-length' | 'max-writes-per-key', fallback: number) => {
     const text = values[name];
-    return text === undefined ? other : integerFlag(name, text, 1, 1_000_000);
+    return text === undefined ? fallback : integerFlag(name, text, 1, 1_000_000);
   };
   return {
     workload,
@@ -65,8 +65,8 @@ export function parseWorkloadFlags(
  * @throws UsageError if the name is unknown
  */
 export function parseWorkload(name: string): WorkloadDefinition {
-  const plain = name.toLowerCase();
-  const workload = findWorkload(plain) ?? findWorkload(`txn-${plain}`);
+  const normalized = name.toLowerCase();
+  const workload = findWorkload(normalized) ?? findWorkload(`txn-${normalized}`);
   if (workload !== undefined) return workload;
   const known = workloads.map((it) => it.name).join(', ');
   throw new UsageError(`--workload must be one of ${known}: ${name}`);
@@ -88,8 +88,8 @@ function parseConcurrency(
       `--concurrency must be a number from 1 to 100000, or a multiple of the node count such as 2n: ${text}`,
     );
   }
-  const ofNodes = nodeCount === 1 ? '1 node' : `${nodeCount} nodes`;
-  const what = unit === 2 * nodeCount ? `2n, which is ${unit} for ${ofNodes}` : `${unit}`;
+  const nodesText = nodeCount === 1 ? '1 node' : `${nodeCount} nodes`;
+  const what = unit === 2 * nodeCount ? `2n, which is ${unit} for ${nodesText}` : `${unit}`;
   throw new UsageError(
     `--concurrency must be a positive multiple of ${what}${name === 'lin-kv' ? '' : ` for ${name}`}: ${text}`,
   );
@@ -110,8 +110,8 @@ export function parseConsistencyModels(
 ): readonly string[] {
   if (text === undefined) return [];
   const requested = text.split(',').map((model) => {
-    const plain = model.trim().replace(/^:/, '').toLowerCase();
-    return known.find((it) => it.toLowerCase() === plain) ?? model.trim();
+    const normalized = model.trim().replace(/^:/, '').toLowerCase();
+    return known.find((it) => it.toLowerCase() === normalized) ?? model.trim();
   });
   const unknown = requested.find((model) => !known.includes(model));
   if (unknown === undefined) return [...new Set(requested)];
@@ -123,10 +123,10 @@ export function parseConsistencyModels(
 }
 
 /** The checker's statistics, wrapped into lines. Empty when there are none. */
-export function formatStatistics(figures: { readonly [name: string]: Json }): readonly string[] {
+export function formatStatistics(statistics: { readonly [name: string]: Json }): readonly string[] {
   const lines: string[] = [];
-  for (const [name, figure] of Object.entries(figures)) {
-    const item = `${name}: ${typeof figure === 'string' ? figure : stringifyJson(figure)}`;
+  for (const [name, value] of Object.entries(statistics)) {
+    const item = `${name}: ${typeof value === 'string' ? value : stringifyJson(value)}`;
     const longer = `${lines.at(-1)}; ${item}`;
     if (lines.length > 0 && longer.length <= 100) lines[lines.length - 1] = longer;
     else lines.push(item);

@@ -14,7 +14,7 @@ const peerTypes = [...peerMessageKinds, ...packetTypes];
  * @param requests the types of the workload's requests
  * @param bufferedBytes returns the number of bytes waiting to be written to stdout
  */
-export function registerLines(
+export function registerMessageMetrics(
   registry: Registry,
   requests: readonly string[],
   bufferedBytes: () => number,

@@ -30,7 +30,7 @@ export function registerLinkTraffic(registry: Registry): LinkTraffic {
   const receivedFrom = new Map<string, Counter>();
   /** Bytes received per sender before the peer list is known. Other nodes may start sending before then. */
   let early: Map<string, number> | null = new Map();
-  const noteEarly = (src: string, bytes: number): void => {
+  const recordEarlyBytes = (src: string, bytes: number): void => {
     if (early === null || (early.size >= maxEarlySenders && !early.has(src))) return;
     early.set(src, bytes + (early.get(src) ?? 0));
   };
@@ -38,7 +38,7 @@ export function registerLinkTraffic(registry: Registry): LinkTraffic {
     node: {
       onLineRead(src, bytes) {
         const counter = receivedFrom.get(src);
-        if (counter === undefined) noteEarly(src, bytes);
+        if (counter === undefined) recordEarlyBytes(src, bytes);
         else counter.inc(bytes);
       },
       onLineWritten: (dest, bytes) => sentTo.get(dest)?.inc(bytes),

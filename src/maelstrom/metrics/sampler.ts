@@ -11,7 +11,7 @@ import type { WorkloadObserver } from '../observer.ts';
 import { DurationTally, Tally } from './tally.ts';
 
 /** The maximum number of terms in a sample's summary of the log. */
-const termsMax = 12;
+const maxTerms = 12;
 
 export interface SamplerOptions {
   readonly clock: Clock;
@@ -60,10 +60,10 @@ export class Sampler {
 
   readonly workload: WorkloadObserver = {
     onLoaded: (core) => this.#start(core),
-    onDrain: (effects, core) => this.#noteDrain(effects, core),
-    onRoleChange: (change) => this.#noteRole(change),
+    onDrain: (effects, core) => this.#recordDrain(effects, core),
+    onRoleChange: (change) => this.#recordRoleChange(change),
     onSent: ({ kind }) => this.#messages.add(kind),
-    onReply: (type, code, durationMs) => this.#noteReply(type, code, durationMs),
+    onReply: (type, code, durationMs) => this.#recordReply(type, code, durationMs),
     onHalted: () => {
       this.#role = { role: 'stopped', term: this.#role.term, leader: null };
       this.#sample({ reason: 'halted' });
@@ -84,7 +84,7 @@ export class Sampler {
       this.#receivedBytes.add(member, 0);
     }
     this.#role = { role: core.role.kind, term: core.currentTerm, leader: null };
-    this.#noteDrain([], core);
+    this.#recordDrain([], core);
     this.#sample({ reason: 'started' });
     this.#sampleLater();
   }
@@ -99,7 +99,7 @@ export class Sampler {
     });
   }
 
-  #noteRole({ role, term, leader, reason }: RoleChange): void {
+  #recordRoleChange({ role, term, leader, reason }: RoleChange): void {
     this.#roleChanges.add(reason);
     if (role !== 'leader') this.#batches = [];
     const before = this.#role;
@@ -112,26 +112,26 @@ export class Sampler {
     this.#sample({ reason, silentMs: (core.ticks - core.leaderHeardTicks) * defaultTickMs });
   }
 
-  #noteReply(type: string, code: number | null, durationMs: number): void {
-    let answered = this.#requests.get(type);
-    if (answered === undefined) {
-      answered = { codes: new Tally(), times: new DurationTally() };
-      this.#requests.set(type, answered);
+  #recordReply(type: string, code: number | null, durationMs: number): void {
+    let tallies = this.#requests.get(type);
+    if (tallies === undefined) {
+      tallies = { codes: new Tally(), times: new DurationTally() };
+      this.#requests.set(type, tallies);
     }
-    answered.codes.add(code ?? 'ok');
-    answered.times.add(durationMs);
+    tallies.codes.add(code ?? 'ok');
+    tallies.times.add(durationMs);
   }
 
-  #noteDrain(effects: readonly Effect<unknown>[], core: RaftView): void {
+  #recordDrain(effects: readonly Effect<unknown>[], core: RaftView): void {
     const { entries, baseIndex, baseTerm } = core.log;
     const lastIndex = baseIndex + entries.length;
     if (core.role.kind === 'leader') this.#timeCommits(lastIndex, core.commitIndex);
-    else for (const effect of effects) this.#noteReplacement(effect);
+    else for (const effect of effects) this.#recordReplacement(effect);
     this.#lastIndex = lastIndex;
     this.#lastTerm = entries.at(-1)?.term ?? baseTerm;
   }
 
-  #noteReplacement(effect: Effect<unknown>): void {
+  #recordReplacement(effect: Effect<unknown>): void {
     if (effect.kind === 'restore') this.#sample({ restoredIndex: effect.snapshot.index });
     if (effect.kind !== 'persist' || effect.truncateFrom === null) return;
     this.#sample({ replaced: [this.#lastTerm, effect.truncateFrom, this.#lastIndex] });
@@ -197,7 +197,7 @@ function memoryInUse(): Pick<NodeSample, 'residentBytes' | 'heapBytes'> {
 /** Returns the index range of each recent term in the log. Terms never decrease, which allows a binary search. */
 function termRunsOf({ entries, baseIndex }: RaftView['log']): TermRun[] {
   const runs: TermRun[] = [];
-  for (let end = entries.length; end > 0 && runs.length < termsMax; ) {
+  for (let end = entries.length; end > 0 && runs.length < maxTerms; ) {
     const term = entries[end - 1]?.term ?? 0;
     let start = 0;
     for (let high = end - 1; start < high; ) {

@@ -10,7 +10,7 @@ export interface Ancestor {
   readonly command: string;
 }
 
-type Description = readonly [parentPid: number, command: string];
+type ProcessInfo = readonly [parentPid: number, command: string];
 
 /** Yields this process's ancestors, starting with its parent. Stops at the first one that cannot be inspected. */
 export function* ancestors(): Iterable<Ancestor> {
@@ -27,13 +27,13 @@ export function* ancestors(): Iterable<Ancestor> {
   }
 }
 
-function fromProc(pid: number): Description {
+function fromProc(pid: number): ProcessInfo {
   const [, parent] = /^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
   return [Number(parent), readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ')];
 }
 
 /** Reads a process's parent PID and command line with `ps`, using only POSIX flags. */
-function fromPs(pid: number): Description {
+function fromPs(pid: number): ProcessInfo {
   const line = outputOf('ps', ['-o', 'ppid=', '-o', 'args=', '-p', `${pid}`]);
   const [, parent, command] = /(\d+) +(.*)/.exec(line) ?? [];
   if (command === undefined) throw new Error(`ps does not list process ${pid}`);

@@ -4,7 +4,7 @@
  */
 
 /** The workloads in which Maelstrom removes a client from its simulated network when a request times out. */
-const workloadsWithLeavingClients: ReadonlySet<string> = new Set([
+const clientRemovingWorkloads: ReadonlySet<string> = new Set([
   'broadcast',
   'echo',
   'g-counter',
@@ -15,7 +15,7 @@ const workloadsWithLeavingClients: ReadonlySet<string> = new Set([
 
 /** The workloads whose clients wait for 5 s, whatever the latency is. */
 const fixedTimeoutWorkloads: ReadonlySet<string> = new Set([
-  ...workloadsWithLeavingClients,
+  ...clientRemovingWorkloads,
   'txn-list-append',
   'txn-rw-register',
   'unique-ids',
@@ -25,17 +25,17 @@ const fixedTimeoutWorkloads: ReadonlySet<string> = new Set([
  * The request timeout as a multiple of the one-way network latency. A write sent to a follower takes 4 times the
  * latency, and a lin-kv client times out after 10 times. The node uses 9 because it overestimates the latency.
  */
-const timeoutLatencies = 9;
+const timeoutLatencyFactor = 9;
 
 /** Caps the latency estimate. At this one-way latency, a round trip equals the maximum adaptive election timeout. */
 const maxLatencyMs = 1000;
 
 /** The CPU utilization above which the host is considered saturated. */
-const starvedLoad = 0.98;
+const saturatedCpuLoad = 0.98;
 
 /** Whether Maelstrom removes this workload's clients after a timeout, so that a late reply has no recipient. */
-export function hasLeavingClients(workload: string): boolean {
-  return workloadsWithLeavingClients.has(workload);
+export function removesTimedOutClients(workload: string): boolean {
+  return clientRemovingWorkloads.has(workload);
 }
 
 /** The request timeout of Maelstrom's clients, in milliseconds. An unknown workload is treated like lin-kv. */
@@ -46,7 +46,7 @@ export function clientTimeoutMs(workload: string, meanLatencyMs = 0): number {
 /** The default request timeout, in milliseconds. It leaves enough time for the reply to reach the client. */
 export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number): number {
   if (fixedTimeoutWorkloads.has(workload)) return 4500;
-  return Math.max(950, timeoutLatencies * Math.min(meanLatencyMs, maxLatencyMs));
+  return Math.max(950, timeoutLatencyFactor * Math.min(meanLatencyMs, maxLatencyMs));
 }
 
 /**
@@ -59,5 +59,5 @@ export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number)
 export function replyCutoffMs(workload: string, cpuLoad = 0): number {
   // Maelstrom never removes lin-kv clients after a timeout, so a late reply is harmless.
   if (!fixedTimeoutWorkloads.has(workload)) return Number.POSITIVE_INFINITY;
-  return cpuLoad > starvedLoad ? 2500 : 4900;
+  return cpuLoad > saturatedCpuLoad ? 2500 : 4900;
 }

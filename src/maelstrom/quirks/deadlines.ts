@@ -9,7 +9,11 @@
 import { type Clock, realClock } from '../../replica/index.ts';
 import { cpuLoadFor } from '../cpu-load.ts';
 import type { Handler, MaelstromNode } from '../node.ts';
-import { defaultRequestTimeoutMs, hasLeavingClients, replyCutoffMs } from './client-timeout.ts';
+import {
+  defaultRequestTimeoutMs,
+  removesTimedOutClients,
+  replyCutoffMs,
+} from './client-timeout.ts';
 import { PauseDetector } from './pause-detector.ts';
 
 /** The options that determine request timeouts. `ServeOptions` documents each field. */
@@ -54,7 +58,7 @@ export class Deadlines {
     const cpuLoad = isUnderMaelstrom ? cpuLoadFor(clock) : () => 0;
     let pauses: PauseDetector | null = null;
     node.onInit(() => {
-      if (isUnderMaelstrom && hasLeavingClients(workload)) pauses = new PauseDetector(clock);
+      if (isUnderMaelstrom && removesTimedOutClients(workload)) pauses = new PauseDetector(clock);
     });
     node.onEnd(() => pauses?.stop());
     return (handler) => async (body, context) => {

@@ -20,7 +20,7 @@ export interface Launcher {
 }
 
 /** The information used to identify the launcher, the ancestor process that starts and restarts the nodes of a test. */
-export interface Origin {
+export interface ProcessContext {
   /** The ancestor processes, starting with the parent. Empty if the process table cannot be read. */
   readonly ancestors: Iterable<Ancestor>;
   readonly parentPid: number;
@@ -35,47 +35,48 @@ const harnessCommand = /^(((?! -).)*\/)?node(js)? (.*[/ ])?raftwright test /;
 const shell = /^-?(\S*\/)?(a|ba|da|fi|k|t?c|z)?sh( |$)/;
 
 /** Matches an interactive shell's command line: no script and no `-c`. IDE terminals may add a startup file. */
-const onlyFlags = /^\S+( -[a-bd-z]+| --[a-z-]+)*( --(rcfile|init-file|init-command) .*)?$/;
+const interactiveShell = /^\S+( -[a-bd-z]+| --[a-z-]+)*( --(rcfile|init-file|init-command) .*)?$/;
 
 /** Matches `sh -c COMMAND` with no pipe or input redirection, as started by `spawn` with `shell: true`. */
 const plainCommand = /^\S+ -c [^|<]*$/;
 
-const isScript = (command: string): boolean => shell.test(command) && !onlyFlags.test(command);
+const isScript = (command: string): boolean =>
+  shell.test(command) && !interactiveShell.test(command);
 
 /** Matches Maelstrom's JVM arguments: `test … --bin`, or the project name, since Leiningen hides the arguments. */
 const maelstromArguments =
   / (test (.* )?--bin[ =]|-Dmaelstrom\.version=|maelstrom\.core\b|-jar (\S*\/)?maelstrom[^/ ]*\.jar)/;
 
-let found: Launcher | null | undefined;
+let cachedLauncher: Launcher | null | undefined;
 
 /** Returns the ancestor process that started this node, or null if it was started by hand. The result is cached. */
 export function findLauncher(): Launcher | null {
-  if (found !== undefined) return found;
-  found = launcherOf({
+  if (cachedLauncher !== undefined) return cachedLauncher;
+  cachedLauncher = launcherOf({
     ancestors: ancestors(),
     parentPid: process.ppid,
     hasRunName: Boolean(process.env['RAFTWRIGHT_RUN']),
     isInputSocket: () => fstatSync(0).isSocket(),
   });
-  return found;
+  return cachedLauncher;
 }
 
-export function launcherOf(origin: Origin): Launcher | null {
+export function launcherOf(context: ProcessContext): Launcher | null {
   const others: Ancestor[] = [];
-  for (const { pid, command } of origin.ancestors) {
+  for (const { pid, command } of context.ancestors) {
     if (java.test(command) && maelstromArguments.test(command)) return { pid, kind: 'maelstrom' };
     if (harnessCommand.test(command)) return { pid, kind: 'bench' };
     others.push({ pid, command });
   }
   // Skip wrapper scripts: they get a new PID each time the node restarts, so they cannot identify the test run.
   const starter = others.find(({ command }) => !isScript(command));
-  const pid = starter?.pid ?? origin.parentPid;
-  if (origin.hasRunName) return { pid, kind: 'bench' };
+  const pid = starter?.pid ?? context.parentPid;
+  if (context.hasRunName) return { pid, kind: 'bench' };
   const parent = others[0]?.command;
   if (parent === undefined) return isWindows() ? null : { pid, kind: 'unknown' };
   if (!isScript(parent)) return shell.test(parent) ? null : { pid, kind: 'program' };
   const hasProgram = starter !== undefined && !shell.test(starter.command);
-  const isWrapper = hasProgram && (plainCommand.test(parent) || origin.isInputSocket());
+  const isWrapper = hasProgram && (plainCommand.test(parent) || context.isInputSocket());
   return { pid, kind: isWrapper ? 'program' : 'script' };
 }
 

@@ -24,16 +24,16 @@ export class PauseDetector {
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#runningMs = clock.now();
-    this.stop = clock.every(periodMs, () => this.#noteRunning());
+    this.stop = clock.every(periodMs, () => this.#recordRunning());
   }
 
   /** The earliest time at which a request that arrives now may have been sent. */
   earliestSentMs(): number {
-    this.#noteRunning();
+    this.#recordRunning();
     return this.#pause?.fromMs ?? this.#runningMs;
   }
 
-  #noteRunning(): void {
+  #recordRunning(): void {
     const nowMs = this.#clock.now();
     if (nowMs - this.#runningMs > minPauseMs) {
       this.#pause = { fromMs: this.#pause?.fromMs ?? this.#runningMs, toMs: nowMs };

@@ -37,10 +37,12 @@ export function resultsByProc(pid: number): string | null {
 export function resultsByLsof(pid: number): string | null {
   // In the C locale, lsof escapes non-ASCII characters.
   const listing = outputOf('lsof', ['-n', '-P', '-p', String(pid), '-Fn']);
-  return resultsAmong([...listing.matchAll(/^n(.*)$/gm)].map(([, path = '']) => unescaped(path)));
+  return resultsAmong(
+    [...listing.matchAll(/^n(.*)$/gm)].map(([, path = '']) => unescapePath(path)),
+  );
 }
 
-function unescaped(path: string): string {
+function unescapePath(path: string): string {
   return path.replace(/(\\x[\da-f]{2})+/g, (bytes) =>
     Buffer.from(bytes.replaceAll('\\x', ''), 'hex').toString(),
   );

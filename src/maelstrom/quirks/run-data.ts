@@ -12,7 +12,7 @@ import { lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileName } from '../../common/file-name.ts';
-import { isProcess } from '../../persistence/directory-lock.ts';
+import { processExists } from '../../persistence/directory-lock.ts';
 
 export interface Run {
   readonly launcherPid: number;
@@ -40,7 +40,7 @@ export function findNodeData(run: Run, node: string): string | null {
 export function createNodeData(run: Run, node: string): string {
   const directory = join(runDirectory(run), fileName(node));
   const earlier = testsIn(directory);
-  for (const { name, pid } of earlier) if (!isProcess(pid)) removeData(join(directory, name));
+  for (const { name, pid } of earlier) if (!processExists(pid)) removeData(join(directory, name));
   const path = join(directory, `${(earlier.at(-1)?.number ?? 0) + 1}-${process.pid}`);
   mkdirSync(path, { recursive: true });
   return path;
@@ -52,7 +52,7 @@ export function removeEndedRuns(): void {
   const ownNamespace = pidNamespace();
   for (const name of namesIn(root)) {
     const [, pid, namespace = ''] = /^(\d+)(@\d+)?(-|$)/.exec(name) ?? [];
-    const hasEnded = pid !== undefined && namespace === ownNamespace && !isProcess(Number(pid));
+    const hasEnded = pid !== undefined && namespace === ownNamespace && !processExists(Number(pid));
     if (hasEnded) removeData(join(root, name));
   }
 }

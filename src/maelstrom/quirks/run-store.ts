@@ -16,7 +16,7 @@ import { identityFile } from '../../persistence/identity.ts';
 import type { LogStore } from '../../persistence/log-store.ts';
 import { MemoryStore } from '../../persistence/memory.ts';
 import { unsyncedDisk } from '../../persistence/unsynced-disk.ts';
-import { withLoading } from '../../persistence/with-loading.ts';
+import { withLoadMethods } from '../../persistence/with-loading.ts';
 import { errorCodes, RpcError } from '../errors.ts';
 import type { MaelstromNode } from '../node.ts';
 import { type OpenedStore, type StoredWorkload, workloadStore } from '../workload-store.ts';
@@ -46,7 +46,7 @@ export async function storeForRun<Command>(
     if (isKnownRestart(node, launcher)) {
       const remedy =
         'Its temporary directory (TMPDIR) must be writable, and a wrapper script should use exec';
-      throw dataLost(node, `${message}. ${remedy}`);
+      throw dataLostError(node, `${message}. ${remedy}`);
     }
     node.log(`WARNING: data in memory only, so the node cannot survive a kill: ${message}`);
   }
@@ -54,7 +54,7 @@ export async function storeForRun<Command>(
 }
 
 /** Uses a log store supplied by the caller. Warns if it is in memory and the node has restarted, losing its state. */
-export function givenStore<Command>(
+export function useCustomStore<Command>(
   node: MaelstromNode,
   store: LogStore<SessionCommand<Command>>,
   launcher: Launcher | null,
@@ -86,7 +86,7 @@ async function storeInFiles<Command>(
   const name = kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
   const run = { launcherPid: pid, name };
   const owner = isTestHarness(launcher) ? node.id : nodeInCluster(node, workload.name);
-  const found = earlierData(node, run, owner);
+  const found = findEarlierData(node, run, owner);
   if (found === null) removeEndedRuns();
   const path = found ?? createNodeData(run, owner);
   const files = workloadStore(node, workload, { disk: unsyncedDisk(path), segmentBytes });
@@ -119,7 +119,7 @@ function removeAtEndOfInput(node: MaelstromNode, path: string): void {
  * Returns the data directory from before a restart, or null on a first start. A run named by RAFTWRIGHT_RUN contains
  * only one test, so its data is reused even if `init` does not indicate a restart.
  */
-function earlierData(node: MaelstromNode, run: Run, owner: string): string | null {
+function findEarlierData(node: MaelstromNode, run: Run, owner: string): string | null {
   const path = node.isRestarted || run.name !== '' ? findNodeData(run, owner) : null;
   if (path !== null && existsSync(join(path, identityFile))) return path;
   if (!node.isRestarted) return null;
@@ -133,7 +133,7 @@ async function initializeStore<Command>(
 ): Promise<LogStore<Command>> {
   try {
     const empty = await store.load();
-    return withLoading(store, { load: async () => empty });
+    return withLoadMethods(store, { load: async () => empty });
   } catch (error) {
     removeData(path);
     throw error;
@@ -148,7 +148,7 @@ async function initializeStore<Command>(
  */
 export function checkDataDirectory(node: MaelstromNode, run: TestRun, path: string): void {
   if (!run.isUnderMaelstrom) return;
-  if (node.isRestarted && !existsSync(path)) throw dataLost(node, `${path} does not exist`);
+  if (node.isRestarted && !existsSync(path)) throw dataLostError(node, `${path} does not exist`);
   if (!node.isRestarted && existsSync(path)) {
     node.log(
       `WARNING: ${path} contains data from an earlier test. Unset RAFTWRIGHT_RUN; without /proc, install lsof`,
@@ -157,8 +157,8 @@ export function checkDataDirectory(node: MaelstromNode, run: TestRun, path: stri
 }
 
 /** Logs and returns the error with which a restarted node rejects `init` when its data is missing. */
-function dataLost(node: MaelstromNode, why: string): RpcError {
-  const text = `this node was restarted, and cannot rejoin the cluster without its term, vote and log: ${why}`;
+function dataLostError(node: MaelstromNode, reason: string): RpcError {
+  const text = `this node was restarted, and cannot rejoin the cluster without its term, vote and log: ${reason}`;
   node.log(text);
   return new RpcError(errorCodes.crash, text);
 }

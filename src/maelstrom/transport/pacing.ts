@@ -181,20 +181,20 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
     this.#refilledAtMs = nowMs;
     const loadFraction =
       (this.#options.cpuLoad() - cpuLoadRange.idle) / (cpuLoadRange.busy - cpuLoadRange.idle);
-    const longer =
+    const extraMs =
       (batchIntervalsMs.busy - batchIntervalsMs.idle) * Math.min(1, Math.max(0, loadFraction));
-    this.#batchIntervalMs = batchIntervalsMs.idle + longer + this.#congestionDelayMs;
+    this.#batchIntervalMs = batchIntervalsMs.idle + extraMs + this.#congestionDelayMs;
   }
 
   #computeCongestionDelayMs(): number {
     const roundTripMs = this.#options.roundTripMs();
     const extraNodes = Math.max(0, this.#options.peers.length + 1 - smallClusterSize);
-    const wantedMs = Math.max(
+    const targetMs = Math.max(
       extraNodes * perNode.share * roundTripMs,
       roundTripMs - longRoundTripMs,
     );
     const maxMs = Math.min(maxByRoundTrip.share * roundTripMs, maxByRoundTrip.ms);
-    return Math.max(extraNodes * perNode.ms, Math.min(wantedMs, maxMs));
+    return Math.max(extraNodes * perNode.ms, Math.min(targetMs, maxMs));
   }
 
   #scheduleBatch(minMs: number): void {

@@ -35,7 +35,7 @@ export class BundledBodies {
   }
 
   toJSON(): string {
-    return exchangeQuotes(stringifyJson(this.bodies));
+    return swapQuotes(stringifyJson(this.bodies));
   }
 }
 
@@ -58,7 +58,7 @@ function hasManyEntries(body: Body): boolean {
  * It works on UTF-8 bytes, which is five times faster than string replacement. This is safe because quote bytes never
  * occur inside multi-byte characters, and serialized JSON has no lone surrogates, which UTF-8 cannot represent.
  */
-export function exchangeQuotes(text: string): string {
+export function swapQuotes(text: string): string {
   const bytes = Buffer.from(text);
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at];
@@ -100,7 +100,7 @@ export function partsOf({ parts: text }: Body): readonly Json[] {
   if (typeof text !== 'string') throw malformed('parts is not a string');
   let parts: Json;
   try {
-    parts = parseJson(exchangeQuotes(text));
+    parts = parseJson(swapQuotes(text));
   } catch (error) {
     throw malformed(`parts: ${(error as Error).message}`);
   }

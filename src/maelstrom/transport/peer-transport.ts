@@ -13,7 +13,7 @@ import type { SessionCommand, SessionResult } from '../../machine/session-comman
 import { parseSessionCommand, parseSessionResult } from '../../machine/session-wire.ts';
 import { randomIncarnation } from '../../raft/incarnation.ts';
 import { asNodeId, createRandom } from '../../raft/index.ts';
-import { DirectTransport, type Wiring } from '../../replica/direct-transport.ts';
+import { DirectTransport, type DirectTransportOptions } from '../../replica/direct-transport.ts';
 import {
   type Addressed,
   defaultTickMs,
@@ -44,7 +44,7 @@ type PeerOptions = Pick<
 >;
 
 /** A node's connection with the other nodes. */
-export class Peers<Command, Result> {
+export class PeerTransport<Command, Result> {
   readonly #node: MaelstromNode;
   readonly #format: WireFormat<SessionCommand<Command>, SessionResult<Result>>;
   readonly #options: PeerOptions;
@@ -93,7 +93,7 @@ export class Peers<Command, Result> {
 
   #openLinks(
     deliver: (message: ReplicaMessage<Command, Result>) => void,
-  ): Wiring<ReplicaMessage<Command, Result>, Body> {
+  ): DirectTransportOptions<ReplicaMessage<Command, Result>, Body> {
     const node = this.#node;
     const { clock = realClock } = this.#options;
     const links = new PeerLinks({ clock, send: (to, body) => node.send(to, body) });

@@ -21,7 +21,7 @@ export type CounterWorkload = Workload<
   CounterMachine
 >;
 
-export function counter(name: string, mayShrink: boolean): CounterWorkload {
+export function counter(name: string, allowsNegativeDelta: boolean): CounterWorkload {
   return {
     name,
     machine: counterKit,
@@ -29,7 +29,8 @@ export function counter(name: string, mayShrink: boolean): CounterWorkload {
       add: {
         toOperation(body) {
           const delta = integerField(body, 'delta');
-          if (delta < 0 && !mayShrink) throw malformed(`delta must not be negative: ${delta}`);
+          if (delta < 0 && !allowsNegativeDelta)
+            throw malformed(`delta must not be negative: ${delta}`);
           return { kind: 'command', command: { kind: 'add', delta } };
         },
         toReply: (result) => toReply(result, 'add_ok'),

@@ -67,7 +67,7 @@ function parseOperation(value: Json, name: string, writeFunction: 'append' | 'w'
 
 /** Builds the reply, which repeats the request's operations with the values of its reads filled in. */
 function toReply(result: TransactionResult, body: Body): Reply {
-  if (result.kind === 'aborted') return errorReply(errorCodes.abort, reasons[result.reason]);
+  if (result.kind === 'aborted') return errorReply(errorCodes.abort, abortMessages[result.reason]);
   let read = 0;
   const txn = arrayField(body, 'txn').map((operation): Json => {
     const [f, key, value] = operation as readonly [string, Json, Json];
@@ -76,7 +76,7 @@ function toReply(result: TransactionResult, body: Body): Reply {
   return { type: 'txn_ok', txn };
 }
 
-const reasons: {
+const abortMessages: {
   readonly [R in Extract<TransactionResult, { readonly kind: 'aborted' }>['reason']]: string;
 } = {
   notAList: 'cannot append to a value that is not a list; nothing was changed',

@@ -6,7 +6,8 @@ import type { HealthCheck, HealthChecks, HealthResult } from '../metrics/health.
 /** A node that lags by more than this many entries is not ready. */
 const maxLagEntries = 1_000;
 
-const replaying = 'the node has not yet applied all entries that were committed before it started';
+const replayingReason =
+  'the node has not yet applied all entries that were committed before it started';
 
 /**
  * Builds a node's health checks. Liveness fails if the node has halted, because only a restart can fix that. Readiness
@@ -39,7 +40,10 @@ export function nodeHealth(
       statusCheck('running', whyStopped),
       statusCheck('member', whyNotMember),
       statusCheck('leader', ({ leader }) => (leader === null ? 'no leader is known' : null)),
-      statusCheck('caught-up', (status) => whyBehind(status) ?? (hasCaughtUp() ? null : replaying)),
+      statusCheck(
+        'caught-up',
+        (status) => whyBehind(status) ?? (hasCaughtUp() ? null : replayingReason),
+      ),
     ],
   };
 }

@@ -59,14 +59,14 @@ export function registerMessages(registry: Registry, source: RaftSource): Messag
       for (const peer of source.peers) rejections.labels(peer);
     },
     sent: {
-      ...forKinds(peerMessageKinds, (kind) => counting(sent[kind])),
+      ...forKinds(peerMessageKinds, (kind) => incrementerOf(sent[kind])),
       appendRequest({ entries }) {
         sent.appendRequest.inc();
         if (entries.length > 0) batches.observe(entries.length);
       },
     },
     received: {
-      ...forKinds(peerMessageKinds, (kind) => counting(received[kind])),
+      ...forKinds(peerMessageKinds, (kind) => incrementerOf(received[kind])),
       appendResponse({ from, term, result }) {
         received.appendResponse.inc();
         if (result.kind !== 'inconsistent' || term !== source.core?.currentTerm) return;
@@ -78,4 +78,4 @@ export function registerMessages(registry: Registry, source: RaftSource): Messag
   };
 }
 
-const counting = (counter: Counter) => (): void => counter.inc();
+const incrementerOf = (counter: Counter) => (): void => counter.inc();

@@ -29,9 +29,9 @@ const followerKinds: ReadonlySet<PeerMessageKind> = new Set<PeerMessageKind>([
 export function registerPeers(registry: Registry, source: RaftSource): Instrument {
   registerProgress(registry, source);
   /** Per peer, the time of its last message of any kind, and of its last message as a follower of this node. */
-  const heardMs = new PeerMap<number>();
-  const followedMs = new PeerMap<number>();
-  let leaderHeardMs: number | null = null;
+  const lastContactMs = new PeerMap<number>();
+  const lastAckMs = new PeerMap<number>();
+  let leaderContactMs: number | null = null;
   registry.collectGauge(
     {
       name: 'raft_peer_last_contact_timestamp_seconds',
@@ -42,7 +42,7 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
     () =>
       source.peers.map((peer) => ({
         labels: [peer],
-        value: toSeconds(source, heardMs.get(peer)),
+        value: toSeconds(source, lastContactMs.get(peer)),
       })),
   );
   registry.collectGauge(
@@ -51,7 +51,7 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
       help: 'When this node last received a message from its leader, in seconds since the Unix epoch. Normally a fraction of a second ago. Absent on the leader.',
       unit: 'seconds',
     },
-    () => (isLeading(source) ? undefined : toSeconds(source, leaderHeardMs ?? undefined)),
+    () => (isLeading(source) ? undefined : toSeconds(source, leaderContactMs ?? undefined)),
   );
   registry.collectGauge(
     {
@@ -65,7 +65,7 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
       if (core === null || membership === undefined || !isLeading(source)) return undefined;
       const nowMs = source.now();
       const ms = quorumValue(membership, (voter) =>
-        voter === core.id ? nowMs : (followedMs.get(voter) ?? Number.NEGATIVE_INFINITY),
+        voter === core.id ? nowMs : (lastAckMs.get(voter) ?? Number.NEGATIVE_INFINITY),
       );
       return Number.isFinite(ms) ? source.toUnixSeconds(ms) : undefined;
     },
@@ -76,17 +76,17 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
       const isFromFollower = followerKinds.has(kind);
       return ({ from, term }: { readonly from: NodeId; readonly term?: number }) => {
         const nowMs = source.now();
-        heardMs.set(from, nowMs);
+        lastContactMs.set(from, nowMs);
         if (term === undefined || source.core === null) return;
         const { currentTerm } = source.core;
-        if (isFromLeader && term >= currentTerm) leaderHeardMs = nowMs;
-        if (isFromFollower && term === currentTerm) followedMs.set(from, nowMs);
+        if (isFromLeader && term >= currentTerm) leaderContactMs = nowMs;
+        if (isFromFollower && term === currentTerm) lastAckMs.set(from, nowMs);
       };
     }),
     onRoleChange({ role, previousRole }) {
-      if (role === 'leader') followedMs.clear();
+      if (role === 'leader') lastAckMs.clear();
       // A leader that steps down counts as having had contact with a leader (itself) until now.
-      if (previousRole === 'leader') leaderHeardMs = source.now();
+      if (previousRole === 'leader') leaderContactMs = source.now();
     },
   };
 }

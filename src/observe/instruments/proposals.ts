@@ -56,34 +56,34 @@ export function registerProposals(registry: Registry, source: RaftSource): Instr
     upperBounds: exponentialBuckets(0.0005, 2, 15),
     exemplarLabel: 'log_index',
   });
-  const sinceMs = new TransientMap<RequestId, number>();
+  const proposedAtMs = new TransientMap<RequestId, number>();
   return {
     inputs: {
       propose({ requestId }) {
         proposed.inc();
-        sinceMs.set(requestId, source.now());
+        proposedAtMs.set(requestId, source.now());
       },
     },
     effects: {
       refuse({ requestId, refusal }) {
-        if (sinceMs.delete(requestId)) failed.labels(snakeCase(refusal.kind)).inc();
+        if (proposedAtMs.delete(requestId)) failed.labels(snakeCase(refusal.kind)).inc();
       },
       apply({ requestIds, entries }) {
-        if (sinceMs.size === 0) return;
+        if (proposedAtMs.size === 0) return;
         const nowMs = source.now();
         requestIds.forEach((requestId, position) => {
-          const startMs = requestId === null ? undefined : sinceMs.get(requestId);
+          const startMs = requestId === null ? undefined : proposedAtMs.get(requestId);
           if (requestId === null || startMs === undefined) return;
-          sinceMs.delete(requestId);
+          proposedAtMs.delete(requestId);
           durations.observe((nowMs - startMs) / 1000, entries[position]?.index);
         });
       },
     },
-    onHalted: () => sinceMs.clear(),
+    onHalted: () => proposedAtMs.clear(),
   };
 }
 
-export function registerApplying(registry: Registry): Pick<Observer, 'onApplied'> {
+export function registerApplyMetrics(registry: Registry): Pick<Observer, 'onApplied'> {
   const durations = registry.histogram({
     name: 'raft_apply_duration_seconds',
     help: 'Time that the state machine took to apply entries that were committed together, in seconds. The node does nothing else meanwhile.',
@@ -104,7 +104,7 @@ export function registerApplying(registry: Registry): Pick<Observer, 'onApplied'
 }
 
 export function registerForwarding(registry: Registry): Pick<Observer, 'onForwarded'> {
-  const answers = counterOf(
+  const forwarded = counterOf(
     registry,
     {
       name: 'raft_forwarded_requests_total',
@@ -114,6 +114,6 @@ export function registerForwarding(registry: Registry): Pick<Observer, 'onForwar
     forwardResults,
   );
   return {
-    onForwarded: (outcome) => answers[outcome.kind === 'done' ? 'done' : outcome.reason].inc(),
+    onForwarded: (outcome) => forwarded[outcome.kind === 'done' ? 'done' : outcome.reason].inc(),
   };
 }

@@ -5,7 +5,7 @@ import type { Clock, LinkMeasures, Observer } from '../../replica/index.ts';
 import { wallSeconds } from '../metrics/wall-clock.ts';
 
 /** The values that the metrics read from a replica at each scrape. */
-export interface Scraped {
+export interface ScrapedReplica {
   status(): RaftStatus;
   readonly hasCaughtUp: boolean;
   measures?(node: NodeId): LinkMeasures | null;
@@ -14,7 +14,7 @@ export interface Scraped {
 export class RaftSource {
   readonly #clock: Clock;
   #core: RaftView | null = null;
-  #replica: Scraped | null = null;
+  #replica: ScrapedReplica | null = null;
 
   /** @param clock the replica's clock */
   constructor(clock: Clock) {
@@ -32,7 +32,7 @@ export class RaftSource {
   }
 
   /** Sets the replica whose status the metrics read. Call it once the replica has started. */
-  attach(replica: Scraped): void {
+  attach(replica: ScrapedReplica): void {
     this.#replica = replica;
   }
 

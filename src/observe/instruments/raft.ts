@@ -12,8 +12,8 @@ import { registerLinks } from './links.ts';
 import { registerLogIndices } from './log-indices.ts';
 import { registerMessages } from './messages.ts';
 import { registerPeers } from './peers.ts';
-import { registerApplying, registerForwarding, registerProposals } from './proposals.ts';
-import { RaftSource, type Scraped } from './raft-source.ts';
+import { registerApplyMetrics, registerForwarding, registerProposals } from './proposals.ts';
+import { RaftSource, type ScrapedReplica } from './raft-source.ts';
 import { registerReads } from './reads.ts';
 import { registerRole } from './role.ts';
 import { registerRoundTrips } from './round-trips.ts';
@@ -33,7 +33,7 @@ export interface RaftMetrics {
   /** A malformed message from a peer was dropped before it reached the replica. */
   readonly onMalformedPeerMessage: () => void;
   /** Call this once the replica has started, so that each scrape can read the replica's status. */
-  readonly attach: (replica: Scraped) => void;
+  readonly attach: (replica: ScrapedReplica) => void;
   /** Returns the IDs of the other cluster members. Empty until the Raft state has been loaded. */
   readonly peers: () => readonly NodeId[];
 }
@@ -61,7 +61,7 @@ export function registerRaftMetrics(
     registerLeadership(registry, source),
     registerLogIndices(registry, source),
     registerProposals(registry, source),
-    registerApplying(registry),
+    registerApplyMetrics(registry),
     registerForwarding(registry),
     registerReads(registry, source),
     registerPeers(registry, source),

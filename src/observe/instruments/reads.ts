@@ -11,7 +11,7 @@ import type { RaftSource } from './raft-source.ts';
 /** The reasons for which the Raft core can reject a read. */
 const refusals = ['notLeader', 'leadershipLost', 'overloaded', 'halted'] as const;
 
-interface OpenRead {
+interface PendingRead {
   readonly mode: 'read_index' | 'lease';
   readonly sinceMs: number;
 }
@@ -33,17 +33,17 @@ export function registerReads(registry: Registry, source: RaftSource): Instrumen
     unit: 'seconds',
     upperBounds: exponentialBuckets(0.0005, 2, 15),
   });
-  const open = new TransientMap<RequestId, OpenRead>();
-  const take = (requestId: RequestId): OpenRead | undefined => {
-    const read = open.get(requestId);
-    open.delete(requestId);
+  const pendingReads = new TransientMap<RequestId, PendingRead>();
+  const take = (requestId: RequestId): PendingRead | undefined => {
+    const read = pendingReads.get(requestId);
+    pendingReads.delete(requestId);
     return read;
   };
   return {
     inputs: {
       read({ requestId }, core) {
-        const mode = isServedAtOnce(core, requestId) ? 'lease' : 'read_index';
-        open.set(requestId, { mode, sinceMs: source.now() });
+        const mode = isServedImmediately(core, requestId) ? 'lease' : 'read_index';
+        pendingReads.set(requestId, { mode, sinceMs: source.now() });
       },
     },
     effects: {
@@ -58,11 +58,11 @@ export function registerReads(registry: Registry, source: RaftSource): Instrumen
         if (read !== undefined) reads.labels(read.mode, snakeCase(refusal.kind)).inc();
       },
     },
-    onHalted: () => open.clear(),
+    onHalted: () => pendingReads.clear(),
   };
 }
 
 /** Whether a read became ready as soon as it was submitted, which happens only for lease reads. */
-function isServedAtOnce({ outbox }: RaftView, requestId: RequestId): boolean {
+function isServedImmediately({ outbox }: RaftView, requestId: RequestId): boolean {
   return outbox.readsReady.at(-1)?.requestId === requestId;
 }

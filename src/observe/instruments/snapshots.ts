@@ -73,7 +73,7 @@ function registerSizeAndCreation(registry: Registry, source: RaftSource): Instru
 }
 
 /** A snapshot that is being received from the leader. */
-interface Incoming {
+interface IncomingSnapshot {
   readonly index: number;
   readonly term: number;
   readonly sinceMs: number;
@@ -95,22 +95,22 @@ function registerInstalling(registry: Registry, source: RaftSource): Instrument 
     },
     ['installed', 'abandoned', 'failed'],
   );
-  let incoming: Incoming | null = null;
+  let incoming: IncomingSnapshot | null = null;
   return {
     onStep(input, core) {
-      const now = incomingOf(core);
-      if (incoming === null && (now === null || input.kind !== 'receive')) return;
+      const current = incomingOf(core);
+      if (incoming === null && (current === null || input.kind !== 'receive')) return;
       if (incoming !== null && input.kind === 'applied' && input.index >= incoming.index) {
         installed.installed.inc();
         durations.observe((source.now() - incoming.sinceMs) / 1000);
         incoming = null;
         return;
       }
-      if (now?.index === incoming?.index && now?.term === incoming?.term) return;
+      if (current?.index === incoming?.index && current?.term === incoming?.term) return;
       // The Raft core stops tracking a snapshot after its last chunk. It is still being restored, not abandoned.
-      if (now === null && core.snapshots.latest?.index === incoming?.index) return;
+      if (current === null && core.snapshots.latest?.index === incoming?.index) return;
       if (incoming !== null) installed.abandoned.inc();
-      incoming = now === null ? null : { ...now, sinceMs: source.now() };
+      incoming = current === null ? null : { ...current, sinceMs: source.now() };
     },
     onHalted() {
       if (incoming !== null) installed.failed.inc();
@@ -120,7 +120,7 @@ function registerInstalling(registry: Registry, source: RaftSource): Instrument 
 }
 
 /** The snapshot that the Raft core is receiving or is about to have restored, or null if there is none. */
-function incomingOf({ snapshots }: RaftView): Omit<Incoming, 'sinceMs'> | null {
+function incomingOf({ snapshots }: RaftView): Omit<IncomingSnapshot, 'sinceMs'> | null {
   const snapshot = snapshots.installing?.snapshot ?? snapshots.receiving?.snapshot;
   return snapshot === undefined ? null : { index: snapshot.index, term: snapshot.term };
 }

@@ -54,7 +54,7 @@ export class Connections {
     if (client.windowStartMs !== this.#windowStartMs) client.requests = 0;
     client.windowStartMs = this.#windowStartMs;
     client.requests++;
-    this.#forget(socket);
+    this.#untrack(socket);
     this.#active.set(socket, client);
     const { heldBytesMax, requestsPerSecondMax } = this.#limits;
     const isWithinRate =
@@ -63,7 +63,7 @@ export class Connections {
   }
 
   /** Counts a response against the client's buffer limit until it has been sent. */
-  hold(socket: Socket, response: ServerResponse, bytes: number): void {
+  trackResponse(socket: Socket, response: ServerResponse, bytes: number): void {
     const client = this.#active.get(socket);
     if (client === undefined) return;
     client.heldBytes += bytes;
@@ -75,7 +75,7 @@ export class Connections {
   #add(socket: Socket): void {
     socket.unref(); // no connection keeps the process alive
     socket.once('close', () => {
-      this.#forget(socket);
+      this.#untrack(socket);
       this.#advanceWindow();
     });
     const { connectionsMax } = this.#limits;
@@ -93,11 +93,11 @@ export class Connections {
   }
 
   #close(socket: Socket): void {
-    this.#forget(socket);
+    this.#untrack(socket);
     socket.destroy();
   }
 
-  #forget(socket: Socket): void {
+  #untrack(socket: Socket): void {
     this.#unused.delete(socket);
     this.#active.delete(socket);
   }

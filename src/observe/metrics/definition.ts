@@ -1,4 +1,4 @@
-import { checkOptionsOf } from '../../common/options.ts';
+import { checkOptionTypes } from '../../common/options.ts';
 import type { Family, FamilyType } from './family.ts';
 
 /**
@@ -70,18 +70,18 @@ export function defineFamily(
   checkNames(type, definition);
   const { name, help, unit, exemplarLabel } = definition;
   const problem =
-    problemOfName(type, name) ??
+    validateName(type, name) ??
     (help.trim() === ''
       ? 'the help is empty; describe in one sentence what the metric measures'
       : undefined) ??
-    (unit === undefined ? undefined : problemOfUnit(name, unit)) ??
-    (definition.labels === undefined ? undefined : problemOfLabels(definition.labels)) ??
-    (exemplarLabel === undefined ? undefined : problemOfLabels([exemplarLabel]));
+    (unit === undefined ? undefined : validateUnit(name, unit)) ??
+    (definition.labels === undefined ? undefined : validateLabels(definition.labels)) ??
+    (exemplarLabel === undefined ? undefined : validateLabels([exemplarLabel]));
   if (problem !== undefined) throw new Error(`${type} "${name}": ${problem}`);
   return { name, type, help, labels: [...(definition.labels ?? [])], unit, exemplarLabel };
 }
 
-const kinds = {
+const optionKinds = {
   name: 'text',
   help: 'text',
   unit: 'text',
@@ -99,17 +99,17 @@ const promClientNames = {
 
 /** @throws TypeError when a required option is missing, or an option would be ignored */
 function checkNames(type: FamilyType, definition: object): void {
-  checkOptionsOf(`a ${type}`, definition, kinds);
-  for (const [foreignName, own] of Object.entries(promClientNames)) {
-    if (foreignName in definition && !(own in definition))
-      throw new TypeError(`a ${type}: unknown option ${foreignName}: use ${own}`);
+  checkOptionTypes(`a ${type}`, definition, optionKinds);
+  for (const [promClientName, optionName] of Object.entries(promClientNames)) {
+    if (promClientName in definition && !(optionName in definition))
+      throw new TypeError(`a ${type}: unknown option ${promClientName}: use ${optionName}`);
   }
-  const needed = ['name', 'help', ...(type === 'histogram' ? ['upperBounds'] : [])];
-  if (needed.every((name) => name in definition)) return;
-  throw new TypeError(`a ${type} requires the options { ${needed.join(', ')} }`);
+  const required = ['name', 'help', ...(type === 'histogram' ? ['upperBounds'] : [])];
+  if (required.every((name) => name in definition)) return;
+  throw new TypeError(`a ${type} requires the options { ${required.join(', ')} }`);
 }
 
-function problemOfName(type: FamilyType, name: string): string | undefined {
+function validateName(type: FamilyType, name: string): string | undefined {
   if (!snakeCase.test(name)) return 'the name must be snake_case (a-z, 0-9, single underscores)';
   const suffix = reservedSuffix.exec(name)?.[0];
   if (type === 'counter') {
@@ -119,7 +119,7 @@ function problemOfName(type: FamilyType, name: string): string | undefined {
   return suffix === undefined ? undefined : `the name of a ${type} must not end in ${suffix}`;
 }
 
-function problemOfUnit(name: string, unit: string): string | undefined {
+function validateUnit(name: string, unit: string): string | undefined {
   if (!snakeCase.test(unit)) return `the unit "${unit}" must be snake_case, or omitted`;
   if (!baseName(name).endsWith(`_${unit}`)) {
     return `the unit "${unit}" must be the suffix of the name (before _total)`;
@@ -127,7 +127,7 @@ function problemOfUnit(name: string, unit: string): string | undefined {
   return undefined;
 }
 
-function problemOfLabels(labels: readonly string[]): string | undefined {
+function validateLabels(labels: readonly string[]): string | undefined {
   if (labels.length === 0) return 'the list of labels is empty; omit it instead';
   for (const label of labels) {
     if (!snakeCase.test(label)) {
@@ -145,14 +145,14 @@ function problemOfLabels(labels: readonly string[]): string | undefined {
  * @throws Error when there are none, one is not finite, or they do not ascend.
  */
 export function defineBuckets(name: string, upperBounds: readonly number[]): readonly number[] {
-  const problem = problemOfBounds(upperBounds);
+  const problem = validateBounds(upperBounds);
   if (problem !== undefined) {
     throw new Error(`histogram "${name}": upper bounds [${upperBounds.join(', ')}]: ${problem}`);
   }
   return [...upperBounds];
 }
 
-function problemOfBounds(upperBounds: readonly number[]): string | undefined {
+function validateBounds(upperBounds: readonly number[]): string | undefined {
   if (upperBounds.length === 0) return 'at least one bound is required';
   if (!upperBounds.every(Number.isFinite)) return 'each bound must be finite (+Inf is implied)';
   let previous = -Infinity;

@@ -50,11 +50,11 @@ export function registerEventLoopLag(registry: Registry): () => void {
       return lastTurnSeconds;
     },
   );
-  for (const [position, [name, words]] of statistics.entries()) {
+  for (const [position, [name, helpPrefix]] of statistics.entries()) {
     registry.collectGauge(
       {
         name: `nodejs_eventloop_lag_${name}_seconds`,
-        help: `${words} event loop lag since the previous scrape, in seconds.`,
+        help: `${helpPrefix} event loop lag since the previous scrape, in seconds.`,
         unit: 'seconds',
       },
       () => values[position],

@@ -6,8 +6,8 @@ import type { LabelValues } from './definition.ts';
 const labelValueLengthMax = 200;
 
 /** A node in a trie with one level per label. Only the leaves hold an instrument (a counter, gauge or histogram). */
-interface Branch<Instrument> {
-  readonly next: Map<string, Branch<Instrument>>;
+interface TrieNode<Instrument> {
+  readonly next: Map<string, TrieNode<Instrument>>;
   instrument: Instrument | undefined;
 }
 
@@ -31,7 +31,7 @@ export interface LabelledOptions<Instrument, Names extends readonly string[]> {
  */
 export class Labelled<Instrument, Names extends readonly string[]> {
   readonly #options: LabelledOptions<Instrument, Names>;
-  readonly #root: Branch<Instrument> = { next: new Map(), instrument: undefined };
+  readonly #root: TrieNode<Instrument> = { next: new Map(), instrument: undefined };
   readonly #combinations: {
     readonly labels: readonly string[];
     readonly instrument: Instrument;
@@ -61,7 +61,7 @@ export class Labelled<Instrument, Names extends readonly string[]> {
   }
 
   #find(values: readonly string[]): Instrument | undefined {
-    let branch: Branch<Instrument> | undefined = this.#root;
+    let branch: TrieNode<Instrument> | undefined = this.#root;
     for (const value of values) {
       branch = branch.next.get(value);
       if (branch === undefined) return undefined;

@@ -10,7 +10,7 @@
 import type { Encoding } from './family.ts';
 
 /** One media range in an `Accept` header. */
-interface Range {
+interface MediaRange {
   /** `text/plain`, `text/*` or the full wildcard, in lower case. */
   readonly type: string;
   readonly parameters: ReadonlyMap<string, string>;
@@ -26,10 +26,10 @@ interface Preference {
   readonly quality: number;
   readonly specificity: Specificity;
   /** The position of the matching media range in the `Accept` header. */
-  readonly place: number;
+  readonly position: number;
 }
 
-const unwanted: Preference = { quality: 0, specificity: 0, place: Number.POSITIVE_INFINITY };
+const notAccepted: Preference = { quality: 0, specificity: 0, position: Number.POSITIVE_INFINITY };
 
 export function negotiate(
   accept: string | undefined,
@@ -37,7 +37,7 @@ export function negotiate(
 ): Encoding {
   const ranges = parseAccept(accept ?? '');
   let [chosen] = offers;
-  let best = unwanted;
+  let best = notAccepted;
   for (const offer of offers) {
     const preference = preferenceFor(offer, ranges);
     if (!isBetter(preference, best)) continue;
@@ -50,40 +50,43 @@ export function negotiate(
 function isBetter(one: Preference, other: Preference): boolean {
   if (one.quality !== other.quality) return one.quality > other.quality;
   if (one.specificity !== other.specificity) return one.specificity > other.specificity;
-  return one.place < other.place;
+  return one.position < other.position;
 }
 
-function preferenceFor(offer: Encoding, ranges: readonly Range[]): Preference {
-  let preference = unwanted;
-  for (const [place, range] of ranges.entries()) {
+function preferenceFor(offer: Encoding, ranges: readonly MediaRange[]): Preference {
+  let preference = notAccepted;
+  for (const [position, range] of ranges.entries()) {
     const specificity = specificityOf(range, offer);
     if (specificity > preference.specificity)
-      preference = { quality: range.quality, specificity, place };
+      preference = { quality: range.quality, specificity, position };
   }
   return preference;
 }
 
-function specificityOf({ type, parameters }: Range, { mediaType, version }: Encoding): Specificity {
+function specificityOf(
+  { type, parameters }: MediaRange,
+  { mediaType, version }: Encoding,
+): Specificity {
   // Only `charset` and `version` affect the match. Other parameters, such as `escaping`, are ignored.
   const charset = parameters.get('charset')?.toLowerCase() ?? 'utf-8';
   if (charset !== 'utf-8') return 0;
   if (type === '*/*') return 1;
   if (type === `${mediaType.split('/')[0]}/*`) return 2;
   if (type !== mediaType) return 0;
-  const wanted = parameters.get('version');
-  if (wanted === undefined) return 3;
-  return wanted === version ? 4 : 0;
+  const requestedVersion = parameters.get('version');
+  if (requestedVersion === undefined) return 3;
+  return requestedVersion === version ? 4 : 0;
 }
 
 /** Parses an `Accept` header into media ranges, skipping invalid ones. */
-function parseAccept(accept: string): Range[] {
+function parseAccept(accept: string): MediaRange[] {
   return splitOutsideQuotes(accept, ',').flatMap((element) => parseRange(element) ?? []);
 }
 
 const token = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
 const quality = /^(?:0(?:\.[0-9]{0,3})?|1(?:\.0{0,3})?)$/;
 
-function parseRange(element: string): Range | undefined {
+function parseRange(element: string): MediaRange | undefined {
   const [type = '', ...rest] = splitOutsideQuotes(element, ';').map((part) => part.trim());
   const names = type.toLowerCase().split('/');
   if (names.length !== 2 || !names.every((name) => token.test(name))) return undefined;
@@ -96,9 +99,9 @@ function parseRange(element: string): Range | undefined {
     if (equals < 0 || !token.test(name)) return undefined;
     parameters.set(name, unquote(part.slice(equals + 1).trim()));
   }
-  const wanted = parameters.get('q') ?? '1';
-  if (!quality.test(wanted)) return undefined;
-  return { type: names.join('/'), parameters, quality: Number(wanted) };
+  const qValue = parameters.get('q') ?? '1';
+  if (!quality.test(qValue)) return undefined;
+  return { type: names.join('/'), parameters, quality: Number(qValue) };
 }
 
 function unquote(value: string): string {

@@ -24,8 +24,8 @@ export async function bindWithFallback(
   { basePort, position, host }: BindOptions,
   log: (line: string) => void,
 ): Promise<number | null> {
-  const wanted = basePort === 0 ? 0 : basePort + position;
-  const first = await bind(server, wanted, host);
+  const preferredPort = basePort === 0 ? 0 : basePort + position;
+  const first = await bind(server, preferredPort, host);
   const bound = typeof first === 'number' ? first : await bind(server, 0, host);
   if (typeof bound !== 'number') {
     log(
@@ -34,7 +34,9 @@ export async function bindWithFallback(
     return null;
   }
   if (typeof first !== 'number') {
-    log(`metrics: cannot listen on ${host}:${wanted} (${messageOf(first)}); using port ${bound}`);
+    log(
+      `metrics: cannot listen on ${host}:${preferredPort} (${messageOf(first)}); using port ${bound}`,
+    );
   }
   server.on('error', (error) => log(`metrics: ${error.message}`)); // a connection could not be accepted
   return bound;

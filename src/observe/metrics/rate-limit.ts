@@ -1,11 +1,11 @@
 import { type Route, text } from './routes.ts';
 
 /** The refill rate of a route's token bucket, per second. Each character of a response costs one token. */
-const perSecond = 2 * 1024 * 1024;
-const maxTokens = 8 * perSecond;
+const tokensPerSecond = 2 * 1024 * 1024;
+const maxTokens = 8 * tokensPerSecond;
 
 /** The tokens charged for each request in addition to its response size. This caps a route at 20 requests a second. */
-const requestCost = perSecond / 20;
+const requestCost = tokensPerSecond / 20;
 
 const openRequestsMax = 8;
 
@@ -16,7 +16,7 @@ export function rateLimited(route: Route, nowMs: () => number = () => performanc
   let openRequests = 0;
   return async (request) => {
     const atMs = nowMs();
-    tokens = Math.min(maxTokens, tokens + (perSecond * (atMs - refilledAtMs)) / 1000);
+    tokens = Math.min(maxTokens, tokens + (tokensPerSecond * (atMs - refilledAtMs)) / 1000);
     refilledAtMs = atMs;
     if (tokens <= 0 || openRequests >= openRequestsMax) return text(429, 'too many requests\n');
     openRequests++;

@@ -1,4 +1,4 @@
-import { checkOptionsOf, type OptionKinds } from '../../common/options.ts';
+import { checkOptionTypes, type OptionKinds } from '../../common/options.ts';
 import { Counter } from './counter.ts';
 import {
   type Buckets,
@@ -65,21 +65,21 @@ export class Registry {
   readonly #nowSeconds: () => number;
   #entries: readonly Entry[] = [];
   /** The registry's own error counters. They are collected last, so that they include the current scrape's errors. */
-  readonly #ownEntries: Entry[] = [];
+  readonly #internalEntries: Entry[] = [];
   readonly #refused: Table<Counter>;
   readonly #readErrors: Table<Counter>;
   #healthChecks: readonly HealthChecks[] = [];
 
   constructor(options: RegistryOptions = {}) {
-    checkOptionsOf('Registry', options, optionKinds);
+    checkOptionTypes('Registry', options, optionKinds);
     this.#combinationsMax = options.combinationsMax ?? 1_000;
     this.#onReadError = options.onReadError ?? (() => {});
     this.#nowSeconds = options.nowSeconds ?? wallSeconds;
-    this.#refused = this.#ownCounter(
+    this.#refused = this.#internalCounter(
       'metrics_label_combinations_refused_total',
       'Label combinations that were rejected because their family had reached its cardinality limit. Their samples are lost.',
     );
-    this.#readErrors = this.#ownCounter(
+    this.#readErrors = this.#internalCounter(
       'metrics_read_errors_total',
       'Scrapes in which a family had no samples, because its values could not be read.',
     );
@@ -207,7 +207,7 @@ export class Registry {
 
   /** Lists all metric families in registration order, followed by the registry's own error counters. */
   families(): readonly Family[] {
-    return [...this.#entries, ...this.#ownEntries].map(({ family }) => family);
+    return [...this.#entries, ...this.#internalEntries].map(({ family }) => family);
   }
 
   /**
@@ -216,7 +216,7 @@ export class Registry {
    * @param names only these families are read
    */
   collect(names?: ReadonlySet<string>): readonly CollectedFamily[] {
-    return [...this.#entries, ...this.#ownEntries]
+    return [...this.#entries, ...this.#internalEntries]
       .filter(({ family }) => names?.has(family.name) ?? true)
       .map(({ collect }) => collect());
   }
@@ -264,7 +264,7 @@ export class Registry {
     }
   }
 
-  #ownCounter(name: string, help: string): Table<Counter> {
+  #internalCounter(name: string, help: string): Table<Counter> {
     const family = defineFamily('counter', { name, help, labels: ['family'] });
     const table = new Labelled({
       family: name,
@@ -278,7 +278,7 @@ export class Registry {
       type: 'counter',
       samples: valuesOf(table),
     });
-    this.#ownEntries.push({ family, collect });
+    this.#internalEntries.push({ family, collect });
     return table;
   }
 }

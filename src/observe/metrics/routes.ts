@@ -4,8 +4,8 @@ import { negotiate } from './negotiation.ts';
 import type { ScrapeCache } from './scrape-cache.ts';
 
 /** The data sources behind the metrics server's HTTP routes. */
-export interface Site {
-  readonly renderings: ScrapeCache;
+export interface RouteContext {
+  readonly scrapeCache: ScrapeCache;
   /** The supported exposition formats for `/metrics`. The first is the default. */
   readonly encodings: readonly [Encoding, ...Encoding[]];
   /** Return the current liveness and readiness checks. Called on each request. */
@@ -60,15 +60,15 @@ interface Target {
  *
  * @throws any error from collecting or encoding the metrics
  */
-export function answer(
-  site: Site,
+export function handleRequest(
+  context: RouteContext,
   method: string,
   target: string,
   headers: Headers,
 ): Reply | Promise<Reply> {
   const parsed = parseTarget(target);
   if (parsed === undefined) return text(400, 'malformed request target\n');
-  const resource = resourceAt(site, parsed, headers);
+  const resource = resourceAt(context, parsed, headers);
   if (resource === undefined) return text(404, 'not found\n');
   if (method !== 'GET' && method !== 'HEAD') {
     return { ...text(405, 'method not allowed\n'), headers: { Allow: 'GET, HEAD' } };
@@ -78,43 +78,43 @@ export function answer(
 
 /** Returns the handler for a request path, or undefined if there is no such resource. */
 function resourceAt(
-  site: Site,
+  context: RouteContext,
   { segments, query }: Target,
   { accept, origin = '' }: Headers,
 ): (() => Reply | Promise<Reply>) | undefined {
   const [name = '', check, ...rest] = segments;
   if (rest.length > 0) return undefined;
-  const route = check === undefined ? site.routes.get(name) : undefined;
+  const route = check === undefined ? context.routes.get(name) : undefined;
   if (route !== undefined) return () => route({ query, origin });
   switch (name) {
     case 'livez':
-      return probePage(site.livez(), check, query);
+      return probePage(context.livez(), check, query);
     case 'readyz':
     case 'ready':
-      return probePage(site.readyz(), check, query);
+      return probePage(context.readyz(), check, query);
     default:
-      return check === undefined ? simpleResourceAt(site, name, query, accept) : undefined;
+      return check === undefined ? simpleResourceAt(context, name, query, accept) : undefined;
   }
 }
 
 /** Looks up a resource that has no subpaths. */
 function simpleResourceAt(
-  site: Site,
+  context: RouteContext,
   name: string,
   query: URLSearchParams,
   accept: string | undefined,
 ): (() => Reply) | undefined {
-  const { page, status } = site;
+  const { page, status } = context;
   switch (name) {
     case '':
       return page === undefined ? undefined : () => htmlPage(page());
     case 'metrics':
-      return () => metrics(site, accept);
+      return () => metrics(context, accept);
     case 'status':
       if (status === undefined) return undefined;
-      return () => json(200, { ...status(), checks: checksOf(site, []) });
+      return () => json(200, { ...status(), checks: checksOf(context, []) });
     case 'health':
-      return () => health(site, query);
+      return () => health(context, query);
     default:
       return undefined;
   }
@@ -129,9 +129,9 @@ export function htmlPage(body: string): Reply {
   return { status: 200, contentType: 'text/html; charset=utf-8', body, headers };
 }
 
-function metrics({ renderings, encodings }: Site, accept: string | undefined): Reply {
+function metrics({ scrapeCache, encodings }: RouteContext, accept: string | undefined): Reply {
   const encoding = negotiate(accept, encodings);
-  return { status: 200, contentType: contentTypeOf(encoding), body: renderings.body(encoding) };
+  return { status: 200, contentType: contentTypeOf(encoding), body: scrapeCache.body(encoding) };
 }
 
 /** Returns a handler that runs all of a probe's health checks, or just the check named `only`, if it exists. */
@@ -151,15 +151,15 @@ function probePage(
 }
 
 /** Serves `/health`: the liveness and readiness results as JSON. The `health` and `reason` fields match etcd's. */
-function health(site: Site, query: URLSearchParams): Reply {
-  const checks = checksOf(site, query.getAll('exclude'));
+function health(context: RouteContext, query: URLSearchParams): Reply {
+  const checks = checksOf(context, query.getAll('exclude'));
   const failed = checks.filter(({ ok }) => !ok);
   const reason = failed.map(({ probe, name, reason }) => `${probe}/${name}: ${reason}`).join('; ');
   const isHealthy = failed.length === 0;
   return json(isHealthy ? 200 : 503, { health: String(isHealthy), reason, checks });
 }
 
-function checksOf({ livez, readyz }: Site, excluded: readonly string[]) {
+function checksOf({ livez, readyz }: RouteContext, excluded: readonly string[]) {
   return [livez(), readyz()].flatMap(({ name: probe, checks }) =>
     runChecks(checks, excluded).map((outcome) => ({ probe, ...outcome })),
   );

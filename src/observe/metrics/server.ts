@@ -1,12 +1,12 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { checkOptionsOf, kindsLike, type OptionKinds } from '../../common/options.ts';
+import { checkOptionTypes, inferOptionKinds, type OptionKinds } from '../../common/options.ts';
 import { isNativePromise } from '../../common/realm.ts';
 import { Connections } from './connections.ts';
 import { defineProbe, type HealthCheck, type Probe } from './health.ts';
 import { openMetricsFormat } from './openmetrics-format.ts';
 import { bindWithFallback } from './port.ts';
 import type { Registry } from './registry.ts';
-import { answer, type Reply, type Route, type Site, text } from './routes.ts';
+import { handleRequest, type Reply, type Route, type RouteContext, text } from './routes.ts';
 import { ScrapeCache } from './scrape-cache.ts';
 import { textFormat } from './text-format.ts';
 
@@ -106,9 +106,9 @@ export async function serveWithRoutes(
     defineProbe('livez', options.livez ?? []),
     defineProbe('readyz', options.readyz ?? []),
   ];
-  const site: Site = {
+  const context: RouteContext = {
     routes,
-    renderings: new ScrapeCache(registry),
+    scrapeCache: new ScrapeCache(registry),
     encodings: [textFormat, openMetricsFormat],
     // Look up the health checks on each request, because more may be registered after the server starts.
     livez: () => withChecksOf(registry, livez),
@@ -117,14 +117,14 @@ export async function serveWithRoutes(
     ...(status === undefined ? {} : { status }),
   };
   const limits = { ...defaultLimits, ...options.limits };
-  const server = guardedServer(limits);
+  const server = createLimitedServer(limits);
   const connections = new Connections(server, limits);
   const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     if (!connections.admitRequest(request.socket)) return void request.socket.destroy();
     const { socket } = request;
     const send = (reply: Reply): void =>
-      connections.hold(socket, response, respond(reply, request, response));
-    const reply = answerOr500(site, log, request);
+      connections.trackResponse(socket, response, respond(reply, request, response));
+    const reply = handleOr500(context, log, request);
     // Send synchronously if possible, so the reply counts against the buffer limit before the next pipelined request.
     if (isNativePromise(reply)) void reply.then(send);
     else send(reply);
@@ -149,9 +149,9 @@ const optionKinds: OptionKinds<ServeOptions> = {
 };
 
 function checkServeOptions(options: ServeOptions): void {
-  checkOptionsOf('serveMetrics', options, optionKinds);
+  checkOptionTypes('serveMetrics', options, optionKinds);
   if (options.limits)
-    checkOptionsOf('limits of serveMetrics', options.limits, kindsLike(defaultLimits));
+    checkOptionTypes('limits of serveMetrics', options.limits, inferOptionKinds(defaultLimits));
   for (const name of ['registry', 'basePort'] as const) {
     if (options[name] === undefined)
       throw new TypeError(`serveMetrics: the option ${name} is required`);
@@ -159,17 +159,17 @@ function checkServeOptions(options: ServeOptions): void {
 }
 
 function withChecksOf(registry: Registry, { name, checks }: Probe): Probe {
-  const known = registry
+  const registered = registry
     .healthChecks(name)
-    .filter((one) => !checks.some((own) => own.name === one.name));
-  return { name, checks: [...known, ...checks] };
+    .filter((one) => !checks.some((override) => override.name === one.name));
+  return { name, checks: [...registered, ...checks] };
 }
 
 /**
  * Creates an HTTP server with the given size limits and timeouts. Malformed and slow requests get Node.js's default
  * handling: it replies with 400, 408 or 431 if it can, and closes the connection.
  */
-function guardedServer(limits: ServerLimits): Server {
+function createLimitedServer(limits: ServerLimits): Server {
   const server = createServer({
     maxHeaderSize: limits.headerBytesMax,
     headersTimeout: limits.requestTimeoutMs,
@@ -200,8 +200,8 @@ function respond(reply: Reply, { headers }: IncomingMessage, response: ServerRes
   return bytes;
 }
 
-function answerOr500(
-  site: Site,
+function handleOr500(
+  context: RouteContext,
   log: (line: string) => void,
   { method = '', url = '', headers }: IncomingMessage,
 ): Reply | Promise<Reply> {
@@ -210,7 +210,7 @@ function answerOr500(
     return text(500, 'internal error\n');
   };
   try {
-    const reply = answer(site, method, url, headers);
+    const reply = handleRequest(context, method, url, headers);
     return isNativePromise(reply) ? reply.catch(fail) : reply;
   } catch (error) {
     return fail(error);

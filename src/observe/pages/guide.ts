@@ -28,12 +28,12 @@ const preface = `<p class="soft">From raftwright’s guide to Raft. <code>docs/l
 chapters, with exercises, and explains the traces.</p>`;
 
 export function renderGuide(): string {
-  const body = [preface, ...chapters.map((name) => htmlOf(lessonOf(name)))].join('\n');
+  const body = [preface, ...chapters.map((name) => htmlOf(readChapter(name)))].join('\n');
   return renderPage({ title: 'Guide · raftwright', body, style });
 }
 
 /** Reads a guide chapter, omitting its final sections, which are useful only with a clone of the repository. */
-function lessonOf(name: string): string {
+function readChapter(name: string): string {
   const folder = new URL('../../../../docs/learn/guide/', import.meta.url);
   try {
     const text = readFileSync(new URL(name, folder), 'utf8').replaceAll('\r\n', '\n');

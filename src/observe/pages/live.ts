@@ -55,7 +55,7 @@ const linkKeys = [
   ['dotted var(--line)', 'unknown to this node'],
 ]
   .map(
-    ([line, says]) => `<span><i style="width:1.4em;border-bottom:3px ${line}"></i>${says}</span>`,
+    ([line, label]) => `<span><i style="width:1.4em;border-bottom:3px ${line}"></i>${label}</span>`,
   )
   .join('');
 

@@ -11,7 +11,7 @@ export const outcomeStyles = {
 } as const;
 
 /** Classifies the reply to a request of the given `type`. `code` is Maelstrom's error code, or `ok`. */
-export function outcomeOfAnswer(type: string, code: string): keyof typeof outcomeStyles {
+export function outcomeOfReply(type: string, code: string): keyof typeof outcomeStyles {
   if (code === 'ok') return 'ok';
   // Maelstrom's code 20 means that the key does not exist, and 22 is a compare-and-set mismatch.
   if (code === '20' || code === '22') return 'no';

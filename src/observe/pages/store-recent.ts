@@ -4,7 +4,7 @@
 export type Counts = readonly number[];
 
 /** One sample of a member's metrics: gauges, and counters since the member started. Unknown metrics are omitted. */
-export interface Moment {
+export interface MetricsSample {
   /** When the sample was taken, in milliseconds on the member's monotonic clock. */
   readonly atMs: number;
   readonly values: { readonly [name in ValueName]?: number };
@@ -33,5 +33,5 @@ export interface Recent {
   /** The upper bounds of each histogram's buckets. */
   readonly bounds: { readonly [name in HistogramName]?: readonly number[] };
   /** The metric samples, one per second, oldest first. */
-  readonly moments: readonly Moment[];
+  readonly moments: readonly MetricsSample[];
 }

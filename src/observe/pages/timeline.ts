@@ -48,7 +48,7 @@ export interface Curve {
   readonly values: readonly (number | null)[];
 }
 
-const faultWords: { readonly [kind: string]: string } = {
+const faultLabels: { readonly [kind: string]: string } = {
   kill: 'killed',
   pause: 'paused',
   changeMembership: 'membership change',
@@ -56,8 +56,8 @@ const faultWords: { readonly [kind: string]: string } = {
   rot: 'disk corruption',
 };
 
-export function faultWord(kind: string): string {
-  return faultWords[kind] ?? kind;
+export function faultLabel(kind: string): string {
+  return faultLabels[kind] ?? kind;
 }
 
 /** The CSS class and colour name for a kind of fault. */

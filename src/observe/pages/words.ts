@@ -2,14 +2,14 @@
 
 import type { LiveRoleChange, LiveStatus } from './live-status.ts';
 
-export const roleWords: { readonly [R in LiveStatus['role']]: string } = {
+export const roleLabels: { readonly [R in LiveStatus['role']]: string } = {
   leader: 'leader',
   follower: 'follower',
   preCandidate: 'pre-candidate',
   candidate: 'candidate',
 };
 
-export const reasonWords: { readonly [R in LiveRoleChange['reason']]: string } = {
+export const reasonLabels: { readonly [R in LiveRoleChange['reason']]: string } = {
   started: 'the node was started',
   electionTimeout: 'its election timeout expired',
   preVoteWon: 'it won the pre-vote',
@@ -22,12 +22,12 @@ export const reasonWords: { readonly [R in LiveRoleChange['reason']]: string } =
   quorumLost: 'it lost contact with a quorum',
 };
 
-export function clock(ms: number): string {
+export function formatTime(ms: number): string {
   return new Date(ms).toLocaleTimeString(undefined, { hourCycle: 'h23' });
 }
 
 /** Formats a duration in its two largest units. */
-export function duration(ms: number): string {
+export function formatDuration(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.floor(ms))} ms`;
   const seconds = Math.max(0, Math.floor(ms / 1000));
   const minutes = Math.floor(seconds / 60);
@@ -40,41 +40,41 @@ export function duration(ms: number): string {
   return `${seconds} s`;
 }
 
-export function count(value: number): string {
+export function formatCount(value: number): string {
   return value.toLocaleString('en-US');
 }
 
-export function shortened(name: string, lengthMax: number): string {
+export function truncate(name: string, lengthMax: number): string {
   return name.length > lengthMax ? `${name.slice(0, lengthMax - 1)}…` : name;
 }
 
 export type Unit = 'perSecond' | 'bytesPerSecond' | 'bytes' | 'seconds' | 'percent' | 'count';
 
 /** Formats a value with about three significant digits and a suitable unit. */
-export function amount(value: number, unit: Unit): string {
+export function formatAmount(value: number, unit: Unit): string {
   switch (unit) {
     case 'perSecond':
-      return `${digits(value)}/s`;
+      return `${formatDigits(value)}/s`;
     case 'bytesPerSecond':
-      return `${bytes(value)}/s`;
+      return `${formatBytes(value)}/s`;
     case 'bytes':
-      return bytes(value);
+      return formatBytes(value);
     case 'seconds':
-      return value < 1 ? `${digits(value * 1000)} ms` : `${digits(value)} s`;
+      return value < 1 ? `${formatDigits(value * 1000)} ms` : `${formatDigits(value)} s`;
     case 'percent':
-      return `${digits(value)} %`;
+      return `${formatDigits(value)} %`;
     case 'count':
-      return digits(value);
+      return formatDigits(value);
   }
 }
 
-function digits(value: number): string {
-  if (value >= 100) return count(Math.round(value));
+function formatDigits(value: number): string {
+  if (value >= 100) return formatCount(Math.round(value));
   return String(Number(value.toPrecision(value < 10 ? 2 : 3)));
 }
 
-function bytes(value: number): string {
-  if (value < 1000) return `${digits(value)} B`;
-  if (value < 1e6) return `${digits(value / 1e3)} kB`;
-  return value < 1e9 ? `${digits(value / 1e6)} MB` : `${digits(value / 1e9)} GB`;
+function formatBytes(value: number): string {
+  if (value < 1000) return `${formatDigits(value)} B`;
+  if (value < 1e6) return `${formatDigits(value / 1e3)} kB`;
+  return value < 1e9 ? `${formatDigits(value / 1e6)} MB` : `${formatDigits(value / 1e9)} GB`;
 }

@@ -7,7 +7,7 @@ type Check = (value: unknown) => boolean;
 const isObject = (value: unknown): value is { readonly [name: string]: unknown } =>
   typeof value === 'object' && value !== null;
 
-const isText: Check = (value) => typeof value === 'string';
+const isString: Check = (value) => typeof value === 'string';
 const isNumber: Check = (value) => Number.isFinite(value);
 
 function optional(check: Check): Check {
@@ -32,14 +32,14 @@ const isCounts = tableOf(isNumber);
 const durations = { buckets: listOf(isNumber), sumMs: isNumber };
 
 const isSample = objectWith({
-  node: isText,
+  node: isString,
   atMs: isNumber,
   startedMs: isNumber,
   sequence: isNumber,
   role: (value) => sampleRoles.some((role) => role === value),
   term: isNumber,
-  leader: (value) => value === null || isText(value),
-  reason: optional(isText),
+  leader: (value) => value === null || isString(value),
+  reason: optional(isString),
   silentMs: optional(isNumber),
   lastIndex: isNumber,
   commitIndex: isNumber,

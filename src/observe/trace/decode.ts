@@ -1,31 +1,31 @@
 /** Parses the lines of a trace: its header and its events. */
 
 import { type TraceEvent, type TraceHeader, traceFormat, traceVersion } from './format.ts';
-import { eventFault, headerFault, isKnownKind } from './schema.ts';
+import { isKnownKind, validateEvent, validateHeader } from './schema.ts';
 
 /** Thrown if a file is not a trace, cannot be read, or has a malformed line. The message gives the location. */
-export class TraceFault extends Error {
+export class TraceError extends Error {
   override readonly name: string = 'TraceError';
 }
 
 type Fields = { [name: string]: unknown };
 
-/** @throws TraceFault when the line is not the header of a trace of this version */
+/** @throws TraceError when the line is not the header of a trace of this version */
 export function decodeHeader(line: string): TraceHeader {
   const header = parse(line);
   if (header === null || header['format'] !== traceFormat) {
-    throw new TraceFault(`not a trace: it does not begin with {"format":"${traceFormat}",…}`);
+    throw new TraceError(`not a trace: it does not begin with {"format":"${traceFormat}",…}`);
   }
   const { version } = header;
   if (version !== traceVersion) {
     const isNewer = typeof version === 'number' && version > traceVersion;
     const remedy = isNewer ? '; use a newer raftwright' : '';
-    throw new TraceFault(
+    throw new TraceError(
       `unsupported trace version ${JSON.stringify(version)}, expected ${traceVersion}${remedy}`,
     );
   }
-  const fault = headerFault(header);
-  if (fault !== null) throw new TraceFault(fault);
+  const problem = validateHeader(header);
+  if (problem !== null) throw new TraceError(problem);
   return header as unknown as TraceHeader;
 }
 
@@ -33,16 +33,16 @@ export function decodeHeader(line: string): TraceHeader {
  * Parses one trace event. Returns null for an unknown event kind, because newer releases may add kinds without changing
  * the trace format's version.
  *
- * @throws TraceFault when the line is not an event
+ * @throws TraceError when the line is not an event
  */
 export function decodeEvent(line: string): TraceEvent | null {
   const event = parse(line);
-  if (event === null) throw new TraceFault(`not a JSON object: ${shortened(line)}`);
+  if (event === null) throw new TraceError(`not a JSON object: ${truncate(line)}`);
   const { kind } = event;
-  if (typeof kind !== 'string') throw new TraceFault(`event has no kind: ${shortened(line)}`);
+  if (typeof kind !== 'string') throw new TraceError(`event has no kind: ${truncate(line)}`);
   if (!isKnownKind(kind)) return null;
-  const fault = eventFault(event);
-  if (fault !== null) throw new TraceFault(fault);
+  const problem = validateEvent(event);
+  if (problem !== null) throw new TraceError(problem);
   restoreBytes(event);
   return event as unknown as TraceEvent;
 }
@@ -61,7 +61,7 @@ function fieldsOf(value: unknown): Fields | null {
   return isObject ? (value as Fields) : null;
 }
 
-function shortened(line: string): string {
+function truncate(line: string): string {
   return line.length > 60 ? `${line.slice(0, 60)}…` : line;
 }
 

@@ -4,11 +4,11 @@
  * receive event is moved after the send.
  */
 
-import { TraceFault } from './decode.ts';
+import { TraceError } from './decode.ts';
 import { roundMs } from './encode.ts';
 import type { TraceEvent, TraceHeader, TraceLevel } from './format.ts';
 import { fingerprintOf, messageReceived, messagesSent } from './node-messages.ts';
-import type { PlacedEvent, PlacedTrace } from './read-trace.ts';
+import type { LocatedEvent, LocatedTrace } from './read-trace.ts';
 
 /**
  * The maximum assumed clock skew, in milliseconds. The merge delays a receive event until it has seen the matching
@@ -19,10 +19,10 @@ const maxSkewMs = 1000;
 /** The maximum number of sent messages that are remembered for matching with their receive events. */
 const maxRemembered = 200_000;
 
-/** @throws TraceFault when the traces do not belong to one run */
-export function mergeTraces(traces: readonly PlacedTrace[]): PlacedTrace {
+/** @throws TraceError when the traces do not belong to one run */
+export function mergeTraces(traces: readonly LocatedTrace[]): LocatedTrace {
   const [only, ...more] = traces;
-  if (only === undefined) throw new TraceFault('no traces to merge');
+  if (only === undefined) throw new TraceError('no traces to merge');
   if (more.length === 0) return only;
   const headers = traces.map(({ header }) => header);
   const base = baseOf(headers);
@@ -34,15 +34,15 @@ export function mergeTraces(traces: readonly PlacedTrace[]): PlacedTrace {
 
 /** Chooses the trace whose clock and description the merged trace uses. */
 function baseOf(headers: readonly TraceHeader[]): TraceHeader {
-  const whole = headers.filter(({ source }) => source !== 'node');
-  if (whole.length > 1) {
-    const names = whole.map(({ source }) => source).join(' and ');
-    throw new TraceFault(`cannot merge two traces that each cover a whole run: ${names}`);
+  const wholeRunHeaders = headers.filter(({ source }) => source !== 'node');
+  if (wholeRunHeaders.length > 1) {
+    const names = wholeRunHeaders.map(({ source }) => source).join(' and ');
+    throw new TraceError(`cannot merge two traces that each cover a whole run: ${names}`);
   }
   if (headers.some(({ startedAtMs }) => startedAtMs === null)) {
-    throw new TraceFault('cannot merge a trace that uses virtual time with another trace');
+    throw new TraceError('cannot merge a trace that uses virtual time with another trace');
   }
-  return whole[0] ?? headers.reduce((a, b) => (startOf(a) <= startOf(b) ? a : b));
+  return wholeRunHeaders[0] ?? headers.reduce((a, b) => (startOf(a) <= startOf(b) ? a : b));
 }
 
 function startOf({ startedAtMs }: TraceHeader): number {
@@ -74,20 +74,20 @@ function levelOf(base: TraceHeader, headers: readonly TraceHeader[]): TraceLevel
 }
 
 /** A cursor into one input trace, holding its next event and that event's time on the merged timeline. */
-interface Head {
-  readonly events: Iterator<PlacedEvent>;
+interface TraceCursor {
+  readonly events: Iterator<LocatedEvent>;
   readonly shiftMs: number;
   /** The node that wrote the trace. */
   readonly nodes: readonly string[];
-  next: PlacedEvent | null;
+  next: LocatedEvent | null;
   timeMs: number;
 }
 
 function* merge(
   base: TraceHeader,
-  traces: readonly PlacedTrace[],
-): Generator<PlacedEvent, void, undefined> {
-  const heads = traces.map(({ header, events }): Head => {
+  traces: readonly LocatedTrace[],
+): Generator<LocatedEvent, void, undefined> {
+  const heads = traces.map(({ header, events }): TraceCursor => {
     const iterator = events[Symbol.iterator]();
     const shiftMs = startOf(header) - startOf(base);
     return { events: iterator, shiftMs, nodes: tracedNodes(header), next: null, timeMs: 0 };
@@ -101,8 +101,8 @@ function* merge(
       if (head === null || head.next === null) return;
       const { next } = head;
       lastMs = Math.max(lastMs, head.timeMs);
-      sent.note(next.event);
-      yield { place: next.place, event: { ...next.event, timeMs: roundMs(lastMs) } };
+      sent.record(next.event);
+      yield { location: next.location, event: { ...next.event, timeMs: roundMs(lastMs) } };
       advance(head);
     }
   } finally {
@@ -110,7 +110,7 @@ function* merge(
   }
 }
 
-function advance(head: Head): void {
+function advance(head: TraceCursor): void {
   const { done, value } = head.events.next();
   head.next = done === true ? null : value;
   if (head.next !== null) head.timeMs = head.next.event.timeMs + head.shiftMs;
@@ -120,14 +120,14 @@ function advance(head: Head): void {
  * Picks the trace with the earliest next event, preferring events that are not the receipt of a message whose send has
  * yet to be merged. Returns null when all traces are exhausted.
  */
-function choose(heads: readonly Head[], sent: SentMessages): Head | null {
+function choose(heads: readonly TraceCursor[], sent: SentMessages): TraceCursor | null {
   const waiting = heads.filter(({ next }) => next !== null).sort((a, b) => a.timeMs - b.timeMs);
   return waiting.find((head) => !waitsForSender(head, heads, sent)) ?? waiting[0] ?? null;
 }
 
 function waitsForSender(
-  { next, timeMs, nodes }: Head,
-  heads: readonly Head[],
+  { next, timeMs, nodes }: TraceCursor,
+  heads: readonly TraceCursor[],
   sent: SentMessages,
 ): boolean {
   const message = next === null ? null : messageReceived(next.event);
@@ -141,7 +141,7 @@ function waitsForSender(
 class SentMessages {
   readonly #fingerprints = new Set<string>();
 
-  note(event: TraceEvent): void {
+  record(event: TraceEvent): void {
     for (const message of messagesSent(event)) this.#fingerprints.add(fingerprintOf(message));
     for (const oldest of this.#fingerprints) {
       if (this.#fingerprints.size <= maxRemembered) break;

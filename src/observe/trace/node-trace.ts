@@ -10,7 +10,7 @@ import { closeSync, fstatSync, ftruncateSync, openSync, readSync } from 'node:fs
 import { messageOf } from '../../common/message-of.ts';
 import type { Effect, Input, RaftOptions, RaftView, RoleChange } from '../../raft/index.ts';
 import { coreStartOf } from './core-start.ts';
-import { decodeHeader, TraceFault } from './decode.ts';
+import { decodeHeader, TraceError } from './decode.ts';
 import {
   type Happening,
   type TraceHeader,
@@ -46,7 +46,7 @@ export class NodeTrace {
   readonly #startedAtMs: number;
   #isIdle = false;
   #isFlushDue = false;
-  #isOff = false;
+  #isDisabled = false;
 
   /** @throws Error when the file cannot be opened, or exists and is not a trace */
   constructor(options: NodeTraceOptions) {
@@ -128,7 +128,7 @@ export class NodeTrace {
   }
 
   #write(event: Happening): void {
-    if (this.#isOff) return;
+    if (this.#isDisabled) return;
     try {
       this.#writer.write({ timeMs: this.#options.nowMs() - this.#startedAtMs, ...event });
     } catch (error) {
@@ -138,7 +138,7 @@ export class NodeTrace {
   }
 
   #put(lines: string): void {
-    if (this.#isOff) return;
+    if (this.#isDisabled) return;
     try {
       writeAll(this.#file, lines);
     } catch (error) {
@@ -147,14 +147,14 @@ export class NodeTrace {
   }
 
   #fail(error: Error): void {
-    if (this.#isOff) return;
-    this.#isOff = true;
+    if (this.#isDisabled) return;
+    this.#isDisabled = true;
     closeSync(this.#file);
     this.#options.onFailed(messageOf(error));
   }
 }
 
-interface Opened {
+interface OpenTraceFile {
   readonly file: number;
   /** The header of the existing trace that is being appended to, or null for a new trace. */
   readonly header: TraceHeader | null;
@@ -163,7 +163,7 @@ interface Opened {
 /** The maximum number of bytes read to find the header line of an existing file, which may not be a trace. */
 const maxHeaderBytes = 1024 * 1024;
 
-function openForRun(path: string, isSameRun: (header: TraceHeader) => boolean): Opened {
+function openForRun(path: string, isSameRun: (header: TraceHeader) => boolean): OpenTraceFile {
   // This mode reads at any offset, and always appends.
   const file = openSync(path, 'a+');
   try {
@@ -187,19 +187,19 @@ function headerOf(path: string, file: number): TraceHeader | null {
   try {
     return decodeHeader(start.toString('utf8', 0, end < 0 ? length : end));
   } catch (error) {
-    if (!(error instanceof TraceFault)) throw error;
+    if (!(error instanceof TraceError)) throw error;
     throw new Error(`${path} already exists: ${error.message}`);
   }
 }
 
 /** Removes an incomplete last line, which a kill may have left. */
 function truncateAfterLastLine(file: number): void {
-  const piece = Buffer.alloc(64 * 1024);
+  const chunk = Buffer.alloc(64 * 1024);
   let end = fstatSync(file).size;
   for (;;) {
-    const from = Math.max(0, end - piece.length);
-    const length = readSync(file, piece, 0, end - from, from);
-    const at = piece.subarray(0, length).lastIndexOf('\n');
+    const from = Math.max(0, end - chunk.length);
+    const length = readSync(file, chunk, 0, end - from, from);
+    const at = chunk.subarray(0, length).lastIndexOf('\n');
     if (at >= 0 || from === 0) return ftruncateSync(file, from + at + 1);
     end = from;
   }

@@ -11,7 +11,7 @@ import type { NodeEvent, StateSummary, TraceEvent } from './format.ts';
 import { summaryOf } from './summary.ts';
 
 /** Thrown when the replayed Raft core behaves differently from what the trace recorded. */
-export class ReplayDifference extends Error {
+export class ReplayMismatchError extends Error {
   override readonly name: string = 'ReplayMismatchError';
 }
 
@@ -25,14 +25,14 @@ export class CoreReplay {
 
   /**
    * @param isHeadStartLater whether the caller will call `giveHeadStart` itself, to inspect the core first
-   * @throws ReplayDifference if the Raft core cannot be recreated, or its initial state differs from the trace
+   * @throws ReplayMismatchError if the Raft core cannot be recreated, or its initial state differs from the trace
    */
   constructor(
     { node, core, state }: EventOf<'start'>,
     { isHeadStartLater = false }: { readonly isHeadStartLater?: boolean } = {},
   ) {
     if (core === null) {
-      throw new ReplayDifference(`${node} did not record the initial state of its core`);
+      throw new ReplayMismatchError(`${node} did not record the initial state of its core`);
     }
     this.#node = node;
     this.#core = this.#attempt(() => Raft.create(raftOptionsOf(node, core)));
@@ -59,7 +59,7 @@ export class CoreReplay {
   /**
    * Replays one input.
    *
-   * @throws ReplayDifference if the resulting state differs from the recorded one
+   * @throws ReplayMismatchError if the resulting state differs from the recorded one
    */
   step({ input, state, afterIdle }: Omit<EventOf<'step'>, 'kind' | 'node'>): void {
     if (afterIdle === true) this.drain({ effects: [] });
@@ -70,16 +70,16 @@ export class CoreReplay {
   /**
    * Returns the effects of this core.
    *
-   * @throws ReplayDifference when they differ from the trace
+   * @throws ReplayMismatchError when they differ from the trace
    */
   drain({ effects }: Pick<EventOf<'drain'>, 'effects'>): readonly Effect<unknown>[] {
     const actual = this.#attempt(() => this.#core.drain());
     if (jsonOf(actual) === jsonOf(effects)) return actual;
     const at = effects.findIndex((effect, index) => jsonOf(effect) !== jsonOf(actual[index]));
-    const [wanted, found] =
+    const [expected, found] =
       at < 0 ? [undefined, actual[effects.length]] : [effects[at], actual[at]];
-    throw new ReplayDifference(
-      `${this.#node} emits ${formatValue(found)} where the trace has ${formatValue(wanted)}`,
+    throw new ReplayMismatchError(
+      `${this.#node} emits ${formatValue(found)} where the trace has ${formatValue(expected)}`,
     );
   }
 
@@ -90,7 +90,7 @@ export class CoreReplay {
     } catch {
       return;
     }
-    throw new ReplayDifference(
+    throw new ReplayMismatchError(
       `${this.#node} accepts ${formatValue(input)} without halting, unlike in the trace`,
     );
   }
@@ -99,17 +99,19 @@ export class CoreReplay {
     try {
       return act();
     } catch (error) {
-      throw new ReplayDifference(`${this.#node} failed during replay: ${(error as Error).message}`);
+      throw new ReplayMismatchError(
+        `${this.#node} failed during replay: ${(error as Error).message}`,
+      );
     }
   }
 
   #compareStates(recorded: StateSummary): void {
     const actual = summaryOf(this.#core.view);
     for (const [name, value] of Object.entries(actual)) {
-      const wanted = recorded[name as keyof StateSummary];
-      if (wanted === value) continue;
-      throw new ReplayDifference(
-        `${this.#node} has ${name} ${value}, but had ${String(wanted)} in the trace`,
+      const expected = recorded[name as keyof StateSummary];
+      if (expected === value) continue;
+      throw new ReplayMismatchError(
+        `${this.#node} has ${name} ${value}, but had ${String(expected)} in the trace`,
       );
     }
   }

@@ -6,12 +6,12 @@
 import type { Happening } from './format.ts';
 
 /** A validator for one field. `expected` describes the allowed values, for error messages. */
-interface Shape {
+interface FieldValidator {
   readonly should: string;
   readonly accepts: (value: unknown) => boolean;
 }
 
-const shape = (should: string, accepts: (value: unknown) => boolean): Shape => ({
+const validator = (should: string, accepts: (value: unknown) => boolean): FieldValidator => ({
   should,
   accepts,
 });
@@ -19,32 +19,32 @@ const shape = (should: string, accepts: (value: unknown) => boolean): Shape => (
 const isObject = (value: unknown): value is { readonly [name: string]: unknown } =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-const text = shape('a string', (value) => typeof value === 'string');
-const textOrNull = shape(
+const text = validator('a string', (value) => typeof value === 'string');
+const textOrNull = validator(
   'a string or null',
   (value) => value === null || typeof value === 'string',
 );
-const count = shape(
+const count = validator(
   'a non-negative integer',
   (value) => Number.isSafeInteger(value) && Number(value) >= 0,
 );
-const optionalTrue = shape('true', (value) => value === undefined || value === true);
-const anything = shape('present', (value) => value !== undefined);
-const object = shape('an object', isObject);
-const strings = shape(
+const optionalTrue = validator('true', (value) => value === undefined || value === true);
+const anything = validator('present', (value) => value !== undefined);
+const object = validator('an object', isObject);
+const strings = validator(
   'a list of strings',
   (value) => Array.isArray(value) && value.every((item) => typeof item === 'string'),
 );
 
-const optionalStrings = shape(
+const optionalStrings = validator(
   strings.should,
   (value) => value === undefined || strings.accepts(value),
 );
 
 const withKind = (value: unknown): boolean => isObject(value) && typeof value['kind'] === 'string';
 
-const oneOf = (...choices: readonly string[]): Shape =>
-  shape(`one of ${choices.join(', ')}`, (value) => choices.includes(value as string));
+const oneOf = (...choices: readonly string[]): FieldValidator =>
+  validator(`one of ${choices.join(', ')}`, (value) => choices.includes(value as string));
 
 const isListOf = (accepts: (value: unknown) => boolean) => (value: unknown) =>
   Array.isArray(value) && value.every(accepts);
@@ -71,15 +71,15 @@ function isEffect(value: unknown): boolean {
   return isListOf(isMessage)(value['messages']) && isListOf(withKind)(value['entries']);
 }
 
-const input = shape('a Raft core input', isInput);
-const inputOrNull = shape('an input or null', (value) => value === null || isInput(value));
-const effects = shape('a list of Raft core effects', isListOf(isEffect));
-const body = shape(
+const input = validator('a Raft core input', isInput);
+const inputOrNull = validator('an input or null', (value) => value === null || isInput(value));
+const effects = validator('a list of Raft core effects', isListOf(isEffect));
+const body = validator(
   'a message with its type',
   (value) => isObject(value) && typeof value['type'] === 'string',
 );
 
-type Fields = { readonly [field: string]: Shape };
+type Fields = { readonly [field: string]: FieldValidator };
 
 const summaryFields: Fields = {
   role: text,
@@ -94,31 +94,31 @@ const summaryFields: Fields = {
 };
 
 const coreFields: Fields = {
-  seed: shape('a number', (value) => Number.isSafeInteger(value)),
+  seed: validator('a number', (value) => Number.isSafeInteger(value)),
   membership: object,
   settings: object,
   hardState: object,
-  snapshot: shape('an object or null', (value) => value === null || isObject(value)),
-  entries: shape('a list of entries', isListOf(withKind)),
-  headStartTicks: shape(
+  snapshot: validator('an object or null', (value) => value === null || isObject(value)),
+  entries: validator('a list of entries', isListOf(withKind)),
+  headStartTicks: validator(
     'a non-negative integer below a million',
     (value) => Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) < 1_000_000,
   ),
 };
 
-const holds = (fields: Fields) => (value: unknown) =>
+const hasFields = (fields: Fields) => (value: unknown) =>
   isObject(value) && Object.entries(fields).every(([name, { accepts }]) => accepts(value[name]));
 
-const state = shape('a Raft state summary', holds(summaryFields));
-const core = shape(
+const state = validator('a Raft state summary', hasFields(summaryFields));
+const core = validator(
   'the initial state of a Raft core, or null',
-  (value) => value === null || holds(coreFields)(value),
+  (value) => value === null || hasFields(coreFields)(value),
 );
 
 /** The validators for each event kind's fields, except `timeMs` and `kind`. The type ensures that none is missing. */
 export const schema: {
   readonly [K in Happening['kind']]: {
-    readonly [F in Exclude<keyof Extract<Happening, { kind: K }>, 'kind'>]-?: Shape;
+    readonly [F in Exclude<keyof Extract<Happening, { kind: K }>, 'kind'>]-?: FieldValidator;
   };
 } = {
   start: { node: text, state, core },
@@ -164,11 +164,11 @@ export const innerSchema: { readonly state: Fields; readonly core: Fields } = {
 };
 
 /** Describes what is wrong with an event of a known kind, or returns null. */
-export function eventFault(event: { readonly [name: string]: unknown }): string | null {
+export function validateEvent(event: { readonly [name: string]: unknown }): string | null {
   const { timeMs } = event;
   if (typeof timeMs !== 'number' || !Number.isFinite(timeMs)) return 'timeMs must be a number';
   const kind = event['kind'] as Happening['kind'];
-  for (const [name, { should, accepts }] of Object.entries<Shape>(schema[kind])) {
+  for (const [name, { should, accepts }] of Object.entries<FieldValidator>(schema[kind])) {
     if (!accepts(event[name])) return `invalid ${kind} event: ${name} must be ${should}`;
   }
   return null;
@@ -182,18 +182,18 @@ const headerFields: Fields = {
   source: oneOf('node', 'bench', 'simulation', 'scenario'),
   level: oneOf('full', 'roles'),
   nodes: strings,
-  startedAtMs: shape(
+  startedAtMs: validator(
     'a number or null',
     (value) => value === null || (typeof value === 'number' && Number.isFinite(value)),
   ),
-  about: shape(
+  about: validator(
     'an object of strings',
     (value) => isObject(value) && Object.values(value).every((item) => typeof item === 'string'),
   ),
 };
 
 /** Describes what is wrong with a header of this version, or returns null. */
-export function headerFault(header: { readonly [name: string]: unknown }): string | null {
+export function validateHeader(header: { readonly [name: string]: unknown }): string | null {
   for (const [name, { should, accepts }] of Object.entries(headerFields)) {
     if (!accepts(header[name])) return `invalid header: ${name} must be ${should}`;
   }

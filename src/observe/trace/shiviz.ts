@@ -55,14 +55,14 @@ interface ClockedEvent {
 function fromNetworkEvent(event: TraceEvent, clocks: VectorClocks): ClockedEvent | null {
   switch (event.kind) {
     case 'send':
-      clocks.hosts.set(event.id, event.to);
+      clocks.receivers.set(event.id, event.to);
       return clocks.send(event.from, [String(event.id)]);
     case 'receive': {
-      const host = clocks.hosts.get(event.id);
+      const host = clocks.receivers.get(event.id);
       return host === undefined ? null : clocks.receive(host, String(event.id));
     }
     default:
-      return isOwn(event) ? clocks.note(event.node) : null;
+      return isLocalEvent(event) ? clocks.recordLocal(event.node) : null;
   }
 }
 
@@ -72,13 +72,13 @@ function fromCoreEvent(event: TraceEvent, clocks: VectorClocks): ClockedEvent | 
     return clocks.receive(event.node, fingerprintOf(received));
   const sent = messagesSent(event).map(fingerprintOf);
   if (event.kind === 'drain' && sent.length > 0) return clocks.send(event.node, sent);
-  return isOwn(event) ? clocks.note(event.node) : null;
+  return isLocalEvent(event) ? clocks.recordLocal(event.node) : null;
 }
 
-type OwnEvent = Extract<TraceEvent, { kind: 'start' | 'role' | 'halt' | 'crash' | 'drain' }>;
+type LocalEvent = Extract<TraceEvent, { kind: 'start' | 'role' | 'halt' | 'crash' | 'drain' }>;
 
 /** Whether this is a node-local event that the diagram shows: a start, a halt, a crash or a role change. */
-function isOwn(event: TraceEvent): event is OwnEvent {
+function isLocalEvent(event: TraceEvent): event is LocalEvent {
   switch (event.kind) {
     case 'start':
     case 'role':
@@ -94,7 +94,7 @@ function isOwn(event: TraceEvent): event is OwnEvent {
 
 class VectorClocks {
   /** The receiver of each in-flight message, by message ID. */
-  readonly hosts = new Map<number, string>();
+  readonly receivers = new Map<number, string>();
   readonly #clocks = new Map<string, Clock>();
   /**
    * The sender's vector clock at each send of a message. If identical messages were sent, a receipt is matched to the
@@ -103,33 +103,33 @@ class VectorClocks {
    */
   readonly #sent = new Map<string, Clock[]>();
 
-  note(host: string): ClockedEvent {
+  recordLocal(host: string): ClockedEvent {
     return { host, clock: this.#advance(host, {}) };
   }
 
   send(host: string, messages: readonly string[]): ClockedEvent {
     const clock = this.#advance(host, {});
     for (const message of messages) remember(this.#sent, message, clock);
-    for (const oldest of this.hosts.keys()) {
-      if (this.hosts.size <= maxRemembered) break;
-      this.hosts.delete(oldest);
+    for (const oldest of this.receivers.keys()) {
+      if (this.receivers.size <= maxRemembered) break;
+      this.receivers.delete(oldest);
     }
     return { host, clock };
   }
 
   receive(host: string, message: string): ClockedEvent {
-    const alike = this.#sent.get(message) ?? [];
+    const sendClocks = this.#sent.get(message) ?? [];
     // Never remove the last send of a message, because a duplicate of it may still arrive.
-    const heard = alike.length > 1 ? alike.shift() : alike[0];
-    return { host, clock: this.#advance(host, heard ?? {}) };
+    const senderClock = sendClocks.length > 1 ? sendClocks.shift() : sendClocks[0];
+    return { host, clock: this.#advance(host, senderClock ?? {}) };
   }
 
   /** Merges the vector clock `senderClock` into the host's clock, and increments the host's own component. */
-  #advance(host: string, heard: Clock): Clock {
+  #advance(host: string, senderClock: Clock): Clock {
     const known = this.#clocks.get(host) ?? {};
     const name = hostName(host);
     const clock: { [host: string]: number } = { ...known };
-    for (const [other, count] of Object.entries(heard)) {
+    for (const [other, count] of Object.entries(senderClock)) {
       clock[other] = Math.max(clock[other] ?? 0, count);
     }
     clock[name] = (known[name] ?? 0) + 1;
@@ -139,9 +139,9 @@ class VectorClocks {
 }
 
 function remember(sent: Map<string, Clock[]>, message: string, clock: Clock): void {
-  const alike = sent.get(message) ?? [];
+  const sendClocks = sent.get(message) ?? [];
   sent.delete(message);
-  sent.set(message, [...alike.slice(-maxIdentical), clock]);
+  sent.set(message, [...sendClocks.slice(-maxIdentical), clock]);
   for (const oldest of sent.keys()) {
     if (sent.size <= maxRemembered) return;
     sent.delete(oldest);

@@ -37,7 +37,7 @@ export function writeAll(file: number, text: string): void {
 }
 
 /** Buffered lines are written once they reach this many characters. */
-const pieceLength = 64 * 1024;
+const flushThreshold = 64 * 1024;
 
 export class TraceWriter {
   readonly #sink: LineSink;
@@ -58,7 +58,7 @@ export class TraceWriter {
   /** `line` is one JSON value, without a line break. */
   writeLine(line: string): void {
     this.#lines += `${line}\n`;
-    if (this.#lines.length >= pieceLength) this.flush();
+    if (this.#lines.length >= flushThreshold) this.flush();
   }
 
   /** Writes the collected lines. */

@@ -5,7 +5,7 @@ import { partsOf, StoredContents } from '../stored-contents.ts';
 import { loadMismatch, type Snapshot } from './load-mismatch.ts';
 
 /** A write that was submitted to the store but not yet acknowledged. */
-export interface Pending {
+export interface PendingWrite {
   readonly parts: readonly StoreWrite<string>[];
 }
 
@@ -13,7 +13,7 @@ export class ExpectedWrites {
   /** The state after all acknowledged writes, which the log store must still contain after a restart. */
   #acknowledged = new StoredContents<string>();
   /** The unacknowledged writes, oldest first. */
-  #pending: Pending[] = [];
+  #pending: PendingWrite[] = [];
   readonly #saving = new Set<Snapshot>();
 
   get acknowledged(): StoredContents<string> {
@@ -24,7 +24,7 @@ export class ExpectedWrites {
     return this.#pending.length > 0 || this.#saving.size > 0;
   }
 
-  submit(write: StoreWrite<string>): Pending {
+  submit(write: StoreWrite<string>): PendingWrite {
     const { snapshotChunk: chunk } = write;
     // Copy the chunk, so that a faulty store cannot alter the expected data by modifying its input.
     const snapshotChunk = chunk && { ...chunk, data: chunk.data.slice() };
@@ -34,7 +34,7 @@ export class ExpectedWrites {
   }
 
   /** Records that a write was acknowledged. Returns false if an earlier write is still unacknowledged. */
-  acknowledge(pending: Pending): boolean {
+  acknowledge(pending: PendingWrite): boolean {
     const isNext = this.#pending[0] === pending;
     this.#pending = this.#pending.filter((other) => other !== pending);
     for (const part of pending.parts) this.#acknowledged.write(part);
@@ -57,7 +57,7 @@ export class ExpectedWrites {
    * ones. A valid state counts as acknowledged from then on. Returns a description of the mismatch, or null.
    */
   checkLoaded(state: StoredState<string>): string | null {
-    let fault: string | null = null;
+    let firstMismatch: string | null = null;
     for (const candidate of this.#candidates()) {
       candidate.restart();
       const problem = loadMismatch(candidate, state);
@@ -67,10 +67,10 @@ export class ExpectedWrites {
         this.#saving.clear();
         return null;
       }
-      fault ??= problem;
+      firstMismatch ??= problem;
     }
     const prefix = 'no prefix of the unacknowledged writes matches; ';
-    return this.hasPending ? prefix + fault : fault;
+    return this.hasPending ? prefix + firstMismatch : firstMismatch;
   }
 
   /** Yields the acknowledged state, extended by each prefix of the unacknowledged writes. */

@@ -13,7 +13,7 @@ async function assertEntriesAfterSnapshot(tester: StoreTester, length: number): 
   assertThat(beyond.length === length, () => `expected ${length} entries beyond the snapshot`);
 }
 
-export const ownSnapshotRules: readonly StoreRule[] = [
+export const localSnapshotRules: readonly StoreRule[] = [
   storeRule('a saved snapshot and the entries after it survive a restart', async (tester) => {
     await tester.write({ hardState: hardState(1), entries: commands(1, 10) });
     await tester.save(metaAt(4), text('up to the fourth'));
@@ -83,7 +83,7 @@ export const ownSnapshotRules: readonly StoreRule[] = [
     async (tester) => {
       await tester.write({ entries: commands(1, 5) });
       await tester.save(metaAt(5), text('abcde'));
-      for (const ending of ['crash', 'close'] as const) {
+      for (const shutdown of ['crash', 'close'] as const) {
         await tester.assertRead([5, 0, 2], text('ab'), false);
         await tester.assertRead([5, 2, 2], text('cd'), false);
         await tester.assertRead([5, 4, 2], text('e'));
@@ -94,7 +94,7 @@ export const ownSnapshotRules: readonly StoreRule[] = [
         await tester.assertRead([5, 1, all], text('bcde'));
         await tester.assertRead([5, 5, 1], text(''));
         await tester.assertRead([5, 9, 1], text(''));
-        await tester.reopen(ending);
+        await tester.reopen(shutdown);
       }
     },
   ),

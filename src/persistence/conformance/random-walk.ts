@@ -16,14 +16,14 @@ import {
   membershipEntry,
   metaAt,
   noop,
-  oddNames,
   truncate,
+  unusualNames,
 } from './samples.ts';
 import { assertThat, type StoreTester } from './store-tester.ts';
 
 const stepsPerWalk = 250;
 
-class Walk {
+class RandomWalk {
   readonly #tester: StoreTester;
   readonly #rng: (limit: number) => number;
   /** The last log index and the commit index, according to the writes submitted so far. */
@@ -47,14 +47,14 @@ class Walk {
   }
 
   async #step(): Promise<void> {
-    const drawn = this.#rng(100);
-    if (drawn < 60) this.#write();
-    else if (drawn < 70) await this.#settle();
-    else if (drawn < 78) await this.#save();
-    else if (drawn < 84) this.#compact();
-    else if (drawn < 92) await this.#read();
-    else if (drawn < 96) await this.#reopen('crash');
-    else if (drawn < 98) {
+    const roll = this.#rng(100);
+    if (roll < 60) this.#write();
+    else if (roll < 70) await this.#settle();
+    else if (roll < 78) await this.#save();
+    else if (roll < 84) this.#compact();
+    else if (roll < 92) await this.#read();
+    else if (roll < 96) await this.#reopen('crash');
+    else if (roll < 98) {
       await this.#settle();
       await this.#reopen('close');
     } else this.#committedIndex = this.#between(this.#committedIndex, this.#lastIndex);
@@ -77,7 +77,7 @@ class Walk {
 
   #nextHardState(): ReturnType<typeof hardState> {
     this.#term += this.#rng(3);
-    return hardState(this.#term, oddNames[this.#rng(oddNames.length + 1)] ?? null);
+    return hardState(this.#term, unusualNames[this.#rng(unusualNames.length + 1)] ?? null);
   }
 
   #nextChunk(): ReturnType<typeof chunk> {
@@ -110,7 +110,7 @@ class Walk {
     const index = this.#lastIndex;
     const kind = this.#rng(10);
     if (kind === 0) return noop(index, this.#term);
-    if (kind === 1) return membershipEntry(index, membership(['n1'], [], oddNames), this.#term);
+    if (kind === 1) return membershipEntry(index, membership(['n1'], [], unusualNames), this.#term);
     return command(index, this.#term, 'x'.repeat(this.#rng(kind === 2 ? 2000 : 20)));
   }
 
@@ -155,9 +155,9 @@ class Walk {
     this.#tester.assertNoViolation();
   }
 
-  async #reopen(ending: 'crash' | 'close'): Promise<void> {
+  async #reopen(shutdown: 'crash' | 'close'): Promise<void> {
     this.#outcomes = [];
-    await this.#tester.reopen(ending);
+    await this.#tester.reopen(shutdown);
     const { acknowledged } = this.#tester;
     this.#receiving = null;
     this.#lastIndex = acknowledged.lastIndex;
@@ -169,6 +169,6 @@ class Walk {
 
 export const randomWalkRules: readonly StoreRule[] = [1, 2, 3, 4, 5].map((seed) =>
   storeRule(`random walk ${seed}: each load returns all acknowledged writes`, (tester) =>
-    new Walk(tester, seed).run(),
+    new RandomWalk(tester, seed).run(),
   ),
 );

@@ -12,7 +12,7 @@ import type {
 } from '../../raft/index.ts';
 
 /** Unusual node names that a store must accept. */
-export const oddNames: readonly string[] = [
+export const unusualNames: readonly string[] = [
   '',
   ' ',
   'n1',
@@ -34,14 +34,14 @@ export function command(
   index: number,
   term = 1,
   content: string = `${index}@${term}`,
-  weight: number = content.length,
+  sizeBytes: number = content.length,
 ): Entry<string> {
   return {
     kind: 'command',
     index: index as LogIndex,
     term: term as Term,
     command: content,
-    bytes: weight,
+    bytes: sizeBytes,
   };
 }
 

@@ -11,9 +11,9 @@ import {
   membership,
   metaAt,
   noop,
-  oddNames,
   text,
   truncate,
+  unusualNames,
 } from './samples.ts';
 import { assertThat, type StoreTester } from './store-tester.ts';
 
@@ -148,7 +148,7 @@ export const receivedSnapshotRules: readonly StoreRule[] = [
   }),
 
   storeRule("a snapshot's membership survives a restart", async (tester) => {
-    const joint = membership(['n1', 'n2', 'n3'], ['n1', 'n4'], oddNames);
+    const joint = membership(['n1', 'n2', 'n3'], ['n1', 'n4'], unusualNames);
     const meta = metaAt(9, 4, joint);
     const later = { ...meta, membership: { ...meta.membership, index: meta.index } };
     await tester.write(chunk(later, 0, text('received'), true));

@@ -71,15 +71,15 @@ export class StoreTester<Harness extends StoreHarness = StoreHarness> {
    * Closes or crashes the store, and reopens it. It must load all acknowledged writes. After a crash, it may also load
    * a prefix of the unacknowledged ones.
    */
-  async reopen(ending: ShutdownKind = 'crash'): Promise<StoredState<string>> {
+  async reopen(shutdown: ShutdownKind = 'crash'): Promise<StoredState<string>> {
     this.assertNoViolation();
     this.#incarnation++;
-    if (ending === 'close') await this.harness.close();
+    if (shutdown === 'close') await this.harness.close();
     else await this.harness.crash();
     const store = await this.harness.open();
     this.#store = store;
     const state = await store.load();
-    this.#compare(state, ending === 'close' ? 'after a restart' : 'after a crash');
+    this.#compare(state, shutdown === 'close' ? 'after a restart' : 'after a crash');
     return state;
   }
 
@@ -97,7 +97,7 @@ export class StoreTester<Harness extends StoreHarness = StoreHarness> {
   queue(parts: Partial<StoreWrite<string>>, onAcknowledged: () => void = () => {}): Promise<void> {
     const write = { ...emptyWrite, ...parts };
     const pending = this.#expected.submit(write);
-    return this.#watch(
+    return this.#trackCompletion(
       'a write',
       (done) => this.#store.write(write, done),
       () => {
@@ -117,14 +117,14 @@ export class StoreTester<Harness extends StoreHarness = StoreHarness> {
 
   queueSave(meta: SnapshotMeta, data: Uint8Array): Promise<void> {
     const snapshot = this.#expected.submitSnapshot(meta, data);
-    return this.#watch(
+    return this.#trackCompletion(
       'saving a snapshot',
       (done) => this.#store.saveSnapshot(meta, data, done),
       () => this.#expected.acknowledgeSnapshot(snapshot),
     );
   }
 
-  #watch(
+  #trackCompletion(
     what: string,
     start: (done: (failure: Error | null) => void) => void,
     onAcknowledged: () => void,
@@ -184,8 +184,8 @@ export class StoreTester<Harness extends StoreHarness = StoreHarness> {
   }
 
   #compare(state: StoredState<string>, when: string): void {
-    const fault = this.#expected.checkLoaded(state);
-    assertThat(fault === null, () => `${when}: ${fault}`);
+    const mismatch = this.#expected.checkLoaded(state);
+    assertThat(mismatch === null, () => `${when}: ${mismatch}`);
   }
 }
 

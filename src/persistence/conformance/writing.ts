@@ -9,16 +9,16 @@ import {
   membership,
   membershipEntry,
   noop,
-  oddNames,
   truncate,
+  unusualNames,
 } from './samples.ts';
 import { assertThat, type ShutdownKind } from './store-tester.ts';
 
-const endings: readonly ShutdownKind[] = ['crash', 'close'];
+const shutdownKinds: readonly ShutdownKind[] = ['crash', 'close'];
 
 export const writingRules: readonly StoreRule[] = [
   storeRule('an empty store loads the initial state, also after reopening', async (tester) => {
-    for (const ending of endings) await tester.reopen(ending);
+    for (const shutdown of shutdownKinds) await tester.reopen(shutdown);
   }),
 
   storeRule('the latest term and vote survive a restart', async (tester) => {
@@ -28,11 +28,11 @@ export const writingRules: readonly StoreRule[] = [
     await tester.write({ hardState: hardState(2, 'n2') });
     await tester.reopen();
     await tester.write({ hardState: hardState(3) });
-    for (const ending of endings) await tester.reopen(ending);
+    for (const shutdown of shutdownKinds) await tester.reopen(shutdown);
   }),
 
   storeRule('a vote for a node with an unusual ID survives a restart', async (tester) => {
-    for (const [position, name] of oddNames.entries()) {
+    for (const [position, name] of unusualNames.entries()) {
       await tester.write({ hardState: hardState(position + 1, name) });
       await tester.reopen();
     }
@@ -52,13 +52,13 @@ export const writingRules: readonly StoreRule[] = [
         command(2, 1, 'set x'),
         membershipEntry(3, membership(['n1'])),
         membershipEntry(4, membership(['n1', 'n2', 'n3'], ['n1', 'n4'], ['n5', 'n6']), 2),
-        membershipEntry(5, membership(oddNames, [...oddNames].reverse(), ['another']), 2),
+        membershipEntry(5, membership(unusualNames, [...unusualNames].reverse(), ['another']), 2),
         membershipEntry(6, membership([]), 3),
         command(7, 4, 'weighs more than it is long', 70_000),
         command(8, 4, 'weighs nothing', 0),
       ],
     });
-    for (const ending of endings) await tester.reopen(ending);
+    for (const shutdown of shutdownKinds) await tester.reopen(shutdown);
   }),
 
   storeRule('empty, large and non-ASCII commands survive a restart unchanged', async (tester) => {
@@ -100,7 +100,7 @@ export const writingRules: readonly StoreRule[] = [
 
   storeRule('loading does not change the stored state', async (tester) => {
     await tester.write({ hardState: hardState(1, 'n1'), entries: commands(1, 5) });
-    for (const ending of [...endings, ...endings]) await tester.reopen(ending);
+    for (const shutdown of [...shutdownKinds, ...shutdownKinds]) await tester.reopen(shutdown);
   }),
 
   storeRule('queued writes are acknowledged once each, in order', async (tester) => {
@@ -174,7 +174,7 @@ export const writingRules: readonly StoreRule[] = [
     await tester.write({ entries: [command(3, 2)] });
     await tester.reopen();
     await tester.write(truncate(1));
-    for (const ending of endings) await tester.reopen(ending);
+    for (const shutdown of shutdownKinds) await tester.reopen(shutdown);
     await tester.write({ hardState: hardState(3), entries: [noop(1, 3)] });
     await tester.reopen();
   }),

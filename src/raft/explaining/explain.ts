@@ -20,25 +20,25 @@ type FormatTicks = (ticks: number) => string;
 
 /** Describes what the node is waiting for, as multi-line text. Implements `Raft.explain`. */
 export function explain(state: RaftState<unknown>, index?: LogIndex, tickMs?: number): string {
-  const time: FormatTicks = (ticks) =>
+  const formatTicks: FormatTicks = (ticks) =>
     tickMs === undefined ? pluralize(ticks, 'tick') : `${Math.round(ticks * tickMs)} ms`;
   const { role, haltReason } = state;
   if (haltReason !== null) return `${state.id} has stopped permanently: ${haltReason}`;
   const lines = [headline(state), ...explainMembership(state)];
   lines.push(...explainCommit(state, index ?? asLogIndex(state.commitIndex + 1)));
-  if (role.kind === 'leader') lines.push(...explainLeader(state, role, time));
-  else lines.push(...explainElection(state, role, time));
+  if (role.kind === 'leader') lines.push(...explainLeader(state, role, formatTicks));
+  else lines.push(...explainElection(state, role, formatTicks));
   return lines.join('\n');
 }
 
 function headline(state: RaftState<unknown>): string {
   const { id, role, currentTerm, log, commitIndex, durability } = state;
-  const end = `log ends at ${at(lastIndex(log), lastTerm(log))}`;
+  const end = `log ends at ${describePosition(lastIndex(log), lastTerm(log))}`;
   const disk = `durable to ${durability.durableIndex}, committed to ${commitIndex}`;
   return `${id} is ${role.kind} in term ${currentTerm}; ${end}, ${disk}`;
 }
 
-function at(index: LogIndex, term: number): string {
+function describePosition(index: LogIndex, term: number): string {
   return `${index} (term ${term})`;
 }
 
@@ -58,7 +58,7 @@ function explainCommit(state: RaftState<unknown>, index: LogIndex): string[] {
   const { role, log, commitIndex, currentTerm } = state;
   if (index <= commitIndex) return [`index ${index} is committed`];
   if (index > lastIndex(log)) return [`index ${index} is not in the log; nothing waits to commit`];
-  const subject = `index ${at(index, termAt(log, index) ?? 0)} is not committed`;
+  const subject = `index ${describePosition(index, termAt(log, index) ?? 0)} is not committed`;
   if (role.kind !== 'leader')
     return [`${subject}: only a leader can commit it, and ${describeLeader(role)}`];
   const lines = [subject];
@@ -68,9 +68,9 @@ function explainCommit(state: RaftState<unknown>, index: LogIndex): string[] {
         `index ${role.termStart}, the first of this term (paper 5.4.2)`,
     );
   }
-  const goal = maxIndex(index, role.termStart);
+  const targetIndex = maxIndex(index, role.termStart);
   for (const group of voterGroups(membershipInEffect(state))) {
-    lines.push(`  ${describeReplication(state, role, group, goal)}`);
+    lines.push(`  ${describeReplication(state, role, group, targetIndex)}`);
   }
   return lines;
 }
@@ -86,10 +86,10 @@ function describeReplication(
   voters: readonly NodeId[],
   index: LogIndex,
 ): string {
-  const reached = (voter: NodeId): LogIndex => matchIndexOf(state, leader, voter);
-  const upToDate = voters.filter((voter) => reached(voter) >= index);
-  const missing = voters.filter((voter) => reached(voter) < index);
-  const missingText = missing.map((voter) => `${voter} (has ${reached(voter)})`).join(', ');
+  const matchIndex = (voter: NodeId): LogIndex => matchIndexOf(state, leader, voter);
+  const upToDate = voters.filter((voter) => matchIndex(voter) >= index);
+  const missing = voters.filter((voter) => matchIndex(voter) < index);
+  const missingText = missing.map((voter) => `${voter} (has ${matchIndex(voter)})`).join(', ');
   const has = upToDate.length === 1 ? 'has' : 'have';
   const count = `${upToDate.length} of ${pluralize(voters.length, 'voter')} ${has} index ${index} on disk`;
   const needed = majority(voters.length);
@@ -104,18 +104,18 @@ function describeLeader(role: Exclude<Role, Leader>): string {
 function explainElection(
   state: RaftState<unknown>,
   role: Exclude<Role, Leader>,
-  time: FormatTicks,
+  formatTicks: FormatTicks,
 ): string[] {
   const membership = membershipInEffect(state);
   if (!mayCampaign(state)) return ['this node is not a voter: it never campaigns'];
-  if (role.kind === 'follower') return [explainFollower(state, role, time)];
+  if (role.kind === 'follower') return [explainFollower(state, role, formatTicks)];
   const phase = role.kind === 'candidate' ? 'vote' : 'pre-vote';
   const lines = voterGroups(membership).map((voters) => {
     const granted = voters.filter((voter) => role.granted.includes(voter));
-    const silent = voters.filter((voter) => !role.granted.includes(voter));
+    const missing = voters.filter((voter) => !role.granted.includes(voter));
     return (
       `has ${granted.length} of the ${pluralize(majority(voters.length), phase)} it needs` +
-      `${granted.length > 0 ? `, from ${granted.join(' ')}` : ''}; missing: ${silent.join(' ')}`
+      `${granted.length > 0 ? `, from ${granted.join(' ')}` : ''}; missing: ${missing.join(' ')}`
     );
   });
   if (role.kind === 'candidate' && role.refused.length > 0) {
@@ -130,16 +130,24 @@ function explainElection(
   return lines;
 }
 
-function explainFollower(state: RaftState<unknown>, role: Follower, time: FormatTicks): string {
-  const left = state.electionTimeoutTicks - state.electionElapsedTicks;
-  const next = `it will campaign in ${time(Math.max(0, left))} unless a leader contacts it`;
+function explainFollower(
+  state: RaftState<unknown>,
+  role: Follower,
+  formatTicks: FormatTicks,
+): string {
+  const remainingTicks = state.electionTimeoutTicks - state.electionElapsedTicks;
+  const next = `it will campaign in ${formatTicks(Math.max(0, remainingTicks))} unless a leader contacts it`;
   if (role.leader === null) return `no leader is known; ${next}`;
   const silence = state.ticks - state.leaderHeardTicks;
-  return `last heard from leader ${role.leader} ${time(silence)} ago; ${next}`;
+  return `last heard from leader ${role.leader} ${formatTicks(silence)} ago; ${next}`;
 }
 
-function explainLeader(state: RaftState<unknown>, leader: Leader, time: FormatTicks): string[] {
-  const lines = leader.progress.map((progress) => `  ${explainPeer(state, progress, time)}`);
+function explainLeader(
+  state: RaftState<unknown>,
+  leader: Leader,
+  formatTicks: FormatTicks,
+): string[] {
+  const lines = leader.progress.map((progress) => `  ${explainPeer(state, progress, formatTicks)}`);
   if (leader.reads.length > 0) {
     const cause = hasCommittedInTerm(state, leader)
       ? 'a quorum to confirm leadership in a new heartbeat round'
@@ -166,29 +174,33 @@ function explainLeader(state: RaftState<unknown>, leader: Leader, time: FormatTi
 }
 
 /** Describes one follower's replication progress, and what is holding it up. */
-function explainPeer(state: RaftState<unknown>, progress: Progress, time: FormatTicks): string {
+function explainPeer(
+  state: RaftState<unknown>,
+  progress: Progress,
+  formatTicks: FormatTicks,
+): string {
   const { peer, mode, matchIndex, nextIndex, ticksSinceContact } = progress;
-  const silent =
+  const unreachableText =
     ticksSinceContact >= silenceLimit(state, peer)
-      ? `, unreachable for ${time(ticksSinceContact)}`
+      ? `, unreachable for ${formatTicks(ticksSinceContact)}`
       : '';
   const departingText = progress.isDeparting ? ', no longer a member' : '';
-  const has = `${peer} has ${matchIndex} of ${lastIndex(state.log)}${silent}${departingText}`;
+  const summary = `${peer} has ${matchIndex} of ${lastIndex(state.log)}${unreachableText}${departingText}`;
   switch (mode.kind) {
     case 'probe':
       return mode.sentRound === null
-        ? `${has}: about to be probed at index ${nextIndex - 1}`
-        : `${has}: gets no entries until it answers whether it has index ${nextIndex - 1}`;
+        ? `${summary}: about to be probed at index ${nextIndex - 1}`
+        : `${summary}: gets no entries until it answers whether it has index ${nextIndex - 1}`;
     case 'replicate':
       if (!canSendAppend(progress, state.settings)) {
         const window = `${pluralize(mode.inflight.length, 'append')} of ${pluralize(mode.inflightBytes, 'byte')}`;
-        return `${has}: its window is full with ${window} unacknowledged`;
+        return `${summary}: its window is full with ${window} unacknowledged`;
       }
       return mode.inflight.length > 0
-        ? `${has}: ${pluralize(mode.inflight.length, 'append')} in flight`
-        : has;
+        ? `${summary}: ${pluralize(mode.inflight.length, 'append')} in flight`
+        : summary;
     case 'snapshot':
-      return `${has}: receiving the snapshot at index ${mode.snapshot.index}, offset ${mode.offset}`;
+      return `${summary}: receiving the snapshot at index ${mode.snapshot.index}, offset ${mode.offset}`;
   }
 }
 

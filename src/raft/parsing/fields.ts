@@ -11,8 +11,8 @@ export class FieldFault extends Error {
 }
 
 /** @throws FieldFault with this message, unless the condition holds */
-export function check(condition: boolean, fault: string): asserts condition {
-  if (!condition) throw new FieldFault(fault);
+export function check(condition: boolean, message: string): asserts condition {
+  if (!condition) throw new FieldFault(message);
 }
 
 /** @throws FieldFault when the value is not an object */

@@ -65,10 +65,17 @@ export function parseOrThrow<Command>(
   fields: Fields,
   format: MessageFormat<Command>,
 ): Message<Command> {
-  const term = termIn(fields, 'term');
+  const term = termField(fields, 'term');
   switch (kind) {
     case 'preVoteRequest':
-      return { kind, from, to, term, round: count(fields, 'round'), ...lastEntry(fields, term) };
+      return {
+        kind,
+        from,
+        to,
+        term,
+        round: count(fields, 'round'),
+        ...parseCandidateLogEnd(fields, term),
+      };
     case 'preVoteResponse':
       return {
         kind,
@@ -84,16 +91,23 @@ export function parseOrThrow<Command>(
         from,
         to,
         term,
-        ...lastEntry(fields, term),
+        ...parseCandidateLogEnd(fields, term),
         isTransfer: flag(fields, 'isTransfer'),
       };
     case 'voteResponse':
-      return { kind, from, to, term, granted: flag(fields, 'granted'), ...logEnd(fields, term) };
+      return {
+        kind,
+        from,
+        to,
+        term,
+        granted: flag(fields, 'granted'),
+        ...parseLogEnd(fields, term),
+      };
     case 'newerTerm':
       return { kind, from, to, term };
     case 'appendRequest': {
-      const prevIndex = indexIn(fields, 'prevIndex');
-      const prevTerm = termIn(fields, 'prevTerm');
+      const prevIndex = indexField(fields, 'prevIndex');
+      const prevTerm = termField(fields, 'prevTerm');
       check(
         (prevIndex === 0) === (prevTerm === 0),
         'prevIndex and prevTerm must both be zero or both be positive',
@@ -107,7 +121,7 @@ export function parseOrThrow<Command>(
         prevIndex,
         prevTerm,
         entries: entries(fields['entries'], prevIndex, prevTerm, term, format),
-        commitIndex: indexIn(fields, 'commitIndex'),
+        commitIndex: indexField(fields, 'commitIndex'),
         round: count(fields, 'round'),
         electionTicks: count(fields, 'electionTicks'),
       };
@@ -119,7 +133,7 @@ export function parseOrThrow<Command>(
         to,
         term,
         round: count(fields, 'round'),
-        result: appendResult(object(fields['result'], 'result')),
+        result: parseAppendResult(object(fields['result'], 'result')),
       };
     case 'heartbeatRequest':
       return {
@@ -127,7 +141,7 @@ export function parseOrThrow<Command>(
         from,
         to,
         term,
-        commitIndex: indexIn(fields, 'commitIndex'),
+        commitIndex: indexField(fields, 'commitIndex'),
         round: count(fields, 'round'),
         electionTicks: count(fields, 'electionTicks'),
       };
@@ -138,7 +152,7 @@ export function parseOrThrow<Command>(
         to,
         term,
         round: count(fields, 'round'),
-        matchIndex: indexIn(fields, 'matchIndex'),
+        matchIndex: indexField(fields, 'matchIndex'),
         priority: count(fields, 'priority'),
       };
     case 'commitHint':
@@ -147,7 +161,7 @@ export function parseOrThrow<Command>(
         from,
         to,
         term,
-        commitIndex: indexIn(fields, 'commitIndex'),
+        commitIndex: indexField(fields, 'commitIndex'),
         electionTicks: count(fields, 'electionTicks'),
       };
     case 'snapshotRequest':
@@ -157,9 +171,9 @@ export function parseOrThrow<Command>(
         to,
         term,
         round: count(fields, 'round'),
-        snapshot: snapshotMeta(object(fields['snapshot'], 'snapshot'), term),
+        snapshot: parseSnapshotMeta(object(fields['snapshot'], 'snapshot'), term),
         offset: count(fields, 'offset'),
-        data: opaque('data', () => format.parseSnapshotData(fields['data'])),
+        data: parseOpaque('data', () => format.parseSnapshotData(fields['data'])),
         isLast: flag(fields, 'isLast'),
       };
     case 'snapshotResponse':
@@ -169,30 +183,30 @@ export function parseOrThrow<Command>(
         to,
         term,
         round: count(fields, 'round'),
-        snapshotIndex: indexIn(fields, 'snapshotIndex'),
+        snapshotIndex: indexField(fields, 'snapshotIndex'),
         offset: count(fields, 'offset'),
-        result: snapshotResult(object(fields['result'], 'result')),
+        result: parseSnapshotResult(object(fields['result'], 'result')),
       };
     case 'readIndexRequest':
       return { kind, from, to, term, sequence: count(fields, 'sequence') };
     case 'readIndexResponse': {
       const isRejected = fields['index'] === null;
-      const answer = isRejected ? null : indexIn(fields, 'index');
-      return { kind, from, to, term, sequence: count(fields, 'sequence'), index: answer };
+      const readIndex = isRejected ? null : indexField(fields, 'index');
+      return { kind, from, to, term, sequence: count(fields, 'sequence'), index: readIndex };
     }
     case 'timeoutNow':
       return { kind, from, to, term };
   }
 }
 
-function snapshotMeta(fields: Fields, leaderTerm: Term): SnapshotMeta {
-  const at = object(fields['membership'], 'membership');
+function parseSnapshotMeta(fields: Fields, leaderTerm: Term): SnapshotMeta {
+  const membershipFields = object(fields['membership'], 'membership');
   const meta = {
-    index: indexIn(fields, 'index'),
-    term: termIn(fields, 'term'),
+    index: indexField(fields, 'index'),
+    term: termField(fields, 'term'),
     membership: {
-      index: indexIn(at, 'index'),
-      membership: membership(object(at['membership'], 'membership')),
+      index: indexField(membershipFields, 'index'),
+      membership: membership(object(membershipFields['membership'], 'membership')),
     },
   };
   check(meta.index > 0 && meta.term > 0, 'snapshot index and term must be positive');
@@ -207,8 +221,8 @@ function membership(fields: Fields): Membership {
     outgoing: nodes(fields, 'outgoing'),
     learners: nodes(fields, 'learners'),
   };
-  const fault = membershipProblem(parsed.voters, parsed.learners);
-  check(fault === null, fault ?? '');
+  const problem = membershipProblem(parsed.voters, parsed.learners);
+  check(problem === null, problem ?? '');
   const isUnique = new Set(parsed.outgoing).size === parsed.outgoing.length;
   check(isUnique, 'outgoing contains a duplicate node ID');
   return parsed;
@@ -229,7 +243,7 @@ function nodes(fields: Fields, name: string): readonly NodeId[] {
   });
 }
 
-function snapshotResult(fields: Fields): SnapshotResult {
+function parseSnapshotResult(fields: Fields): SnapshotResult {
   switch (fields['kind']) {
     case 'expects':
       return { kind: 'expects', offset: count(fields, 'offset') };
@@ -245,8 +259,8 @@ interface LogEnd {
   readonly lastLogTerm: Term;
 }
 
-function lastEntry(fields: Fields, requestTerm: Term): LogEnd {
-  const end = logEnd(fields, requestTerm);
+function parseCandidateLogEnd(fields: Fields, requestTerm: Term): LogEnd {
+  const end = parseLogEnd(fields, requestTerm);
   check(
     end.lastLogTerm < requestTerm,
     'lastLogTerm must be less than the term of the vote request',
@@ -255,9 +269,9 @@ function lastEntry(fields: Fields, requestTerm: Term): LogEnd {
 }
 
 /** Parses `lastLogIndex` and `lastLogTerm`. In a vote response, `lastLogTerm` may equal the message's term. */
-function logEnd(fields: Fields, currentTerm: Term): LogEnd {
-  const lastLogIndex = indexIn(fields, 'lastLogIndex');
-  const lastLogTerm = termIn(fields, 'lastLogTerm');
+function parseLogEnd(fields: Fields, currentTerm: Term): LogEnd {
+  const lastLogIndex = indexField(fields, 'lastLogIndex');
+  const lastLogTerm = termField(fields, 'lastLogTerm');
   check(
     (lastLogIndex === 0) === (lastLogTerm === 0),
     'lastLogIndex and lastLogTerm must both be zero or both be positive',
@@ -266,16 +280,16 @@ function logEnd(fields: Fields, currentTerm: Term): LogEnd {
   return { lastLogIndex, lastLogTerm };
 }
 
-function appendResult(fields: Fields): AppendResult {
+function parseAppendResult(fields: Fields): AppendResult {
   switch (fields['kind']) {
     case 'accepted':
-      return { kind: 'accepted', matchIndex: indexIn(fields, 'matchIndex') };
+      return { kind: 'accepted', matchIndex: indexField(fields, 'matchIndex') };
     case 'inconsistent':
       return {
         kind: 'inconsistent',
-        prevIndex: indexIn(fields, 'prevIndex'),
-        hintIndex: indexIn(fields, 'hintIndex'),
-        hintTerm: termIn(fields, 'hintTerm'),
+        prevIndex: indexField(fields, 'prevIndex'),
+        hintIndex: indexField(fields, 'hintIndex'),
+        hintTerm: termField(fields, 'hintTerm'),
       };
     default:
       throw new FieldFault(`result has an unknown kind: ${describeValue(fields['kind'])}`);
@@ -309,17 +323,17 @@ function entries<Command>(
 }
 
 function entry<Command>(fields: Fields, format: MessageFormat<Command>): Entry<Command> {
-  const index = indexIn(fields, 'index');
-  const term = termIn(fields, 'term');
+  const index = indexField(fields, 'index');
+  const term = termField(fields, 'term');
   switch (fields['kind']) {
     case 'noop':
       return { kind: 'noop', index, term, bytes: 0 };
     case 'membership': {
-      const named = membership(object(fields['membership'], 'membership'));
-      return { kind: 'membership', index, term, membership: named, bytes: 0 };
+      const parsedMembership = membership(object(fields['membership'], 'membership'));
+      return { kind: 'membership', index, term, membership: parsedMembership, bytes: 0 };
     }
     case 'command': {
-      const command = opaque('command', () => format.parseCommand(fields['command']));
+      const command = parseOpaque('command', () => format.parseCommand(fields['command']));
       return { kind: 'command', index, term, command, bytes: count(fields, 'bytes') };
     }
     default:
@@ -328,7 +342,7 @@ function entry<Command>(fields: Fields, format: MessageFormat<Command>): Entry<C
 }
 
 /** Runs the driver's parser for a command or snapshot data, and rethrows any error as a `FieldFault`. */
-function opaque<T>(name: string, parseValue: () => T): T {
+function parseOpaque<T>(name: string, parseValue: () => T): T {
   try {
     return parseValue();
   } catch (error) {
@@ -336,10 +350,10 @@ function opaque<T>(name: string, parseValue: () => T): T {
   }
 }
 
-function indexIn(fields: Fields, name: string): LogIndex {
+function indexField(fields: Fields, name: string): LogIndex {
   return asLogIndex(count(fields, name));
 }
 
-function termIn(fields: Fields, name: string): Term {
+function termField(fields: Fields, name: string): Term {
   return asTerm(count(fields, name));
 }

@@ -49,10 +49,10 @@ const intervalsPerTimeout = 5;
 const idleFactor = 3.25;
 
 /** A leader counts as busy if it sends traffic in at least this many ticks per keep-alive interval. */
-const busyMessages = 2.5;
+const busyMessagesPerInterval = 2.5;
 
 /** The number of ticks over which a leader's traffic is averaged. */
-const trafficTicks = 100;
+const trafficWindowTicks = 100;
 
 /** The election timeout grows by at most this factor per adjustment, so that followers learn the new value in time. */
 const growthPerRound = 1.25;
@@ -96,7 +96,7 @@ const alarmDecay = { quiet: 1 / 200, busy: 1 / 43_000 };
  * traffic. It recomputes them once per heartbeat interval.
  */
 export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void {
-  leader.traffic += ((leader.hasTraffic ? 1 : 0) - leader.traffic) / trafficTicks;
+  leader.traffic += ((leader.hasTraffic ? 1 : 0) - leader.traffic) / trafficWindowTicks;
   leader.hasTraffic = false;
   leader.ticksSinceAdapted++;
   if (leader.ticksSinceAdapted < heartbeatInterval(state)) return;
@@ -104,10 +104,14 @@ export function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void 
   const roundTrip = quorumRoundTrip(state, leader);
   if (roundTrip === null) return;
   // Scale with the cluster size, because more followers make it likelier that one of them gets a message very late.
-  const byNetwork = roundTripsPerTimeout * roundTrip * Math.sqrt(clusterScaleOf(state));
-  leader.intervalTicks = intervalFor(state, leader, roundTrip);
-  const forStalls = Math.max(delayMargin(state), stallMargin * state.stallTicks);
-  const targetTicks = Math.max(byNetwork, leader.intervalTicks + forStalls, state.alarmTicks);
+  const networkTicks = roundTripsPerTimeout * roundTrip * Math.sqrt(clusterScaleOf(state));
+  leader.intervalTicks = keepAliveInterval(state, leader, roundTrip);
+  const stallAllowanceTicks = Math.max(delayMargin(state), stallMargin * state.stallTicks);
+  const targetTicks = Math.max(
+    networkTicks,
+    leader.intervalTicks + stallAllowanceTicks,
+    state.alarmTicks,
+  );
   const maxTicks = growthPerRound * state.electionTicks;
   const previousQuietTime = quietTime(state);
   state.electionTicks = clampElectionTicks(state, Math.min(targetTicks, maxTicks));
@@ -131,7 +135,7 @@ export function estimateRoundTrip(electionTicks: number, settings: Settings, siz
  * timeout. On a slow network, even a busy leader uses a long interval, because its traffic may consist of
  * retransmissions that are congesting the network.
  */
-function intervalFor(
+function keepAliveInterval(
   { settings }: RaftState<unknown>,
   { traffic }: Leader,
   roundTrip: number,
@@ -139,9 +143,9 @@ function intervalFor(
   const { heartbeatTicks } = settings;
   if (settings.quietTicks === 0 || settings.leaseReads) return heartbeatTicks;
   const idle = idleFactor * heartbeatTicks - (heartbeatTicks * roundTrip * 2) / 3;
-  const onSlowNetwork = (roundTripsPerTimeout * roundTrip) / intervalsPerTimeout;
-  const byTraffic = traffic > 0 ? busyMessages / traffic : idle;
-  return Math.floor(Math.max(heartbeatTicks, onSlowNetwork, Math.min(byTraffic, idle)));
+  const slowNetworkTicks = (roundTripsPerTimeout * roundTrip) / intervalsPerTimeout;
+  const byTraffic = traffic > 0 ? busyMessagesPerInterval / traffic : idle;
+  return Math.floor(Math.max(heartbeatTicks, slowNetworkTicks, Math.min(byTraffic, idle)));
 }
 
 /** Records how late a tick was, to estimate how long this process stalls. Old stalls decay. */

@@ -11,16 +11,16 @@ import { nextInteger } from '../random.ts';
 import type { RaftState } from '../state.ts';
 import { backoffFactor } from './backoff.ts';
 
-/** Election timeouts are drawn from [T, (1 + waitSpread) T). */
-const waitSpread = 1 / 3;
+/** Election timeouts are drawn from [T, (1 + timeoutSpread) T). */
+const timeoutSpread = 1 / 3;
 
 /** Restarts the timer with a new random timeout of at least `electionTicks`. */
 export function resetElectionTimer(state: RaftState<unknown>): void {
-  const { electionTicks: shortest, settings } = state;
-  const spread = waitSpread * backoffFactor(state);
-  const longest = Math.min(Math.ceil((1 + spread) * shortest), settings.electionTimeoutTicks.max);
+  const { electionTicks: minTicks, settings } = state;
+  const spread = timeoutSpread * backoffFactor(state);
+  const maxTicks = Math.min(Math.ceil((1 + spread) * minTicks), settings.electionTimeoutTicks.max);
   state.electionElapsedTicks = 0;
-  state.electionTimeoutTicks = nextInteger(state.random, shortest, longest);
+  state.electionTimeoutTicks = nextInteger(state.random, minTicks, maxTicks);
 }
 
 /** Advances the timer by one tick, and returns whether it has expired. */

@@ -17,7 +17,7 @@ import { responseTimeoutFor } from './links.ts';
  * A follower that keeps sending requests is still polled with a heartbeat if its last response is older than this
  * multiple of `quietTime`.
  */
-const quietTimesUnanswered = 4;
+const maxQuietTimesWithoutResponse = 4;
 
 /**
  * Whether to send a follower a commit hint (a heartbeat that needs no response). One is due when the keep-alive
@@ -28,7 +28,7 @@ export function isCommitHintDue(
   leader: Leader,
   progress: Progress,
 ): boolean {
-  if (isIntervalOver(state, leader, progress)) return true;
+  if (isKeepAliveDue(state, leader, progress)) return true;
   const isPrompt = leader.hintDue || state.settings.promptCommits === true;
   return isPrompt && lacksOnlyCommit(state, progress);
 }
@@ -47,14 +47,14 @@ function lacksOnlyCommit(state: RaftState<unknown>, progress: Progress): boolean
  * Whether the follower needs a keep-alive message now. That is the case after `intervalTicks` without a message, or
  * earlier if the follower's election timeout could expire within `delayMargin`.
  */
-function isIntervalOver(
+function isKeepAliveDue(
   state: RaftState<unknown>,
   leader: Leader,
   { ticksSinceSent, toldElectionTicks }: Progress,
 ): boolean {
   if (quietTime(state) === 0) return false;
-  const promised = toldElectionTicks - delayMargin(state);
-  return ticksSinceSent >= Math.min(leader.intervalTicks, promised);
+  const maxSilenceTicks = toldElectionTicks - delayMargin(state);
+  return ticksSinceSent >= Math.min(leader.intervalTicks, maxSilenceTicks);
 }
 
 /**
@@ -78,11 +78,11 @@ export function isHeartbeatDue(
   const quiet = quietTime(state);
   if (quiet === 0 || progress.ticksSinceAsked < heartbeatInterval(state)) return false;
   if (progress.ticksSinceContact >= silenceLimit(state, progress.peer)) {
-    return isIntervalOver(state, leader, progress);
+    return isKeepAliveDue(state, leader, progress);
   }
   return (
     progress.ticksSinceContact >= quiet ||
-    progress.ticksSinceAnswer >= quietTimesUnanswered * quiet ||
+    progress.ticksSinceAnswer >= maxQuietTimesWithoutResponse * quiet ||
     (hasUnacknowledged(progress) && progress.ticksSinceAccept >= state.electionTicks / 2) ||
     progress.priority === null
   );

@@ -25,7 +25,7 @@ export function responseTimeoutFor(state: TimingState, peer: NodeId): number {
 
 /** The largest `responseTimeoutFor` of any peer. */
 export function maxResponseTimeout({ electionTicks, links }: TimingState): number {
-  return links.reduce((longest, { ticks }) => Math.max(longest, ticks), electionTicks);
+  return links.reduce((maxTicks, { ticks }) => Math.max(maxTicks, ticks), electionTicks);
 }
 
 export function recordLinkTimeout(state: RaftState<unknown>, peer: NodeId, ticks: number): void {

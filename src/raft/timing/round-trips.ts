@@ -16,7 +16,7 @@ const maxRoundStarts = 512;
 
 /** Records the start time of the leader's current heartbeat round. */
 export function recordRoundStart(state: RaftState<unknown>, leader: Leader): void {
-  rememberStart(leader.roundStarts, { round: leader.round, ticks: state.ticks });
+  recordStart(leader.roundStarts, { round: leader.round, ticks: state.ticks });
 }
 
 /** Returns the tick at which a heartbeat round started, or null if its record has been evicted. */
@@ -27,7 +27,7 @@ export function roundStart(leader: Leader, round: number): number | null {
 /** Assigns a new round number to each batch of pre-vote requests, so that responses can be matched to a send time. */
 export function startPreVoteRound(state: RaftState<unknown>): void {
   state.preVoteRound++;
-  rememberStart(state.preVoteStarts, { round: state.preVoteRound, ticks: state.ticks });
+  recordStart(state.preVoteStarts, { round: state.preVoteRound, ticks: state.ticks });
 }
 
 /**
@@ -40,7 +40,7 @@ export function preVoteStart(state: RaftState<unknown>, round: number): number |
   return startOf(starts, round) ?? oldest?.ticks ?? null;
 }
 
-function rememberStart(starts: RoundStart[], start: RoundStart): void {
+function recordStart(starts: RoundStart[], start: RoundStart): void {
   if (starts.at(-1)?.ticks === start.ticks) return;
   starts.push(start);
   if (starts.length > maxRoundStarts) starts.shift();
@@ -103,12 +103,12 @@ export function quorumRoundTrip(state: RaftState<unknown>, leader: Leader): numb
     return (isReachable ? progress.roundTrip : null) ?? Number.POSITIVE_INFINITY;
   };
   const membership = membershipInEffect(state);
-  let shortest = Number.POSITIVE_INFINITY;
+  let minTicks = Number.POSITIVE_INFINITY;
   for (const member of allVoters(membership)) {
     const time = roundTripTo(member);
-    if (time < shortest && hasQuorum(membership, (voter) => roundTripTo(voter) <= time)) {
-      shortest = time;
+    if (time < minTicks && hasQuorum(membership, (voter) => roundTripTo(voter) <= time)) {
+      minTicks = time;
     }
   }
-  return Number.isFinite(shortest) ? shortest : null;
+  return Number.isFinite(minTicks) ? minTicks : null;
 }

@@ -30,32 +30,32 @@ export class ApplyMeter {
     return this.#busyMs >= sliceMs;
   }
 
-  noteQueued(): void {
+  recordQueued(): void {
     this.#queuedMs.push(this.#clock.now());
   }
 
-  noteFinished(): void {
+  recordFinished(): void {
     this.#lastDelayMs = this.#clock.now() - (this.#queuedMs.shift() as number);
   }
 
-  /** Counts the time since the last `noteIdle` or `noteWork` call as spent outside the state machine. */
-  noteIdle(): void {
+  /** Counts the time since the last `recordIdle` or `recordWork` call as spent outside the state machine. */
+  recordIdle(): void {
     this.#busyMs = Math.max(0, this.#busyMs - this.#lap());
   }
 
-  /** Counts the time since the last `noteIdle` or `noteWork` call as spent in the state machine. */
-  noteWork(): void {
+  /** Counts the time since the last `recordIdle` or `recordWork` call as spent in the state machine. */
+  recordWork(): void {
     this.#busyMs += this.#lap();
   }
 
   /** Returns how long the command or query that just finished took, excluding time queued behind earlier ones. */
-  noteResult(): number {
+  recordResult(): number {
     const startMs = Math.max(this.#lastResultMs, this.#queuedMs.first as number);
     this.#lastResultMs = this.#markMs;
     return this.#markMs - startMs;
   }
 
-  noteYield(): void {
+  recordYield(): void {
     this.#busyMs = 0;
   }
 

@@ -17,7 +17,7 @@ export class ApplySpeed {
     return this.#bytes === 0 ? 0 : this.#bytes / this.#ms;
   }
 
-  note(bytes: number, tookMs: number): void {
+  record(bytes: number, tookMs: number): void {
     const cost = bytes + requestOverheadBytes;
     const decay = averagingBytes / (averagingBytes + cost);
     this.#bytes = decay * this.#bytes + cost;

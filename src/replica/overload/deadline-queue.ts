@@ -14,10 +14,10 @@
 import { Fifo } from '../../common/fifo.ts';
 import type { Cancel, Clock } from '../clock.ts';
 
-export interface Queued {
+export interface QueuedRequest {
   /** Any value that identifies the client. Null for the node's own requests, which go first and are never shed. */
   readonly client: unknown;
-  /** The request's amount of work, in the same unit as the `cost` passed to `noteServed`. */
+  /** The request's amount of work, in the same unit as the `cost` passed to `recordServed`. */
   readonly cost: number;
   /** When the client began to wait. */
   readonly startMs: number;
@@ -82,14 +82,14 @@ interface Backlog {
   serviceMs: number;
 }
 
-export class DeadlineQueue<Item extends Queued> {
+export class DeadlineQueue<Item extends QueuedRequest> {
   readonly #options: DeadlineQueueOptions<Item>;
-  readonly #own: Flow<Item> = { client: null, items: new Fifo(), cost: 0 };
+  readonly #internalFlow: Flow<Item> = { client: null, items: new Fifo(), cost: 0 };
   readonly #flows = new Map<unknown, Flow<Item>>();
   /** The values of `#flows`, in the order in which they are served. */
   readonly #turns = new Fifo<Flow<Item>>();
   /** The cost that the current client may still dequeue in its round-robin turn, or null before the turn begins. */
-  #turnLeft: number | null = null;
+  #remainingTurnCost: number | null = null;
   #backlog: Backlog | null = null;
   /**
    * When a request was last rejected as overloaded, and the longest timeout among recently rejected requests.
@@ -135,8 +135,9 @@ export class DeadlineQueue<Item extends Queued> {
     isEligible?: (item: Item) => boolean,
   ): Item | null {
     const nowMs = this.#options.clock.now();
-    for (let skipped = 0; this.#own.items.size > 0 || skipped < this.#turns.size; ) {
-      const flow = this.#own.items.size > 0 ? this.#own : (this.#turns.first as Flow<Item>);
+    for (let skipped = 0; this.#internalFlow.items.size > 0 || skipped < this.#turns.size; ) {
+      const flow =
+        this.#internalFlow.items.size > 0 ? this.#internalFlow : (this.#turns.first as Flow<Item>);
       const item = flow.items.first as Item;
       const reason = this.#dropReason(item, nowMs);
       if (reason === null && item.cost > maxCost) return null;
@@ -146,7 +147,7 @@ export class DeadlineQueue<Item extends Queued> {
         this.#shift(flow);
         skipped = 0;
       }
-      if (flow !== this.#own) this.#useTurn(flow, isSkipped ? null : item);
+      if (flow !== this.#internalFlow) this.#useTurn(flow, isSkipped ? null : item);
       if (this.#size === 0) this.#cancelTimer();
       if (reason !== null) this.#drop(item, reason, nowMs);
       else if (!isSkipped) return item;
@@ -155,7 +156,7 @@ export class DeadlineQueue<Item extends Queued> {
   }
 
   /** Updates the throughput estimate with a request that finished `serviceMs` after it was dequeued. */
-  noteServed(cost: number, serviceMs: number): void {
+  recordServed(cost: number, serviceMs: number): void {
     const nowMs = this.#options.clock.now();
     const backlog = this.#backlog;
     if (backlog === null) {
@@ -200,8 +201,8 @@ export class DeadlineQueue<Item extends Queued> {
     if (backlog === null) return false;
     // Estimate the work ahead of this item: under round-robin, every client is served about as much as this item's
     // client has queued.
-    const ownCost = (this.#flows.get(item.client)?.cost ?? 0) + item.cost;
-    const costAhead = Math.min(this.#cost, ownCost * this.#flows.size);
+    const clientCost = (this.#flows.get(item.client)?.cost ?? 0) + item.cost;
+    const costAhead = Math.min(this.#cost, clientCost * this.#flows.size);
     const waitMs = (costAhead * (nowMs - backlog.measuredFromMs)) / backlog.servedCost;
     const timeoutMs = this.timeoutOf(item, nowMs);
     // Apply the stricter overload limit only if a request with a similar or longer timeout was rejected recently.
@@ -214,25 +215,25 @@ export class DeadlineQueue<Item extends Queued> {
   #dropReason(item: Item, nowMs: number): DropReason | null {
     if (item.call?.isOver) return 'timedOut';
     if (nowMs < halfwayOf(item)) return null;
-    const leftMs = item.startMs + this.timeoutOf(item, nowMs) - nowMs;
+    const remainingMs = item.startMs + this.timeoutOf(item, nowMs) - nowMs;
     const backlog = this.#backlogFor(item, nowMs);
-    if (backlog !== null && leftMs <= tolerance * backlog.serviceMs) return 'overloaded';
-    return leftMs <= 0 ? 'timedOut' : null;
+    if (backlog !== null && remainingMs <= tolerance * backlog.serviceMs) return 'overloaded';
+    return remainingMs <= 0 ? 'timedOut' : null;
   }
 
   #drop(item: Item, reason: DropReason, nowMs: number): void {
-    if (reason === 'overloaded') this.#noteRejection(this.timeoutOf(item, nowMs), nowMs);
+    if (reason === 'overloaded') this.#recordRejection(this.timeoutOf(item, nowMs), nowMs);
     this.#options.onDrop(item, reason);
   }
 
-  #noteRejection(timeoutMs: number, nowMs: number): void {
-    const longestMs = this.#isOverloaded(nowMs) ? this.#lastRejection.timeoutMs : 0;
-    if (tolerance * timeoutMs < longestMs) return;
-    this.#lastRejection = { atMs: nowMs, timeoutMs: Math.max(timeoutMs, longestMs) };
+  #recordRejection(timeoutMs: number, nowMs: number): void {
+    const maxTimeoutMs = this.#isOverloaded(nowMs) ? this.#lastRejection.timeoutMs : 0;
+    if (tolerance * timeoutMs < maxTimeoutMs) return;
+    this.#lastRejection = { atMs: nowMs, timeoutMs: Math.max(timeoutMs, maxTimeoutMs) };
   }
 
   #flowOf(client: unknown): Flow<Item> {
-    const known = client === null ? this.#own : this.#flows.get(client);
+    const known = client === null ? this.#internalFlow : this.#flows.get(client);
     if (known !== undefined) return known;
     const flow = { client, items: new Fifo<Item>(), cost: 0 };
     this.#flows.set(client, flow);
@@ -243,11 +244,11 @@ export class DeadlineQueue<Item extends Queued> {
   /** Charges `taken` to the client's round-robin turn. Ends the turn if it is used up, or if `taken` is null. */
   #useTurn(flow: Flow<Item>, taken: Item | null): void {
     if (taken !== null && flow.items.size > 0) {
-      this.#turnLeft ??= Math.min(this.#options.turnCost ?? 0, flow.cost + taken.cost);
-      this.#turnLeft -= taken.cost;
-      if (this.#turnLeft > 0) return;
+      this.#remainingTurnCost ??= Math.min(this.#options.turnCost ?? 0, flow.cost + taken.cost);
+      this.#remainingTurnCost -= taken.cost;
+      if (this.#remainingTurnCost > 0) return;
     }
-    this.#turnLeft = null;
+    this.#remainingTurnCost = null;
     this.#nextTurn();
   }
 
@@ -290,7 +291,7 @@ export class DeadlineQueue<Item extends Queued> {
     const dropped: [Item, DropReason][] = [];
     let nextMs = Number.POSITIVE_INFINITY;
     const filter = (flow: Flow<Item>): void => {
-      for (let left = flow.items.size; left > 0; left--) {
+      for (let remaining = flow.items.size; remaining > 0; remaining--) {
         const item = this.#shift(flow);
         const reason = this.#dropReason(item, nowMs);
         if (reason !== null) dropped.push([item, reason]);
@@ -300,8 +301,8 @@ export class DeadlineQueue<Item extends Queued> {
         }
       }
     };
-    filter(this.#own);
-    for (let left = this.#turns.size; left > 0; left--) {
+    filter(this.#internalFlow);
+    for (let remaining = this.#turns.size; remaining > 0; remaining--) {
       filter(this.#turns.first as Flow<Item>);
       this.#nextTurn();
     }
@@ -313,4 +314,4 @@ export class DeadlineQueue<Item extends Queued> {
 }
 
 /** The time at which half of an item's timeout has elapsed. A queued item is never shed before then. */
-const halfwayOf = ({ startMs, deadlineMs }: Queued): number => (startMs + deadlineMs) / 2;
+const halfwayOf = ({ startMs, deadlineMs }: QueuedRequest): number => (startMs + deadlineMs) / 2;

@@ -99,7 +99,7 @@ export class InFlightLimit {
       return;
     }
     // Grow the limit only as far as it is being used, because the next burst may contain slower commands.
-    const wanted = Math.max(maxGrowth * inFlight, 2 * inFlight >= this.#limit ? bySpeed : 0);
-    this.#limit = Math.max(this.#limit, Math.min(sustainable, wanted));
+    const grownLimit = Math.max(maxGrowth * inFlight, 2 * inFlight >= this.#limit ? bySpeed : 0);
+    this.#limit = Math.max(this.#limit, Math.min(sustainable, grownLimit));
   }
 }

@@ -5,7 +5,7 @@
 
 import type { MachineLoad } from '../observer.ts';
 import type { Outcome } from '../operation.ts';
-import { DeadlineQueue, type DeadlineQueueOptions, type Queued } from './deadline-queue.ts';
+import { DeadlineQueue, type DeadlineQueueOptions, type QueuedRequest } from './deadline-queue.ts';
 import { InFlightLimit } from './in-flight-limit.ts';
 
 const kibibyte = 1024;
@@ -22,7 +22,7 @@ export interface LaneOptions<Item> extends DeadlineQueueOptions<Item> {
   readonly targetDelayMs?: number;
 }
 
-export class Lane<Item extends Queued> {
+export class Lane<Item extends QueuedRequest> {
   readonly #options: LaneOptions<Item>;
   readonly queue: DeadlineQueue<Item>;
   readonly inFlight: InFlightLimit;
@@ -47,12 +47,12 @@ export class Lane<Item extends Queued> {
       const latencyMs = nowMs - sentMs;
       const timeoutMs = this.queue.timeoutOf(item, nowMs);
       end({ latencyMs, timeoutMs, load: machineLoad() });
-      if (outcome.kind === 'done') this.queue.noteServed(cost, latencyMs);
+      if (outcome.kind === 'done') this.queue.recordServed(cost, latencyMs);
     };
   }
 }
 
-export class Lanes<Item extends Queued> {
+export class Lanes<Item extends QueuedRequest> {
   readonly all: readonly [small: Lane<Item>, medium: Lane<Item>, large: Lane<Item>];
 
   constructor(options: LaneOptions<Item>) {

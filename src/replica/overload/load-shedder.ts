@@ -3,7 +3,7 @@
 import type { Clock } from '../clock.ts';
 import type { NewRequest } from '../requests.ts';
 import { sizeClassOf } from '../send-queues.ts';
-import type { Queued } from './deadline-queue.ts';
+import type { QueuedRequest } from './deadline-queue.ts';
 import { requestOverheadBytes } from './in-flight-limit.ts';
 import { type LaneOptions, Lanes } from './lanes.ts';
 
@@ -14,13 +14,13 @@ export interface LoadShedderOptions<Request> extends Omit<LaneOptions<never>, 'o
   readonly hasLeader: () => boolean;
 }
 
-interface Waiting<Command, Query, Result> extends Queued {
+interface WaitingRequest<Command, Query, Result> extends QueuedRequest {
   readonly request: NewRequest<Command, Query, Result>;
 }
 
 export class LoadShedder<Command, Query, Result> {
   readonly #options: LoadShedderOptions<NewRequest<Command, Query, Result>>;
-  readonly #lanes: Lanes<Waiting<Command, Query, Result>>;
+  readonly #lanes: Lanes<WaitingRequest<Command, Query, Result>>;
   #isFlushDue = false;
 
   constructor(options: LoadShedderOptions<NewRequest<Command, Query, Result>>) {
@@ -67,7 +67,7 @@ export class LoadShedder<Command, Query, Result> {
     }
   }
 
-  #dispatch(sizeClass: number, waiting: Waiting<Command, Query, Result>): void {
+  #dispatch(sizeClass: number, waiting: WaitingRequest<Command, Query, Result>): void {
     const { request, cost, startMs } = waiting;
     if (sizeClass < sizeClassOf(request.bytes)) return this.#enter(sizeClass + 1, request, startMs);
     const lane = this.#lanes.at(sizeClass);

@@ -94,8 +94,8 @@ export class FailureDetector {
   }
 
   #timeoutMs(): number {
-    const ownMs = this.#meanMs === null ? initialTimeoutMs : this.measuredTimeoutMs;
-    return Math.max(ownMs, this.#linkTimeoutMs());
+    const estimatedMs = this.#meanMs === null ? initialTimeoutMs : this.measuredTimeoutMs;
+    return Math.max(estimatedMs, this.#linkTimeoutMs());
   }
 
   /** The response timeout derived from the measured round-trip times. */
@@ -118,11 +118,11 @@ export class FailureDetector {
   /** Records a direct or relayed message from the peer. Returns true if the message is a response. */
   recordReceived(kind: PeerMessageKind, nowMs: number): boolean {
     if (messageRoles[kind] !== 'response') return false;
-    const askedAtMs = this.#oldestRequestAtMs;
-    if (askedAtMs === null) return true;
-    this.#measure(nowMs - askedAtMs);
+    const requestAtMs = this.#oldestRequestAtMs;
+    if (requestAtMs === null) return true;
+    this.#measure(nowMs - requestAtMs);
     // This response may be for the oldest request only, so later requests remain outstanding.
-    this.#oldestRequestAtMs = this.#lastRequestAtMs > askedAtMs ? this.#lastRequestAtMs : null;
+    this.#oldestRequestAtMs = this.#lastRequestAtMs > requestAtMs ? this.#lastRequestAtMs : null;
     return true;
   }
 
@@ -149,10 +149,10 @@ export class FailureDetector {
 }
 
 /** The size of the deduplication window. A duplicate that arrives after this many other messages is treated as new. */
-const maxRecentNumbers = 4096;
+const deduplicationWindowSize = 4096;
 
 /** Detects recently seen sequence numbers, in bounded memory. */
-export class RecentNumbers {
+export class DeduplicationWindow {
   /** The recently seen sequence numbers, in order of arrival. */
   readonly #numbers = new Set<number>();
 
@@ -160,7 +160,7 @@ export class RecentNumbers {
   add(number: number): boolean {
     if (this.#numbers.has(number)) return false;
     this.#numbers.add(number);
-    if (this.#numbers.size > maxRecentNumbers) {
+    if (this.#numbers.size > deduplicationWindowSize) {
       const [oldest] = this.#numbers;
       if (oldest !== undefined) this.#numbers.delete(oldest);
     }

@@ -36,12 +36,12 @@ export class LinkProbe {
   readonly #nodes: readonly NodeId[];
   #number = 0;
   /** For each node, the senders it has heard from. The lists are immutable, because outgoing messages share them. */
-  readonly #heard = new Map<NodeId, readonly NodeId[]>();
+  readonly #sendersByReceiver = new Map<NodeId, readonly NodeId[]>();
   /** The number of participants plus working links known to this node. It only grows during a probe. */
   #factCount = 0;
   /**
    * For each peer, the largest number of participants plus links that it has reported. Every report is merged into
-   * `#heard`, so a peer whose count equals `#factCount` knows everything that this node knows.
+   * `#sendersByReceiver`, so a peer whose count equals `#factCount` knows everything that this node knows.
    */
   readonly #factCountByNode = new Map<NodeId, number>();
   /** The cached outgoing message, or null if it must be rebuilt. */
@@ -61,7 +61,7 @@ export class LinkProbe {
   /** Starts a new link probe, or joins the one with this number. */
   begin(number: number = this.#number + 1): void {
     this.#number = number;
-    this.#heard.clear();
+    this.#sendersByReceiver.clear();
     this.#factCount = 0;
     this.#factCountByNode.clear();
     this.#recordLinks(this.#id, []);
@@ -69,7 +69,7 @@ export class LinkProbe {
 
   /** The probe message to send now. */
   message(): SurveyWord {
-    this.#message ??= { number: this.#number, heard: Object.fromEntries(this.#heard) };
+    this.#message ??= { number: this.#number, heard: Object.fromEntries(this.#sendersByReceiver) };
     return this.#message;
   }
 
@@ -80,14 +80,17 @@ export class LinkProbe {
     if (isLater) this.begin(number);
     const previousFactCount = this.#factCount;
     this.#recordLinks(this.#id, [from]);
-    let facts = 0;
+    let reportedFactCount = 0;
     for (const receiver of this.#nodes) {
       // Own properties only, because a node may be called "constructor".
       if (!Object.hasOwn(heard, receiver)) continue;
       // Record the receiver as a probe participant even if it has not heard from any node yet.
-      facts += 1 + this.#recordLinks(receiver, heard[receiver] ?? []);
+      reportedFactCount += 1 + this.#recordLinks(receiver, heard[receiver] ?? []);
     }
-    this.#factCountByNode.set(from, Math.max(facts, this.#factCountByNode.get(from) ?? 0));
+    this.#factCountByNode.set(
+      from,
+      Math.max(reportedFactCount, this.#factCountByNode.get(from) ?? 0),
+    );
     if (isLater) return 'joined';
     return this.#factCount > previousFactCount ? 'more' : 'nothing';
   }
@@ -99,7 +102,7 @@ export class LinkProbe {
 
   /** Records working links from `senders` to `receiver`. Returns how many senders are other members of the cluster. */
   #recordLinks(receiver: NodeId, senders: readonly NodeId[]): number {
-    const before = this.#heard.get(receiver);
+    const before = this.#sendersByReceiver.get(receiver);
     let known = before ?? [];
     let others = 0;
     for (const sender of senders) {
@@ -112,18 +115,18 @@ export class LinkProbe {
     }
     if (before === undefined) this.#factCount++;
     if (known === before) return others;
-    this.#heard.set(receiver, known);
+    this.#sendersByReceiver.set(receiver, known);
     this.#message = null;
     return others;
   }
 
   isParticipant(node: NodeId): boolean {
-    return this.#heard.has(node);
+    return this.#sendersByReceiver.has(node);
   }
 
   /** Whether messages from `sender` reach `receiver` directly, as far as is known. */
   isLinkUp(sender: NodeId, receiver: NodeId): boolean {
-    return this.#heard.get(receiver)?.includes(sender) ?? false;
+    return this.#sendersByReceiver.get(receiver)?.includes(sender) ?? false;
   }
 
   /** The set of working links, encoded as a string for comparison. */
@@ -145,7 +148,7 @@ export class LinkProbe {
    */
   path(from: NodeId, to: NodeId): readonly NodeId[] | null {
     if (this.isLinkUp(from, to)) return [to];
-    if (!this.#heard.has(to)) return null;
+    if (!this.#sendersByReceiver.has(to)) return null;
     const reached = [from];
     const paths: (readonly NodeId[])[] = [[]];
     for (const path of paths) {

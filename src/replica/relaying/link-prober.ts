@@ -56,7 +56,7 @@ const maxOverlaps = 6;
 const maxPauseMs = 4000;
 
 /** The rate limit for probe messages: a token bucket that holds `burstMs` worth of messages. */
-const budget = { perSecond: 50, burstMs: 2000 };
+const rateLimit = { perSecond: 50, burstMs: 2000 };
 
 export class LinkProber {
   readonly probe: LinkProbe;
@@ -81,7 +81,7 @@ export class LinkProber {
   /** The earliest time at which a packet on a supposedly broken link may trigger another probe. */
   #nextRecheckMs = Number.NEGATIVE_INFINITY;
   /** The rate limit allows no further messages until this time. */
-  #spentUntilMs = Number.NEGATIVE_INFINITY;
+  #rateLimitedUntilMs = Number.NEGATIVE_INFINITY;
   /** The time from this node's probe message to the first sign that another node received it. */
   readonly #roundTrip: { meanMs: number | null; isMeasured: boolean } = {
     meanMs: null,
@@ -106,7 +106,7 @@ export class LinkProber {
     const hasBrokenLink = this.#isProbing && !this.probe.isComplete;
     const usualMs = Math.max(this.#settlingMs, hasBrokenLink ? 0 : pauseAfterHealthyMs);
     const pauseMs = Math.min(usualMs * this.#backoff, maxPauseMs);
-    const waitMs = Math.max(this.#lastUpdateMs + pauseMs, this.#spentUntilMs) - this.#now;
+    const waitMs = Math.max(this.#lastUpdateMs + pauseMs, this.#rateLimitedUntilMs) - this.#now;
     if (waitMs > 0) return this.#schedule(waitMs);
     this.#adapt();
     this.probe.begin();
@@ -139,7 +139,7 @@ export class LinkProber {
     this.#laggingNodes.add(node);
     // Do not reply under congestion: every node is behind, and the current probe's messages are already on their way.
     if (this.#backoff > 1) return;
-    if (this.#cancelSending === null && this.#spentUntilMs <= this.#now) this.#sendTo(node);
+    if (this.#cancelSending === null && this.#rateLimitedUntilMs <= this.#now) this.#sendTo(node);
     // The node may have restarted, and the reply may not reach it, so schedule the next probe early.
     if (this.#intervalMs === intervalMs.first) return;
     this.#intervalMs = intervalMs.first;
@@ -229,7 +229,7 @@ export class LinkProber {
 
   /** Sends the known links to every node that may lack some of them, as soon as the rate limit allows. */
   #send(): void {
-    const waitMs = this.#spentUntilMs - this.#now;
+    const waitMs = this.#rateLimitedUntilMs - this.#now;
     if (waitMs > 0) return this.#sendAfter(Math.ceil(waitMs));
     this.#batchesSent++;
     const { id, nodes } = this.#options;
@@ -239,8 +239,8 @@ export class LinkProber {
   }
 
   #sendTo(node: NodeId): void {
-    const fromMs = Math.max(this.#spentUntilMs, this.#now - budget.burstMs);
-    this.#spentUntilMs = fromMs + 1000 / budget.perSecond;
+    const fromMs = Math.max(this.#rateLimitedUntilMs, this.#now - rateLimit.burstMs);
+    this.#rateLimitedUntilMs = fromMs + 1000 / rateLimit.perSecond;
     this.#options.send(node, this.probe.message());
   }
 

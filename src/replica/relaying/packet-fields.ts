@@ -43,14 +43,14 @@ export function parsePacket<Payload extends TypedFields>(fields: Payload): Packe
     case 'relay':
       return {
         kind: 'relayed',
-        origin: name(fields['origin'], 'origin'),
+        origin: parseNodeId(fields['origin'], 'origin'),
         number: count(fields, 'number'),
-        path: names(fields['path'], 'path'),
+        path: parseNodeIds(fields['path'], 'path'),
         payload: typedFields(fields['message'], 'message') as Payload,
       };
     case 'survey': {
       const heard = plainObject(fields['heard'], 'heard');
-      for (const receiver in heard) names(heard[receiver], 'heard');
+      for (const receiver in heard) parseNodeIds(heard[receiver], 'heard');
       const word = { number: count(fields, 'number'), heard: heard as SurveyWord['heard'] };
       return { kind: 'survey', word };
     }
@@ -60,27 +60,27 @@ export function parsePacket<Payload extends TypedFields>(fields: Payload): Packe
 }
 
 /** @throws FieldFault unless the value is an object with a `type` */
-export function typedFields(value: unknown, what: string): TypedFields {
-  const fields = plainObject(value, what);
-  if (typeof fields['type'] !== 'string') throw new FieldFault(`${what} has no type`);
+export function typedFields(value: unknown, fieldName: string): TypedFields {
+  const fields = plainObject(value, fieldName);
+  if (typeof fields['type'] !== 'string') throw new FieldFault(`${fieldName} has no type`);
   return fields as TypedFields;
 }
 
-function plainObject(value: unknown, what: string): Fields {
+function plainObject(value: unknown, fieldName: string): Fields {
   const isPlain =
     typeof value === 'object' && value !== null && !Array.isArray(value) && !isUint8Array(value);
-  if (!isPlain) throw new FieldFault(`${what} is not an object`);
+  if (!isPlain) throw new FieldFault(`${fieldName} is not an object`);
   return value as Fields;
 }
 
-function name(value: unknown, what: string): NodeId {
+function parseNodeId(value: unknown, fieldName: string): NodeId {
   if (typeof value !== 'string' || value === '')
-    throw new FieldFault(`${what} is not a valid node ID`);
+    throw new FieldFault(`${fieldName} is not a valid node ID`);
   return asNodeId(value);
 }
 
-function names(value: unknown, what: string): readonly NodeId[] {
-  if (!Array.isArray(value)) throw new FieldFault(`${what} is not an array`);
-  for (const item of value) name(item, what);
+function parseNodeIds(value: unknown, fieldName: string): readonly NodeId[] {
+  if (!Array.isArray(value)) throw new FieldFault(`${fieldName} is not an array`);
+  for (const item of value) parseNodeId(item, fieldName);
   return value as readonly NodeId[];
 }

@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../raft/index.ts';
 import type { Cancel } from '../clock.ts';
-import { FailureDetector, RecentNumbers } from './failure-detector.ts';
+import { DeduplicationWindow, FailureDetector } from './failure-detector.ts';
 
 export interface Peer {
   readonly id: NodeId;
@@ -14,15 +14,15 @@ export interface Peer {
   /** Whether the peer missed a response timeout and has not been found reachable since. */
   isSuspected: boolean;
   /** The sequence numbers of recent relayed messages from this peer, for deduplication. */
-  readonly seen: RecentNumbers;
+  readonly seen: DeduplicationWindow;
   /**
    * When a packet from the peer last arrived over the current route. Used only in clusters of more than seven nodes.
    */
-  heardAtMs: number;
+  lastReceivedMs: number;
   /** The number of routes tried for this peer, used to rotate through the relay nodes. */
-  tries: number;
+  routeAttempts: number;
   /** When to next test the broken direct link, and the current backoff interval. Null while the direct link works. */
-  check: { readonly atMs: number; readonly waitMs: number } | null;
+  directLinkCheck: { readonly atMs: number; readonly waitMs: number } | null;
 }
 
 /** Creates a peer's initial state. `linkTimeoutMs` returns the measured response timeout of its direct link. */
@@ -33,10 +33,10 @@ export function createPeer(id: NodeId, linkTimeoutMs: () => number): Peer {
     path: [id],
     cancelNextPath: null,
     isSuspected: false,
-    seen: new RecentNumbers(),
-    heardAtMs: Number.NEGATIVE_INFINITY,
-    tries: 0,
-    check: null,
+    seen: new DeduplicationWindow(),
+    lastReceivedMs: Number.NEGATIVE_INFINITY,
+    routeAttempts: 0,
+    directLinkCheck: null,
   };
 }
 

@@ -23,10 +23,10 @@ const relayPeriodWhenIsolated = 4;
 export function tryNextRoute(peer: Peer, peers: readonly Peer[]): void {
   const relays = peers.filter((other) => !other.isSuspected && isDirect(other));
   const period = 2 * relays.length >= peers.length ? 1 : relayPeriodWhenIsolated;
-  peer.tries++;
+  peer.routeAttempts++;
   // Offsetting by the peer's position spreads a leader's relayed traffic over its followers.
-  const rotation = peers.indexOf(peer) + peer.tries / period;
-  const relay = peer.tries % period === 0 ? relays[rotation % relays.length] : undefined;
+  const rotation = peers.indexOf(peer) + peer.routeAttempts / period;
+  const relay = peer.routeAttempts % period === 0 ? relays[rotation % relays.length] : undefined;
   peer.path = relay === undefined ? [peer.id] : [relay.id, peer.id];
 }
 
@@ -39,11 +39,12 @@ export function tryNextRoute(peer: Peer, peers: readonly Peer[]): void {
  */
 export function adoptReversePath(peer: Peer, from: NodeId, nowMs: number): void {
   if (peer.path[0] !== from) {
-    const isSilent = peer.isSuspected || nowMs - peer.heardAtMs >= peer.detector.measuredTimeoutMs;
+    const isSilent =
+      peer.isSuspected || nowMs - peer.lastReceivedMs >= peer.detector.measuredTimeoutMs;
     if (from !== peer.id && !isSilent) return;
     peer.path = from === peer.id ? [peer.id] : [from, peer.id];
   }
-  peer.heardAtMs = nowMs;
+  peer.lastReceivedMs = nowMs;
 }
 
 /**
@@ -51,9 +52,12 @@ export function adoptReversePath(peer: Peer, from: NodeId, nowMs: number): void 
  * next test. If the copy arrives, the peer learns that the link has recovered.
  */
 export function claimDirectLinkCheck(peer: Peer, nowMs: number): boolean {
-  const { check } = peer;
-  if (check !== null && nowMs < check.atMs) return false;
-  const waitMs = check === null ? checkWaitMs.first : Math.min(2 * check.waitMs, checkWaitMs.max);
-  peer.check = { atMs: nowMs + waitMs, waitMs };
-  return check !== null;
+  const { directLinkCheck } = peer;
+  if (directLinkCheck !== null && nowMs < directLinkCheck.atMs) return false;
+  const waitMs =
+    directLinkCheck === null
+      ? checkWaitMs.first
+      : Math.min(2 * directLinkCheck.waitMs, checkWaitMs.max);
+  peer.directLinkCheck = { atMs: nowMs + waitMs, waitMs };
+  return directLinkCheck !== null;
 }

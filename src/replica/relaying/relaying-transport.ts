@@ -62,7 +62,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #prober: LinkProber;
   #nextNumber: number;
-  #cancelWatch: Cancel | null = null;
+  #cancelTimeoutCheck: Cancel | null = null;
   #isStopped = false;
 
   constructor(options: RelayingTransportOptions<Message, Payload>) {
@@ -133,7 +133,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     }
     const { clock, encode } = this.#options;
     const nowMs = clock.now();
-    if (peer.detector.recordSent(kind, nowMs)) this.#watch();
+    if (peer.detector.recordSent(kind, nowMs)) this.#scheduleTimeoutCheck();
     // A broken direct link is tested with copies of relayed messages, but two kinds must not be copied. A forwarded
     // command must not arrive twice, and a receiver that restarts between the copies would accept both. A copy of a
     // small snapshot chunk could overtake a large chunk and cause its retransmission.
@@ -179,7 +179,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     this.#prober.recordDirectPacket(from);
     if (packet.kind === 'relayed') return this.#receiveRelayed(from, packet);
     // Traffic to and from this peer uses the direct link again, so reset the backoff for testing that link.
-    if (isDirect(peer)) peer.check = null;
+    if (isDirect(peer)) peer.directLinkCheck = null;
     this.#recordArrival(peer, from);
     this.#deliver(peer, packet.payload);
   }
@@ -230,23 +230,23 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   stop(): void {
     this.#isStopped = true;
     for (const peer of this.#peers.values()) cancelPathSwitch(peer);
-    this.#cancelWatch?.();
+    this.#cancelTimeoutCheck?.();
     this.#prober.stop();
   }
 
   /** Sets a timer for the earliest response deadline of any peer. */
-  #watch(): void {
-    if (this.#cancelWatch !== null || this.#isStopped) return;
+  #scheduleTimeoutCheck(): void {
+    if (this.#cancelTimeoutCheck !== null || this.#isStopped) return;
     let earliestMs = Number.POSITIVE_INFINITY;
     for (const { detector } of this.#peers.values()) {
       earliestMs = Math.min(earliestMs, detector.suspectAtMs ?? Number.POSITIVE_INFINITY);
     }
     if (earliestMs === Number.POSITIVE_INFINITY) return;
     const { clock } = this.#options;
-    this.#cancelWatch = clock.after(earliestMs - clock.now(), () => {
-      this.#cancelWatch = null;
+    this.#cancelTimeoutCheck = clock.after(earliestMs - clock.now(), () => {
+      this.#cancelTimeoutCheck = null;
       this.#suspectOverduePeers(clock.now());
-      this.#watch();
+      this.#scheduleTimeoutCheck();
     });
   }
 

@@ -39,7 +39,7 @@ export interface ClientStream {
 const never = Number.NEGATIVE_INFINITY;
 
 /** The server has not started processing the call, so it is safe to retry on another server. */
-export class CallNotStarted extends GrpcError {}
+export class CallNotStartedError extends GrpcError {}
 
 export class GrpcClient {
   readonly #connection: Connection;
@@ -120,7 +120,7 @@ export class GrpcClient {
     const { timeoutMs = Number.POSITIVE_INFINITY, metadata = [] } = options;
     if (!this.isOpen) {
       const text = `the connection to ${this.#authority} is closed`;
-      inMicrotask(() => receiver.onEnd(new CallNotStarted(codes.unavailable, text)));
+      inMicrotask(() => receiver.onEnd(new CallNotStartedError(codes.unavailable, text)));
       return { send() {}, end() {}, cancel() {}, movedMs: () => never };
     }
     const hasDeadline = timeoutMs < 2 ** 31;
@@ -161,7 +161,7 @@ export class GrpcClient {
             maxMessageBytes: 2 ** 31,
             encoding: headerOf(headers, 'grpc-encoding') ?? 'identity',
             onMessage: (message) => receiver.onMessage(message),
-            onFault: finish,
+            onError: finish,
           });
         },
         onData: (bytes, from, to) => {
@@ -200,7 +200,10 @@ export class GrpcClient {
 
   #resetError(code: number): GrpcError {
     if (code === errors.refusedStream) {
-      return new CallNotStarted(codes.unavailable, `${this.#authority} is not accepting new calls`);
+      return new CallNotStartedError(
+        codes.unavailable,
+        `${this.#authority} is not accepting new calls`,
+      );
     }
     const text = this.#connection.isOpen
       ? `${this.#authority} reset the stream with code ${code}`

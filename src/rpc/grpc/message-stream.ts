@@ -2,7 +2,7 @@
 
 import { gunzip, gunzipSync } from 'node:zlib';
 import type { Stream } from '../http2/stream.ts';
-import { type Account, unlimited } from '../memory-shares.ts';
+import { type MemoryAccount, unlimitedAccount } from '../memory-shares.ts';
 import { ReassemblyBuffer } from '../reassembly-buffer.ts';
 import { codes, GrpcError } from './status.ts';
 
@@ -50,9 +50,9 @@ interface MessageStreamOptions {
   readonly encoding: string;
   /** Called for each received message. Its bytes are valid only until this callback returns. */
   readonly onMessage: (message: Buffer) => void;
-  readonly onFault: (error: GrpcError) => void;
+  readonly onError: (error: GrpcError) => void;
   /** The memory account that is charged for a partially received message. */
-  readonly account?: Account;
+  readonly account?: MemoryAccount;
 }
 
 export class MessageStream {
@@ -86,7 +86,7 @@ export class MessageStream {
 
   /** Reserves memory for the whole message as soon as its length is known, so that it is not rejected halfway. */
   #reserveMemory(): void {
-    const { account = unlimited, maxMessageBytes } = this.#options;
+    const { account = unlimitedAccount, maxMessageBytes } = this.#options;
     if (this.#isClosed) return;
     const inflated = this.#isInflating ? maxMessageBytes : 0;
     const more = Math.max(this.#neededBytes, this.#pending.length) + inflated - this.#reservedBytes;
@@ -106,7 +106,7 @@ export class MessageStream {
   /** Reports a gRPC error, such as an oversized message or an unsupported compression. Rethrows other errors. */
   #report(error: unknown): void {
     if (!(error instanceof GrpcError)) throw error;
-    this.#options.onFault(error);
+    this.#options.onError(error);
   }
 
   #push(chunk: Buffer): void {
@@ -121,7 +121,7 @@ export class MessageStream {
   end(done: () => void): void {
     if (this.#isInflating) this.#onEnd = done;
     else if (this.#pending.length > 0) {
-      this.#options.onFault(new GrpcError(codes.internal, 'truncated message'));
+      this.#options.onError(new GrpcError(codes.internal, 'truncated message'));
     } else done();
   }
 
@@ -160,7 +160,7 @@ export class MessageStream {
       throw new GrpcError(codes.unimplemented, text);
     }
     const options = { maxOutputLength: maxMessageBytes };
-    const fault = new GrpcError(
+    const inflateError = new GrpcError(
       codes.resourceExhausted,
       'cannot decompress message: invalid data or too large',
     );
@@ -169,14 +169,14 @@ export class MessageStream {
       try {
         inflated = gunzipSync(message, options);
       } catch {
-        throw fault;
+        throw inflateError;
       }
       return this.#options.onMessage(inflated);
     }
     this.#isInflating = true;
     gunzip(Buffer.from(message), options, (error, inflated) => {
       this.#isInflating = false;
-      if (error !== null) return this.#options.onFault(fault);
+      if (error !== null) return this.#options.onError(inflateError);
       this.#options.onMessage(inflated);
       try {
         if (this.#pending.length > 0) this.#parsePending();

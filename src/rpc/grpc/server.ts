@@ -5,7 +5,7 @@ import type { Headers } from '../http2/header-table.ts';
 import { errors } from '../http2/protocol.ts';
 import { headerOf } from '../http2/requests.ts';
 import type { Stream, StreamReceiver } from '../http2/stream.ts';
-import { type Account, unlimited } from '../memory-shares.ts';
+import { type MemoryAccount, unlimitedAccount } from '../memory-shares.ts';
 import { beginMessage, MessageStream, sendMessage, wholeMessage } from './message-stream.ts';
 import { codes, encodeMessage, GrpcError, parseTimeout } from './status.ts';
 
@@ -38,13 +38,13 @@ export interface UnaryCall {
   /** Whether a response that was started with `beginReply` has been partially sent. */
   readonly isInMessage?: boolean;
   /** The memory account of the call's connection. */
-  readonly account: Account;
+  readonly account: MemoryAccount;
   /** The number of bytes that are buffered for the client. */
   readonly waitingBytes: number;
   /** Sends the response, which may come in several parts. */
   reply(...parts: readonly Uint8Array[]): void;
   /** An alternative to `reply` that streams a response of this length, so it need not be in memory all at once. */
-  beginReply(length: number): LongReply;
+  beginReply(length: number): ChunkedReply;
   fail(error: { readonly code: number; readonly message: string }): void;
   /** Called when the client cancels the call or disconnects. */
   onCancel?: (() => void) | null;
@@ -54,7 +54,7 @@ export interface UnaryCall {
   limitTime?(): void;
 }
 
-export interface LongReply {
+export interface ChunkedReply {
   /** Sends one or more complete protobuf fields of the response. */
   add(part: Uint8Array): void;
   end(): void;
@@ -128,7 +128,7 @@ export interface GrpcServerOptions {
   /** Streaming calls are added to this set while they are open. */
   readonly openStreams?: OpenStreams;
   /** Default: no limits. */
-  readonly account?: Account;
+  readonly account?: MemoryAccount;
 }
 
 const responseHeaders: Headers = [':status', '200', 'content-type', 'application/grpc'];
@@ -179,8 +179,8 @@ export class ServerCall implements StreamCall {
     return this.#options.certificateName;
   }
 
-  get account(): Account {
-    return this.#options.account ?? unlimited;
+  get account(): MemoryAccount {
+    return this.#options.account ?? unlimitedAccount;
   }
 
   get address(): string | undefined {
@@ -202,8 +202,8 @@ export class ServerCall implements StreamCall {
   /** Fails the call with DEADLINE_EXCEEDED when its timeout expires. */
   limitTime(): void {
     if (this.timeoutMs > 2 ** 31 - 1) return;
-    const late = { code: codes.deadlineExceeded, message: 'context deadline exceeded' };
-    this.#cancelTimer = after(this.timeoutMs, () => this.abort(late));
+    const deadlineError = { code: codes.deadlineExceeded, message: 'context deadline exceeded' };
+    this.#cancelTimer = after(this.timeoutMs, () => this.abort(deadlineError));
   }
 
   abort(error: { readonly code: number; readonly message: string }): void {
@@ -229,21 +229,21 @@ export class ServerCall implements StreamCall {
   #send(parts: readonly Uint8Array[]): void {
     if (this.#isOver) return;
     this.accept();
-    this.#noteSent(sendMessage(this.#stream, parts));
+    this.#recordSent(sendMessage(this.#stream, parts));
   }
 
-  #noteSent(bytes: number): void {
+  #recordSent(bytes: number): void {
     this.#sentBytes += bytes;
     this.#options.account?.sent(bytes);
     this.#options.observer?.onSent?.(bytes);
   }
 
-  beginReply(length: number): LongReply {
+  beginReply(length: number): ChunkedReply {
     this.accept();
     this.#isInMessage = true;
     beginMessage(this.#stream, length);
     const add = (part: Uint8Array): void => {
-      this.#noteSent(part.length);
+      this.#recordSent(part.length);
       this.#stream.sendData(part);
     };
     return { add, end: () => this.end() };
@@ -378,7 +378,7 @@ class CallReceiver implements StreamReceiver {
       encoding: this.#call.metadata('grpc-encoding') ?? 'identity',
       account: this.#call.account,
       onMessage: (message) => this.#deliver(message),
-      onFault: (error) => this.#fail(error),
+      onError: (error) => this.#fail(error),
     });
   }
 

@@ -8,7 +8,7 @@
 import type { Socket } from 'node:net';
 import { after } from '../../common/timers.ts';
 import { TransientMap } from '../../common/transient-map.ts';
-import { callBytes, type Share } from '../memory-shares.ts';
+import { callBytes, type MemoryShare } from '../memory-shares.ts';
 import { FloodMeter } from './flood-meter.ts';
 import { checkDependency, checkFrame, checkSetting, withoutPadding } from './frame-checks.ts';
 import { type Frame, FrameReader } from './frame-reader.ts';
@@ -28,14 +28,14 @@ import {
 } from './limits.ts';
 import { PingMeter } from './ping-meter.ts';
 import {
-  ConnectionFault,
+  ConnectionError,
   defaultWindowBytes,
   errors,
   flags,
   frames,
   maxStreamId,
   preface,
-  StreamFault,
+  StreamError,
   settings,
   uint31At,
 } from './protocol.ts';
@@ -52,7 +52,7 @@ export interface ConnectionOptions {
   readonly onStream?: (stream: Stream, headers: Headers) => StreamReceiver | null;
   readonly onClose?: () => void;
   /** The memory budget that is charged for streams opened by the peer. */
-  readonly streams?: Share;
+  readonly streams?: MemoryShare;
   /** Called on GOAWAY. Streams that the peer has not started to process are reset afterwards. */
   readonly onGoAway?: () => void;
   /** Called when the peer grants more flow-control credit. */
@@ -115,7 +115,7 @@ export class Connection implements StreamConnection {
     );
     socket.on('error', () => {}); // 'close' follows.
     socket.on('end', () => socket.end());
-    socket.on('close', () => this.#ended());
+    socket.on('close', () => this.#onSocketClosed());
   }
 
   get isOpen(): boolean {
@@ -150,7 +150,7 @@ export class Connection implements StreamConnection {
   }
 
   #addStream(id: number): Stream {
-    const stream = new Stream(this, id, this.sendWindow.streamBytes, maxReceiveWindowBytes);
+    const stream = new Stream(this, id, this.sendWindow.initialStreamBytes, maxReceiveWindowBytes);
     this.#streams.set(id, stream);
     return stream;
   }
@@ -159,24 +159,24 @@ export class Connection implements StreamConnection {
   receive(chunk: Buffer): void {
     if (this.#isEnded) return;
     try {
-      this.#reader.push(chunk, (frame) => this.#frame(frame));
+      this.#reader.push(chunk, (frame) => this.#onFrame(frame));
       const nowMs = performance.now();
       if (this.#receiveWindow.isCreditDue(nowMs)) {
         this.output.windowUpdate(0, this.#receiveWindow.renew(nowMs));
       }
     } catch (error) {
-      const isFault = error instanceof ConnectionFault;
-      this.#fail(isFault ? error.code : errors.internalError, (error as Error).message);
-      if (!isFault) throw error;
+      const isConnectionError = error instanceof ConnectionError;
+      this.#fail(isConnectionError ? error.code : errors.internalError, (error as Error).message);
+      if (!isConnectionError) throw error;
     }
-    this.#throttle.handled(chunk.length);
+    this.#throttle.afterChunk(chunk.length);
   }
 
-  #frame(frame: Frame): void {
+  #onFrame(frame: Frame): void {
     if (this.#isEnded) return;
     const { type, id } = frame;
     if (!this.#hasSettings && type !== frames.settings) {
-      throw new ConnectionFault(errors.protocolError, 'the first frame must be SETTINGS');
+      throw new ConnectionError(errors.protocolError, 'the first frame must be SETTINGS');
     }
     this.#blocks.check(frame);
     // WINDOW_UPDATE and PING frames are legitimate reactions to sent data, so reset the flood counters.
@@ -185,12 +185,12 @@ export class Connection implements StreamConnection {
       this.#pings.clear();
     }
     if (this.#idleFrames.add()) {
-      throw new ConnectionFault(errors.enhanceYourCalm, 'too many frames that make no progress');
+      throw new ConnectionError(errors.enhanceYourCalm, 'too many frames that make no progress');
     }
     try {
       this.#dispatch(frame);
     } catch (error) {
-      if (!(error instanceof StreamFault)) throw error;
+      if (!(error instanceof StreamError)) throw error;
       const stream = this.#streams.get(id);
       stream?.receiver?.onReset(error.code);
       if (stream === undefined) this.sendReset(id, error.code);
@@ -203,34 +203,34 @@ export class Connection implements StreamConnection {
     checkFrame(frame);
     switch (type) {
       case frames.data:
-        return this.#data(frame);
+        return this.#onData(frame);
       case frames.headers:
-        return this.#headers(frame);
+        return this.#onHeaders(frame);
       case frames.continuation:
-        return this.#headerBlock(this.#blocks.addContinuation(frame));
+        return this.#onHeaderBlock(this.#blocks.addContinuation(frame));
       case frames.priority:
         return checkDependency(id, bytes.readUInt32BE(from));
       case frames.rstStream:
-        return this.#reset(id, bytes.readUInt32BE(from));
+        return this.#onReset(id, bytes.readUInt32BE(from));
       case frames.settings:
-        return this.#settings(frame);
+        return this.#onSettings(frame);
       case frames.pushPromise:
-        throw new ConnectionFault(errors.protocolError, 'server push is not supported');
+        throw new ConnectionError(errors.protocolError, 'server push is not supported');
       case frames.ping:
-        return this.#ping(bytes.subarray(from, from + 8), (frame.flags & flags.ack) !== 0);
+        return this.#onPing(bytes.subarray(from, from + 8), (frame.flags & flags.ack) !== 0);
       case frames.goAway:
         return this.#onGoAway(uint31At(bytes, from));
       case frames.windowUpdate:
-        return this.#windowUpdate(id, uint31At(bytes, from));
+        return this.#onWindowUpdate(id, uint31At(bytes, from));
       default: // Unknown frame types must be ignored.
     }
   }
 
-  #ping(payload: Buffer, isAck: boolean): void {
+  #onPing(payload: Buffer, isAck: boolean): void {
     if (!isAck) {
       this.output.ping(payload, true);
       // gRPC clients ping less often after a GOAWAY with the text "too_many_pings".
-      if (this.#pings.add()) throw new ConnectionFault(errors.enhanceYourCalm, 'too_many_pings');
+      if (this.#pings.add()) throw new ConnectionError(errors.enhanceYourCalm, 'too_many_pings');
     } else if (payload.equals(closingPing)) this.#onPong?.();
   }
 
@@ -243,13 +243,13 @@ export class Connection implements StreamConnection {
   #onGoAway(last: number): void {
     this.#options.onGoAway?.();
     for (const stream of [...this.#streams.values()]) {
-      if (!this.ids.isOwn(stream.id) || stream.id <= last) continue;
+      if (!this.ids.isLocal(stream.id) || stream.id <= last) continue;
       this.#removeStream(stream);
       stream.receiver?.onReset(errors.refusedStream);
     }
   }
 
-  #data({ flags: flag, id, bytes, from, to }: Frame): void {
+  #onData({ flags: flag, id, bytes, from, to }: Frame): void {
     const length = to - from;
     this.ids.checkOpened(id);
     this.#receiveWindow.take(length);
@@ -257,11 +257,11 @@ export class Connection implements StreamConnection {
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.isRemoteClosed) {
       if (this.ids.isLate(id)) return;
-      throw new StreamFault(errors.streamClosed, 'DATA on a closed stream');
+      throw new StreamError(errors.streamClosed, 'DATA on a closed stream');
     }
     stream.receiveWindow -= length;
     if (stream.receiveWindow < 0) {
-      throw new StreamFault(errors.flowControlError, 'DATA exceeds the flow-control window');
+      throw new StreamError(errors.flowControlError, 'DATA exceeds the flow-control window');
     }
     if (stream.expectedBytes !== null) stream.expectedBytes -= end - start;
     const isEnd = (flag & flags.endStream) !== 0;
@@ -269,16 +269,16 @@ export class Connection implements StreamConnection {
       this.#idleFrames.clear();
       stream.receiver?.onData(bytes, start, end);
     }
-    if (isEnd) return this.#remoteEnded(stream);
+    if (isEnd) return this.#onRemoteEnd(stream);
     if (stream.receiveWindow < maxReceiveWindowBytes / 2) {
       this.output.windowUpdate(id, maxReceiveWindowBytes - stream.receiveWindow);
       stream.receiveWindow = maxReceiveWindowBytes;
     }
   }
 
-  #remoteEnded(stream: Stream): void {
+  #onRemoteEnd(stream: Stream): void {
     if (stream.expectedBytes !== null && stream.expectedBytes !== 0) {
-      throw new StreamFault(errors.protocolError, 'content-length does not match the body');
+      throw new StreamError(errors.protocolError, 'content-length does not match the body');
     }
     if (stream.isRemoteClosed) return;
     stream.isRemoteClosed = true;
@@ -291,29 +291,29 @@ export class Connection implements StreamConnection {
     if (stream.isLocalClosed && stream.isRemoteClosed) this.#removeStream(stream);
   }
 
-  #headers(frame: Frame): void {
+  #onHeaders(frame: Frame): void {
     const { flags: flag, id, bytes } = frame;
     const { start: first, end } = withoutPadding(flag, bytes, frame.from, frame.to);
-    if (!(flag & flags.priority)) return this.#headerBlock(this.#blocks.begin(frame, first, end));
-    if (end - first < 5) throw new ConnectionFault(errors.frameSizeError, 'HEADERS is too short');
+    if (!(flag & flags.priority)) return this.#onHeaderBlock(this.#blocks.begin(frame, first, end));
+    if (end - first < 5) throw new ConnectionError(errors.frameSizeError, 'HEADERS is too short');
     const dependency = bytes.readUInt32BE(first);
     // The block is decoded first, because it changes the HPACK dynamic table.
-    this.#headerBlock(this.#blocks.begin(frame, first + 5, end));
+    this.#onHeaderBlock(this.#blocks.begin(frame, first + 5, end));
     checkDependency(id, dependency);
   }
 
-  #headerBlock(block: HeaderBlock | null): void {
+  #onHeaderBlock(block: HeaderBlock | null): void {
     if (block === null) return;
     const { id, isEnd } = block;
     const headers = this.#decoder.decode(block.bytes, block.from, block.to);
     const known = this.ids.wasOpened(id) ? this.#streams.get(id) : undefined;
-    if (known !== undefined) return this.#moreHeaders(known, headers, isEnd);
+    if (known !== undefined) return this.#onMoreHeaders(known, headers, isEnd);
     if (this.ids.isLate(id)) return;
     this.ids.addRemote(id);
     if (this.#isClosing || this.#streams.size >= this.#maxStreams) {
-      throw new StreamFault(errors.refusedStream, 'not accepting new streams');
+      throw new StreamError(errors.refusedStream, 'not accepting new streams');
     }
-    if (headers === null) throw new StreamFault(errors.enhanceYourCalm, 'the headers are too long');
+    if (headers === null) throw new StreamError(errors.enhanceYourCalm, 'the headers are too long');
     const stream = this.#addStream(id);
     stream.bytes = callBytes;
     for (const text of headers) stream.bytes += text.length;
@@ -321,37 +321,37 @@ export class Connection implements StreamConnection {
     stream.expectedBytes = checkRequest(headers);
     this.#idleFrames.clear();
     stream.receiver = this.#options.onStream?.(stream, headers) ?? null;
-    if (isEnd) this.#remoteEnded(stream);
+    if (isEnd) this.#onRemoteEnd(stream);
   }
 
   /** Handles HEADERS on an existing stream: response headers or trailers. */
-  #moreHeaders(stream: Stream, headers: Headers | null, isEnd: boolean): void {
+  #onMoreHeaders(stream: Stream, headers: Headers | null, isEnd: boolean): void {
     if (stream.isRemoteClosed)
-      throw new StreamFault(errors.streamClosed, 'HEADERS on a closed stream');
-    if (headers === null) throw new StreamFault(errors.enhanceYourCalm, 'the headers are too long');
+      throw new StreamError(errors.streamClosed, 'HEADERS on a closed stream');
+    if (headers === null) throw new StreamError(errors.enhanceYourCalm, 'the headers are too long');
     if (this.#options.isServer) {
-      if (!isEnd) throw new StreamFault(errors.protocolError, 'trailers must end a request');
+      if (!isEnd) throw new StreamError(errors.protocolError, 'trailers must end a request');
       checkNames(headers, 0);
     }
     this.#idleFrames.clear();
     stream.receiver?.onHeaders?.(headers);
-    if (isEnd) this.#remoteEnded(stream);
+    if (isEnd) this.#onRemoteEnd(stream);
   }
 
-  #reset(id: number, code: number): void {
+  #onReset(id: number, code: number): void {
     this.ids.checkOpened(id);
     const stream = this.#streams.get(id);
     if (stream === undefined) return;
     this.#removeStream(stream);
     stream.receiver?.onReset(code);
     if (this.#options.isServer && this.#cancelled.add()) {
-      throw new ConnectionFault(errors.enhanceYourCalm, 'too many cancelled streams');
+      throw new ConnectionError(errors.enhanceYourCalm, 'too many cancelled streams');
     }
   }
 
   #removeStream(stream: Stream): void {
     this.#streams.delete(stream.id);
-    this.sendWindow.forget(stream);
+    this.sendWindow.remove(stream);
     this.#drop(stream);
     this.#closeIfDone();
   }
@@ -362,10 +362,10 @@ export class Connection implements StreamConnection {
     stream.drop();
   }
 
-  #settings({ flags: flag, bytes, from, to }: Frame): void {
+  #onSettings({ flags: flag, bytes, from, to }: Frame): void {
     if (flag & flags.ack) {
-      if (to > from) throw new ConnectionFault(errors.frameSizeError, 'SETTINGS is too long');
-      return this.#receiveWindow.acknowledged(performance.now());
+      if (to > from) throw new ConnectionError(errors.frameSizeError, 'SETTINGS is too long');
+      return this.#receiveWindow.onSettingsAck(performance.now());
     }
     this.#hasSettings = true;
     for (let at = from; at < to; at += 6) {
@@ -381,11 +381,11 @@ export class Connection implements StreamConnection {
     this.sendWindow.pump();
   }
 
-  #windowUpdate(id: number, credit: number): void {
+  #onWindowUpdate(id: number, credit: number): void {
     if (id !== 0) this.ids.checkOpened(id);
     if (credit === 0) {
-      const Fault = id === 0 ? ConnectionFault : StreamFault;
-      throw new Fault(errors.protocolError, 'WINDOW_UPDATE of 0');
+      const ErrorClass = id === 0 ? ConnectionError : StreamError;
+      throw new ErrorClass(errors.protocolError, 'WINDOW_UPDATE of 0');
     }
     if (id === 0) {
       this.#options.onCredit?.();
@@ -444,7 +444,7 @@ export class Connection implements StreamConnection {
     this.#socket.once('close', cancel);
   }
 
-  #ended(): void {
+  #onSocketClosed(): void {
     this.#isEnded = true;
     const open = [...this.#streams.values()];
     this.#streams.clear();

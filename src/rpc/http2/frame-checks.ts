@@ -2,13 +2,13 @@
 
 import type { Frame } from './frame-reader.ts';
 import {
-  ConnectionFault,
+  ConnectionError,
   errors,
   flags,
   frames,
   maxFrameBytes,
   maxWindowBytes,
-  StreamFault,
+  StreamError,
   settings,
 } from './protocol.ts';
 
@@ -21,19 +21,19 @@ const streamFrameTypes: readonly number[] = [
 ];
 const connectionFrameTypes: readonly number[] = [frames.settings, frames.ping, frames.goAway];
 
-/** @throws ConnectionFault or StreamFault when the frame has a wrong length or stream */
+/** @throws ConnectionError or StreamError when the frame has a wrong length or stream */
 export function checkFrame({ type, id, from, to }: Frame): void {
   // Fast path for the most common frames.
   if (id !== 0 && (type === frames.data || type === frames.headers)) return;
   checkLength(type, to - from);
   if (!(id === 0 ? streamFrameTypes : connectionFrameTypes).includes(type)) return;
-  throw new ConnectionFault(
+  throw new ConnectionError(
     errors.protocolError,
     `unexpected frame of type ${type} on stream ${id}`,
   );
 }
 
-/** @throws ConnectionFault when there is more padding than payload */
+/** @throws ConnectionError when there is more padding than payload */
 export function withoutPadding(
   flag: number,
   bytes: Buffer,
@@ -43,7 +43,7 @@ export function withoutPadding(
   if (!(flag & flags.padded)) return { start: from, end: to };
   const padding = bytes[from] as number;
   if (to === from || padding >= to - from) {
-    throw new ConnectionFault(errors.protocolError, 'frame padding exceeds the payload length');
+    throw new ConnectionError(errors.protocolError, 'frame padding exceeds the payload length');
   }
   return { start: from + 1, end: to - padding };
 }
@@ -58,8 +58,8 @@ const frameLengths: { readonly [type: number]: number } = {
 
 function checkLength(type: number, length: number): void {
   if (length === (frameLengths[type] ?? length) && isComplete(type, length)) return;
-  const Fault = type === frames.priority ? StreamFault : ConnectionFault;
-  throw new Fault(
+  const ErrorClass = type === frames.priority ? StreamError : ConnectionError;
+  throw new ErrorClass(
     errors.frameSizeError,
     `invalid length for a frame of type ${type}: ${length} bytes`,
   );
@@ -67,21 +67,21 @@ function checkLength(type: number, length: number): void {
 
 export function checkDependency(id: number, dependency: number): void {
   if ((dependency & 0x7fffffff) === id) {
-    throw new StreamFault(errors.protocolError, 'a stream depends on itself');
+    throw new StreamError(errors.protocolError, 'a stream depends on itself');
   }
 }
 
-/** @throws ConnectionFault when a setting has an invalid value */
+/** @throws ConnectionError when a setting has an invalid value */
 export function checkSetting(name: number, value: number): void {
   if (name === settings.enablePush && value > 1) {
-    throw new ConnectionFault(errors.protocolError, 'ENABLE_PUSH must be 0 or 1');
+    throw new ConnectionError(errors.protocolError, 'ENABLE_PUSH must be 0 or 1');
   }
   if (name === settings.initialWindowSize && value > maxWindowBytes) {
-    throw new ConnectionFault(errors.flowControlError, 'INITIAL_WINDOW_SIZE is too large');
+    throw new ConnectionError(errors.flowControlError, 'INITIAL_WINDOW_SIZE is too large');
   }
   const isFrameSize = value >= maxFrameBytes && value < 2 ** 24;
   if (name === settings.maxFrameSize && !isFrameSize) {
-    throw new ConnectionFault(errors.protocolError, 'MAX_FRAME_SIZE is out of range');
+    throw new ConnectionError(errors.protocolError, 'MAX_FRAME_SIZE is out of range');
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { ReassemblyBuffer } from '../reassembly-buffer.ts';
 import {
-  ConnectionFault,
+  ConnectionError,
   errors,
   frameHeaderBytes,
   maxFrameBytes,
@@ -21,7 +21,7 @@ export interface Frame {
 }
 
 export class FrameReader {
-  #prefaceLeft: string;
+  #remainingPreface: string;
   /** The bytes of a partially received frame. */
   readonly #pending = new ReassemblyBuffer();
   /** The total size of the partially received frame, or the header size until the header is complete. */
@@ -29,13 +29,13 @@ export class FrameReader {
 
   /** @param hasPreface whether the peer is a client */
   constructor(hasPreface: boolean) {
-    this.#prefaceLeft = hasPreface ? preface : '';
+    this.#remainingPreface = hasPreface ? preface : '';
   }
 
   /**
    * Parses a chunk without retaining it.
    *
-   * @throws ConnectionFault when the preface is invalid, or a frame is too large
+   * @throws ConnectionError when the preface is invalid, or a frame is too large
    */
   push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
     let rest = chunk;
@@ -52,7 +52,7 @@ export class FrameReader {
 
   #read(bytes: Buffer, onFrame: (frame: Frame) => void): void {
     const end = bytes.length;
-    let at = this.#prefaceLeft === '' ? 0 : this.#skipPreface(bytes);
+    let at = this.#remainingPreface === '' ? 0 : this.#skipPreface(bytes);
     this.#neededBytes = frameHeaderBytes;
     while (end - at >= frameHeaderBytes) {
       const length =
@@ -60,7 +60,7 @@ export class FrameReader {
         ((bytes[at + 1] as number) << 8) |
         (bytes[at + 2] as number);
       if (length > maxFrameBytes) {
-        throw new ConnectionFault(errors.frameSizeError, `frame too large: ${length} bytes`);
+        throw new ConnectionError(errors.frameSizeError, `frame too large: ${length} bytes`);
       }
       const from = at + frameHeaderBytes;
       const to = from + length;
@@ -76,11 +76,11 @@ export class FrameReader {
   }
 
   #skipPreface(bytes: Buffer): number {
-    const part = bytes.toString('latin1', 0, this.#prefaceLeft.length);
-    if (!this.#prefaceLeft.startsWith(part)) {
-      throw new ConnectionFault(errors.protocolError, 'invalid HTTP/2 connection preface');
+    const part = bytes.toString('latin1', 0, this.#remainingPreface.length);
+    if (!this.#remainingPreface.startsWith(part)) {
+      throw new ConnectionError(errors.protocolError, 'invalid HTTP/2 connection preface');
     }
-    this.#prefaceLeft = this.#prefaceLeft.slice(part.length);
+    this.#remainingPreface = this.#remainingPreface.slice(part.length);
     return part.length;
   }
 }

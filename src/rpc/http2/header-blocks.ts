@@ -2,7 +2,7 @@
 
 import { ReassemblyBuffer } from '../reassembly-buffer.ts';
 import type { Frame } from './frame-reader.ts';
-import { ConnectionFault, errors, flags, frameHeaderBytes, frames } from './protocol.ts';
+import { ConnectionError, errors, flags, frameHeaderBytes, frames } from './protocol.ts';
 
 /** The maximum encoded size of a header block, in bytes. */
 const maxBlockBytes = 64 * 1024;
@@ -20,10 +20,10 @@ export class HeaderBlocks {
   #open: { readonly id: number; readonly isEnd: boolean; bytes: number } | null = null;
   readonly #pending = new ReassemblyBuffer();
 
-  /** @throws ConnectionFault when the frame comes in the middle of a block to which it does not belong */
+  /** @throws ConnectionError when the frame comes in the middle of a block to which it does not belong */
   check({ type, id }: Frame): void {
     if (this.#open === null || (type === frames.continuation && id === this.#open.id)) return;
-    throw new ConnectionFault(
+    throw new ConnectionError(
       errors.protocolError,
       'a header block is interrupted by another frame',
     );
@@ -41,12 +41,12 @@ export class HeaderBlocks {
   /** Handles a CONTINUATION frame. Returns the block once it is complete. */
   addContinuation({ flags: flag, bytes, from, to }: Frame): HeaderBlock | null {
     const open = this.#open;
-    if (open === null) throw new ConnectionFault(errors.protocolError, 'unexpected CONTINUATION');
+    if (open === null) throw new ConnectionError(errors.protocolError, 'unexpected CONTINUATION');
     this.#pending.add(bytes.subarray(from, to));
     // Count the frame header too, so that a flood of empty frames reaches the limit.
     open.bytes += to - from + frameHeaderBytes;
     if (open.bytes > maxBlockBytes) {
-      throw new ConnectionFault(errors.enhanceYourCalm, 'a header block is too long');
+      throw new ConnectionError(errors.enhanceYourCalm, 'a header block is too long');
     }
     if (!(flag & flags.endHeaders)) return null;
     this.#open = null;

@@ -8,7 +8,7 @@ import {
   HeaderTable,
 } from './header-table.ts';
 import { decodeHuffman } from './huffman.ts';
-import { ConnectionFault, errors } from './protocol.ts';
+import { ConnectionError, errors } from './protocol.ts';
 
 /** The maximum size of a decoded header list, including HPACK's per-field overhead. */
 export const maxHeaderListBytes: number = 256 * 1024;
@@ -20,7 +20,8 @@ const commonNames: ReadonlyMap<string, string> = new Map(
 
 const internName = (name: string): string => commonNames.get(name) ?? name;
 
-const fault = (what: string): ConnectionFault => new ConnectionFault(errors.compressionError, what);
+const compressionError = (what: string): ConnectionError =>
+  new ConnectionError(errors.compressionError, what);
 
 export class HeaderDecoder {
   readonly #table = new HeaderTable();
@@ -32,7 +33,7 @@ export class HeaderDecoder {
    * Decodes a header block. Blocks of refused streams must be decoded too, because they update the dynamic table.
    *
    * @returns null when the header list exceeds `maxHeaderListBytes`
-   * @throws ConnectionFault when the block is not valid
+   * @throws ConnectionError when the block is not valid
    */
   decode(block: Buffer, from = 0, to: number = block.length): Headers | null {
     this.#bytes = block;
@@ -44,9 +45,11 @@ export class HeaderDecoder {
     while (this.#at < to) {
       const first = block[this.#at] as number;
       if (first >= 0x20 && first < 0x40) {
-        if (hasField) throw fault('dynamic table size update after the start of a header block');
+        if (hasField)
+          throw compressionError('dynamic table size update after the start of a header block');
         const maxBytes = this.#integer(5);
-        if (maxBytes > defaultTableBytes) throw fault('dynamic table size exceeds the limit');
+        if (maxBytes > defaultTableBytes)
+          throw compressionError('dynamic table size exceeds the limit');
         this.#table.resize(maxBytes);
         continue;
       }
@@ -60,7 +63,7 @@ export class HeaderDecoder {
 
   #entry(index: number): Field {
     const field = this.#table.at(index);
-    if (field === undefined) throw fault(`invalid header table index ${index}`);
+    if (field === undefined) throw compressionError(`invalid header table index ${index}`);
     return field;
   }
 
@@ -79,7 +82,7 @@ export class HeaderDecoder {
     let value = this.#next() & prefixMax;
     if (value < prefixMax) return value;
     for (let shift = 0; ; shift += 7) {
-      if (shift > 21) throw fault('HPACK integer is too large');
+      if (shift > 21) throw compressionError('HPACK integer is too large');
       const byte = this.#next();
       value += (byte & 127) << shift;
       if (byte < 128) return value;
@@ -91,16 +94,16 @@ export class HeaderDecoder {
     const length = this.#integer(7);
     const from = this.#at;
     const to = from + length;
-    if (to > this.#end) throw fault('truncated HPACK string');
+    if (to > this.#end) throw compressionError('truncated HPACK string');
     this.#at = to;
     if (!isHuffman) return this.#bytes.toString('latin1', from, to);
     const text = decodeHuffman(this.#bytes, from, to);
-    if (text === null) throw fault('invalid Huffman-encoded string');
+    if (text === null) throw compressionError('invalid Huffman-encoded string');
     return text;
   }
 
   #next(): number {
-    if (this.#at >= this.#end) throw fault('truncated header block');
+    if (this.#at >= this.#end) throw compressionError('truncated header block');
     return this.#bytes[this.#at++] as number;
   }
 }

@@ -50,7 +50,7 @@ export const errors = {
 } as const;
 
 /** An HTTP/2 connection error: a protocol violation that closes the connection. */
-export class ConnectionFault extends Error {
+export class ConnectionError extends Error {
   override readonly name: string = 'ConnectionError';
   readonly code: number;
 
@@ -61,7 +61,7 @@ export class ConnectionFault extends Error {
 }
 
 /** An HTTP/2 stream error: a protocol violation that resets one stream. */
-export class StreamFault extends Error {
+export class StreamError extends Error {
   override readonly name: string = 'StreamError';
   readonly code: number;
 

@@ -50,7 +50,7 @@ export class ReadThrottle {
    * Call this after each chunk, to pause the socket if necessary. Node.js reads up to 2 MB from a socket without
    * yielding. That may be tens of thousands of requests, and Raft heartbeats would wait for all of them.
    */
-  handled(chunkBytes: number): void {
+  afterChunk(chunkBytes: number): void {
     this.#turnBytes += chunkBytes;
     this.#excessBytes = this.#isFull() ? this.#excessBytes + chunkBytes : 0;
     if (this.#mustWait) this.#socket.pause();

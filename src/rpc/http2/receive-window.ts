@@ -6,7 +6,7 @@
  */
 
 import { initialReceiveWindowBytes, maxReceiveWindowBytes } from './limits.ts';
-import { ConnectionFault, errors, maxFrameBytes } from './protocol.ts';
+import { ConnectionError, errors, maxFrameBytes } from './protocol.ts';
 
 /** The queueing delay that a full window may cause. The headroom also lets throughput, and thus the window, grow. */
 const queueMs = 600;
@@ -28,7 +28,7 @@ export class ReceiveWindow {
   #roundTripMs: number | null = null;
   #sizeBytes = initialReceiveWindowBytes;
   /** The bytes that the peer may send without more credit. */
-  #leftBytes = initialReceiveWindowBytes;
+  #remainingBytes = initialReceiveWindowBytes;
   #renewedMs: number;
   /** The current throughput sample: the bytes received since `sinceMs`. A new sample begins after `untilMs`. */
   #sample = { bytes: 0, sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY };
@@ -40,7 +40,7 @@ export class ReceiveWindow {
   }
 
   /** Measures the round trip when the peer acknowledges the settings. Later round trips would include queueing. */
-  acknowledged(nowMs: number): void {
+  onSettingsAck(nowMs: number): void {
     this.#roundTripMs ??= Math.min(nowMs - this.#openedMs, maxRoundTripMs);
   }
 
@@ -49,11 +49,11 @@ export class ReceiveWindow {
     return this.#roundTripMs ?? 0;
   }
 
-  /** @throws ConnectionFault when the data exceeds the window */
+  /** @throws ConnectionError when the data exceeds the window */
   take(bytes: number): void {
-    this.#leftBytes -= bytes;
-    if (this.#leftBytes < 0) {
-      throw new ConnectionFault(errors.flowControlError, 'DATA exceeds the flow-control window');
+    this.#remainingBytes -= bytes;
+    if (this.#remainingBytes < 0) {
+      throw new ConnectionError(errors.flowControlError, 'DATA exceeds the flow-control window');
     }
   }
 
@@ -63,7 +63,9 @@ export class ReceiveWindow {
    */
   isCreditDue(nowMs: number): boolean {
     const isRecent = nowMs - this.#renewedMs < creditMs;
-    return this.#sizeBytes - this.#leftBytes >= (isRecent ? this.#sizeBytes / 8 : maxFrameBytes);
+    return (
+      this.#sizeBytes - this.#remainingBytes >= (isRecent ? this.#sizeBytes / 8 : maxFrameBytes)
+    );
   }
 
   /** Replenishes the window, and grows it if the throughput requires. Returns the credit to send. */
@@ -76,12 +78,12 @@ export class ReceiveWindow {
       this.#sample = { bytes: 0, sinceMs: this.#renewedMs, untilMs: nowMs + sampleMs };
     }
     this.#renewedMs = nowMs;
-    this.#sample.bytes += this.#sizeBytes - this.#leftBytes;
+    this.#sample.bytes += this.#sizeBytes - this.#remainingBytes;
     const bytesPerMs = this.#sample.bytes / Math.max(sampleMs, nowMs - this.#sample.sinceMs);
-    const wantedBytes = Math.floor(bytesPerMs * windowMs);
-    this.#sizeBytes = Math.min(Math.max(this.#sizeBytes, wantedBytes), maxReceiveWindowBytes);
-    const credit = this.#sizeBytes - this.#leftBytes;
-    this.#leftBytes = this.#sizeBytes;
+    const targetBytes = Math.floor(bytesPerMs * windowMs);
+    this.#sizeBytes = Math.min(Math.max(this.#sizeBytes, targetBytes), maxReceiveWindowBytes);
+    const credit = this.#sizeBytes - this.#remainingBytes;
+    this.#remainingBytes = this.#sizeBytes;
     return credit;
   }
 }

@@ -1,7 +1,7 @@
 /** Checks the header fields of requests (RFC 9113, section 8). */
 
 import type { Headers } from './header-table.ts';
-import { errors, StreamFault } from './protocol.ts';
+import { errors, StreamError } from './protocol.ts';
 
 /** Connection-specific HTTP/1.1 headers, which HTTP/2 forbids. */
 const forbidden: ReadonlySet<string> = new Set([
@@ -20,7 +20,7 @@ const isCommonName = (name: string): boolean =>
   name === 'grpc-accept-encoding' ||
   name === 'client-api-version';
 
-const malformed = (what: string): StreamFault => new StreamFault(errors.protocolError, what);
+const malformed = (what: string): StreamError => new StreamError(errors.protocolError, what);
 
 /** The value of a header field, or undefined. */
 export function headerOf(headers: Headers, name: string): string | undefined {
@@ -34,7 +34,7 @@ export function headerOf(headers: Headers, name: string): string | undefined {
  * Checks a request's headers.
  *
  * @returns the announced length of its body; null without one
- * @throws StreamFault when they are malformed
+ * @throws StreamError when they are malformed
  */
 export function checkRequest(headers: Headers): number | null {
   let seen = 0;
@@ -62,7 +62,7 @@ function bitOf(name: string): number {
   return name === ':authority' ? 8 : 0;
 }
 
-/** @throws StreamFault if a header at or after index `from` is not allowed in a request */
+/** @throws StreamError if a header at or after index `from` is not allowed in a request */
 export function checkNames(headers: Headers, from: number): void {
   for (let at = from; at < headers.length; at += 2) {
     const name = headers[at] as string;

@@ -1,7 +1,7 @@
 /** Outbound flow control: the connection's send window, and the queue of blocked streams. */
 
 import {
-  ConnectionFault,
+  ConnectionError,
   defaultWindowBytes,
   errors,
   maxFrameBytes,
@@ -15,14 +15,14 @@ interface Sender {
   pump(maxBytes?: number): void;
 }
 
-const tooLarge = (): ConnectionFault =>
-  new ConnectionFault(errors.flowControlError, 'flow-control window overflow');
+const overflowError = (): ConnectionError =>
+  new ConnectionError(errors.flowControlError, 'flow-control window overflow');
 
 export class SendWindow {
   /** The remaining connection-level window, in bytes. */
-  left: number = defaultWindowBytes;
+  remainingBytes: number = defaultWindowBytes;
   /** The initial window of each new stream, in bytes. */
-  streamBytes: number = defaultWindowBytes;
+  initialStreamBytes: number = defaultWindowBytes;
   /** The number of bytes queued in all streams. */
   waitingBytes = 0;
   readonly #waiting = new Set<Sender>();
@@ -38,23 +38,23 @@ export class SendWindow {
     this.#waiting.add(stream);
   }
 
-  forget(stream: Sender): void {
+  remove(stream: Sender): void {
     this.#waiting.delete(stream);
   }
 
-  /** @throws ConnectionFault when the window becomes too large */
+  /** @throws ConnectionError when the window becomes too large */
   addCredit(bytes: number): void {
-    this.left += bytes;
-    if (this.left > maxWindowBytes) throw tooLarge();
+    this.remainingBytes += bytes;
+    if (this.remainingBytes > maxWindowBytes) throw overflowError();
     this.pump();
   }
 
   /** Applies SETTINGS_INITIAL_WINDOW_SIZE. Open streams are adjusted by the difference, and may go negative. */
   resizeStreams(streams: Iterable<Sender>, bytes: number): void {
-    const change = bytes - this.streamBytes;
-    this.streamBytes = bytes;
+    const change = bytes - this.initialStreamBytes;
+    this.initialStreamBytes = bytes;
     for (const stream of streams) {
-      if (stream.sendWindow + change > maxWindowBytes) throw tooLarge();
+      if (stream.sendWindow + change > maxWindowBytes) throw overflowError();
       stream.sendWindow += change;
     }
   }
@@ -64,12 +64,12 @@ export class SendWindow {
     /** The number of consecutive streams that were blocked by their own windows. */
     let stuck = 0;
     for (const stream of this.#waiting) {
-      if (this.left <= 0 || stuck >= this.#waiting.size || this.#isBusy()) return;
-      const { left } = this;
+      if (this.remainingBytes <= 0 || stuck >= this.#waiting.size || this.#isBusy()) return;
+      const { remainingBytes } = this;
       // A stream that has more to send adds itself to the end of the queue again.
       this.#waiting.delete(stream);
       stream.pump(maxFrameBytes);
-      if (this.left < left) stuck = 0;
+      if (this.remainingBytes < remainingBytes) stuck = 0;
       else if (this.#waiting.has(stream)) stuck++;
     }
   }

@@ -1,7 +1,7 @@
 /** Allocates and validates the stream IDs of a connection. Client-initiated streams have odd IDs. */
 
 import { maxRememberedResets } from './limits.ts';
-import { ConnectionFault, errors, maxStreamId } from './protocol.ts';
+import { ConnectionError, errors, maxStreamId } from './protocol.ts';
 
 export class StreamIds {
   readonly #isServer: boolean;
@@ -36,37 +36,37 @@ export class StreamIds {
   /**
    * Records a stream that the peer has opened.
    *
-   * @throws ConnectionFault when the peer may not use this ID
+   * @throws ConnectionError when the peer may not use this ID
    */
   addRemote(id: number): void {
-    if (!this.#isServer || this.isOwn(id)) {
-      throw new ConnectionFault(errors.protocolError, `unexpected HEADERS on stream ${id}`);
+    if (!this.#isServer || this.isLocal(id)) {
+      throw new ConnectionError(errors.protocolError, `unexpected HEADERS on stream ${id}`);
     }
     if (id <= this.#lastRemote) {
-      throw new ConnectionFault(errors.streamClosed, 'HEADERS on a closed stream');
+      throw new ConnectionError(errors.streamClosed, 'HEADERS on a closed stream');
     }
     this.#lastRemote = id;
   }
 
-  isOwn(id: number): boolean {
+  isLocal(id: number): boolean {
     return (id % 2 === 0) === this.#isServer;
   }
 
   /** Whether either side has ever opened this stream. */
   wasOpened(id: number): boolean {
-    return this.isOwn(id) ? id < this.#next : id <= this.#lastRemote;
+    return this.isLocal(id) ? id < this.#next : id <= this.#lastRemote;
   }
 
-  /** @throws ConnectionFault unless `wasOpened` */
+  /** @throws ConnectionError unless `wasOpened` */
   checkOpened(id: number): void {
     if (this.wasOpened(id)) return;
-    throw new ConnectionFault(errors.protocolError, `stream ${id} was never opened`);
+    throw new ConnectionError(errors.protocolError, `stream ${id} was never opened`);
   }
 
   /** Records that this side has reset a stream. */
   addReset(id: number): void {
     // Locally opened streams need no record, because `isLate` recognizes them by ID.
-    if (this.isOwn(id)) return;
+    if (this.isLocal(id)) return;
     this.#resets.add(id);
     const [oldest = id] = this.#resets;
     if (this.#resets.size > maxRememberedResets) this.#resets.delete(oldest);
@@ -74,6 +74,6 @@ export class StreamIds {
 
   /** Whether frames on this closed stream must be ignored, because the peer may have sent them before a reset. */
   isLate(id: number): boolean {
-    return this.#resets.has(id) || (this.isOwn(id) && id < this.#next);
+    return this.#resets.has(id) || (this.isLocal(id) && id < this.#next);
   }
 }

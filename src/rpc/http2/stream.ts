@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers';
 import { releaseBlock } from '../block-pool.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { Headers } from './header-table.ts';
-import { errors, maxFrameBytes, maxWindowBytes, StreamFault } from './protocol.ts';
+import { errors, maxFrameBytes, maxWindowBytes, StreamError } from './protocol.ts';
 import type { SendWindow } from './send-window.ts';
 
 /** Receives the peer's headers and data on a stream. */
@@ -80,10 +80,10 @@ export class Stream {
   sendNow(length: number, head: Uint8Array, parts: readonly Uint8Array[]): boolean {
     const { sendWindow, output } = this.#connection;
     const isWaiting = this.#waiting.length > 0 || this.#isEnding || this.isLocalClosed;
-    const allowedBytes = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);
+    const allowedBytes = Math.min(this.sendWindow, sendWindow.remainingBytes, maxFrameBytes);
     if (isWaiting || length > allowedBytes) return false;
     this.sendWindow -= length;
-    sendWindow.left -= length;
+    sendWindow.remainingBytes -= length;
     output.data(this.id, length, false);
     output.bytes(head);
     for (let at = 0; at < parts.length; at++) output.bytes(parts[at] as Uint8Array);
@@ -128,7 +128,7 @@ export class Stream {
     let sent = 0;
     for (let bytes = 0; sent < waiting.length && bytes < maxBytes; ) {
       const next = waiting[sent] as Uint8Array;
-      const allowedBytes = Math.min(this.sendWindow, sendWindow.left, maxFrameBytes);
+      const allowedBytes = Math.min(this.sendWindow, sendWindow.remainingBytes, maxFrameBytes);
       if (allowedBytes <= 0 || output.isBusy) break;
       const part = next.length <= allowedBytes ? next : next.subarray(0, allowedBytes);
       if (part === next) sent++;
@@ -136,7 +136,7 @@ export class Stream {
       bytes += part.length;
       this.#countWaiting(-part.length);
       this.sendWindow -= part.length;
-      sendWindow.left -= part.length;
+      sendWindow.remainingBytes -= part.length;
       const isLast = this.#isEnding && this.#trailers === null && sent === waiting.length;
       output.data(this.id, part.length, isLast);
       output.bytes(part);
@@ -153,11 +153,11 @@ export class Stream {
     this.#connection.sendWindow.waitingBytes += bytes;
   }
 
-  /** @throws StreamFault when the window becomes too large */
+  /** @throws StreamError when the window becomes too large */
   addCredit(bytes: number): void {
     this.sendWindow += bytes;
     if (this.sendWindow > maxWindowBytes) {
-      throw new StreamFault(errors.flowControlError, 'stream flow-control window overflow');
+      throw new StreamError(errors.flowControlError, 'stream flow-control window overflow');
     }
   }
 

@@ -5,15 +5,15 @@
 
 // Do not use the global `setImmediate`: fake timers in an application's tests replace it, which would stall all I/O.
 import { setImmediate } from 'node:timers';
-import { writing } from '../../common/end-of-turn.ts';
+import { writePhase } from '../../common/end-of-turn.ts';
 
 /**
  * The time that all connections together may spend on reading per event loop turn. It is longer than other time slices,
  * because an overloaded server must still read a request in order to reject it.
  */
-const readingMs = 20;
+const readBudgetMs = 20;
 
-const writingMs = 10;
+const writeBudgetMs = 10;
 
 class ReadBudget {
   #usedMs = 0;
@@ -21,7 +21,7 @@ class ReadBudget {
   readonly #paused: (() => void)[] = [];
 
   get isUsedUp(): boolean {
-    return this.#usedMs >= readingMs;
+    return this.#usedMs >= readBudgetMs;
   }
 
   spend(ms: number): void {
@@ -47,19 +47,19 @@ export const readBudget: ReadBudget = new ReadBudget();
 
 const flushes: (() => void)[] = [];
 
-/** Calls `flush` at the end of this event loop turn, or in a later turn if earlier flushes take over `writingMs`. */
+/** Calls `flush` at the end of this event loop turn, or in a later turn if earlier flushes take over `writeBudgetMs`. */
 export function flushSoon(flush: () => void): void {
-  if (flushes.push(flush) === 1) writing.add(flushSome);
+  if (flushes.push(flush) === 1) writePhase.add(flushSome);
 }
 
 function flushSome(): void {
-  const untilMs = performance.now() + writingMs;
+  const untilMs = performance.now() + writeBudgetMs;
   let done = 0;
   try {
     do flushes[done++]?.();
     while (done < flushes.length && performance.now() < untilMs);
   } finally {
     flushes.splice(0, done);
-    if (flushes.length > 0) writing.add(flushSome);
+    if (flushes.length > 0) writePhase.add(flushSome);
   }
 }

@@ -18,20 +18,20 @@ interface LongField {
 }
 
 /** Yields JSON fragments whose concatenation equals the serialized result of `toJson`. */
-export function* jsonText<T extends object>(
+export function* toJsonChunks<T extends object>(
   type: MessageType<T>,
   bytes: Uint8Array,
 ): Iterable<string> {
-  const text = new JsonText(type);
+  const text = new IncrementalJsonEncoder(type);
   yield* text.add(bytes);
   yield* text.end();
 }
 
 /** Converts a message that arrives in parts. A repeated field's values must be contiguous, as encoders write them. */
-export class JsonText<T extends object> {
+export class IncrementalJsonEncoder<T extends object> {
   readonly #type: MessageType<T>;
   /** The name of the repeated field whose JSON array is still open, or null. */
-  #list: string | null = null;
+  #openArrayName: string | null = null;
   #separator = '{';
 
   constructor(type: MessageType<T>) {
@@ -50,24 +50,25 @@ export class JsonText<T extends object> {
       for (const [name, value] of Object.entries(toJson(type, short) as object)) {
         const valueText = JSON.stringify(value);
         const isRepeated = Array.isArray(value);
-        text += this.#before(name, isRepeated) + (isRepeated ? valueText.slice(1, -1) : valueText);
+        text +=
+          this.#fieldPrefix(name, isRepeated) + (isRepeated ? valueText.slice(1, -1) : valueText);
       }
       yield text;
       if (long === null) continue;
-      yield this.#before(long.name, long.isRepeated);
-      yield* jsonText(long.type, long.message);
+      yield this.#fieldPrefix(long.name, long.isRepeated);
+      yield* toJsonChunks(long.type, long.message);
     }
   }
 
   *end(): Iterable<string> {
-    yield `${this.#list === null ? '' : ']'}${this.#separator === '{' ? '{' : ''}}`;
+    yield `${this.#openArrayName === null ? '' : ']'}${this.#separator === '{' ? '{' : ''}}`;
   }
 
-  #before(name: string, isRepeated: boolean): string {
-    if (name === this.#list) return ',';
-    const listEnd = this.#list === null ? '' : ']';
+  #fieldPrefix(name: string, isRepeated: boolean): string {
+    if (name === this.#openArrayName) return ',';
+    const listEnd = this.#openArrayName === null ? '' : ']';
     const text = `${listEnd}${this.#separator}"${name}":${isRepeated ? '[' : ''}`;
-    this.#list = isRepeated ? name : null;
+    this.#openArrayName = isRepeated ? name : null;
     this.#separator = ',';
     return text;
   }

@@ -4,7 +4,7 @@
  */
 
 import { type Field, type MessageType, maxDepth } from './message-type.ts';
-import { ProtobufFault } from './reader.ts';
+import { ProtobufError } from './reader.ts';
 
 type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
@@ -47,30 +47,32 @@ function valueToJson({ kind, names, type }: Field, value: unknown): Json {
  * Reads a message. Field names may be spelled as in the .proto file or in camelCase. Unknown ones
  * are ignored, and so are unknown names of an enum's values.
  *
- * @throws ProtobufFault that names the field with an invalid value
+ * @throws ProtobufError that names the field with an invalid value
  */
 export function fromJson<T extends object>(type: MessageType<T>, json: unknown, depth = 0): T {
-  if (depth > maxDepth) throw new ProtobufFault('messages are nested too deeply');
+  if (depth > maxDepth) throw new ProtobufError('messages are nested too deeply');
   if (typeof json !== 'object' || json === null || Array.isArray(json)) {
-    throw new ProtobufFault('expected a JSON object');
+    throw new ProtobufError('expected a JSON object');
   }
   const message: { [name: string]: unknown } = {};
-  let chosen = '';
+  let oneofField = '';
   for (const field of type.fields) {
     const names = [field.protoName, field.name, camelCase(field.protoName)];
     const name = names.find((name) => Object.hasOwn(json, name));
     const value = name === undefined ? null : (json as { readonly [name: string]: unknown })[name];
     if (value === null || value === undefined) continue;
     if (field.isInOneof) {
-      if (chosen !== '') throw new ProtobufFault(`${chosen} and ${name} are mutually exclusive`);
-      chosen = name ?? '';
+      if (oneofField !== '')
+        throw new ProtobufError(`${oneofField} and ${name} are mutually exclusive`);
+      oneofField = name ?? '';
     }
     if (field.isRepeated) {
-      if (!Array.isArray(value)) throw new ProtobufFault(`${name} must be an array`);
+      if (!Array.isArray(value)) throw new ProtobufError(`${name} must be an array`);
       message[field.name] = value.flatMap(
         (item) => valueFromJson(field, item, name ?? '', depth) ?? [],
       );
-    } else message[field.name] = valueFromJson(field, value, name ?? '', depth) ?? field.empty;
+    } else
+      message[field.name] = valueFromJson(field, value, name ?? '', depth) ?? field.defaultValue;
   }
   return type.create(message as Partial<T>);
 }
@@ -84,7 +86,7 @@ function valueFromJson(
   name: string,
   depth: number,
 ): unknown {
-  const wrong = (what: string): ProtobufFault => new ProtobufFault(`${name} ${what}`);
+  const fieldError = (what: string): ProtobufError => new ProtobufError(`${name} ${what}`);
   switch (kind) {
     case 'bytes':
     case 'view': {
@@ -92,14 +94,14 @@ function valueFromJson(
       const digits = typeof value === 'string' ? value.replace(/[\r\n]/g, '') : '?';
       const isBase64 = /^[\w+/-]*={0,2}$/.test(digits);
       if (!isBase64 || digits.replace(/=+$/, '').length % 4 === 1)
-        throw wrong('must be valid base64');
+        throw fieldError('must be valid base64');
       return Buffer.from(digits, 'base64').toString('latin1');
     }
     case 'text':
-      if (typeof value !== 'string') throw wrong('must be a string');
+      if (typeof value !== 'string') throw fieldError('must be a string');
       return value;
     case 'bool':
-      if (typeof value !== 'boolean') throw wrong('must be a boolean');
+      if (typeof value !== 'boolean') throw fieldError('must be a boolean');
       return value;
     case 'uint32':
     case 'int':
@@ -107,10 +109,10 @@ function valueFromJson(
     case 'long':
     case 'unsigned': {
       const number = integerOf(value);
-      if (number === null) throw wrong('must be an integer');
+      if (number === null) throw fieldError('must be an integer');
       const isSigned = kind !== 'unsigned' && kind !== 'uint32';
       if (BigInt[isSigned ? 'asIntN' : 'asUintN'](kind === 'uint32' ? 32 : 64, number) !== number) {
-        throw wrong('is out of range');
+        throw fieldError('is out of range');
       }
       if (kind === 'long' || kind === 'unsigned') return number;
       return kind === 'exact' && !Number.isSafeInteger(Number(number)) ? number : Number(number);
@@ -119,7 +121,7 @@ function valueFromJson(
       if (typeof value === 'string')
         return names.includes(value) ? names.indexOf(value) : undefined;
       if (typeof value === 'number' && (value | 0) === value) return value;
-      throw wrong(`must be one of ${names.join(', ')}`);
+      throw fieldError(`must be one of ${names.join(', ')}`);
     case 'message':
       return type === null ? undefined : fromJson(type(), value, depth + 1);
   }

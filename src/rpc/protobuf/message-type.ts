@@ -2,7 +2,7 @@
  * A table-driven protobuf (proto3) codec. Unknown fields are skipped. Fields with their default value are not written.
  */
 
-import { ProtobufFault, Reader, wireTypes } from './reader.ts';
+import { ProtobufError, Reader, wireTypes } from './reader.ts';
 import { Writer } from './writer.ts';
 
 /** A field of a message; see fields.ts. */
@@ -51,7 +51,7 @@ interface NamedField extends Field {
   readonly protoName: string;
   readonly tag: number;
   /** The field's default value, used when a message omits it. */
-  readonly empty: Value;
+  readonly defaultValue: Value;
 }
 
 const wireTypeOf = (kind: Field['kind']): number =>
@@ -70,7 +70,7 @@ function defaultOf({ kind, isRepeated, isOptional }: Field): Value {
 export class MessageType<T extends object> {
   readonly fields: readonly NamedField[];
   readonly #byNumber: (NamedField | undefined)[] = [];
-  readonly #empty: { [name: string]: Value } = {};
+  readonly #defaults: { [name: string]: Value } = {};
 
   constructor(
     table: { readonly [name in keyof NoInfer<T> & string]: Field },
@@ -81,12 +81,12 @@ export class MessageType<T extends object> {
       protoName:
         spelling === 'as here' ? name : name.replace(/[A-Z]/g, (it) => `_${it.toLowerCase()}`),
       tag: field.number * 8 + wireTypeOf(field.kind),
-      empty: defaultOf(field),
+      defaultValue: defaultOf(field),
       ...field,
     }));
     for (const field of this.fields) {
       this.#byNumber[field.number] = field;
-      this.#empty[field.name] = field.empty;
+      this.#defaults[field.name] = field.defaultValue;
     }
   }
 
@@ -98,10 +98,10 @@ export class MessageType<T extends object> {
 
   /** A message with these fields, and defaults for all others. */
   create(fields: Partial<T> = {}): T {
-    return { ...this.#empty, ...fields } as T;
+    return { ...this.#defaults, ...fields } as T;
   }
 
-  /** @throws ProtobufFault when the bytes are not a valid message of this type */
+  /** @throws ProtobufError when the bytes are not a valid message of this type */
   decode(bytes: Uint8Array, start = 0): T {
     const reader = new Reader(bytes);
     reader.at = start;
@@ -117,12 +117,12 @@ export class MessageType<T extends object> {
 
   /** @param depth the nesting depth of the message */
   read(reader: Reader, end: number, depth: number): T {
-    if (depth > maxDepth) throw new ProtobufFault('messages are nested too deeply');
-    const message = { ...this.#empty };
+    if (depth > maxDepth) throw new ProtobufError('messages are nested too deeply');
+    const message = { ...this.#defaults };
     while (reader.at < end) {
       const tag = reader.uint32(end);
       const field = this.#byNumber[tag >>> 3];
-      if (tag >>> 3 === 0) throw new ProtobufFault('invalid field number 0');
+      if (tag >>> 3 === 0) throw new ProtobufError('invalid field number 0');
       if (field === undefined) reader.skip(tag, end);
       else if (tag === field.tag) {
         const value = readValue(reader, field, end, depth);
@@ -133,7 +133,7 @@ export class MessageType<T extends object> {
           const value = readValue(reader, field, packedEnd, depth);
           message[field.name] = appendValue(message[field.name], value);
         }
-      } else throw new ProtobufFault(`wrong wire type for field ${field.protoName}`);
+      } else throw new ProtobufError(`wrong wire type for field ${field.protoName}`);
     }
     return message as T;
   }
@@ -145,7 +145,7 @@ export class MessageType<T extends object> {
       if (field.isRepeated) {
         for (const item of (value ?? emptyList) as readonly Value[])
           writeField(writer, field, item);
-      } else if (value !== undefined && (field.isOptional || value !== field.empty)) {
+      } else if (value !== undefined && (field.isOptional || value !== field.defaultValue)) {
         writeField(writer, field, value);
       }
     }
@@ -211,6 +211,6 @@ function writeField(writer: Writer, { kind, tag, type }: NamedField, value: Valu
     case 'unsigned':
       return writer.bigVarint(value as bigint);
     case 'message':
-      return writer.sized(() => type?.().write(writer, value as object));
+      return writer.lengthPrefixed(() => type?.().write(writer, value as object));
   }
 }

@@ -4,7 +4,7 @@ import { asBuffer, latin1 } from '../../common/latin1.ts';
 import { bigLeb128At, readLeb128 } from '../../common/leb128.ts';
 
 /** Thrown when the input is not a valid protobuf message. */
-export class ProtobufFault extends Error {
+export class ProtobufError extends Error {
   override readonly name: string = 'ProtobufError';
 }
 
@@ -29,14 +29,14 @@ export class Reader {
   /**
    * Reads a varint. Returns a bigint if the value is not a safe integer.
    *
-   * @throws ProtobufFault when it is longer than 64 bits or goes past `end`
+   * @throws ProtobufError when it is longer than 64 bits or goes past `end`
    */
   #varint(end: number): number | bigint {
     const start = this.at;
     const value = readLeb128(this, end);
     if (value <= Number.MAX_SAFE_INTEGER) return value;
     if (Number.isFinite(value)) return BigInt.asUintN(64, bigLeb128At(this.bytes, start, this.at));
-    throw new ProtobufFault(Number.isNaN(value) ? 'truncated varint' : 'varint is too long');
+    throw new ProtobufError(Number.isNaN(value) ? 'truncated varint' : 'varint is too long');
   }
 
   /** Reads a varint, such as a tag or a length, and truncates it to 32 bits. */
@@ -48,7 +48,7 @@ export class Reader {
   /** Reads a length prefix, and checks that this many bytes remain. */
   length(end: number): number {
     const length = this.uint32(end);
-    if (length > end - this.at) throw new ProtobufFault('truncated field');
+    if (length > end - this.at) throw new ProtobufError('truncated field');
     return length;
   }
 
@@ -97,24 +97,24 @@ export class Reader {
       case wireTypes.groupStart:
         return this.#skipGroup(tag, end, depth);
       default:
-        throw new ProtobufFault(`unknown wire type ${tag & 7}`);
+        throw new ProtobufError(`unknown wire type ${tag & 7}`);
     }
   }
 
   #skipGroup(tag: number, end: number, depth: number): void {
-    if (depth > 50) throw new ProtobufFault('groups are nested too deeply');
+    if (depth > 50) throw new ProtobufError('groups are nested too deeply');
     for (;;) {
       const next = this.uint32(end);
       if ((next & 7) === wireTypes.groupEnd) {
         if (next >>> 3 === tag >>> 3) return;
-        throw new ProtobufFault('mismatched end-group tag');
+        throw new ProtobufError('mismatched end-group tag');
       }
       this.skip(next, end, depth + 1);
     }
   }
 
   #advance(bytes: number, end: number): void {
-    if (bytes > end - this.at) throw new ProtobufFault('truncated field');
+    if (bytes > end - this.at) throw new ProtobufError('truncated field');
     this.at += bytes;
   }
 }

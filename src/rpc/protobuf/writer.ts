@@ -77,7 +77,7 @@ export class Writer {
   }
 
   /** Calls `write`, and then inserts the length of its output as a prefix. */
-  sized(write: () => void): void {
+  lengthPrefixed(write: () => void): void {
     this.#reserve(1);
     const start = this.#at++;
     write();
@@ -88,11 +88,11 @@ export class Writer {
     }
     // The length needs more than the one byte that was left for it.
     const end = this.#at;
-    const more = length < 2 ** 14 ? 1 : length < 2 ** 21 ? 2 : length < 2 ** 28 ? 3 : 4;
-    this.#reserve(more);
-    this.#buffer.copyWithin(start + 1 + more, start + 1, end);
+    const extraBytes = length < 2 ** 14 ? 1 : length < 2 ** 21 ? 2 : length < 2 ** 28 ? 3 : 4;
+    this.#reserve(extraBytes);
+    this.#buffer.copyWithin(start + 1 + extraBytes, start + 1, end);
     this.#at = start;
     this.varint(length);
-    this.#at = end + more;
+    this.#at = end + extraBytes;
   }
 }

@@ -9,10 +9,10 @@
 
 import {
   type BoltContents,
-  BoltFault,
+  BoltError,
   BoltReader,
   type BoltSource,
-  type PlacedEntry,
+  type EntryWithOffset,
   transactionOf,
 } from './reader.ts';
 
@@ -41,11 +41,11 @@ export class ChangingReader implements BoltContents {
     for (const { key, value } of this.placedEntries(bucket)) yield [key, value];
   }
 
-  *placedEntries(bucket: string, after = ''): Iterable<PlacedEntry> {
+  *placedEntries(bucket: string, after = ''): Iterable<EntryWithOffset> {
     for (let last: string | undefined = after; last !== undefined; ) {
       const from: string = last;
       const entries = this.#betweenCommits((reader, attempt) =>
-        firstOf(reader.placedEntries(bucket, from), 2 ** -attempt),
+        takeBatch(reader.placedEntries(bucket, from), 2 ** -attempt),
       );
       yield* entries;
       last = entries.at(-1)?.key;
@@ -67,21 +67,22 @@ export class ChangingReader implements BoltContents {
         if (this.transaction === before) throw error;
       }
     }
-    throw new BoltFault('it changes faster than it can be read');
+    throw new BoltError('it changes faster than it can be read');
   }
 }
 
 /**
  * Takes one batch from the start of `entries`. The batch is empty only if `entries` is empty.
- * @param share the fraction of `batchLimits` to take
+ * @param fraction the fraction of `batchLimits` to take
  */
-function firstOf(entries: Iterable<PlacedEntry>, share: number): PlacedEntry[] {
-  const taken: PlacedEntry[] = [];
+function takeBatch(entries: Iterable<EntryWithOffset>, fraction: number): EntryWithOffset[] {
+  const taken: EntryWithOffset[] = [];
   let bytes = 0;
   for (const entry of entries) {
     taken.push(entry);
     bytes += entry.value.length;
-    if (taken.length >= share * batchLimits.entries || bytes >= share * batchLimits.bytes) break;
+    if (taken.length >= fraction * batchLimits.entries || bytes >= fraction * batchLimits.bytes)
+      break;
   }
   return taken;
 }

@@ -4,9 +4,9 @@ export { ChangingReader } from './changing-reader.ts';
 export { entryBytes, type FilePlan, Planner } from './plan.ts';
 export {
   type BoltContents,
-  BoltFault,
+  BoltError,
   BoltReader,
   type BoltSource,
-  type PlacedEntry,
+  type EntryWithOffset,
 } from './reader.ts';
 export { BoltWriter, type Entry } from './writer.ts';

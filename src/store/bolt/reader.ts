@@ -21,8 +21,8 @@ export interface BoltSource {
 }
 
 /** A bbolt file cannot be read. The message gives the location of the problem. */
-export class BoltFault extends Error {
-  override readonly name: string = 'BoltFault';
+export class BoltError extends Error {
+  override readonly name: string = 'BoltError';
 }
 
 interface Meta {
@@ -43,21 +43,21 @@ interface Page {
 }
 
 /** An entry with its offset in the file. */
-export interface PlacedEntry {
+export interface EntryWithOffset {
   readonly key: string;
   readonly value: Buffer;
   /** Where the value begins in the file. */
   readonly offset: number;
 }
 
-interface Element extends PlacedEntry {
+interface Element extends EntryWithOffset {
   readonly flags: number;
   /** The child page. Only set in branch elements. */
   readonly page: number;
 }
 
 /** The smallest and the largest size of pages that bbolt uses. */
-const pageSizes = { least: 1024, most: 65_536 };
+const pageSizes = { min: 1024, max: 65_536 };
 
 /** The interface shared by `BoltReader` and `ChangingReader`. */
 export type BoltContents = Pick<
@@ -65,30 +65,30 @@ export type BoltContents = Pick<
   'buckets' | 'transaction' | 'entries' | 'placedEntries'
 >;
 
-/** Returns the ID of the last transaction committed to a bbolt file. @throws BoltFault */
+/** Returns the ID of the last transaction committed to a bbolt file. @throws BoltError */
 export const transactionOf = (source: BoltSource): bigint => newestMeta(source).transaction;
 
 export class BoltReader {
   readonly #source: BoltSource;
   readonly #meta: Meta;
-  readonly #buckets: ReadonlyMap<string, PlacedEntry>;
+  readonly #buckets: ReadonlyMap<string, EntryWithOffset>;
   /** The pages already visited, to detect a page that is referenced twice. */
   readonly #seen: Uint8Array;
 
-  /** @throws BoltFault if the source is not a bbolt file, or is truncated */
+  /** @throws BoltError if the source is not a bbolt file, or is truncated */
   constructor(source: BoltSource) {
     this.#source = source;
     this.#meta = newestMeta(source);
     const { pageSize, pagesInUse, rootPage } = this.#meta;
     const bytes = pageSize * pagesInUse;
     if (source.bytes < bytes) {
-      throw new BoltFault(`it is truncated: it has ${source.bytes} of ${bytes} bytes`);
+      throw new BoltError(`it is truncated: it has ${source.bytes} of ${bytes} bytes`);
     }
     this.#seen = new Uint8Array(pagesInUse);
-    const buckets = new Map<string, PlacedEntry>();
+    const buckets = new Map<string, EntryWithOffset>();
     for (const { flags, key, value, offset } of this.#walk(this.#page(rootPage))) {
       if (flags !== bucketFlag || value.length < bucketBytes) {
-        throw new BoltFault(`page ${rootPage} contains an entry that is not a bucket`);
+        throw new BoltError(`page ${rootPage} contains an entry that is not a bucket`);
       }
       buckets.set(key, { key, value, offset });
     }
@@ -108,7 +108,7 @@ export class BoltReader {
    * The entries of a bucket in the order of their keys; none when there is no such bucket. Each
    * bucket can be read once.
    *
-   * @throws BoltFault
+   * @throws BoltError
    */
   *entries(bucket: string): Iterable<readonly [key: string, value: Buffer]> {
     for (const { key, value } of this.placedEntries(bucket)) yield [key, value];
@@ -119,7 +119,7 @@ export class BoltReader {
    *
    * @param after returns only keys greater than this one
    */
-  placedEntries(bucket: string, after = ''): Iterable<PlacedEntry> {
+  placedEntries(bucket: string, after = ''): Iterable<EntryWithOffset> {
     const root = this.#rootOf(bucket);
     return root === null ? [] : this.#walk(root, after);
   }
@@ -148,25 +148,25 @@ export class BoltReader {
   }
 
   *#walk(root: Page, after = ''): Iterable<Element> {
-    const open: Iterator<Element>[] = [];
+    const stack: Iterator<Element>[] = [];
     let previous = '';
     for (let page: Page | null = root; page !== null; ) {
       let next: Page | null = null;
       if (page.kind === pageKinds.branch) {
         const children = [...elementsOf(page)];
         const first = children.findLastIndex(({ key }) => key <= after);
-        open.push(children.slice(Math.max(0, first)).values());
+        stack.push(children.slice(Math.max(0, first)).values());
       } else {
         for (const element of elementsOf(page)) {
           const { key } = element;
-          if (key <= previous) throw new BoltFault(`${page.name}: its keys are out of order`);
+          if (key <= previous) throw new BoltError(`${page.name}: its keys are out of order`);
           previous = key;
           if (key > after) yield element;
         }
       }
-      while (open.length > 0 && next === null) {
-        const child = open.at(-1)?.next();
-        if (child === undefined || child.done === true) open.pop();
+      while (stack.length > 0 && next === null) {
+        const child = stack.at(-1)?.next();
+        if (child === undefined || child.done === true) stack.pop();
         else next = this.#page(child.value.page);
       }
       page = next;
@@ -177,14 +177,14 @@ export class BoltReader {
     const { pageSize, pagesInUse } = this.#meta;
     const name = `page ${number}`;
     if (number < 2 || number >= pagesInUse) {
-      throw new BoltFault(`invalid reference to ${name}: the file has ${pagesInUse} pages`);
+      throw new BoltError(`invalid reference to ${name}: the file has ${pagesInUse} pages`);
     }
-    if (this.#seen[number] === 1) throw new BoltFault(`${name} is used twice`);
+    if (this.#seen[number] === 1) throw new BoltError(`${name} is used twice`);
     this.#seen[number] = 1;
     const first = this.#source.read(number * pageSize, pageSize);
     const overflow = first.readUInt32LE(12);
     if (pageNumber(first, 0) !== number || number + overflow >= pagesInUse) {
-      throw new BoltFault(`${name} is damaged: invalid header`);
+      throw new BoltError(`${name} is damaged: invalid header`);
     }
     const offset = number * pageSize;
     const data = overflow === 0 ? first : this.#source.read(offset, (1 + overflow) * pageSize);
@@ -193,16 +193,16 @@ export class BoltReader {
 }
 
 function newestMeta(source: BoltSource): Meta {
-  if (source.bytes === 0) throw new BoltFault('it is empty');
+  if (source.bytes === 0) throw new BoltError('it is empty');
   const first = metaAt(source, 0);
   const found = first === null ? [] : [first];
-  for (let size = pageSizes.least; size <= pageSizes.most; size *= 2) {
+  for (let size = pageSizes.min; size <= pageSizes.max; size *= 2) {
     const second = first === null || first.pageSize === size ? metaAt(source, size) : null;
     if (second !== null) found.push(second);
   }
   const [newest] = found.sort((a, b) => (a.transaction < b.transaction ? 1 : -1));
   if (newest === undefined) {
-    throw new BoltFault('it is not a bbolt file, or its first two pages are damaged');
+    throw new BoltError('it is not a bbolt file, or its first two pages are damaged');
   }
   return newest;
 }
@@ -216,7 +216,7 @@ function metaAt(source: BoltSource, offset: number): Meta | null {
     page.readBigUInt64LE(metaFields.checksum) === metaChecksum(page);
   const pageSize = page.readUInt32LE(metaFields.pageSize);
   const isPowerOfTwo = (pageSize & (pageSize - 1)) === 0;
-  if (!isMeta || !isPowerOfTwo || pageSize < pageSizes.least || pageSize > pageSizes.most) {
+  if (!isMeta || !isPowerOfTwo || pageSize < pageSizes.min || pageSize > pageSizes.max) {
     return null;
   }
   return {
@@ -234,11 +234,11 @@ function pageNumber(data: Buffer, offset: number): number {
 function parsePage(data: Buffer, offset: number, name: string): Page {
   const kind = data.length < pageHeaderBytes ? 0 : data.readUInt16LE(8);
   if (kind !== pageKinds.leaf && kind !== pageKinds.branch) {
-    throw new BoltFault(`${name} is damaged: it is neither a branch nor a leaf`);
+    throw new BoltError(`${name} is damaged: it is neither a branch nor a leaf`);
   }
   const elements = data.readUInt16LE(10);
   if (pageHeaderBytes + elements * elementBytes > data.length) {
-    throw new BoltFault(`${name} is damaged: it is too short for ${elements} elements`);
+    throw new BoltError(`${name} is damaged: it is too short for ${elements} elements`);
   }
   return { name, data, offset, kind, elements };
 }
@@ -251,7 +251,7 @@ function* elementsOf({ name, data, offset: pageOffset, kind, elements }: Page): 
     const keyEnd = offset + data.readUInt32LE(isLeaf ? start + 8 : start + 4);
     const end = keyEnd + (isLeaf ? data.readUInt32LE(start + 12) : 0);
     if (end > data.length || keyEnd === offset) {
-      throw new BoltFault(`${name} is damaged: element ${at} is out of bounds`);
+      throw new BoltError(`${name} is damaged: element ${at} is out of bounds`);
     }
     yield {
       flags: isLeaf ? data.readUInt32LE(start) : 0,

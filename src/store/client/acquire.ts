@@ -3,7 +3,7 @@
 import { onAbort, withAnySignal } from '../../common/on-abort.ts';
 import { after } from '../../common/timers.ts';
 import { type Fields, keyOf, type Signature, signalOf } from './arguments.ts';
-import { grantHold, type Hold, releaseMs, secondsOf } from './lease.ts';
+import { grantHold, type Hold, releaseTimeoutMs, secondsOf } from './lease.ts';
 import type { OwnershipOptions } from './ownership.ts';
 
 /** Options for acquiring a lock or campaigning in an election. */
@@ -26,7 +26,7 @@ export const resolveHoldOptions = (signature: Signature, options: Fields): Resol
 });
 
 /** Converts a lock or election name to a byte string. Numbers are accepted, such as an order ID. */
-export const nameOf = (signature: Signature, name: unknown): string =>
+export const lockNameOf = (signature: Signature, name: unknown): string =>
   keyOf(
     signature,
     Number.isFinite(name) || typeof name === 'bigint' ? `${name}` : name,
@@ -40,7 +40,7 @@ export type OwnershipStrategy = (options: OwnershipOptions) => Promise<number>;
 
 /**
  * Acquires a lock or leadership. If the signal is aborted, the lease is revoked before the promise rejects. If the
- * revocation takes longer than `releaseMs`, the promise rejects anyway, and the cleanup continues in the background.
+ * revocation takes longer than `releaseTimeoutMs`, the promise rejects anyway, and the cleanup continues in the background.
  */
 export async function acquire(
   request: LockRequest,
@@ -53,7 +53,7 @@ export async function acquire(
   return new Promise((resolve, reject) => {
     let cancelTimer = (): void => {};
     const removeAbortListener = onAbort(signal, () => {
-      cancelTimer = after(releaseMs, () => reject(signal.reason));
+      cancelTimer = after(releaseTimeoutMs, () => reject(signal.reason));
     });
     const onAcquired = async (hold: Hold): Promise<void> => {
       if (!signal.aborted) return resolve(hold);

@@ -1,7 +1,7 @@
 /** Validates the arguments of client methods at run time, because JavaScript callers have no type checking. */
 
 import { isUint8Array } from 'node:util/types';
-import { describeValue, isPromise, nearest } from '../../common/options.ts';
+import { closestName, describeValue, isPromise } from '../../common/options.ts';
 import { isMap, isSet } from '../../common/realm.ts';
 
 /**
@@ -23,12 +23,12 @@ export interface Signature {
    * their whole configuration. If this list is defined and the object has at least one known option, unknown options
    * are ignored too, unless they look misspelt or appear in `hints`.
    */
-  readonly shared?: readonly string[];
+  readonly ignoredNames?: readonly string[];
 }
 
 export type Fields = { readonly [name: string]: unknown };
 
-const none: Fields = {};
+const noOptions: Fields = {};
 
 export const usageError = ({ usage }: Pick<Signature, 'usage'>, what: string): TypeError =>
   new TypeError(`${usage}: ${what}`);
@@ -59,7 +59,7 @@ export function describeArgument(value: unknown): string {
 export function lastArgument(signature: Signature, args: ArrayLike<unknown>, at: number): unknown {
   for (let extra = at + 1; extra < args.length; extra++) {
     if (args[extra] === undefined || args[extra] === null) continue;
-    if (isFromLoop(args)) return at === 0 ? args[0] : undefined;
+    if (isIterationCallback(args)) return at === 0 ? args[0] : undefined;
     throw usageError(
       signature,
       `unexpected argument ${extra + 1}: ${describeArgument(args[extra])}`,
@@ -68,7 +68,7 @@ export function lastArgument(signature: Signature, args: ArrayLike<unknown>, at:
   return args[at];
 }
 
-function isFromLoop({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boolean {
+function isIterationCallback({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boolean {
   if (length !== 3) return false;
   if (Array.isArray(all)) return typeof at === 'number' && all[at] === item;
   return (isSet(all) || isMap(all)) && all.has(at);
@@ -77,7 +77,7 @@ function isFromLoop({ length, 0: item, 1: at, 2: all }: ArrayLike<unknown>): boo
 /** Validates and returns the options object at position `at`, which must be the last argument. */
 export function optionsAt(signature: Signature, args: ArrayLike<unknown>, at: number): Fields {
   const options = lastArgument(signature, args, at) ?? false;
-  if (options === false) return none;
+  if (options === false) return noOptions;
   if (isSignal(options)) throw usageError(signature, 'pass the signal in the options: { signal }');
   return fieldsOf(signature, 'the options', options);
 }
@@ -112,14 +112,14 @@ export function checkHints(signature: Signature, value: object): readonly string
 }
 
 function checkUnknown(signature: Signature, fields: Fields, name: string): void {
-  const { names, shared } = signature;
+  const { names, ignoredNames } = signature;
   if (checkHints(signature, fields).includes(name)) return;
-  if (shared?.includes(name)) return;
-  const open = names.filter((known) => !has(fields, known));
-  const suggestion = nearest(name, open);
+  if (ignoredNames?.includes(name)) return;
+  const unsetNames = names.filter((known) => !has(fields, known));
+  const suggestion = closestName(name, unsetNames);
   if (suggestion !== null)
     throw usageError(signature, `unknown option ${name}: did you mean ${suggestion}?`);
-  if (shared && [...names, ...shared].some((known) => known in fields)) return;
+  if (ignoredNames && [...names, ...ignoredNames].some((known) => known in fields)) return;
   throw usageError(signature, `unknown option ${name}`);
 }
 

@@ -14,17 +14,17 @@ import {
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import type { Codec } from './codecs.ts';
-import { putOperation, results, targets } from './commit.ts';
+import { compareTargets, putOperation, results } from './commit.ts';
 import { fromStored } from './entries.ts';
-import type { Expiry } from './expiry.ts';
-import { guarded } from './guards.ts';
+import type { TtlLeases } from './expiry.ts';
+import { guardedTxn } from './guards.ts';
 import { isWithin, type Span } from './keys.ts';
 import type { Lifetime } from './lease.ts';
 import { pagesOf } from './range.ts';
-import type { Read } from './read.ts';
+import type { TrackedRead } from './read.ts';
 
 /** One attempt to run an optimistic transaction. Keys are byte strings (one character per byte). */
-export class Attempt<Value> {
+export class TransactionAttempt<Value> {
   readonly #channel: Channel;
   readonly #codec: Codec<Value>;
   readonly #timeoutMs: number | undefined;
@@ -33,10 +33,10 @@ export class Attempt<Value> {
   /** Whether the transaction's callback has finished. Writes made after that point would never be committed. */
   isOver = false;
   /** The promises that `get` has returned to the program. */
-  readonly reads: Read<unknown>[] = [];
+  readonly reads: TrackedRead<unknown>[] = [];
   /** The number of read requests in flight. */
   #readsInFlight = 0;
-  #store: AbortSignal | undefined;
+  #storeSignal: AbortSignal | undefined;
   /** The first read, which determines the revision. Concurrent reads wait for it. */
   #firstRead: Promise<void> | null = null;
   /** The `modRevision` of each key that was read. */
@@ -76,7 +76,7 @@ export class Attempt<Value> {
       .reverse();
     const scanned = { ...span };
     const pages = pagesOf(span, expected, this.#channel.timeoutMs, (page) => this.#read(page));
-    for await (const [key, kv] of merged(pages, bufferedKeys)) {
+    for await (const [key, kv] of mergeKeys(pages, bufferedKeys)) {
       const put = this.#puts.get(key);
       if (put === undefined && this.#isDeleted(key)) continue;
       scanned.rangeEnd = `${key}\0`;
@@ -107,10 +107,10 @@ export class Attempt<Value> {
   }
 
   /** Commits the writes if the read set is unchanged. Returns false on a conflict. */
-  async commit(expiry: Expiry): Promise<boolean> {
+  async commit(expiry: TtlLeases): Promise<boolean> {
     const deletions = [
       ...[...this.#deletedKeys].map((key) => ({ key, rangeEnd: '' })),
-      ...this.#deletedRanges.flatMap((span) => without(span, [...this.#puts.keys()])),
+      ...this.#deletedRanges.flatMap((span) => splitAround(span, [...this.#puts.keys()])),
     ];
     const writes = [
       ...deletions.map((span) =>
@@ -121,7 +121,7 @@ export class Attempt<Value> {
       ),
     ];
     if (writes.length === 0) return true;
-    const target = targets.modRevision;
+    const target = compareTargets.modRevision;
     const unchanged = [
       // A range comparison detects new and changed keys. Detecting a deletion needs a comparison on the key itself.
       ...[...this.#scanned].map((span) =>
@@ -131,8 +131,8 @@ export class Attempt<Value> {
         compare.create({ key, target, modRevision }),
       ),
     ];
-    const answer = await expiry.send(guarded(unchanged, writes), this.#options(false));
-    return txnResponse.decode(answer).succeeded;
+    const response = await expiry.send(guardedTxn(unchanged, writes), this.#options(false));
+    return txnResponse.decode(response).succeeded;
   }
 
   #isDeleted(key: string): boolean {
@@ -158,15 +158,19 @@ export class Attempt<Value> {
   async #sendRead(request: Partial<RangeRequest>): Promise<RangeResponse> {
     const encoded = rangeRequest.encode({ revision: this.revision, ...request });
     this.#readsInFlight++;
-    const answer = this.#channel.call('/etcdserverpb.KV/Range', encoded, this.#options(true));
-    const response = rangeResponse.decode(await answer.finally(() => this.#readsInFlight--));
+    const responseBytes = this.#channel.call(
+      '/etcdserverpb.KV/Range',
+      encoded,
+      this.#options(true),
+    );
+    const response = rangeResponse.decode(await responseBytes.finally(() => this.#readsInFlight--));
     this.revision ||= response.header?.revision ?? 0;
-    this.#store ??= this.#channel.sameStore.signal;
+    this.#storeSignal ??= this.#channel.sameStore.signal;
     return response;
   }
 
   #options(isRepeatable: boolean): CallOptions {
-    return { isRepeatable, timeoutMs: this.#timeoutMs, store: this.#store };
+    return { isRepeatable, timeoutMs: this.#timeoutMs, store: this.#storeSignal };
   }
 }
 
@@ -175,7 +179,7 @@ export class Attempt<Value> {
  *
  * @param others sorted in descending order; the array is consumed
  */
-async function* merged(
+async function* mergeKeys(
   pages: AsyncIterable<readonly KeyValue[]>,
   others: string[],
 ): AsyncGenerator<readonly [key: string, stored?: KeyValue], void> {
@@ -192,7 +196,7 @@ async function* merged(
 }
 
 /** Splits a range into subranges that exclude `keys`, because one etcd request may not both delete and put a key. */
-function without(span: Span, keys: readonly string[]): Span[] {
+function splitAround(span: Span, keys: readonly string[]): Span[] {
   const inside = keys.filter((key) => isWithin(key, span)).sort();
   const starts = [span.key, ...inside.map((key) => `${key}\0`)];
   const parts = starts.map((key, at) => ({ key, rangeEnd: inside[at] ?? span.rangeEnd }));

@@ -14,16 +14,16 @@ import type { Headers } from '../../rpc/http2/header-table.ts';
 import type { ClusterIdentity } from './cluster-identity.ts';
 import {
   isDefiniteRejection,
-  isNotBegun,
   isPermanent,
   isTransient,
   type StoreError,
   shouldFailOver,
   storeErrorOf,
+  wasNotStarted,
 } from './errors.ts';
 import type { FailoverConnection } from './failover-connection.ts';
 import type { Login } from './login.ts';
-import { pause } from './pause.ts';
+import { sleepWithJitter } from './pause.ts';
 
 export interface CallOptions {
   /** Whether the request is safe to execute twice. If not, it is retried only if no server started processing it. */
@@ -79,10 +79,10 @@ interface CallAttempt {
   sentMs: number;
 }
 
-const firstAttemptMs = 3000;
+const hedgeDelayMs = 3000;
 
 /** The retry backoff, which doubles from `first` up to `max`. */
-const backoffRangeMs = { first: 20, longest: 1000 };
+const backoffRangeMs = { first: 20, max: 1000 };
 
 /** A cheap RPC that needs no permission, used to learn the cluster ID. Its request has no fields. */
 const memberListPath = '/etcdserverpb.Cluster/MemberList';
@@ -94,7 +94,7 @@ export class Call {
   readonly #request: Uint8Array;
   readonly #options: CallOptions;
   readonly #context: CallContext;
-  readonly #isChange: boolean;
+  readonly #isMutation: boolean;
   readonly #open = new Set<CallAttempt>();
   /** The latest attempt to send the request. If it fails or is slow, another one starts. Null once retries stop. */
   #newest: CallAttempt | null = null;
@@ -107,17 +107,17 @@ export class Call {
   #cancelHedge = noop;
   #cancelDeadline = noop;
   #removeAbortListener = noop;
-  #resolve: (answer: TimedResponse) => void = noop;
+  #resolve: (response: TimedResponse) => void = noop;
   #reject: (error: StoreError) => void = noop;
 
-  constructor(path: string, request: Uint8Array, options: CallOptions, route: CallContext) {
+  constructor(path: string, request: Uint8Array, options: CallOptions, context: CallContext) {
     this.#path = path;
     this.#request = request;
     this.#options = options;
-    this.#context = route;
-    this.#isChange = options.isChange ?? !options.isRepeatable;
-    this.#deadlineMs = monotonicMs() + route.timeoutMs;
-    this.#hedgeDelayMs = options.firstAttemptMs ?? firstAttemptMs;
+    this.#context = context;
+    this.#isMutation = options.isChange ?? !options.isRepeatable;
+    this.#deadlineMs = monotonicMs() + context.timeoutMs;
+    this.#hedgeDelayMs = options.firstAttemptMs ?? hedgeDelayMs;
   }
 
   /** Sends the request, with retries, and resolves to the response. @throws StoreError */
@@ -155,7 +155,7 @@ export class Call {
       const { client } = attempt;
       if (login !== null) attempt.metadata = await login.metadata();
       if (store !== undefined && !isRepeatable && !sameStore.hasAnsweredOn(client)) {
-        const probeOptions = { timeoutMs: this.#leftMs, metadata: attempt.metadata };
+        const probeOptions = { timeoutMs: this.#remainingMs, metadata: attempt.metadata };
         sameStore.note(await client.unary(memberListPath, new Uint8Array(0), probeOptions), client);
       }
       store?.throwIfAborted();
@@ -166,7 +166,7 @@ export class Call {
   }
 
   #send(attempt: CallAttempt, client: GrpcClient): void {
-    const timeoutMs = this.#context.isStrict ? this.#leftMs : Number.POSITIVE_INFINITY;
+    const timeoutMs = this.#context.isStrict ? this.#remainingMs : Number.POSITIVE_INFINITY;
     let bytes: Buffer | null = null;
     attempt.sentMs = monotonicMs();
     attempt.stream = client.stream(
@@ -194,8 +194,9 @@ export class Call {
 
   #scheduleHedge(attempt: CallAttempt, afterMs: number): void {
     this.#cancelHedge = after(afterMs, () => {
-      const leftMs = attempt.sentMs + transferMsOf(attempt) + this.#hedgeDelayMs - monotonicMs();
-      if (leftMs > 0) return this.#scheduleHedge(attempt, leftMs);
+      const remainingMs =
+        attempt.sentMs + transferMsOf(attempt) + this.#hedgeDelayMs - monotonicMs();
+      if (remainingMs > 0) return this.#scheduleHedge(attempt, remainingMs);
       this.#hedgeDelayMs *= 2;
       void this.#attempt();
     });
@@ -228,14 +229,14 @@ export class Call {
     if (!(cause instanceof GrpcError)) return this.#fail(cause);
     const { timeoutMs, login, connection } = this.#context;
     const { isRepeatable, isInsistent } = this.#options;
-    const error = connection.interpret(cause);
-    const hasLongTimeout = timeoutMs >= (this.#options.firstAttemptMs ?? firstAttemptMs);
+    const error = connection.reclassify(cause);
+    const hasLongTimeout = timeoutMs >= (this.#options.firstAttemptMs ?? hedgeDelayMs);
     // Switch to another server, which may have a leader or be more responsive.
     if (error.code === codes.deadlineExceeded ? hasLongTimeout : shouldFailOver(error))
       attempt.client?.retire();
-    const isRefused = isNotBegun(error) || login?.isOutdated(attempt.metadata, error);
+    const isRefused = wasNotStarted(error) || login?.isTokenOutdated(attempt.metadata, error);
     const hasBegun = attempt.stream !== null && !isRefused;
-    this.#mayHaveHappened ||= this.#isChange && hasBegun && !isDefiniteRejection(error);
+    this.#mayHaveHappened ||= this.#isMutation && hasBegun && !isDefiniteRejection(error);
     const mayBeTransient = isInsistent ? !isPermanent(error) : isTransient(error);
     const mayRetry = isRefused || (mayBeTransient && (isRepeatable || !hasBegun));
     if (!mayRetry) return this.#fail(error);
@@ -246,15 +247,15 @@ export class Call {
 
   async #retryAfterBackoff(failed: CallAttempt): Promise<void> {
     const waitMs = this.#backoffMs;
-    this.#backoffMs = Math.min(2 * waitMs, backoffRangeMs.longest);
+    this.#backoffMs = Math.min(2 * waitMs, backoffRangeMs.max);
     this.#deadlineMs += this.#exemptMsOf(failed);
     this.#cancelHedge();
-    if (this.#leftMs <= waitMs) this.#newest = null;
-    else await pause(waitMs, this.#context.channel.closed);
+    if (this.#remainingMs <= waitMs) this.#newest = null;
+    else await sleepWithJitter(waitMs, this.#context.channel.closed);
     if (this.#newest === failed) await this.#attempt();
   }
 
-  get #leftMs(): number {
+  get #remainingMs(): number {
     const { isStrict, channel } = this.#context;
     return this.#deadlineMs + (isStrict ? 0 : channel.distanceMs) - monotonicMs();
   }
@@ -267,17 +268,21 @@ export class Call {
   #scheduleDeadline(afterMs: number): void {
     this.#cancelDeadline = after(afterMs, () => {
       const sent = [...this.#open].filter(({ stream }) => stream !== null);
-      const leftMs = this.#leftMs + Math.max(0, ...sent.map((one) => this.#exemptMsOf(one)));
-      if (leftMs > 0) return this.#scheduleDeadline(leftMs);
+      const remainingMs =
+        this.#remainingMs + Math.max(0, ...sent.map((one) => this.#exemptMsOf(one)));
+      if (remainingMs > 0) return this.#scheduleDeadline(remainingMs);
       this.#newest = null;
-      const late = new GrpcError(codes.deadlineExceeded, 'no response in time');
+      const timeoutError = new GrpcError(codes.deadlineExceeded, 'no response in time');
       for (const attempt of sent) {
-        this.#onFailure(attempt, late);
+        this.#onFailure(attempt, timeoutError);
         attempt.stream?.cancel();
       }
       // Prefer the last connection error, which is more informative than a timeout.
-      const unreached = new GrpcError(codes.deadlineExceeded, 'no server could be reached in time');
-      this.#fail(this.#lastFailure ?? unreached);
+      const unreachableError = new GrpcError(
+        codes.deadlineExceeded,
+        'no server could be reached in time',
+      );
+      this.#fail(this.#lastFailure ?? unreachableError);
     });
   }
 
@@ -297,7 +302,7 @@ export class Call {
     this.#newest = null;
     for (const attempt of this.#open) {
       this.#open.delete(attempt);
-      this.#mayHaveHappened ||= this.#isChange && attempt.stream !== null;
+      this.#mayHaveHappened ||= this.#isMutation && attempt.stream !== null;
       attempt.stream?.cancel();
     }
   }

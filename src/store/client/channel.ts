@@ -23,7 +23,7 @@ const defaultTimeoutMs = 10_000;
 const firstCallRoundTrips = 9;
 
 /** The login timeout. A slow login is not also sent to a second server, because password hashing is expensive. */
-const loginMs = 30_000;
+const loginTimeoutMs = 30_000;
 
 export class Channel {
   readonly sameStore: ClusterIdentity = new ClusterIdentity();
@@ -34,7 +34,7 @@ export class Channel {
   /** When the oldest pending `Lease.release` call began. Later calls stop waiting at the same deadline as that call. */
   oldestRelease: { readonly askedMs: number } | null = null;
   readonly #main: FailoverConnection;
-  readonly #urgent: FailoverConnection;
+  readonly #leaseConnection: FailoverConnection;
   readonly #login: Login | null;
   readonly #closing = new AbortController();
 
@@ -49,7 +49,7 @@ export class Channel {
     // Start with a random endpoint, so that clients are spread evenly over the servers.
     const options = { endpoints, first: randomInt(endpoints.length), closed: this.closed };
     this.#main = new FailoverConnection(options);
-    this.#urgent = new FailoverConnection({ ...options, fallback: this.#main });
+    this.#leaseConnection = new FailoverConnection({ ...options, fallback: this.#main });
     const logIn = (request: Buffer): Promise<Buffer> => this.#logIn(request);
     this.#login = credentials === undefined ? null : new Login(credentials, logIn);
   }
@@ -61,7 +61,7 @@ export class Channel {
 
   /** The allowance for network latency that is added to each call's timeout. */
   get distanceMs(): number {
-    const roundTripMs = Math.max(this.#main.roundTripMs, this.#urgent.roundTripMs);
+    const roundTripMs = Math.max(this.#main.roundTripMs, this.#leaseConnection.roundTripMs);
     return this.isStrict ? 0 : firstCallRoundTrips * roundTripMs;
   }
 
@@ -80,7 +80,7 @@ export class Channel {
 
   /** Makes a stream's error retryable if an etcd learner rejected the stream. See `FailoverConnection.interpret`. */
   interpret(error: GrpcError): GrpcError {
-    return this.#main.interpret(error);
+    return this.#main.reclassify(error);
   }
 
   /**
@@ -93,13 +93,13 @@ export class Channel {
   }
 
   /** Whether a call was rejected because of an outdated auth token, so that it may succeed after a new login. */
-  isOutdated(metadata: Headers, refusal: Error): boolean {
-    return this.#login?.isOutdated(metadata, refusal) ?? false;
+  isOutdated(metadata: Headers, error: Error): boolean {
+    return this.#login?.isTokenOutdated(metadata, error) ?? false;
   }
 
   /** Discards the token in this metadata, so that the next call logs in again. False if the client has no user. */
   logInAgain(metadata: Headers): boolean {
-    this.#login?.forget(metadata);
+    this.#login?.discardToken(metadata);
     return this.#login !== null;
   }
 
@@ -116,12 +116,12 @@ export class Channel {
   async #logIn(request: Buffer): Promise<Buffer> {
     const path = '/etcdserverpb.Auth/Authenticate';
     // Log in over the lease connection if it is open, because lease renewals may be waiting for the auth token.
-    const isUrgent = this.#urgent.open !== null;
+    const isUrgent = this.#leaseConnection.open !== null;
     const options: CallOptions = {
       isRepeatable: true,
       isUrgent,
-      timeoutMs: loginMs,
-      firstAttemptMs: loginMs,
+      timeoutMs: loginTimeoutMs,
+      firstAttemptMs: loginTimeoutMs,
     };
     return (await this.#run(path, request, options, null)).bytes;
   }
@@ -133,7 +133,7 @@ export class Channel {
     login: Login | null,
   ): Promise<TimedResponse> {
     return new Call(path, request, options, {
-      connection: options.isUrgent ? this.#urgent : this.#main,
+      connection: options.isUrgent ? this.#leaseConnection : this.#main,
       login,
       channel: this,
       timeoutMs: options.timeoutMs ?? this.timeoutMs,

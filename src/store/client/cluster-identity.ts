@@ -27,8 +27,8 @@ export class ClusterIdentity {
   }
 
   /** Records the cluster ID in the header of any etcd API response. */
-  note(answer: Uint8Array, connection?: object): void {
-    const clusterId = clusterIdIn(answer) || this.#clusterId;
+  note(response: Uint8Array, connection?: object): void {
+    const clusterId = clusterIdIn(response) || this.#clusterId;
     if (this.#clusterId !== 0n && clusterId !== this.#clusterId) this.noteReplaced();
     this.#clusterId = clusterId;
     if (connection !== undefined) this.#connections.add(connection);
@@ -39,10 +39,10 @@ export class ClusterIdentity {
   }
 
   noteReplaced(): void {
-    const earlier = this.#controller;
+    const previous = this.#controller;
     this.#controller = new AbortController();
     this.#connections = new WeakSet();
-    earlier.abort(replacedError());
+    previous.abort(replacedError());
   }
 }
 
@@ -50,10 +50,10 @@ export class ClusterIdentity {
 const tags = { header: 0x0a, clusterId: 0x08 } as const;
 
 /** Returns the cluster ID in a response, or 0 if absent. Decodes only the first bytes, as responses may be large. */
-function clusterIdIn(answer: Uint8Array): bigint {
-  if (answer[0] !== tags.header) return 0n;
-  const reader = new Reader(answer);
+function clusterIdIn(response: Uint8Array): bigint {
+  if (response[0] !== tags.header) return 0n;
+  const reader = new Reader(response);
   reader.at = 1;
-  const end = reader.length(answer.length) + reader.at;
+  const end = reader.length(response.length) + reader.at;
   return reader.at < end && reader.uint32(end) === tags.clusterId ? reader.uint64(end) : 0n;
 }

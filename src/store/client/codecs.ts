@@ -64,10 +64,10 @@ export function json<Value>(): Codec<Value> {
 
 /** Serializes a value as JSON. @throws TypeError if JSON cannot represent the value, such as a Map */
 function toJson(value: unknown): string {
-  const written: string | undefined = JSON.stringify(value);
-  if (written === undefined || (written === 'null' && typeof value === 'number'))
+  const serialized: string | undefined = JSON.stringify(value);
+  if (serialized === undefined || (serialized === 'null' && typeof value === 'number'))
     throw notJsonError(value);
-  if (!written.includes('{}')) return written;
+  if (!serialized.includes('{}')) return serialized;
   return JSON.stringify(value, (_, part: unknown) => {
     if (isPromise(part) || isMap(part) || isSet(part) || isOpaque(part)) throw notJsonError(part);
     return part;

@@ -23,7 +23,7 @@ import {
 } from './arguments.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { type Entry, toEntry, toStored, withContext } from './entries.ts';
-import type { Plan, PlannedOperation } from './expiry.ts';
+import type { PlannedOperation, TxnPlan } from './expiry.ts';
 import { type Keys, keysOf } from './keys.ts';
 import { type Lease, type Lifetime, leaseIdOf, lifetimeOf } from './lease.ts';
 import { signatures } from './signatures.ts';
@@ -104,13 +104,13 @@ export type CommitResult<Value, Do, Else> =
 type AnyCommit<Value> = Commit<Value, readonly Operation<Value>[], readonly Operation<Value>[]>;
 
 /** Whether a transaction only reads. */
-export const isRead = <Value>(commit: AnyCommit<Value>): boolean =>
+export const isReadOnly = <Value>(commit: AnyCommit<Value>): boolean =>
   [...(commit.do ?? []), ...(commit.else ?? [])].every(
     (operation) => has(operation, 'get') || has(operation, 'range'),
   );
 
 /** Converts the argument of `commit` to a Txn request. @throws TypeError if a condition or operation is malformed */
-export function planOf<Value>(codec: Codec<Value>, commit: AnyCommit<Value>): Plan {
+export function planOf<Value>(codec: Codec<Value>, commit: AnyCommit<Value>): TxnPlan {
   const fields = fieldsOf(signatures.commit, 'the argument', commit);
   const listOf = (name: string): readonly unknown[] => {
     const list = fields[name] ?? [];
@@ -127,9 +127,9 @@ export function planOf<Value>(codec: Codec<Value>, commit: AnyCommit<Value>): Pl
 export function decodeCommit<Value, Do, Else>(
   codec: Codec<Value>,
   commit: AnyCommit<Value>,
-  answer: Uint8Array,
+  encodedResponse: Uint8Array,
 ): CommitResult<Value, Do, Else> {
-  const { succeeded, header, responses } = txnResponse.decode(answer);
+  const { succeeded, header, responses } = txnResponse.decode(encodedResponse);
   const branch = succeeded ? 'do' : 'else';
   try {
     const results = responses.map((response, at) =>
@@ -141,7 +141,7 @@ export function decodeCommit<Value, Do, Else>(
   }
 }
 
-export const targets = {
+export const compareTargets = {
   version: 0,
   createRevision: 1,
   modRevision: 2,
@@ -150,18 +150,18 @@ export const targets = {
 } as const;
 export const results = { equal: 0, greater: 1, less: 2 } as const;
 
-const numbers = ['version', 'createRevision', 'modRevision'] as const;
+const numericFields = ['version', 'createRevision', 'modRevision'] as const;
 
 /**
  * Validates a transaction condition. If the condition is an `Entry` from an earlier read, extra fields are allowed. Its
  * version, create revision and value are not compared, because an unchanged `modRevision` implies that they match.
  */
 function conditionOf(condition: unknown): Fields {
-  const given = (condition ?? {}) as Fields;
-  if (!numbers.every((name) => typeof given[name] === 'number')) {
+  const fields = (condition ?? {}) as Fields;
+  if (!numericFields.every((name) => typeof fields[name] === 'number')) {
     return fieldsOf(signatures.condition, 'a condition', condition);
   }
-  const { key, exists, modRevision, lease } = given;
+  const { key, exists, modRevision, lease } = fields;
   return { key, exists, modRevision, lease };
 }
 
@@ -171,10 +171,10 @@ function comparisonsOf<Value>(codec: Codec<Value>, condition: unknown): Compare[
   const { exists, value, lease } = fields;
   const key = keyOf(signature, fields['key']);
   const all: Compare[] = [];
-  const compareNumber = (name: (typeof numbers)[number], test: unknown): void => {
+  const compareNumber = (name: (typeof numericFields)[number], test: unknown): void => {
     const add = (result: number, number: unknown, min: number): void => {
       const operand = integerOf(signature, name, number, min);
-      all.push(compare.create({ key, target: targets[name], result, [name]: operand }));
+      all.push(compare.create({ key, target: compareTargets[name], result, [name]: operand }));
     };
     if (test === undefined) return;
     if (typeof test !== 'object') return add(results.equal, test, 0);
@@ -187,13 +187,15 @@ function comparisonsOf<Value>(codec: Codec<Value>, condition: unknown): Compare[
   if (exists !== undefined) {
     compareNumber('version', booleanOf(signature, 'exists', exists) ? { above: 0 } : 0);
   }
-  for (const name of numbers) compareNumber(name, fields[name]);
+  for (const name of numericFields) compareNumber(name, fields[name]);
   if (value !== undefined) {
     const stored = toStored(codec, key, value as Value);
-    all.push(compare.create({ key, target: targets.value, value: stored }));
+    all.push(compare.create({ key, target: compareTargets.value, value: stored }));
   }
   if (lease !== undefined) {
-    all.push(compare.create({ key, target: targets.lease, lease: leaseIdOf(signature, lease) }));
+    all.push(
+      compare.create({ key, target: compareTargets.lease, lease: leaseIdOf(signature, lease) }),
+    );
   }
   if (all.length > 0) return all;
   throw new TypeError(

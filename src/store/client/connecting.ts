@@ -4,14 +4,14 @@ import { connect as connectTcp } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { lookup } from '../../common/host-names.ts';
 import { messageOf } from '../../common/message-of.ts';
-import { addressText } from '../../common/socket-address.ts';
+import { formatAddress } from '../../common/socket-address.ts';
 import { after, monotonicMs } from '../../common/timers.ts';
 import { GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { frames } from '../../rpc/http2/protocol.ts';
 import type { Endpoint, TlsDialer } from './endpoint.ts';
 import { keepAlive } from './keepalive.ts';
-import { connectSecurely, UntrustedServerError, unknownIssuer } from './tls-connect.ts';
+import { connectSecurely, UntrustedServerError, unknownIssuerMessage } from './tls-connect.ts';
 import type { Tls } from './tls-options.ts';
 
 /** How long a server may take for each step of a new connection (TCP, TLS, HTTP/2), in milliseconds. */
@@ -24,10 +24,10 @@ const minHeadStartMs = 300;
  * How long the last connection to each server took to open. This determines how long the client waits before it also
  * dials the next server. With a fixed delay, a nearby but faulty server would always beat a distant healthy one.
  */
-const connectedAfterMs = new WeakMap<Endpoint, number>();
+const connectDurationsMs = new WeakMap<Endpoint, number>();
 
 const headStartMsOf = (endpoint: Endpoint): number =>
-  Math.max(minHeadStartMs, 2 * (connectedAfterMs.get(endpoint) ?? 0));
+  Math.max(minHeadStartMs, 2 * (connectDurationsMs.get(endpoint) ?? 0));
 
 /** The server accepted the connection and then closed it, usually because it requires TLS or another certificate. */
 export class ClosedByServer extends GrpcError {}
@@ -55,23 +55,23 @@ export function connectToAny(
       const startMs = monotonicMs();
       connectTo(endpoint, closed).then(
         (client) => {
-          connectedAfterMs.set(endpoint, monotonicMs() - startMs);
+          connectDurationsMs.set(endpoint, monotonicMs() - startMs);
           if (isDone) return client.close();
           isDone = true;
           cancelTimer();
           resolve(client);
         },
         (failure: GrpcError) => {
-          connectedAfterMs.delete(endpoint);
+          connectDurationsMs.delete(endpoint);
           failures.push(failure);
           if (failures.length < endpoints.length) return tryNext();
           cancelTimer();
           const isTransient = failures.some(({ code }) => code === codes.unavailable);
           const text = failures.map(({ message }) => message).join('; ');
-          const Joined = failures.some((it) => it instanceof ClosedByServer)
+          const ErrorClass = failures.some((it) => it instanceof ClosedByServer)
             ? ClosedByServer
             : GrpcError;
-          reject(new Joined(isTransient ? codes.unavailable : failure.code, text));
+          reject(new ErrorClass(isTransient ? codes.unavailable : failure.code, text));
         },
       );
     };
@@ -83,7 +83,7 @@ export function connectToAny(
 async function connectTo(endpoint: Endpoint, closed: AbortSignal): Promise<GrpcClient> {
   const { tls, ...address } = endpoint;
   const { path } = address;
-  const name = addressText(address);
+  const name = formatAddress(address);
   return new Promise((resolve, reject) => {
     const socket = tls ? tls.connect(address) : connectTcp({ lookup, ...address });
     addAbortSignal(closed, socket);
@@ -134,7 +134,7 @@ function permanentCauseOf(error: Error & { readonly code?: string }, tls: Tls): 
   if (error instanceof UntrustedServerError) return message;
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'the server does not use TLS. Write http://';
   if (code === 'CERT_HAS_EXPIRED') return "the server's certificate has expired";
-  if (isUnknownIssuer.test(code)) return unknownIssuer(tls);
+  if (isUnknownIssuer.test(code)) return unknownIssuerMessage(tls);
   if (/^ERR_SSL_.*(CERT|UNKNOWN_CA)/.test(code)) {
     return `the server requires a different client certificate in ${tls.names.cert} (${code})`;
   }

@@ -18,11 +18,11 @@ import {
 } from '../api/kv.ts';
 import type { Channel } from './channel.ts';
 import { fromByteString } from './codecs.ts';
-import { getOperation, targets } from './commit.ts';
+import { compareTargets, getOperation } from './commit.ts';
 import { StoreError } from './errors.ts';
-import type { Expiry } from './expiry.ts';
+import type { TtlLeases } from './expiry.ts';
 
-interface Caller {
+interface PendingIncrement {
   readonly by: number;
   readonly ttlSeconds: number | undefined;
   /** Whether a write that includes this caller's amount is in flight. */
@@ -35,17 +35,17 @@ interface Caller {
 interface CounterState {
   readonly kv: KeyValue | undefined;
   /** Aborted if the store is restored or replaced after the counter was read. */
-  readonly store: AbortSignal;
+  readonly storeSignal: AbortSignal;
 }
 
 /** Batches concurrent increments of the same counter. Keys are byte strings (one character per byte). */
 export class Counters {
   readonly #channel: Channel;
-  readonly #expiry: Expiry;
+  readonly #expiry: TtlLeases;
   /** The pending `increment` calls for each key. */
-  readonly #callers = new Map<string, Set<Caller>>();
+  readonly #pending = new Map<string, Set<PendingIncrement>>();
 
-  constructor(channel: Channel, expiry: Expiry) {
+  constructor(channel: Channel, expiry: TtlLeases) {
     this.#channel = channel;
     this.#expiry = expiry;
   }
@@ -53,12 +53,12 @@ export class Counters {
   /** Adds `by` to the counter at `key`, and returns the new value. */
   add(key: string, by: number, ttlSeconds: number | undefined): Promise<number> {
     return new Promise((resolve, reject) => {
-      const callers = this.#callers.get(key) ?? new Set();
+      const callers = this.#pending.get(key) ?? new Set();
       const leave = (): void => {
         callers.delete(caller);
         cancel();
       };
-      const caller: Caller = {
+      const caller: PendingIncrement = {
         by,
         ttlSeconds,
         isSent: false,
@@ -75,35 +75,38 @@ export class Counters {
         caller.reject(new StoreError(codes.deadlineExceeded, 'no response in time', caller.isSent)),
       );
       callers.add(caller);
-      if (!this.#callers.has(key)) void this.#serve(key, callers);
+      if (!this.#pending.has(key)) void this.#serve(key, callers);
     });
   }
 
-  async #serve(key: string, callers: Set<Caller>): Promise<void> {
-    this.#callers.set(key, callers);
+  async #serve(key: string, callers: Set<PendingIncrement>): Promise<void> {
+    this.#pending.set(key, callers);
     while (callers.size > 0) {
       let batch = [...callers];
       try {
         // Read the counter again even after a successful write. The extra round trip gives other clients, whose writes
         // conflicted with this client's write, time to retry first.
-        let seen: CounterState | null = await this.#read(key);
-        while (seen !== null && callers.size > 0) {
+        let state: CounterState | null = await this.#read(key);
+        while (state !== null && callers.size > 0) {
           batch = [...callers];
-          seen = await this.#write(key, seen, batch);
+          state = await this.#write(key, state, batch);
         }
       } catch (error) {
         for (const caller of batch) caller.reject(error);
       }
     }
-    this.#callers.delete(key);
+    this.#pending.delete(key);
   }
 
   async #read(key: string): Promise<CounterState> {
     const request = rangeRequest.encode({ key });
-    const answer = await this.#channel.call('/etcdserverpb.KV/Range', request, {
+    const response = await this.#channel.call('/etcdserverpb.KV/Range', request, {
       isRepeatable: true,
     });
-    return { kv: rangeResponse.decode(answer).kvs[0], store: this.#channel.sameStore.signal };
+    return {
+      kv: rangeResponse.decode(response).kvs[0],
+      storeSignal: this.#channel.sameStore.signal,
+    };
   }
 
   /**
@@ -112,11 +115,11 @@ export class Counters {
    */
   async #write(
     key: string,
-    { kv, store }: CounterState,
-    batch: readonly Caller[],
+    { kv, storeSignal }: CounterState,
+    batch: readonly PendingIncrement[],
   ): Promise<CounterState | null> {
-    const values = new Map<Caller, number>();
-    let sum = integerIn(kv);
+    const values = new Map<PendingIncrement, number>();
+    let sum = parseCounter(kv);
     for (const caller of batch) {
       if (Number.isSafeInteger(sum + caller.by)) {
         sum += caller.by;
@@ -132,22 +135,22 @@ export class Counters {
     const ttlSeconds = ignoreLease ? undefined : callers.find((it) => it.ttlSeconds)?.ttlSeconds;
     const modRevision = kv?.modRevision ?? 0;
     const plan = {
-      compare: [compare.create({ key, target: targets.modRevision, modRevision })],
+      compare: [compare.create({ key, target: compareTargets.modRevision, modRevision })],
       success: [{ ...requestOp.create({ requestPut }), ttlSeconds }],
       failure: [getOperation(key)],
     };
     for (const caller of callers) caller.isSent = true;
-    const answer = await this.#expiry.send(plan, { isRepeatable: false, store });
-    const { succeeded, responses } = txnResponse.decode(answer);
+    const response = await this.#expiry.send(plan, { isRepeatable: false, store: storeSignal });
+    const { succeeded, responses } = txnResponse.decode(response);
     for (const [caller, value] of values) {
       caller.isSent = false;
       if (succeeded) caller.resolve(value);
     }
-    return succeeded ? null : { kv: responses[0]?.responseRange?.kvs[0], store };
+    return succeeded ? null : { kv: responses[0]?.responseRange?.kvs[0], storeSignal };
   }
 }
 
-function integerIn(kv: KeyValue | undefined): number {
+function parseCounter(kv: KeyValue | undefined): number {
   if (kv === undefined) return 0;
   if (/^-?\d+$/.test(kv.value) && Number.isSafeInteger(Number(kv.value))) return Number(kv.value);
   const [key, value] = [kv.key, kv.value].map((text) => describeValue(fromByteString(text)));

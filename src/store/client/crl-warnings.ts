@@ -3,7 +3,7 @@
  * the listed serial numbers are still rejected.
  */
 
-import { type Chain, type Crl, coversPath, titleOf } from '../x509/index.ts';
+import { type Chain, type Crl, coversPath, quotedSubjectOf } from '../x509/index.ts';
 
 export class CrlWarnings {
   readonly #crls: readonly Crl[];
@@ -27,7 +27,7 @@ export class CrlWarnings {
     if (this.#crls.length === 0 || this.#crls.some((crl) => coversPath(crl, path))) return;
     this.#warn(
       'RAFTWRIGHT_CRL_UNRELATED',
-      `no revocation list in tls.crl was issued by a CA of the server ${titleOf(path[0].x509)}`,
+      `no revocation list in tls.crl was issued by a CA of the server ${quotedSubjectOf(path[0].x509)}`,
     );
   }
 

@@ -7,7 +7,7 @@ import { isApiError } from '../api/errors.ts';
 import type { HoldOptions } from './acquire.ts';
 import { StoreError } from './errors.ts';
 import type { Hold } from './lease.ts';
-import { pause } from './pause.ts';
+import { sleepWithJitter } from './pause.ts';
 
 /** The options of `whileLeading`. */
 export interface LeadingOptions<Value> extends HoldOptions {
@@ -24,7 +24,7 @@ export interface ElectionLoop {
   work(signal: AbortSignal, leadership: Hold): unknown;
   onError(error: unknown): unknown;
   /** Any of these signals ends the loop. */
-  readonly stops: readonly AbortSignal[];
+  readonly stopSignals: readonly AbortSignal[];
 }
 
 /** The maximum delay before campaigning again after an error. */
@@ -44,7 +44,7 @@ const isRetryable = (error: StoreError): boolean =>
   !permanentCodes.includes(error.code) || isApiError(error, 'atLearner');
 
 /** The default `onError`. It omits the stack of a `StoreError`, which is not informative. */
-export const printerFor =
+export const defaultErrorHandler =
   (name: string) =>
   (error: unknown): void =>
     console.error(
@@ -53,13 +53,13 @@ export const printerFor =
       error instanceof StoreError ? error.message : error,
     );
 
-export function whileLeading(leading: ElectionLoop): Promise<void> {
-  return withAnySignal(leading.stops, async (stopped) => {
+export function whileLeading(loop: ElectionLoop): Promise<void> {
+  return withAnySignal(loop.stopSignals, async (stopped) => {
     while (!stopped.aborted) {
-      const failure = await leadOnce(leading, stopped);
+      const failure = await leadOnce(loop, stopped);
       if (failure === null) continue;
-      await leading.onError(failure.error);
-      await pause(backoffMs, stopped);
+      await loop.onError(failure.error);
+      await sleepWithJitter(backoffMs, stopped);
     }
   });
 }

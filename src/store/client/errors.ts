@@ -1,6 +1,6 @@
 /** The client's errors, and their classification for retries. */
 
-import { CallNotStarted } from '../../rpc/grpc/client.ts';
+import { CallNotStartedError } from '../../rpc/grpc/client.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { apiError, isApiError } from '../api/errors.ts';
 
@@ -26,7 +26,7 @@ export class StoreError extends Error {
 }
 
 /** The store requires authentication, and the client has no user. */
-export class UserMissing extends StoreError {
+export class UserMissingError extends StoreError {
   constructor(mayHaveHappened: boolean) {
     const { code, message } = apiError('userEmpty');
     super(code, `${message}: specify a user in the auth option of connect`, mayHaveHappened);
@@ -47,13 +47,13 @@ const rejectionCodes: readonly number[] = [
 ];
 
 /** Whether the server did not start processing the request, so that it is safe to retry on any server. */
-export const isNotBegun = (error: Error): boolean =>
-  error instanceof CallNotStarted ||
+export const wasNotStarted = (error: Error): boolean =>
+  error instanceof CallNotStartedError ||
   isApiError(error, 'noLeader', 'tooManyRequests', 'unhealthy', 'proposalDropped');
 
 /** Whether an error is permanent, so that a retry would fail too. */
 export const isPermanent = (error: GrpcError | StoreError): boolean =>
-  rejectionCodes.includes(error.code) && !isNotBegun(error);
+  rejectionCodes.includes(error.code) && !wasNotStarted(error);
 
 /** Whether an error is transient. Cancellation counts, because a server cancels its open calls when it stops. */
 export const isTransient = ({ code }: GrpcError): boolean =>
@@ -71,7 +71,7 @@ export const isCompacted = (error: unknown): boolean =>
   error instanceof StoreError && error.code === codes.outOfRange;
 
 /** Whether the request timed out, or the cluster was unavailable. */
-export const isUnanswered = (error: unknown): boolean =>
+export const isTimeoutOrUnavailable = (error: unknown): boolean =>
   error instanceof StoreError &&
   (error.code === codes.deadlineExceeded || error.code === codes.unavailable);
 
@@ -80,14 +80,15 @@ export const isUnanswered = (error: unknown): boolean =>
  * afterwards: etcd applies a write that exceeds its quota before it reports "database space exceeded", and an oversized
  * response is only detected after the write.
  */
-const earlyLimits = /^grpc: received message |^too many leases|^the answer needs more than/;
+const preApplyLimitPattern =
+  /^grpc: received message |^too many leases|^the answer needs more than/;
 
 /** Whether the server rejected the request without modifying the store. */
 export const isDefiniteRejection = (error: GrpcError): boolean =>
-  isNotBegun(error) ||
+  wasNotStarted(error) ||
   isApiError(error, 'atLearner') ||
   (error.code === codes.resourceExhausted
-    ? earlyLimits.test(error.message)
+    ? preApplyLimitPattern.test(error.message)
     : rejectionCodes.includes(error.code));
 
 /** Converts any error to the `StoreError` that the caller sees. */
@@ -96,6 +97,6 @@ export function storeErrorOf(error: unknown, mayHaveHappened: boolean): StoreErr
   if (!(error instanceof StoreError || error instanceof GrpcError)) {
     return new StoreError(codes.unknown, String(error), mayHaveHappened);
   }
-  if (isApiError(error, 'userEmpty')) return new UserMissing(mayHaveHappened);
+  if (isApiError(error, 'userEmpty')) return new UserMissingError(mayHaveHappened);
   return new StoreError(error.code, error.message, mayHaveHappened);
 }

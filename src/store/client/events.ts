@@ -33,8 +33,8 @@ export function toEvent<Value>(codec: Codec<Value>, event: Event): WatchEvent<Va
 }
 
 /** Backpressure: above this many unread events or bytes, the watch is suspended until the reader has caught up. */
-const maxWaiting = 10_000;
-const maxWaitingBytes = 64 * 1024 * 1024;
+const maxQueuedEvents = 10_000;
+const maxQueuedBytes = 64 * 1024 * 1024;
 
 const bytesOf = ({ kv, prevKv }: Event): number =>
   (kv?.value.length ?? 0) + (prevKv?.value.length ?? 0);
@@ -43,14 +43,14 @@ const bytesOf = ({ kv, prevKv }: Event): number =>
  * Iterates over the changes to watched keys. Each is delivered once and in order, even if servers or connections fail.
  */
 export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
-  readonly #watching: WatchMultiplexer;
+  readonly #multiplexer: WatchMultiplexer;
   readonly #toEvent: (event: Event) => WatchEvent<Value>;
   readonly #subscription: Subscription;
   #id: number | null;
   /** The queue of events. Slots before `#at` were read and cleared. */
-  #waiting: (Event | undefined)[] = [];
+  #queue: (Event | undefined)[] = [];
   #at = 0;
-  #waitingBytes = 0;
+  #queuedBytes = 0;
   #wake: () => void = () => {};
   #failure: StoreError | null = null;
   #hasEnded = false;
@@ -69,7 +69,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
     toEvent: (event: Event) => WatchEvent<Value>,
     signal: AbortSignal | undefined,
   ) {
-    this.#watching = watching;
+    this.#multiplexer = watching;
     this.#toEvent = toEvent;
     let resolveReady: (revision: number) => void = () => {};
     this.ready = new Promise((resolve, reject) => {
@@ -98,17 +98,17 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
 
   /** The number of events that were received but not yet read. */
   get unread(): number {
-    return this.#waiting.length - this.#at;
+    return this.#queue.length - this.#at;
   }
 
   #enqueue(events: readonly Event[]): void {
     for (const event of events) {
-      this.#waiting.push(event);
-      this.#waitingBytes += bytesOf(event);
+      this.#queue.push(event);
+      this.#queuedBytes += bytesOf(event);
     }
-    const isFull = this.unread > maxWaiting || this.#waitingBytes > maxWaitingBytes;
+    const isFull = this.unread > maxQueuedEvents || this.#queuedBytes > maxQueuedBytes;
     if (isFull && this.#id !== null) {
-      this.#watching.delete(this.#id);
+      this.#multiplexer.delete(this.#id);
       this.#id = null;
     }
     this.#wake();
@@ -122,17 +122,17 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
    */
   async next(): Promise<IteratorResult<WatchEvent<Value>, undefined>> {
     for (;;) {
-      const event = this.#waiting[this.#at];
+      const event = this.#queue[this.#at];
       if (event !== undefined && !this.#hasEnded) {
-        this.#waiting[this.#at++] = undefined;
-        this.#waitingBytes -= bytesOf(event);
+        this.#queue[this.#at++] = undefined;
+        this.#queuedBytes -= bytesOf(event);
         // Also trim a long queue, because a reader that always lags slightly never empties it.
-        if (this.unread === 0 || this.#at > maxWaiting) {
-          this.#waiting = this.#waiting.slice(this.#at);
+        if (this.unread === 0 || this.#at > maxQueuedEvents) {
+          this.#queue = this.#queue.slice(this.#at);
           this.#at = 0;
         }
         // If the watch was suspended for backpressure, resume it once the reader has emptied the queue.
-        if (this.unread === 0) this.#id ??= this.#watching.add(this.#subscription);
+        if (this.unread === 0) this.#id ??= this.#multiplexer.add(this.#subscription);
         try {
           return { done: false, value: this.#toEvent(event) };
         } catch (error) {
@@ -158,7 +158,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   async return(): Promise<IteratorResult<WatchEvent<Value>, undefined>> {
     this.#hasEnded = true;
     this.#removeAbortListener();
-    if (this.#id !== null) this.#watching.delete(this.#id);
+    if (this.#id !== null) this.#multiplexer.delete(this.#id);
     this.#id = null;
     this.#rejectReady(new StoreError(codes.cancelled, 'the watch has ended', false));
     this.#wake();

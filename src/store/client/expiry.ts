@@ -25,7 +25,7 @@ import { StoreError } from './errors.ts';
 /** A transaction operation. A put with `ttlSeconds` is attached to a shared lease just before the request is sent. */
 export type PlannedOperation = RequestOp & { readonly ttlSeconds?: number | undefined };
 
-export interface Plan {
+export interface TxnPlan {
   readonly compare?: readonly Compare[];
   readonly success?: readonly PlannedOperation[];
   readonly failure?: readonly PlannedOperation[];
@@ -59,12 +59,12 @@ interface SharedLease {
    * When the lease was requested, by the monotonic clock and by the wall clock. Both are needed, because the monotonic
    * clock stops while the host is suspended.
    */
-  readonly askedMs: number;
-  readonly askedDateMs: number;
+  readonly requestedAtMs: number;
+  readonly requestedAtWallMs: number;
   keys: number;
 }
 
-export class Expiry {
+export class TtlLeases {
   readonly #channel: Channel;
   /** The most recently granted shared lease for each lease TTL. */
   readonly #leases = new Map<number, SharedLease>();
@@ -74,9 +74,9 @@ export class Expiry {
   }
 
   /** Sends a transaction, and returns its response. */
-  async send(plan: Plan, options: CallOptions): Promise<Buffer> {
+  async send(plan: TxnPlan, options: CallOptions): Promise<Buffer> {
     const { compare = [], success = [], failure = [] } = plan;
-    const call = (request: Plan): Promise<Buffer> =>
+    const call = (request: TxnPlan): Promise<Buffer> =>
       this.#channel.call('/etcdserverpb.KV/Txn', txnRequest.encode(request), options);
     if (![...success, ...failure].some(({ ttlSeconds }) => ttlSeconds)) return call(plan);
     const callWithLeases = async (): Promise<Buffer> => {
@@ -105,8 +105,8 @@ export class Expiry {
     const leaseSeconds = (Math.ceil(ttlSeconds / stepSeconds) + 1) * stepSeconds;
     let lease = this.#leases.get(leaseSeconds);
     if (!lease || lease.keys >= maxKeysPerLease || ageMsOf(lease) > 500 * stepSeconds) {
-      const asked = { askedMs: monotonicMs(), askedDateMs: timeOfDayMs() };
-      lease = { ...asked, id: this.#grant(leaseSeconds), keys: 0 };
+      const requestTimes = { requestedAtMs: monotonicMs(), requestedAtWallMs: timeOfDayMs() };
+      lease = { ...requestTimes, id: this.#grant(leaseSeconds), keys: 0 };
       this.#leases.set(leaseSeconds, lease);
     }
     lease.keys++;
@@ -119,8 +119,8 @@ export class Expiry {
       // A failed grant never sets `mayHaveHappened`, because a lease without keys has no effect that the caller can
       // see.
       const options: CallOptions = { isRepeatable: true, isUrgent: true };
-      const answer = await this.#channel.call('/etcdserverpb.Lease/LeaseGrant', request, options);
-      return leaseGrantResponse.decode(answer).ID;
+      const response = await this.#channel.call('/etcdserverpb.Lease/LeaseGrant', request, options);
+      return leaseGrantResponse.decode(response).ID;
     } catch (error) {
       this.#leases.delete(seconds);
       throw error;
@@ -128,8 +128,8 @@ export class Expiry {
   }
 }
 
-const ageMsOf = ({ askedMs, askedDateMs }: SharedLease): number =>
-  Math.max(monotonicMs() - askedMs, timeOfDayMs() - askedDateMs);
+const ageMsOf = ({ requestedAtMs, requestedAtWallMs }: SharedLease): number =>
+  Math.max(monotonicMs() - requestedAtMs, timeOfDayMs() - requestedAtWallMs);
 
 const isLeaseMissing = (error: unknown): boolean =>
   error instanceof StoreError && !error.mayHaveHappened && isApiError(error, 'leaseNotFound');

@@ -1,6 +1,6 @@
 /** A connection to one of several servers. If it fails or seems dead, a connection to the next server replaces it. */
 
-import { CallNotStarted, type GrpcClient } from '../../rpc/grpc/client.ts';
+import { CallNotStartedError, type GrpcClient } from '../../rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../rpc/grpc/status.ts';
 import { isApiError } from '../api/errors.ts';
 import { connectToAny } from './connecting.ts';
@@ -70,10 +70,10 @@ export class FailoverConnection {
    * Makes an etcd learner's rejection retryable if there is another server, as etcd's client does. A learner rejects
    * nearly every call without processing it.
    */
-  interpret(error: GrpcError): GrpcError {
-    const hasChoice = this.#options.endpoints.length > 1;
-    return hasChoice && isApiError(error, 'atLearner')
-      ? new CallNotStarted(codes.unavailable, error.message)
+  reclassify(error: GrpcError): GrpcError {
+    const hasOtherEndpoints = this.#options.endpoints.length > 1;
+    return hasOtherEndpoints && isApiError(error, 'atLearner')
+      ? new CallNotStartedError(codes.unavailable, error.message)
       : error;
   }
 

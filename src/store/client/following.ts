@@ -1,7 +1,7 @@
 /** Keeps a local map in sync with keys of the store. */
 
 import type { Entry } from './entries.ts';
-import { isCompacted, isUnanswered } from './errors.ts';
+import { isCompacted, isTimeoutOrUnavailable } from './errors.ts';
 import type { Watch } from './events.ts';
 
 /**
@@ -29,7 +29,7 @@ export async function* follow<Value>(
     } catch (error) {
       // Start over and read all entries again if undelivered changes were compacted, the store was restored, or a read
       // timed out. Rethrow other errors.
-      if (!isCompacted(error) && !isUnanswered(error) && !signal?.aborted) throw error;
+      if (!isCompacted(error) && !isTimeoutOrUnavailable(error) && !signal?.aborted) throw error;
     } finally {
       await watch.return();
     }

@@ -23,10 +23,10 @@ const maxOperations = 128;
  * Builds a Txn request that performs `writes` only if all comparisons hold. If a comparison fails, the server either
  * responds with `succeeded: false` or rejects the request with `outOfRange`.
  */
-export function guarded(compare: Compare[], writes: RequestOp[]): Partial<TxnRequest> {
-  const width = widthFor(compare.length, maxOperations - writes.length - 1);
-  if (compare.length <= maxOperations || width === null) return { compare, success: writes };
-  let guards = inGroups(compare, width).map((group) => {
+export function guardedTxn(compare: Compare[], writes: RequestOp[]): Partial<TxnRequest> {
+  const fanOut = fanOutFor(compare.length, maxOperations - writes.length - 1);
+  if (compare.length <= maxOperations || fanOut === null) return { compare, success: writes };
+  let guards = chunk(compare, fanOut).map((group) => {
     const futureRead = {
       key: group[0]?.key ?? '',
       revision: Number.MAX_SAFE_INTEGER,
@@ -35,7 +35,7 @@ export function guarded(compare: Compare[], writes: RequestOp[]): Partial<TxnReq
     const abort = requestOp.create({ requestRange: rangeRequest.create(futureRead) });
     return nested({ compare: group, failure: [abort] });
   });
-  while (guards.length > 1) guards = inGroups(guards, width).map((success) => nested({ success }));
+  while (guards.length > 1) guards = chunk(guards, fanOut).map((success) => nested({ success }));
   return { success: [...guards, ...writes] };
 }
 
@@ -43,10 +43,10 @@ export function guarded(compare: Compare[], writes: RequestOp[]): Partial<TxnReq
  * Returns the fan-out of the shallowest tree of nested transactions that holds `count` comparisons, such that fan-out
  * times depth is at most `budget` operations. Returns null if there is no such tree.
  */
-function widthFor(count: number, budget: number): number | null {
+function fanOutFor(count: number, budget: number): number | null {
   for (let levels = 2; 2 * levels <= budget; levels++) {
-    const width = Math.floor(budget / levels);
-    if (width ** levels >= count) return width;
+    const fanOut = Math.floor(budget / levels);
+    if (fanOut ** levels >= count) return fanOut;
   }
   return null;
 }
@@ -54,7 +54,7 @@ function widthFor(count: number, budget: number): number | null {
 const nested = (request: Partial<TxnRequest>): RequestOp =>
   requestOp.create({ requestTxn: txnRequest.create(request) });
 
-const inGroups = <Item>(items: readonly Item[], size: number): Item[][] =>
+const chunk = <Item>(items: readonly Item[], size: number): Item[][] =>
   Array.from({ length: Math.ceil(items.length / size) }, (_, at) =>
     items.slice(at * size, (at + 1) * size),
   );

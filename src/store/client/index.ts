@@ -18,7 +18,7 @@
  */
 
 import type { ConnectionOptions } from 'node:tls';
-import { checkOptionsOf, type OptionKinds } from '../../common/options.ts';
+import { checkOptionTypes, type OptionKinds } from '../../common/options.ts';
 import { checkHints, lastArgument } from './arguments.ts';
 import { Channel } from './channel.ts';
 import type { Codec } from './codecs.ts';
@@ -101,7 +101,7 @@ export function connect<Value>(
   options: ConnectOptions<Value>,
   ...extra: unknown[]
 ): StoreClient<Value> {
-  checkOptionsOf('connect', options, optionKinds);
+  checkOptionTypes('connect', options, optionKinds);
   lastArgument(signatures.connect, [options, ...extra], 0);
   const endpoints = parseEndpoints(options.endpoints, options.tls ?? undefined);
   checkHints(signatures.connect, options);

@@ -11,7 +11,7 @@ import type { GrpcClient } from '../../rpc/grpc/client.ts';
 const tickMs = 1000;
 
 /** The server is pinged after this many ticks without input. */
-const silentTicks = 2;
+const pingAfterTicks = 2;
 
 /** The ping timeout. */
 const pingTimeoutTicks = 5;
@@ -26,23 +26,27 @@ const minPingIntervalTicks = 6;
  */
 export function keepAlive(socket: Socket, client: GrpcClient): void {
   let bytes = 0;
-  let silence = 0;
-  let sincePing = minPingIntervalTicks;
+  let idleTicks = 0;
+  let ticksSincePing = minPingIntervalTicks;
   let isPingPending = false;
   const tick = (): void => {
     cancelTimer = after(tickMs, tick);
-    silence++;
-    sincePing++;
+    idleTicks++;
+    ticksSincePing++;
     // etcd forbids pings from clients without open calls, and an idle client does not need them.
     if (socket.bytesRead !== bytes || client.openCalls === 0) {
       bytes = socket.bytesRead;
-      silence = 0;
+      idleTicks = 0;
       isPingPending = false;
-    } else if (isPingPending && sincePing >= pingTimeoutTicks) {
+    } else if (isPingPending && ticksSincePing >= pingTimeoutTicks) {
       socket.destroy(new Error('the server is not responding'));
-    } else if (!isPingPending && silence >= silentTicks && sincePing >= minPingIntervalTicks) {
+    } else if (
+      !isPingPending &&
+      idleTicks >= pingAfterTicks &&
+      ticksSincePing >= minPingIntervalTicks
+    ) {
       isPingPending = true;
-      sincePing = 0;
+      ticksSincePing = 0;
       client.ping();
     }
   };

@@ -64,8 +64,9 @@ export function keysOf(signature: Signature, keys: unknown): Span {
  * Whether an extra property in a `{ prefix }` argument can be ignored. Reads ignore extra properties, except for
  * options, which belong in the second argument.
  */
-const isUnrelated = ({ names, hints = [], shared }: Signature, name: string): boolean =>
-  shared !== undefined && ![names, shared, ...hints.map(([known]) => known)].flat().includes(name);
+const isUnrelated = ({ names, hints = [], ignoredNames }: Signature, name: string): boolean =>
+  ignoredNames !== undefined &&
+  ![names, ignoredNames, ...hints.map(([known]) => known)].flat().includes(name);
 
 /** Returns the range of all keys that start with `prefix`, a byte string. */
 export const prefixSpan = (prefix: string): Span => ({

@@ -16,12 +16,12 @@ import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
 import { ttlOf } from './expiry.ts';
 
-const urgent: CallOptions = { isRepeatable: true, isUrgent: true };
+const leaseCallOptions: CallOptions = { isRepeatable: true, isUrgent: true };
 
 /** How long `release` waits for the store's confirmation, not counting the allowance for network latency. */
-export const releaseMs = 1000;
+export const releaseTimeoutMs = 1000;
 
-const notRenewed = 'the lease was not renewed in time';
+const notRenewedReason = 'the lease was not renewed in time';
 
 /** The clock for lease deadlines. Unlike timers, it keeps running while the host is suspended. */
 const leaseTimeMs = (): number => monotonicMs() + suspendedMs();
@@ -78,7 +78,7 @@ export class Lease {
   /** Aborted when the lease is lost or released. `signal.reason` gives the cause. */
   get signal(): AbortSignal {
     // Check the deadline here too: after a process pause, the caller may run before the expiry timer has fired.
-    if (leaseTimeMs() >= this.#expiresAtMs) this.#end(notRenewed);
+    if (leaseTimeMs() >= this.#expiresAtMs) this.#end(notRenewedReason);
     return this.#controller.signal;
   }
 
@@ -92,7 +92,9 @@ export class Lease {
 
   #scheduleExpiry(): void {
     this.#cancelExpiry();
-    this.#cancelExpiry = after(this.#expiresAtMs - leaseTimeMs(), () => this.#end(notRenewed));
+    this.#cancelExpiry = after(this.#expiresAtMs - leaseTimeMs(), () =>
+      this.#end(notRenewedReason),
+    );
   }
 
   /** Reschedules the expiry and renewal timers after the host resumes from suspend, because both would fire late. */
@@ -115,7 +117,7 @@ export class Lease {
 
   async #renew(): Promise<void> {
     const nowMs = leaseTimeMs();
-    if (nowMs >= this.#expiresAtMs) return this.#end(notRenewed);
+    if (nowMs >= this.#expiresAtMs) return this.#end(notRenewedReason);
     this.#renewAfter(nowMs);
     const path = '/etcdserverpb.Lease/LeaseKeepAlive';
     // Leave time to try another server before the lease expires.
@@ -126,7 +128,7 @@ export class Lease {
         path,
         leaseRequest.encode({ ID: this.id }),
         {
-          ...urgent,
+          ...leaseCallOptions,
           isInsistent: true,
           timeoutMs: 1000 * this.ttlSeconds,
           firstAttemptMs: Math.max(dueMs, 2 * this.#minLatencyMs),
@@ -158,13 +160,13 @@ export class Lease {
     this.#end('the lease was released');
     const channel = this.#channel;
     const request = leaseRequest.encode({ ID: this.id });
-    const revoking = channel.call('/etcdserverpb.Lease/LeaseRevoke', request, urgent);
+    const revoking = channel.call('/etcdserverpb.Lease/LeaseRevoke', request, leaseCallOptions);
     // Pending releases share one deadline, so that an unreachable store delays a series of releases only once.
     channel.oldestRelease ??= { askedMs: monotonicMs() };
     const oldest = channel.oldestRelease;
     return new Promise((resolve) => {
       const cancel = after(
-        oldest.askedMs + releaseMs + channel.distanceMs - monotonicMs(),
+        oldest.askedMs + releaseTimeoutMs + channel.distanceMs - monotonicMs(),
         resolve,
       );
       const end = (): void => {
@@ -239,13 +241,13 @@ export interface Lifetime {
 }
 
 /** Converts the last argument of `put`, which is either an options object or a lease, to an options object. */
-export function putOptionsOf(signature: Signature, given: unknown): Fields {
+export function putOptionsOf(signature: Signature, argument: unknown): Fields {
   const isOptions =
-    typeof given === 'object' &&
-    given !== null &&
-    !('then' in given) &&
-    typeof (given as Fields)['id'] !== 'bigint';
-  return isOptions ? fieldsOf(signature, 'the options', given) : { lease: given };
+    typeof argument === 'object' &&
+    argument !== null &&
+    !('then' in argument) &&
+    typeof (argument as Fields)['id'] !== 'bigint';
+  return isOptions ? fieldsOf(signature, 'the options', argument) : { lease: argument };
 }
 
 export function lifetimeOf(signature: Signature, options: Fields): Lifetime {
@@ -278,7 +280,10 @@ async function grant(
   const request = leaseGrantRequest.encode({ TTL: ttlSeconds });
   // Safe to retry: a duplicate lease simply expires.
   const path = '/etcdserverpb.Lease/LeaseGrant';
-  const { bytes, sentMs } = await timedCall(channel, path, request, { ...urgent, isChange: true });
+  const { bytes, sentMs } = await timedCall(channel, path, request, {
+    ...leaseCallOptions,
+    isChange: true,
+  });
   const { ID, TTL } = leaseGrantResponse.decode(bytes);
   return [channel, ID, TTL, sentMs];
 }

@@ -37,7 +37,7 @@ export class Login {
 
   async #logIn(): Promise<Headers> {
     this.#metadata = await this.#authenticate(this.#request).then(
-      (answer) => ['token', authenticateResponse.decode(answer).token],
+      (response) => ['token', authenticateResponse.decode(response).token],
       (error: Error) => {
         // A client with credentials also works when authentication is disabled.
         if (isApiError(error, 'authNotEnabled')) return [];
@@ -48,14 +48,14 @@ export class Login {
   }
 
   /** Whether a call was refused for an outdated token. If so, it had no effect, and the next call logs in again. */
-  isOutdated(metadata: Headers, refusal: Error): boolean {
-    if (!isApiError(refusal, 'invalidToken', 'userEmpty', 'oldAuthRevision')) return false;
-    this.forget(metadata);
+  isTokenOutdated(metadata: Headers, rejection: Error): boolean {
+    if (!isApiError(rejection, 'invalidToken', 'userEmpty', 'oldAuthRevision')) return false;
+    this.discardToken(metadata);
     return true;
   }
 
   /** Discards this metadata, so that the next call logs in again. */
-  forget(metadata: Headers): void {
+  discardToken(metadata: Headers): void {
     if (this.#metadata === metadata) this.#metadata = null;
   }
 }

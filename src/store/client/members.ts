@@ -48,22 +48,23 @@ export interface Health {
 }
 
 /** The default timeout of `health`. It is shorter than the one-second default timeout of a Kubernetes probe. */
-const healthMs = 800;
+const defaultHealthTimeoutMs = 800;
 
 /** Implements `StoreClient.health`. `args` are that method's arguments. */
 export async function healthOf(channel: Channel, args: ArrayLike<unknown>): Promise<Health> {
-  const stated = optionsAt(signatures.health, args, 0)['timeoutMs'] ?? healthMs;
-  const timeoutMs = numberOf(stated);
+  const timeoutOption =
+    optionsAt(signatures.health, args, 0)['timeoutMs'] ?? defaultHealthTimeoutMs;
+  const timeoutMs = numberOf(timeoutOption);
   if (!(timeoutMs > 0 && Number.isFinite(timeoutMs)))
-    throw wrongTypeError(signatures.health, 'timeoutMs', 'a number above 0', stated);
-  const untilMs = monotonicMs() + timeoutMs;
+    throw wrongTypeError(signatures.health, 'timeoutMs', 'a number above 0', timeoutOption);
+  const deadlineMs = monotonicMs() + timeoutMs;
   const callOptions = (): CallOptions => ({
     isRepeatable: true,
-    timeoutMs: Math.max(1, untilMs - monotonicMs()),
+    timeoutMs: Math.max(1, deadlineMs - monotonicMs()),
     // Try a second server halfway through, so that one unresponsive server does not make the store look unhealthy.
     firstAttemptMs: timeoutMs / 2,
   });
-  const known = listMembers(channel, false, callOptions()).catch(() => []);
+  const localMembers = listMembers(channel, false, callOptions()).catch(() => []);
   try {
     const list = await requestMemberList(channel, true, callOptions());
     const members = list.members.map(toMember);
@@ -78,15 +79,19 @@ export async function healthOf(channel: Channel, args: ArrayLike<unknown>): Prom
       hasMajority: false,
       isReady: false,
       leader: null,
-      members: (await known).map(toMember),
+      members: (await localMembers).map(toMember),
       error,
     };
   }
 }
 
 async function leaderIdOf(channel: Channel, options: CallOptions): Promise<string> {
-  const answer = await channel.call('/etcdserverpb.Maintenance/Status', new Uint8Array(0), options);
-  return statusResponse.decode(answer).leader.toString(16);
+  const response = await channel.call(
+    '/etcdserverpb.Maintenance/Status',
+    new Uint8Array(0),
+    options,
+  );
+  return statusResponse.decode(response).leader.toString(16);
 }
 
 /** @param linearizable whether a majority must confirm the list */
@@ -96,8 +101,8 @@ async function requestMemberList(
   options: CallOptions = { isRepeatable: true },
 ): Promise<MemberListResponse> {
   const request = memberListRequest.encode({ linearizable });
-  const answer = await channel.call('/etcdserverpb.Cluster/MemberList', request, options);
-  return memberListResponse.decode(answer);
+  const response = await channel.call('/etcdserverpb.Cluster/MemberList', request, options);
+  return memberListResponse.decode(response);
 }
 
 const listMembers = async (...args: Parameters<typeof requestMemberList>) =>
@@ -115,23 +120,24 @@ const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage):
  * Makes membership changes safe to retry. For each client, records the members that it has tried to remove (by ID or
  * name), and the peer URLs of `addMember` calls whose outcome is unknown.
  */
-const sent = new WeakMap<Channel, Set<string>>();
+const sentChanges = new WeakMap<Channel, Set<string>>();
 
-function sentBy(channel: Channel): Set<string> {
-  const changes = sent.get(channel) ?? new Set();
-  sent.set(channel, changes);
+function sentChangesOf(channel: Channel): Set<string> {
+  const changes = sentChanges.get(channel) ?? new Set();
+  sentChanges.set(channel, changes);
   return changes;
 }
 
 export async function addMember(channel: Channel, address: unknown): Promise<Member> {
   checkAddress(signatures.addMember, address);
-  const known = await listMembers(channel, false);
+  const localMembers = await listMembers(channel, false);
   // After a second voter is added, etcd has no quorum until that voter starts, so a linearizable read would fail. Use
   // the first member's local member list, which is up to date.
-  const isAlone = known.length === 2 && known.some((it) => it.name === '' && !it.isLearner);
-  const members = isAlone ? known : await listMembers(channel, true);
+  const hasUnstartedSecondVoter =
+    localMembers.length === 2 && localMembers.some((it) => it.name === '' && !it.isLearner);
+  const members = hasUnstartedSecondVoter ? localMembers : await listMembers(channel, true);
   const url = peerUrlOf(address, members);
-  const uncertainUrls = sentBy(channel);
+  const uncertainUrls = sentChangesOf(channel);
   const isAdded = ({ peerURLs, name, isLearner, pending }: MemberMessage): boolean =>
     peerURLs.includes(url) &&
     pending === (isLearner ? 'promotion' : '') &&
@@ -139,7 +145,7 @@ export async function addMember(channel: Channel, address: unknown): Promise<Mem
   let member = members.find(isAdded);
   try {
     const request = memberAddRequest.encode({ peerURLs: [url] });
-    member ??= memberAddResponse.decode(await change(channel, 'MemberAdd', request)).member;
+    member ??= memberAddResponse.decode(await sendChange(channel, 'MemberAdd', request)).member;
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     if (error.mayHaveHappened && !members.some((it) => it.peerURLs.includes(url)))
@@ -164,12 +170,12 @@ export async function removeMember(
   const members = await listMembers(channel, true);
   // A missing member is not an error if it may have been removed already: this client has tried to remove it before, or
   // the argument is a member ID. Any other unknown name is probably misspelt.
-  const mayBeGone = sentBy(channel).has(nameOrId) || /^[\da-f]{12,16}$/.test(nameOrId);
+  const mayBeGone = sentChangesOf(channel).has(nameOrId) || /^[\da-f]{12,16}$/.test(nameOrId);
   if (mayBeGone && !members.some(hasNameOrId(nameOrId))) return;
   const { ID } = findMember(nameOrId, members);
-  sentBy(channel).add(nameOrId);
+  sentChangesOf(channel).add(nameOrId);
   try {
-    await change(channel, 'MemberRemove', memberUpdateRequest.encode({ ID }));
+    await sendChange(channel, 'MemberRemove', memberUpdateRequest.encode({ ID }));
   } catch (error) {
     if (!isApiError(error as Error, 'memberNotFound')) throw error;
     // An earlier call has just removed the member. Retry once, because that removal may not be complete yet.
@@ -187,7 +193,11 @@ export async function updateMember(
   const members = await listMembers(channel, true);
   const member = findMember(nameOrId, members);
   const peerURLs = [peerUrlOf(address, [member, ...members])];
-  await change(channel, 'MemberUpdate', memberUpdateRequest.encode({ ID: member.ID, peerURLs }));
+  await sendChange(
+    channel,
+    'MemberUpdate',
+    memberUpdateRequest.encode({ ID: member.ID, peerURLs }),
+  );
   return toMember({ ...member, peerURLs });
 }
 
@@ -233,5 +243,5 @@ function findMember(nameOrId: string, members: readonly MemberMessage[]): Member
   throw new StoreError(codes.invalidArgument, message, false);
 }
 
-const change = (channel: Channel, method: string, request: Uint8Array): Promise<Buffer> =>
+const sendChange = (channel: Channel, method: string, request: Uint8Array): Promise<Buffer> =>
   channel.call(`/etcdserverpb.Cluster/${method}`, request, { isRepeatable: false });

@@ -19,7 +19,7 @@ import { eventTypes } from '../api/watch.ts';
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { bytes, toByteString } from './codecs.ts';
-import { getOperation, putOperation, targets } from './commit.ts';
+import { compareTargets, getOperation, putOperation } from './commit.ts';
 import { StoreError } from './errors.ts';
 import { prefixSpan, type Span } from './keys.ts';
 import type { Hold } from './lease.ts';
@@ -27,7 +27,7 @@ import type { WatchMultiplexer } from './watch-multiplexer.ts';
 
 export interface OwnershipOptions {
   readonly channel: Channel;
-  readonly watching: WatchMultiplexer;
+  readonly multiplexer: WatchMultiplexer;
   readonly name: string;
   /** The value to store in the lock or election key. */
   readonly value: Uint8Array;
@@ -59,7 +59,12 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
     });
     const [predecessor] = kvs;
     if (predecessor === undefined) break;
-    await untilDeleted(options.watching, predecessor.key, (header?.revision ?? 0) + 1, signal);
+    await waitForDeletion(
+      options.multiplexer,
+      predecessor.key,
+      (header?.revision ?? 0) + 1,
+      signal,
+    );
   }
   const { kvs } = await read(options, { key });
   signal.throwIfAborted();
@@ -67,17 +72,17 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
   throw new StoreError(codes.notFound, 'the lease has ended', false);
 }
 
-export class NameTaken extends Error {}
+export class LockHeldError extends Error {}
 
 /**
  * Creates a key under `NAME/` only if there is no other, so a failed attempt blocks nobody. Returns its create
  * revision.
  *
- * @throws NameTaken
+ * @throws LockHeldError
  */
 export async function tryOwnership(options: OwnershipOptions): Promise<number> {
   const revision = await createLockKey(options, prefixSpan(toByteString(`${options.name}/`)));
-  if (revision === 0) throw new NameTaken();
+  if (revision === 0) throw new LockHeldError();
   return revision;
 }
 
@@ -85,21 +90,23 @@ export async function tryOwnership(options: OwnershipOptions): Promise<number> {
  * Creates the lock key, and returns its create revision, or 0 if the key could not be created. The request is
  * idempotent: a retry does not modify the existing key.
  *
- * @param empty the key is created only if this range is empty
+ * @param emptyRange the key is created only if this range is empty
  */
 async function createLockKey(
   { channel, hold, value }: OwnershipOptions,
-  empty: Span,
+  emptyRange: Span,
 ): Promise<number> {
   const key = toByteString(hold.key);
   const request = txnRequest.encode({
-    compare: [compare.create({ ...empty, target: targets.createRevision, createRevision: 0 })],
+    compare: [
+      compare.create({ ...emptyRange, target: compareTargets.createRevision, createRevision: 0 }),
+    ],
     success: [putOperation(bytes, key, value, { lease: hold.id, ttlSeconds: undefined })],
     failure: [getOperation(key)],
   });
   const options: CallOptions = { isRepeatable: true, isChange: true };
-  const answer = await channel.call('/etcdserverpb.KV/Txn', request, options);
-  const { succeeded, header, responses } = txnResponse.decode(answer);
+  const response = await channel.call('/etcdserverpb.KV/Txn', request, options);
+  const { succeeded, header, responses } = txnResponse.decode(response);
   return (succeeded ? header?.revision : responses[0]?.responseRange?.kvs[0]?.createRevision) ?? 0;
 }
 
@@ -108,24 +115,24 @@ async function read(
   request: Partial<RangeRequest>,
 ): Promise<RangeResponse> {
   const encoded = rangeRequest.encode(request);
-  const answer = channel.call('/etcdserverpb.KV/Range', encoded, { isRepeatable: true });
-  return rangeResponse.decode(await answer);
+  const response = channel.call('/etcdserverpb.KV/Range', encoded, { isRepeatable: true });
+  return rangeResponse.decode(await response);
 }
 
-function untilDeleted(
-  watching: WatchMultiplexer,
+function waitForDeletion(
+  multiplexer: WatchMultiplexer,
   key: string,
   next: number,
   signal: AbortSignal,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const end = (action: () => void): void => {
-      watching.delete(id);
+      multiplexer.delete(id);
       removeAbortListener();
       action();
     };
     const removeAbortListener = onAbort(signal, () => end(() => reject(signal.reason)));
-    const id = watching.add({
+    const id = multiplexer.add({
       key,
       rangeEnd: '',
       next,

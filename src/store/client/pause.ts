@@ -9,15 +9,15 @@ import { after } from '../../common/timers.ts';
  *
  * @param closed ends the wait
  */
-export async function pause(ms: number, closed: AbortSignal): Promise<void> {
+export async function sleepWithJitter(ms: number, closed: AbortSignal): Promise<void> {
   if (closed.aborted) return;
   return new Promise((resolve) => {
     const end = (): void => {
       cancel();
-      forget();
+      removeAbortListener();
       resolve();
     };
     const cancel = after(ms * (0.5 + randomInt(1000) / 2000), end);
-    const forget = onAbort(closed, end);
+    const removeAbortListener = onAbort(closed, end);
   });
 }

@@ -22,7 +22,7 @@ export interface Range<Value> extends AsyncGenerator<Entry<Value>, void> {
 }
 
 /** The initial and the maximum number of entries per page of a range read. */
-const pageEntries = { first: 500, most: 8000 };
+const pageEntries = { first: 500, max: 8000 };
 
 /** The page size doubles until a page has this many bytes. */
 const pageBytes = 2 * 1024 * 1024;
@@ -31,22 +31,22 @@ const pageBytes = 2 * 1024 * 1024;
  * Reads a key range page by page. Each page costs a round trip, so the page size doubles as long as responses are small
  * and arrive well within the timeout.
  *
- * @param expected how many entries the caller probably needs, which caps the page size
+ * @param expectedEntries how many entries the caller probably needs, which caps the page size
  * @param read fetches one page. It must read all pages at the same revision
  */
 export async function* pagesOf(
   { key, rangeEnd }: Span,
-  expected: number,
+  expectedEntries: number,
   timeoutMs: number,
   read: (request: Pick<RangeRequest, 'key' | 'rangeEnd' | 'limit'>) => Promise<RangeResponse>,
 ): AsyncGenerator<readonly KeyValue[], void> {
-  let limit = Math.min(expected, pageEntries.first);
+  let limit = Math.min(expectedEntries, pageEntries.first);
   for (let from = key; ; ) {
-    const askedMs = monotonicMs();
+    const startMs = monotonicMs();
     const { kvs, more } = await read({ key: from, rangeEnd, limit });
-    const isQuick = monotonicMs() - askedMs < timeoutMs / 4;
+    const isQuick = monotonicMs() - startMs < timeoutMs / 4;
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
-    if (isQuick && bytes < pageBytes) limit = Math.min(2 * limit, expected, pageEntries.most);
+    if (isQuick && bytes < pageBytes) limit = Math.min(2 * limit, expectedEntries, pageEntries.max);
     yield kvs;
     const last = kvs.at(-1);
     if (!more || last === undefined) return;
@@ -59,23 +59,23 @@ export function readRange<Value>(
   channel: Channel,
   codec: Codec<Value>,
   span: Span,
-  reading: ResolvedReadOptions,
+  readOptions: ResolvedReadOptions,
 ): Range<Value> {
-  let revision = reading.revision;
+  let revision = readOptions.revision;
   let store: AbortSignal | undefined;
-  const pages = pagesOf(span, reading.limit, channel.timeoutMs, async (page) => {
-    const response = await read(channel, page, { ...reading, revision }, store);
+  const pages = pagesOf(span, readOptions.limit, channel.timeoutMs, async (page) => {
+    const response = await read(channel, page, { ...readOptions, revision }, store);
     store ??= channel.sameStore.signal;
     revision ||= response.header?.revision ?? 0;
     return response;
   });
   async function* entries(): AsyncGenerator<Entry<Value>, void> {
-    let left = reading.limit;
+    let remaining = readOptions.limit;
     for await (const page of pages) {
       for (const kv of page) {
-        reading.signal?.throwIfAborted();
+        readOptions.signal?.throwIfAborted();
         yield toEntry(codec, kv);
-        if (--left === 0) return;
+        if (--remaining === 0) return;
       }
     }
   }

@@ -1,7 +1,7 @@
 /** The promise that a transaction's `get` returns. */
 
 /** A promise that records whether it was awaited. This works because `await` calls `then` on Promise subclasses. */
-export class Read<Value> extends Promise<Value> {
+export class TrackedRead<Value> extends Promise<Value> {
   static override readonly [Symbol.species]: PromiseConstructor = Promise;
   #isAwaited = false;
   #isSettled = false;

@@ -78,13 +78,13 @@ export async function read(
 ): Promise<RangeResponse> {
   signal?.throwIfAborted();
   const encoded = rangeRequest.encode({ revision, serializable, ...request });
-  const answer = channel.call('/etcdserverpb.KV/Range', encoded, { isRepeatable: true, store });
-  return rangeResponse.decode(await (signal ? unlessAborted(answer, signal) : answer));
+  const response = channel.call('/etcdserverpb.KV/Range', encoded, { isRepeatable: true, store });
+  return rangeResponse.decode(await (signal ? unlessAborted(response, signal) : response));
 }
 
 function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
   return new Promise((resolve, reject) => {
-    const forget = onAbort(signal, () => reject(signal.reason));
-    void promise.then(resolve, reject).finally(forget);
+    const removeAbortListener = onAbort(signal, () => reject(signal.reason));
+    void promise.then(resolve, reject).finally(removeAbortListener);
   });
 }

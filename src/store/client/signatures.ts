@@ -44,7 +44,7 @@ const absent = ['NX', 'nx', 'ifNotExists', 'onlyIfAbsent'];
 const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]): Signature => ({
   usage,
   names: ['revision', 'mayBeOld', 'signal', ...names],
-  shared: ['ttlSeconds', 'limit'],
+  ignoredNames: ['ttlSeconds', 'limit'],
   hints: [
     keys,
     timeout,
@@ -60,7 +60,7 @@ const read = (usage: string, names: readonly string[], ...hints: readonly Hint[]
 const hold = (usage: string, ...names: readonly string[]): Signature => ({
   usage,
   names: ['ttlSeconds', 'signal', ...names],
-  shared: ['revision', 'mayBeOld', 'from'],
+  ignoredNames: ['revision', 'mayBeOld', 'from'],
   hints: [timeout, [['lease', 'session'], 'this call creates its own lease; set ttlSeconds']],
 });
 
@@ -89,7 +89,7 @@ export const signatures: { readonly [name in Name]: Signature } = {
   auth: {
     usage: 'auth: { name, password }',
     names: ['name', 'password'],
-    shared: [],
+    ignoredNames: [],
     hints: [[['username', 'user'], 'write name', 'name']],
   },
   tls: {
@@ -131,7 +131,7 @@ export const signatures: { readonly [name in Name]: Signature } = {
     usage: 'for await (const change of watch(keys, { from, signal }))',
     names: ['from', 'signal'],
     // `prevKv` is ignored, because events always include the previous value.
-    shared: ['ttlSeconds', 'mayBeOld', 'prevKv'],
+    ignoredNames: ['ttlSeconds', 'mayBeOld', 'prevKv'],
     hints: [
       keys,
       timeout,
@@ -144,7 +144,7 @@ export const signatures: { readonly [name in Name]: Signature } = {
   follow: {
     usage: 'for await (const values of follow(keys, { signal }))',
     names: ['signal'],
-    shared: ['ttlSeconds', 'mayBeOld'],
+    ignoredNames: ['ttlSeconds', 'mayBeOld'],
     hints: [
       keys,
       timeout,

@@ -15,7 +15,7 @@ import {
 import {
   acquire,
   type HoldOptions,
-  nameOf,
+  lockNameOf,
   type OwnershipStrategy,
   type ResolvedHoldOptions,
   resolveHoldOptions,
@@ -36,19 +36,19 @@ import { type Codec, checkCodec, fromByteString } from './codecs.ts';
 import {
   type Commit,
   type CommitResult,
+  compareTargets,
   decodeCommit,
-  isRead,
+  isReadOnly,
   type Operation,
   planOf,
   putOperation,
-  targets,
 } from './commit.ts';
 import { Counters } from './counters.ts';
-import { type LeadingOptions, printerFor, whileLeading } from './election-loop.ts';
+import { defaultErrorHandler, type LeadingOptions, whileLeading } from './election-loop.ts';
 import { type Entry, fromStored, toEntry, toStored } from './entries.ts';
 import { StoreError } from './errors.ts';
 import { toEvent, Watch } from './events.ts';
-import { Expiry, ttlOf } from './expiry.ts';
+import { TtlLeases, ttlOf } from './expiry.ts';
 import { follow } from './following.ts';
 import { type Keys, keysOf, prefixSpan, type Span } from './keys.ts';
 import {
@@ -68,7 +68,7 @@ import {
   removeMember,
   updateMember,
 } from './members.ts';
-import { NameTaken, tryOwnership, waitForOwnership } from './ownership.ts';
+import { LockHeldError, tryOwnership, waitForOwnership } from './ownership.ts';
 import { type Range, readRange } from './range.ts';
 import {
   defaultReadOptions,
@@ -85,9 +85,9 @@ import { WatchMultiplexer } from './watch-multiplexer.ts';
 /** A client for a raftwright store or for etcd. All methods throw a TypeError for invalid arguments. */
 export class StoreClient<Value> {
   readonly #channel: Channel;
-  readonly #watching: WatchMultiplexer;
+  readonly #multiplexer: WatchMultiplexer;
   readonly #codec: Codec<Value>;
-  readonly #expiry: Expiry;
+  readonly #expiry: TtlLeases;
   readonly #counters: Counters;
 
   /** @internal */
@@ -95,11 +95,11 @@ export class StoreClient<Value> {
     channel: Channel,
     codec: Codec<Value>,
     watching: WatchMultiplexer = new WatchMultiplexer(channel),
-    expiry: Expiry = new Expiry(channel),
+    expiry: TtlLeases = new TtlLeases(channel),
     counters: Counters = new Counters(channel, expiry),
   ) {
     this.#channel = channel;
-    this.#watching = watching;
+    this.#multiplexer = watching;
     this.#codec = codec;
     this.#expiry = expiry;
     this.#counters = counters;
@@ -109,7 +109,7 @@ export class StoreClient<Value> {
   withCodec<Other>(codec: Codec<Other>): StoreClient<Other> {
     lastArgument(signatures.withCodec, arguments, 0);
     checkCodec(signatures.withCodec, codec);
-    return new StoreClient(this.#channel, codec, this.#watching, this.#expiry, this.#counters);
+    return new StoreClient(this.#channel, codec, this.#multiplexer, this.#expiry, this.#counters);
   }
 
   /** The value of a key; undefined if there is none. */
@@ -173,11 +173,13 @@ export class StoreClient<Value> {
         value: toStored(this.#codec, name, value),
         lease: lifetime.lease,
       };
-      const answer = await this.#write('Put', putRequest.encode(request));
-      return putResponse.decode(answer).header?.revision ?? 0;
+      const response = await this.#write('Put', putRequest.encode(request));
+      return putResponse.decode(response).header?.revision ?? 0;
     }
     const plan = {
-      compare: ifAbsent ? [compare.create({ key: name, target: targets.version, version: 0 })] : [],
+      compare: ifAbsent
+        ? [compare.create({ key: name, target: compareTargets.version, version: 0 })]
+        : [],
       success: [putOperation(this.#codec, name, value, lifetime)],
     };
     const { succeeded, header } = txnResponse.decode(
@@ -267,8 +269,8 @@ export class StoreClient<Value> {
   >(commit: Commit<Value, Do, Else>): Promise<CommitResult<Value, Do, Else>> {
     lastArgument(signatures.commit, arguments, 0);
     const plan = planOf(this.#codec, commit);
-    const answer = await this.#expiry.send(plan, { isRepeatable: isRead(commit) });
-    return decodeCommit(this.#codec, commit, answer);
+    const response = await this.#expiry.send(plan, { isRepeatable: isReadOnly(commit) });
+    return decodeCommit(this.#codec, commit, response);
   }
 
   /**
@@ -291,7 +293,7 @@ export class StoreClient<Value> {
   }
 
   #watch(span: Span, from: number, signal: AbortSignal | undefined): Watch<Value> {
-    return new Watch(this.#watching, span, from, (event) => toEvent(this.#codec, event), signal);
+    return new Watch(this.#multiplexer, span, from, (event) => toEvent(this.#codec, event), signal);
   }
 
   /**
@@ -334,7 +336,7 @@ export class StoreClient<Value> {
   async lock(name: string): Promise<Hold> {
     const signature = signatures.lock;
     const options = resolveHoldOptions(signature, optionsAt(signature, arguments, 1));
-    return this.#hold(nameOf(signature, name), '', options);
+    return this.#acquire(lockNameOf(signature, name), '', options);
   }
 
   /** Like `lock`, but returns null if another caller holds the lock, or waits for it. */
@@ -342,7 +344,7 @@ export class StoreClient<Value> {
   async tryLock(name: string): Promise<Hold | null> {
     const signature = signatures.tryLock;
     const options = resolveHoldOptions(signature, optionsAt(signature, arguments, 1));
-    const key = nameOf(signature, name);
+    const key = lockNameOf(signature, name);
     // Read first, so that trying a held lock costs no write.
     const others = { countOnly: true, ...prefixSpan(`${key}/`) };
     if (
@@ -350,8 +352,8 @@ export class StoreClient<Value> {
       0
     )
       return null;
-    return this.#hold(key, '', options, tryOwnership).catch((error: unknown) => {
-      if (error instanceof NameTaken) return null;
+    return this.#acquire(key, '', options, tryOwnership).catch((error: unknown) => {
+      if (error instanceof LockHeldError) return null;
       throw error;
     });
   }
@@ -365,9 +367,9 @@ export class StoreClient<Value> {
   campaign(name: string, value: Value, options?: HoldOptions): Promise<Hold>;
   async campaign(name: string, value: Value): Promise<Hold> {
     const signature = signatures.campaign;
-    const key = nameOf(signature, name);
+    const key = lockNameOf(signature, name);
     const options = resolveHoldOptions(signature, optionsAt(signature, arguments, 2));
-    return this.#hold(key, toStored(this.#codec, key, value), options);
+    return this.#acquire(key, toStored(this.#codec, key, value), options);
   }
 
   /**
@@ -388,20 +390,20 @@ export class StoreClient<Value> {
     work: (signal: AbortSignal, leadership: Hold) => unknown,
   ): Promise<void> {
     const signature = signatures.whileLeading;
-    const key = nameOf(signature, name);
+    const key = lockNameOf(signature, name);
     if (typeof work !== 'function') throw wrongTypeError(signature, 'work', 'a function', work);
     const options = optionsAt(signature, arguments, 2);
     const { ttlSeconds, signal } = resolveHoldOptions(signature, options);
     const value =
       options['value'] === undefined ? '' : toStored(this.#codec, key, options['value'] as Value);
-    const onError = options['onError'] ?? printerFor(name);
+    const onError = options['onError'] ?? defaultErrorHandler(name);
     if (typeof onError !== 'function')
       throw wrongTypeError(signature, 'onError', 'a function', onError);
     return whileLeading({
-      campaign: (stopped) => this.#hold(key, value, { ttlSeconds, signal: stopped }),
+      campaign: (stopped) => this.#acquire(key, value, { ttlSeconds, signal: stopped }),
       work,
       onError: (error) => onError(error),
-      stops: [this.#channel.closed, ...(signal ? [signal] : [])],
+      stopSignals: [this.#channel.closed, ...(signal ? [signal] : [])],
     });
   }
 
@@ -424,7 +426,7 @@ export class StoreClient<Value> {
   /** Returns the value published by the current leader of the named election, or undefined if there is no leader. */
   leader(name: string, options?: ReadOptions): Promise<Value | undefined>;
   async leader(name: string): Promise<Value | undefined> {
-    const span = prefixSpan(`${nameOf(signatures.leader, name)}/`);
+    const span = prefixSpan(`${lockNameOf(signatures.leader, name)}/`);
     // Sort by create revision, in ascending order.
     const oldest = { limit: 1, sortOrder: 1, sortTarget: 2, ...span };
     const [kv] = (
@@ -434,14 +436,17 @@ export class StoreClient<Value> {
   }
 
   /** Acquires a lock or wins an election. `name` and `value` are byte strings. */
-  #hold(
+  #acquire(
     name: string,
     value: string,
     options: ResolvedHoldOptions,
     takeOwnership: OwnershipStrategy = waitForOwnership,
   ): Promise<Hold> {
     const request = { name: fromByteString(name), value: Buffer.from(value, 'latin1'), ...options };
-    return acquire({ channel: this.#channel, watching: this.#watching, ...request }, takeOwnership);
+    return acquire(
+      { channel: this.#channel, multiplexer: this.#multiplexer, ...request },
+      takeOwnership,
+    );
   }
 
   /**
@@ -482,7 +487,7 @@ export class StoreClient<Value> {
 
   /** Closes the connection. Watches end, and leases are no longer renewed. */
   close(): void {
-    this.#watching.close();
+    this.#multiplexer.close();
     this.#channel.close();
   }
 

@@ -20,7 +20,7 @@ import { keyOf, usageError, wrongTypeError } from './arguments.ts';
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { fromByteString } from './codecs.ts';
-import { getOperation, targets } from './commit.ts';
+import { compareTargets, getOperation } from './commit.ts';
 import { StoreError } from './errors.ts';
 import { signatures } from './signatures.ts';
 
@@ -56,7 +56,7 @@ export async function claimTick(channel: Channel, name: string, tick: Date): Pro
   const value = `${tick.toISOString()} ${randomUUID()}`;
   for (let modRevision = 0; ; ) {
     const request = txnRequest.encode({
-      compare: [compare.create({ key, target: targets.modRevision, modRevision })],
+      compare: [compare.create({ key, target: compareTargets.modRevision, modRevision })],
       success: [requestOp.create({ requestPut: putRequest.create({ key, value }) })],
       failure: [getOperation(key)],
     });

@@ -10,16 +10,16 @@ import {
 import { lookup } from '../../common/host-names.ts';
 import type { SocketAddress } from '../../common/socket-address.ts';
 import { timeOfDayMs } from '../../common/time-of-day.ts';
-import { connectUnenforced } from '../../common/tls-connect.ts';
+import { connectWithoutRejecting } from '../../common/tls-connect.ts';
 import {
   type Certificate,
   type Chain,
   isSameCa,
-  opensslFault,
+  opensslFailure,
   parseAndCheck,
   pathOf,
   peerChains,
-  titleOf,
+  quotedSubjectOf,
   type Verdict,
   type VerifyFailure,
   verifyServer,
@@ -53,7 +53,7 @@ export function connectSecurely(address: SocketAddress, tls: Tls): TLSSocket {
       checkServerIdentity: (_, leaf) => verifyAfterNode(leaf as DetailedPeerCertificate, host, tls),
     });
   }
-  const socket = connectUnenforced(options);
+  const socket = connectWithoutRejecting(options);
   return socket.once('secureConnect', () => {
     const error = verifyAgainstCa(socket, caCertificates.usable, host, tls);
     if (error) socket.destroy(error);
@@ -68,12 +68,12 @@ function verifyAgainstCa(
   tls: Tls,
 ): Error | undefined {
   let path: readonly Certificate[] = [];
-  const fault = peerChains.faultOf(socket, (presented) => {
+  const fault = peerChains.failureOf(socket, (presented) => {
     const verdict = checkServerChain(presented, caCertificates, host, tls);
     path = verdict.path;
-    const fault = trustSettingsFault(verdict, tls) ?? verdict.fault;
+    const fault = trustSettingsFailure(verdict, tls) ?? verdict.fault;
     if (fault !== null) return fault;
-    return opensslFault(socket, {
+    return opensslFailure(socket, {
       presented,
       path: verdict.path,
       caCertificates,
@@ -83,7 +83,7 @@ function verifyAgainstCa(
     });
   });
   if (fault !== null) return toUntrustedError(fault, tls);
-  return tls.options.checkServerIdentity?.(host, linked(path));
+  return tls.options.checkServerIdentity?.(host, toLinkedChain(path));
 }
 
 /**
@@ -119,7 +119,7 @@ function checkServerChain(
  * Returns a failure if the certificate chain depends on a CA whose trust settings exclude server authentication. That
  * CA is either part of the chain, or the missing issuer of its last certificate.
  */
-function trustSettingsFault(
+function trustSettingsFailure(
   { path, fault }: Verdict,
   { caCertificates }: Tls,
 ): VerifyFailure | null {
@@ -130,18 +130,18 @@ function trustSettingsFault(
   if (ca === undefined) return null;
   return {
     kind: 'other',
-    text: `is not acceptable: the trust settings of ${titleOf(ca.x509)} exclude serverAuth`,
+    text: `is not acceptable: the trust settings of ${quotedSubjectOf(ca.x509)} exclude serverAuth`,
   };
 }
 
 function toUntrustedError({ kind, text }: VerifyFailure, tls: Tls): UntrustedServerError {
   return new UntrustedServerError(
-    kind === 'untrusted' ? unknownIssuer(tls) : `the certificate of the server ${text}`,
+    kind === 'untrusted' ? unknownIssuerMessage(tls) : `the certificate of the server ${text}`,
   );
 }
 
-export function unknownIssuer({ caCertificates, names }: Tls): string {
-  const [fault] = caCertificates?.faults ?? [];
+export function unknownIssuerMessage({ caCertificates, names }: Tls): string {
+  const [fault] = caCertificates?.parseErrors ?? [];
   const text = `the certificate of the server was not issued by a CA in ${names.ca}`;
   return fault === undefined ? text : `${text} (${fault})`;
 }
@@ -161,7 +161,7 @@ function withCommonNames(leaf: Certificate): Certificate {
  * Converts a certificate chain to the linked form that `checkServerIdentity` expects: each certificate points to its
  * issuer, and the last one points to itself.
  */
-function linked(path: readonly Certificate[]): DetailedPeerCertificate {
+function toLinkedChain(path: readonly Certificate[]): DetailedPeerCertificate {
   const all = path.map(({ x509 }) => x509.toLegacyObject());
   for (const [at, one] of all.entries())
     Object.assign(one, { issuerCertificate: all[at + 1] ?? one });

@@ -17,7 +17,7 @@ import {
   revokedBy,
   withSecurityLevel,
 } from '../x509/index.ts';
-import type { Revoked } from '../x509/revoked.ts';
+import type { RevokedSerials } from '../x509/revoked.ts';
 import { checkHints, usageError, wrongTypeError } from './arguments.ts';
 import { CrlWarnings } from './crl-warnings.ts';
 import { signatures } from './signatures.ts';
@@ -36,7 +36,7 @@ export interface Tls {
   readonly caCertificates: CaBundle | null;
   /** Whether the program has passed its own `secureContext`. */
   readonly hasCustomContext: boolean;
-  readonly revoked: Revoked;
+  readonly revoked: RevokedSerials;
   readonly crlWarnings: CrlWarnings;
   readonly names: TlsNames;
 }
@@ -49,7 +49,7 @@ interface CaBundle {
    * The parse errors of the CA certificates that were skipped. Parsing is as strict as in Go (and etcd), which rejects
    * some certificates in public CA bundles.
    */
-  readonly faults: readonly string[];
+  readonly parseErrors: readonly string[];
 }
 
 const optionNames: TlsNames = { ca: 'tls.ca', cert: 'tls.cert', key: 'tls.key' };
@@ -101,9 +101,9 @@ export function readTls(tls: ConnectionOptions, names: TlsNames = optionNames): 
   };
 }
 
-function read<Result>(name: string, take: () => Result): Result {
+function read<Result>(name: string, parse: () => Result): Result {
   try {
-    return take();
+    return parse();
   } catch (error) {
     throw new TypeError(`tls: cannot use ${name}: ${messageOf(error)}`);
   }
@@ -114,22 +114,22 @@ function read<Result>(name: string, take: () => Result): Result {
  * intermediate CAs are added from the `ca` option.
  */
 function presentedChain(file: File, caCertificates: readonly Certificate[]): string {
-  const [own, ...rest] = certificatesIn(textOf(file));
-  if (rest.length > 0) return exactCertOption([own, ...rest], caCertificates);
+  const [leaf, ...rest] = certificatesIn(textOf(file));
+  if (rest.length > 0) return exactCertOption([leaf, ...rest], caCertificates);
   const candidates = caCertificates.filter(({ isSelfIssued }) => !isSelfIssued);
-  const path = new Set([own]);
+  const path = new Set([leaf]);
   for (const { x509 } of path) {
     const issuer = candidates.find((it) => x509.checkIssued(it.x509));
     if (issuer) path.add(issuer);
   }
-  return exactCertOption([own, ...[...path].slice(1)], caCertificates);
+  return exactCertOption([leaf, ...[...path].slice(1)], caCertificates);
 }
 
 function parseCaBundle(files: readonly string[]): CaBundle {
   const blocks = files.flatMap(certificateBlocksIn);
   const usable: Certificate[] = [];
   const distrusted: Certificate[] = [];
-  const faults =
+  const parseErrors =
     blocks.length > 0 ? [] : [missingBlockError('certificate', files.join('\n')).message];
   for (const block of blocks) {
     try {
@@ -137,8 +137,8 @@ function parseCaBundle(files: readonly string[]): CaBundle {
       if (isTrusted) usable.push(certificate);
       else distrusted.push(certificate);
     } catch (error) {
-      faults.push(messageOf(error));
+      parseErrors.push(messageOf(error));
     }
   }
-  return { usable, distrusted, faults };
+  return { usable, distrusted, parseErrors };
 }

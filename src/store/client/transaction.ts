@@ -12,15 +12,15 @@ import {
   type Signature,
   usageError,
 } from './arguments.ts';
-import { Attempt } from './attempt.ts';
+import { TransactionAttempt } from './attempt.ts';
 import type { Channel } from './channel.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { isCompacted, StoreError } from './errors.ts';
-import type { Expiry } from './expiry.ts';
+import type { TtlLeases } from './expiry.ts';
 import { type Keys, keysOf, type Span } from './keys.ts';
 import { type Lease, lifetimeOf, type PutOptions, putOptionsOf } from './lease.ts';
-import { pause } from './pause.ts';
-import { Read } from './read.ts';
+import { sleepWithJitter } from './pause.ts';
+import { TrackedRead } from './read.ts';
 import { limitOf } from './reading.ts';
 import { signatures } from './signatures.ts';
 
@@ -29,16 +29,16 @@ import { signatures } from './signatures.ts';
  * committed atomically.
  */
 export class Transaction<Value> {
-  readonly #attempt: Attempt<Value>;
+  readonly #attempt: TransactionAttempt<Value>;
 
   /** @internal */
-  constructor(attempt: Attempt<Value>) {
+  constructor(attempt: TransactionAttempt<Value>) {
     this.#attempt = attempt;
   }
 
   /** The value of a key; undefined if there is none. */
   get(key: string): Promise<Value | undefined> {
-    const read = new Read(this.#get(key, arguments));
+    const read = new TrackedRead(this.#get(key, arguments));
     this.#attempt.reads.push(read);
     return read;
   }
@@ -68,10 +68,10 @@ export class Transaction<Value> {
   }
 
   async *#range(span: Span, limit: number): AsyncGenerator<{ key: string; value: Value }, void> {
-    let left = limit;
+    let remaining = limit;
     for await (const [key, value] of this.#attempt.range(span, limit)) {
       yield { key: fromByteString(key), value };
-      if (--left === 0) return;
+      if (--remaining === 0) return;
     }
   }
 
@@ -83,7 +83,7 @@ export class Transaction<Value> {
   put(key: string, value: Value, options?: PutOptions | Lease): void {
     const signature = signatures.txPut;
     lastArgument(signature, arguments, 2);
-    this.#open(signature).put(
+    this.#activeAttempt(signature).put(
       keyOf(signature, key),
       value,
       lifetimeOf(signature, putOptionsOf(signature, options)),
@@ -93,10 +93,10 @@ export class Transaction<Value> {
   /** Deletes keys, if the transaction commits. */
   delete(keys: Keys): void {
     lastArgument(signatures.txDelete, arguments, 0);
-    this.#open(signatures.txDelete).delete(keysOf(signatures.txDelete, keys));
+    this.#activeAttempt(signatures.txDelete).delete(keysOf(signatures.txDelete, keys));
   }
 
-  #open(signature: Signature): Attempt<Value> {
+  #activeAttempt(signature: Signature): TransactionAttempt<Value> {
     if (!this.#attempt.isOver) return this.#attempt;
     throw usageError(
       signature,
@@ -107,21 +107,25 @@ export class Transaction<Value> {
 
 export async function transact<Value, Result>(
   channel: Channel,
-  expiry: Expiry,
+  expiry: TtlLeases,
   codec: Codec<Value>,
   work: (transaction: Transaction<Value>) => Promise<Result> | Result,
 ): Promise<Result> {
-  const untilMs = monotonicMs() + channel.timeoutMs;
+  const deadlineMs = monotonicMs() + channel.timeoutMs;
   for (let waitMs = 2; ; waitMs = Math.min(2 * waitMs, 200)) {
-    const leftMs = untilMs - monotonicMs();
-    if (leftMs <= 0) {
+    const remainingMs = deadlineMs - monotonicMs();
+    if (remainingMs <= 0) {
       throw new StoreError(
         codes.aborted,
         'the transaction timed out after repeated conflicts',
         false,
       );
     }
-    const attempt = new Attempt(channel, codec, channel.isStrict ? leftMs : undefined);
+    const attempt = new TransactionAttempt(
+      channel,
+      codec,
+      channel.isStrict ? remainingMs : undefined,
+    );
     try {
       const result = await work(new Transaction(attempt));
       attempt.isOver = true;
@@ -137,6 +141,6 @@ export async function transact<Value, Result>(
       // comparison detected a conflict (see guards.ts).
       if (attempt.revision === 0 || !isCompacted(error)) throw error;
     }
-    await pause(waitMs, channel.closed);
+    await sleepWithJitter(waitMs, channel.closed);
   }
 }

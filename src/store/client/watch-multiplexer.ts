@@ -13,14 +13,14 @@ import { type Event, watchCreateRequest, watchRequest, watchResponse } from '../
 import { type Channel, closedError } from './channel.ts';
 import { replacedError } from './cluster-identity.ts';
 import { isPermanent, type StoreError, storeErrorOf } from './errors.ts';
-import { pause } from './pause.ts';
+import { sleepWithJitter } from './pause.ts';
 
 export interface Subscription {
   readonly key: string;
   readonly rangeEnd: string;
   /** The next revision to deliver; 0 to start from the current one. */
   next: number;
-  /** Aborted if the store is restored or replaced, which invalidates `nextRevision`. Set by `WatchMultiplexer`. */
+  /** Aborted if the store is restored or replaced, which invalidates `nextRevisionText`. Set by `WatchMultiplexer`. */
   store?: AbortSignal;
   /** The highest store revision in any response to this watch. Set by `WatchMultiplexer`. */
   seen?: number;
@@ -36,7 +36,7 @@ const path = '/etcdserverpb.Watch/Watch';
 const rangePath = '/etcdserverpb.KV/Range';
 
 /** etcd's require-leader metadata: the server ends the stream if it loses its leader. */
-const needsLeader = ['hasleader', 'true'];
+const requireLeaderMetadata = ['hasleader', 'true'];
 
 /**
  * The interval between progress requests. Without them, a watch on idle keys would keep an old revision, and could not
@@ -51,7 +51,7 @@ export class WatchMultiplexer {
   #nextId = 1;
   #stream: ClientStream | null = null;
   /** The last stream for which `#checkRevision` ran. */
-  #checked: ClientStream | null = null;
+  #checkedStream: ClientStream | null = null;
   #isOpening = false;
   /** The number of consecutive failures since a watch was last created. It determines the backoff. */
   #failures = 0;
@@ -107,13 +107,13 @@ export class WatchMultiplexer {
     this.#isOpening = true;
     while (this.#subscriptions.size > 0 && this.#stream === null) {
       if (this.#failures > 0)
-        await pause(Math.min(10 * 2 ** this.#failures, 1000), this.#channel.closed);
+        await sleepWithJitter(Math.min(10 * 2 ** this.#failures, 1000), this.#channel.closed);
       try {
         const client = await this.#channel.connected();
         const metadata = await this.#channel.metadata();
         if (this.#subscriptions.size > 0) this.#openAt(client, metadata);
       } catch (error) {
-        this.#failed(storeErrorOf(error, false));
+        this.#onFailure(storeErrorOf(error, false));
       }
     }
     this.#isOpening = false;
@@ -122,7 +122,7 @@ export class WatchMultiplexer {
   #openAt(client: GrpcClient, metadata: Headers): void {
     const stream = client.stream(
       path,
-      { metadata: [...needsLeader, ...metadata] },
+      { metadata: [...requireLeaderMetadata, ...metadata] },
       {
         onMessage: (bytes) => this.#stream === stream && this.#onResponse(bytes, metadata),
         onEnd: (error) => {
@@ -130,7 +130,7 @@ export class WatchMultiplexer {
           client.retire();
           this.#closeStream();
           if (error === null || this.#channel.isOutdated(metadata, error)) this.#failures++;
-          else this.#failed(storeErrorOf(this.#channel.interpret(error), false));
+          else this.#onFailure(storeErrorOf(this.#channel.interpret(error), false));
           void this.#open();
         },
       },
@@ -141,7 +141,7 @@ export class WatchMultiplexer {
     this.#scheduleProgressRequest();
   }
 
-  #failed(error: StoreError): void {
+  #onFailure(error: StoreError): void {
     this.#failures++;
     if (this.#channel.closed.aborted || isPermanent(error)) this.close(error);
   }
@@ -182,24 +182,24 @@ export class WatchMultiplexer {
       subscription.deliver(events);
     }
     if (!canceled) return;
-    const refusal = cancelErrorOf(cancelReason, compactRevision);
-    if (this.#needsLogin(subscription, metadata, refusal)) {
+    const rejection = cancelErrorOf(cancelReason, compactRevision);
+    if (this.#needsLogin(subscription, metadata, rejection)) {
       // Reopen the stream to log in again, because the auth token is only sent when a stream is opened.
       this.#closeStream();
       this.#failures++;
       return void this.#open();
     }
     this.#subscriptions.delete(watchId);
-    subscription.fail(storeErrorOf(refusal, false));
+    subscription.fail(storeErrorOf(rejection, false));
   }
 
   /**
    * Whether to log in again and retry a rejected watch. etcd 3.4 reports an expired token as "permission denied", so
    * that error is also retried once.
    */
-  #needsLogin(subscription: Subscription, metadata: Headers, refusal: GrpcError): boolean {
-    if (this.#channel.isOutdated(metadata, refusal)) return true;
-    if (refusal.code !== codes.permissionDenied || subscription.wasDenied) return false;
+  #needsLogin(subscription: Subscription, metadata: Headers, rejection: GrpcError): boolean {
+    if (this.#channel.isOutdated(metadata, rejection)) return true;
+    if (rejection.code !== codes.permissionDenied || subscription.wasDenied) return false;
     subscription.wasDenied = true;
     return this.#channel.logInAgain(metadata);
   }
@@ -210,13 +210,13 @@ export class WatchMultiplexer {
    * without a change of cluster ID, as happens with etcd.
    */
   async #checkRevision({ key, seen = 0, store }: Subscription): Promise<void> {
-    if (this.#checked === this.#stream) return;
+    if (this.#checkedStream === this.#stream) return;
     const stream = this.#stream;
-    this.#checked = stream;
+    this.#checkedStream = stream;
     const request = rangeRequest.encode({ key, countOnly: true });
     try {
-      const answer = await this.#channel.call(rangePath, request, { isRepeatable: true });
-      if ((rangeResponse.decode(answer).header?.revision ?? 0) >= seen) return;
+      const response = await this.#channel.call(rangePath, request, { isRepeatable: true });
+      if ((rangeResponse.decode(response).header?.revision ?? 0) >= seen) return;
       if (!store?.aborted) this.#channel.sameStore.noteReplaced();
     } catch {
       // If the read fails, the stream is reopened below, which repeats this check.

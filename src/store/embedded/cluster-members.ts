@@ -68,7 +68,7 @@ export class ClusterMembers {
   #start({ name, flags }: LocalMember): MemberThread {
     const thread = new MemberThread({
       flags,
-      cutFrom: this.#cutFrom(name),
+      cutFrom: this.#unreachableFrom(name),
       ...this.#reportingOf(name),
     });
     this.#threads.set(name, thread);
@@ -82,10 +82,12 @@ export class ClusterMembers {
   /** Partitions the `isolated` members from the rest, replacing any earlier partition. */
   async partition(isolated: readonly string[]): Promise<void> {
     this.#isolated = isolated;
-    await Promise.all([...this.#threads].map(([name, thread]) => thread.cut(this.#cutFrom(name))));
+    await Promise.all(
+      [...this.#threads].map(([name, thread]) => thread.cut(this.#unreachableFrom(name))),
+    );
   }
 
-  #cutFrom(name: string): string[] {
+  #unreachableFrom(name: string): string[] {
     const isIsolated = this.#isolated.includes(name);
     return this.all.map((it) => it.name).filter((it) => this.#isolated.includes(it) !== isIsolated);
   }
@@ -103,7 +105,7 @@ export class ClusterMembers {
 
   async leader(): Promise<ClusterMember> {
     for (let names = this.#majority(); names.length > 0; names = this.#majority()) {
-      const leads = await Promise.all(names.map((name) => this.#threads.get(name)?.leads()));
+      const leads = await Promise.all(names.map((name) => this.#threads.get(name)?.isLeader()));
       const leader = this.all.find(({ name }) => name === names[leads.indexOf(true)]);
       if (leader?.isRunning) return leader;
     }

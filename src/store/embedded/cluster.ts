@@ -5,7 +5,7 @@ import { describeValue } from '../../common/options.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
 import type { StoreClient } from '../client/index.ts';
 import { type ClusterMember, ClusterMembers } from './cluster-members.ts';
-import { createTemporary, removeTemporary } from './directories.ts';
+import { createTemporaryDirectory, removeTemporaryDirectory } from './directories.ts';
 import { localMembers } from './local-members.ts';
 import { logOf } from './log.ts';
 import type { MemberThread } from './member-thread.ts';
@@ -87,7 +87,7 @@ async function startAt<Value>(
   const clientOf = clientFactory('startCluster', options);
   // A unique cluster token keeps these members from joining another test's cluster.
   const shared = [`--initial-cluster-token=${randomUUID()}`, ...sharedFlags(options, true)];
-  const directory = createTemporary();
+  const directory = createTemporaryDirectory();
   const hasTls = Boolean(options.tls);
   const layout = localMembers({
     size,
@@ -104,7 +104,7 @@ async function startAt<Value>(
   const stop = async (): Promise<void> => {
     client?.close();
     await members.end();
-    removeTemporary(directory);
+    removeTemporaryDirectory(directory);
   };
   try {
     const { threads } = members;
@@ -133,11 +133,11 @@ async function startAt<Value>(
  * @throws TypeError unless there is exactly one argument, which lists some but not all members
  */
 function namesOf(args: readonly unknown[], all: readonly ClusterMember[]): string[] {
-  const given = new Set(args.flat());
-  const isolated = all.filter((member) => given.has(member));
-  const isSide =
-    isolated.length === given.size && isolated.length > 0 && isolated.length < all.length;
-  if (args.length === 1 && isSide) return isolated.map(({ name }) => name);
+  const requested = new Set(args.flat());
+  const isolated = all.filter((member) => requested.has(member));
+  const isProperSubset =
+    isolated.length === requested.size && isolated.length > 0 && isolated.length < all.length;
+  if (args.length === 1 && isProperSubset) return isolated.map(({ name }) => name);
   throw new TypeError(
     'partition needs the members of one side of the split, as in partition(await cluster.leader()) or partition(cluster.members.slice(0, 2))',
   );

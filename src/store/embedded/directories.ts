@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { createDirectory } from '../../persistence/node-disk.ts';
 
 /** Creates a directory with mode 0700. An existing directory that is not empty keeps its permissions. */
-export async function createPrivate(directory: string): Promise<void> {
+export async function createPrivateDirectory(directory: string): Promise<void> {
   await createDirectory(directory);
   try {
     if (readdirSync(directory).length === 0) chmodSync(directory, 0o700);
@@ -28,19 +28,19 @@ export function isStandaloneDirectory(directory: string): boolean {
   }
 }
 
-const temporary = new Set<string>();
+const temporaryDirectories = new Set<string>();
 
 /** Creates a temporary directory. Unless it is removed earlier, it is removed when the process exits. */
-export function createTemporary(): string {
+export function createTemporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
-  if (temporary.size === 0) process.on('exit', removeAll);
-  temporary.add(directory);
+  if (temporaryDirectories.size === 0) process.on('exit', removeAll);
+  temporaryDirectories.add(directory);
   return directory;
 }
 
-export function removeTemporary(directory: string): void {
-  temporary.delete(directory);
-  if (temporary.size === 0) process.off('exit', removeAll);
+export function removeTemporaryDirectory(directory: string): void {
+  temporaryDirectories.delete(directory);
+  if (temporaryDirectories.size === 0) process.off('exit', removeAll);
   // Retry the whole removal, because at process exit the member is still running and may create files. The `maxRetries`
   // option of `rmSync` does not help, because it does not list the directory again.
   for (let attempt = 1; ; attempt++) {
@@ -53,9 +53,9 @@ export function removeTemporary(directory: string): void {
 }
 
 function removeAll(): void {
-  for (const directory of temporary) {
+  for (const directory of temporaryDirectories) {
     try {
-      removeTemporary(directory);
+      removeTemporaryDirectory(directory);
     } catch {
       // Ignore the error, to preserve the exit status. Windows may refuse to delete a directory with open files.
     }

@@ -39,7 +39,10 @@ const risks = {
 } as const;
 
 /** Warns about options that are present but undefined or null, as when an environment variable is not set. */
-export function warnOfUnset(options: StoreOptions<unknown>, log: (line: string) => void): void {
+export function warnAboutUnsetOptions(
+  options: StoreOptions<unknown>,
+  log: (line: string) => void,
+): void {
   for (const option of Object.keys(risks) as (keyof typeof risks)[]) {
     const value = options[option];
     if (!(option in options) || (value !== undefined && value !== null)) continue;

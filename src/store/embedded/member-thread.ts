@@ -9,7 +9,13 @@ import { backgroundIo, sharedBudget } from '../../common/background-io.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
 import { systemTimers } from '../../common/system-timers.ts';
-import type { Access, LogLevel, Report, Request, ThreadData } from './messages.ts';
+import type {
+  LogLevel,
+  MemberAccess,
+  ThreadData,
+  ThreadMessage,
+  ThreadRequest,
+} from './messages.ts';
 
 export interface MemberThreadOptions extends ThreadData {
   readonly onLog: (line: string, level: LogLevel) => void;
@@ -23,14 +29,14 @@ export const codedError = (
 ): Error => Object.assign(new Error(message, options), { code });
 
 /** How long to wait for the worker thread to exit after its member has closed. A hung system call blocks the exit. */
-const exitMs = 1000;
+const exitTimeoutMs = 1000;
 
 export class MemberThread {
   /**
    * Resolves when the member is listening. If it cannot start, rejects with a TypeError for an invalid flag, or else
    * with an error that has a `code`.
    */
-  readonly listening: Promise<Access>;
+  readonly listening: Promise<MemberAccess>;
   /** Resolves when this member is ready, so that a rolling restart can proceed. Rejects if it stops first. */
   readonly ready: Promise<void>;
   /** Resolves when the thread has ended, with the reason if it was a failure. */
@@ -43,14 +49,14 @@ export class MemberThread {
   constructor({ onLog, ...data }: MemberThreadOptions) {
     const workerData = { ...data, ...sharedBudget };
     // Do not inherit the host's Node.js flags, such as --input-type or a loader, which do not apply to this code.
-    const worker = new Worker(memberCode(), { workerData, execArgv: [] });
+    const worker = new Worker(workerScriptPath(), { workerData, execArgv: [] });
     this.#worker = worker;
     const { threadId } = worker;
     worker.on('exit', () => backgroundIo.releaseAll(threadId));
     let failure: Error | null = null;
-    const on = <Kind extends Report['kind']>(
+    const on = <Kind extends ThreadMessage['kind']>(
       kind: Kind,
-      handle: (report: Extract<Report, { kind: Kind }>) => void,
+      handle: (report: Extract<ThreadMessage, { kind: Kind }>) => void,
     ): void => void worker.on('message', (report) => report.kind === kind && handle(report));
     on('log', ({ line, level }) => onLog(line, level));
     on('answer', ({ isTrue }) => this.#waiting.shift()?.(isTrue));
@@ -60,11 +66,11 @@ export class MemberThread {
     this.ended = new Promise((resolve) => {
       const end = (): void => {
         this.#state = 'ended';
-        for (const answer of this.#waiting.splice(0)) answer(false);
+        for (const respond of this.#waiting.splice(0)) respond(false);
         resolve(failure?.message ?? null);
       };
       worker.on('exit', end);
-      on('closed', () => worker.once('exit', systemTimers.after(exitMs, end)));
+      on('closed', () => worker.once('exit', systemTimers.after(exitTimeoutMs, end)));
     });
     const unlessEnded = <Value>(
       wait: (resolve: (value: Value) => void) => void,
@@ -93,7 +99,7 @@ export class MemberThread {
   }
 
   /** Whether this member is the leader, as confirmed by a quorum. */
-  leads(): Promise<boolean> {
+  isLeader(): Promise<boolean> {
     return this.#request({ kind: 'leads' });
   }
 
@@ -120,27 +126,27 @@ export class MemberThread {
     await this.ended;
   }
 
-  #request(request: Request): Promise<boolean> {
+  #request(request: ThreadRequest): Promise<boolean> {
     if (this.hasEnded) return Promise.resolve(false);
     this.#worker.postMessage(request);
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 }
 
-const bundled =
+const bundledMessage =
   "the member's worker script is missing. A bundler must treat raftwright as external";
 
-function memberCode(): string {
+function workerScriptPath(): string {
   try {
     return fileURLToPath(new URL('../../../programs/member-thread.mjs', import.meta.url));
   } catch (cause) {
     // A CommonJS bundle has no import.meta.url, and webpack's publicPath may be an HTTP URL.
-    throw codedError('BUNDLED', `${bundled} (${messageOf(cause)})`, { cause });
+    throw codedError('BUNDLED', `${bundledMessage} (${messageOf(cause)})`, { cause });
   }
 }
 
 function threadError(cause: NodeJS.ErrnoException): Error {
   return cause.code?.endsWith('MODULE_NOT_FOUND')
-    ? codedError('BUNDLED', `${bundled} (${messageOf(cause)})`, { cause })
+    ? codedError('BUNDLED', `${bundledMessage} (${messageOf(cause)})`, { cause })
     : codedError(systemCodeOf(cause) ?? 'FAILED', messageOf(cause), { cause });
 }

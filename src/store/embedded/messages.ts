@@ -23,21 +23,21 @@ export interface ThreadData {
 }
 
 /** Where and how a client on this machine reaches a member. */
-export interface Access {
+export interface MemberAccess {
   readonly endpoints: readonly string[];
   /** The TLS files of the member's client listener; null without TLS. */
   readonly tls: { readonly cert: string; readonly key: string; readonly ca: string | null } | null;
 }
 
-export type Request =
+export type ThreadRequest =
   | { readonly kind: 'stop'; readonly waitMs: number | undefined }
   | { readonly kind: 'cut'; readonly from: readonly string[] }
   | { readonly kind: 'leads' };
 
-export type Report =
+export type ThreadMessage =
   | { readonly kind: 'log'; readonly line: string; readonly level: LogLevel }
   | { readonly kind: 'wrongFlag'; readonly message: string }
-  | { readonly kind: 'listening'; readonly access: Access }
+  | { readonly kind: 'listening'; readonly access: MemberAccess }
   | { readonly kind: 'ready' }
   /** The member has closed its data files and listeners. */
   | { readonly kind: 'closed' }

@@ -3,7 +3,12 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { memoryLimit } from '../../common/memory-limit.ts';
-import { checkOptionsOf, describeValue, nearest, type OptionKinds } from '../../common/options.ts';
+import {
+  checkOptionTypes,
+  closestName,
+  describeValue,
+  type OptionKinds,
+} from '../../common/options.ts';
 import { isMap } from '../../common/realm.ts';
 import type { Codec, Credentials } from '../client/index.ts';
 import type { Embedding, LogLevel } from './messages.ts';
@@ -105,18 +110,18 @@ export const storeOptionKinds: OptionKinds<StoreOptions<never>> = {
  * @throws TypeError
  */
 export function checkOptions<Options extends object>(
-  of: string,
-  given: Options,
+  label: string,
+  options: Options,
   known: OptionKinds<Options>,
 ): void {
-  checkOptionsOf(of, given, known);
+  checkOptionTypes(label, options, known);
   const names = Object.keys(known);
-  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
   if (unknown === undefined) return;
-  const suggestion = nearest(unknown, names);
+  const suggestion = closestName(unknown, names);
   const advice =
     suggestion === null ? `its options are ${names.join(', ')}` : `did you mean ${suggestion}?`;
-  throw new TypeError(`${of}: unknown option ${unknown}: ${advice}`);
+  throw new TypeError(`${label}: unknown option ${unknown}: ${advice}`);
 }
 
 /** Maps each flag that is not allowed in `flags` to the option that must be used instead. */
@@ -215,10 +220,10 @@ export function backupFlags({ backups }: StoreOptions<unknown>): string[] {
 }
 
 /** Resolves a path option to an absolute path, because the application may later change its working directory. */
-function pathOf(option: string, given: unknown): string {
-  if (given instanceof URL) return fileURLToPath(given);
-  if (typeof given === 'string' && given.trim() !== '') return resolve(given);
-  throw new TypeError(`${option} must be a path, got ${describeValue(given)}`);
+function pathOf(option: string, value: unknown): string {
+  if (value instanceof URL) return fileURLToPath(value);
+  if (typeof value === 'string' && value.trim() !== '') return resolve(value);
+  throw new TypeError(`${option} must be a path, got ${describeValue(value)}`);
 }
 
 export function directoryOf({ directory, peers }: StoreOptions<unknown>): string | null {
@@ -244,11 +249,11 @@ export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>
     return /^(?:\w+:\/\/|unixs?:\D)/.test(url) ? url : `${tls ? 'https' : 'http'}://${url}`;
   };
   const clientUrls = (listen ?? '127.0.0.1:0').split(',').map((it) => urlOf('listen', it));
-  const own = [...(name ? [`--name=${name}`] : []), `--listen-client-urls=${clientUrls}`];
+  const baseFlags = [...(name ? [`--name=${name}`] : []), `--listen-client-urls=${clientUrls}`];
   if (peers === undefined || peers === null) {
-    return [...own, `--listen-peer-urls=${urlOf('peers', '127.0.0.1:0')}`];
+    return [...baseFlags, `--listen-peer-urls=${urlOf('peers', '127.0.0.1:0')}`];
   }
-  const members = membersIn(peers).map(([member, it]) => [member, urlOf('peers', it)] as const);
+  const members = parsePeers(peers).map(([member, it]) => [member, urlOf('peers', it)] as const);
   const [, url] = members.find(([member]) => member === name) ?? [];
   if (url === undefined) {
     const names = members.map(([member]) => member).join(', ');
@@ -260,10 +265,10 @@ export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>
       throw new TypeError(`peers: ${first} and ${member} have the same address`);
   }
   const cluster = members.map((member) => member.join('='));
-  return [...own, `--listen-peer-urls=${url}`, `--initial-cluster=${cluster}`];
+  return [...baseFlags, `--listen-peer-urls=${url}`, `--initial-cluster=${cluster}`];
 }
 
-export function membersIn(peers: unknown): (readonly [name: string, address: string])[] {
+export function parsePeers(peers: unknown): (readonly [name: string, address: string])[] {
   const pairs: readonly (readonly unknown[])[] =
     typeof peers === 'string'
       ? peers.split(',').map((pair) => pair.split('=').map((part) => part.trim()))

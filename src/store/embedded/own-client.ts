@@ -18,7 +18,7 @@ import { StoreClient, StoreError } from '../client/index.ts';
 import { settingsOf } from '../client/settings.ts';
 import { readTls } from '../client/tls-options.ts';
 import type { MemberThread } from './member-thread.ts';
-import type { Access } from './messages.ts';
+import type { MemberAccess } from './messages.ts';
 import type { ClusterOptions } from './options.ts';
 
 /**
@@ -29,7 +29,7 @@ import type { ClusterOptions } from './options.ts';
 export function clientFactory<Value>(
   usage: string,
   options: ClusterOptions<Value>,
-): (members: readonly Access[]) => StoreClient<Value> {
+): (members: readonly MemberAccess[]) => StoreClient<Value> {
   const { auth, codec, timeoutMs } = settingsOf({ usage, names: [] }, options);
   const { rootPassword: password } = options;
   const user = auth ?? (password ? { name: 'root', password } : undefined);
@@ -37,7 +37,7 @@ export function clientFactory<Value>(
 }
 
 /** Returns a member's endpoint. The TLS files are reread for each connection, to pick up renewed certificates. */
-function endpointOf({ endpoints, tls }: Access): Endpoint {
+function endpointOf({ endpoints, tls }: MemberAccess): Endpoint {
   const [endpoint] = parseEndpoints(endpoints, undefined) as [Endpoint];
   if (tls === null) return endpoint;
   return {

@@ -5,12 +5,12 @@ import { isError } from '../../common/realm.ts';
 import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
 import {
-  createPrivate,
-  createTemporary,
+  createPrivateDirectory,
+  createTemporaryDirectory,
   isStandaloneDirectory,
-  removeTemporary,
+  removeTemporaryDirectory,
 } from './directories.ts';
-import { logOf, warnOfUnset } from './log.ts';
+import { logOf, warnAboutUnsetOptions } from './log.ts';
 import { codedError, MemberThread } from './member-thread.ts';
 import {
   addressFlags,
@@ -18,7 +18,7 @@ import {
   checkOptions,
   directoryOf,
   embeddingOf,
-  membersIn,
+  parsePeers,
   type StoreOptions,
   sharedFlags,
   storeOptionKinds,
@@ -88,17 +88,17 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
   if (
     !isTemporary &&
     peers &&
-    membersIn(peers).length > 1 &&
+    parsePeers(peers).length > 1 &&
     isStandaloneDirectory(persistentDirectory)
   ) {
     const message = `${persistentDirectory} is the directory of a store without peers, which would form a separate cluster (split brain). Give this member a new directory`;
     throw codedError('DIRECTORY_MISMATCH', message);
   }
   const onLog = logOf(options, name || 'default', isTemporary);
-  warnOfUnset(options, onLog);
-  if (!isTemporary) await createPrivate(persistentDirectory);
+  warnAboutUnsetOptions(options, onLog);
+  if (!isTemporary) await createPrivateDirectory(persistentDirectory);
   signal?.throwIfAborted();
-  const directory = persistentDirectory ?? createTemporary();
+  const directory = persistentDirectory ?? createTemporaryDirectory();
   const thread = new MemberThread({
     flags: [`--data-dir=${directory}`, ...flags],
     embedding: embeddingOf(options),
@@ -108,7 +108,7 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
   let client: StoreClient<Value> | undefined;
   const ended = thread.ended.then((reason) => {
     client?.close();
-    if (isTemporary) removeTemporary(directory);
+    if (isTemporary) removeTemporaryDirectory(directory);
     return reason;
   });
   const stop = async (): Promise<void> => {

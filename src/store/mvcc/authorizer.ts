@@ -15,7 +15,7 @@ function ensureAllowed(isAllowed: boolean): void {
   if (!isAllowed) throw new RefusedRequest('permissionDenied');
 }
 
-const only = (key: string): Keys => ({ key, rangeEnd: '' });
+const singleKey = (key: string): Keys => ({ key, rangeEnd: '' });
 
 /** Checks requests against one user's permissions. Each check throws `RefusedRequest` if permission is denied. */
 export class Authorizer {
@@ -45,8 +45,8 @@ export class Authorizer {
   }
 
   put({ key, prevKv, lease }: PutRequest): void {
-    ensureAllowed(this.#access.mayWrite(this.#user, only(key)));
-    if (prevKv) this.read(only(key));
+    ensureAllowed(this.#access.mayWrite(this.#user, singleKey(key)));
+    if (prevKv) this.read(singleKey(key));
     // Attaching a key to a lease requires write permission on all of the lease's keys, which its expiry would delete.
     if (lease !== 0n) this.writeLease(lease);
   }
@@ -71,12 +71,12 @@ export class Authorizer {
   /** Checks the permission to renew a lease, revoke it, or attach a key to it. */
   writeLease(id: bigint): void {
     for (const key of this.#leases.get(id)?.keys ?? []) {
-      ensureAllowed(this.#access.mayWrite(this.#user, only(key)));
+      ensureAllowed(this.#access.mayWrite(this.#user, singleKey(key)));
     }
   }
 
   /** Checks the permission to list the keys of a lease. */
   readLease(id: bigint): void {
-    for (const key of this.#leases.get(id)?.keys ?? []) this.read(only(key));
+    for (const key of this.#leases.get(id)?.keys ?? []) this.read(singleKey(key));
   }
 }

@@ -4,7 +4,7 @@ import type { HistoryState } from './history.ts';
 import { type Entries, type KeyRange, mayHaveMore, valueAt } from './ordered-map.ts';
 import { databaseBytesOf } from './sizes.ts';
 import { awaited, type Steps } from './steps.ts';
-import { isPair } from './values.ts';
+import { hasInlineValue } from './values.ts';
 import {
   type ChangeRecord,
   oldKey,
@@ -15,9 +15,13 @@ import {
   valueKey,
 } from './versions.ts';
 
-type Stored = Pick<HistoryState, 'old' | 'changes' | 'thresholds'>;
+type StoredHistory = Pick<HistoryState, 'old' | 'changes' | 'thresholds'>;
 
-function changesIn(state: Stored, range: KeyRange, limit: number): Steps<Entries<ChangeRecord>> {
+function changesIn(
+  state: StoredHistory,
+  range: KeyRange,
+  limit: number,
+): Steps<Entries<ChangeRecord>> {
   const { changes, thresholds } = state;
   return awaited(changes.read(range, limit, false, thresholds.stepBytes));
 }
@@ -55,7 +59,7 @@ export class Collector {
    * @param until the compacted revision, or an earlier one
    * @returns whether more work remains
    */
-  *collect(state: Stored, until: number, limit: number): Steps<boolean> {
+  *collect(state: StoredHistory, until: number, limit: number): Steps<boolean> {
     const compacted = sortable(until);
     if (until > this.#until) this.lastHiddenBytes = 0;
     this.#until = until;
@@ -97,7 +101,7 @@ export class Collector {
    * @param isDeletion whether to delete the entry only if it is a tombstone. If a transaction deleted the key and then
    * put it again, the entry for that revision is a regular version, which must be kept
    */
-  *#drop({ old }: Stored, key: string, revision: number, isDeletion = false): Steps<void> {
+  *#drop({ old }: StoredHistory, key: string, revision: number, isDeletion = false): Steps<void> {
     const at = oldKey(key, revision);
     const version = revision === 0 ? undefined : yield* valueAt(old, at);
     if (version === undefined || (isDeletion && version.version !== 0)) return;
@@ -108,6 +112,6 @@ export class Collector {
   /** Updates the sizes for a version that was removed from all maps, and deletes its separately stored value. */
   forget(version: Version): void {
     this.#onDropped(version);
-    if (!isPair(version)) this.#versions.values.delete(valueKey(version));
+    if (!hasInlineValue(version)) this.#versions.values.delete(valueKey(version));
   }
 }

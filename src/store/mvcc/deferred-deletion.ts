@@ -19,7 +19,7 @@ import {
   type HistoryPosition,
   oldEntry,
 } from './deferred-views.ts';
-import { deleted } from './history.ts';
+import { tombstoneOf } from './history.ts';
 import { MemoryMap } from './memory-map.ts';
 import { type Entries, intersection, isEmpty, isIn, type KeyRange, restOf } from './ordered-map.ts';
 import { awaited, type Steps } from './steps.ts';
@@ -31,7 +31,7 @@ const changeBytes = 24;
 const rewrittenBytesOf = (key: string): number => 100 + key.length;
 
 export class DeferredDeletion {
-  readonly place: HistoryPosition;
+  readonly origin: HistoryPosition;
   readonly #thresholds: Thresholds;
   /** Whether background removal is postponed until the deletion's revision is compacted. */
   awaitsCompaction: boolean;
@@ -47,20 +47,20 @@ export class DeferredDeletion {
   readonly #missed = new Set<Set<string>>();
 
   constructor(
-    place: HistoryPosition,
+    origin: HistoryPosition,
     range: KeyRange,
     awaitsCompaction: boolean,
     thresholds: Thresholds,
   ) {
     this.#thresholds = thresholds;
-    this.place = place;
+    this.origin = origin;
     this.awaitsCompaction = awaitsCompaction;
     this.#rest = range;
   }
 
   get remaining(): DeletionProgress {
-    const { place, awaitsCompaction } = this;
-    return { ...place, awaitsCompaction, rest: this.#rest, rewritten: this.#rewritten.view() };
+    const { origin, awaitsCompaction } = this;
+    return { ...origin, awaitsCompaction, rest: this.#rest, rewritten: this.#rewritten.view() };
   }
 
   get rewrittenBytes(): number {
@@ -81,7 +81,7 @@ export class DeferredDeletion {
   }
 
   /** Records that a later command has created a key. */
-  noteCreated(key: string): void {
+  recordCreated(key: string): void {
     if (!isIn(this.#rest, key)) return;
     this.#rewritten.set(key, true);
     this.#rewrittenKeys++;
@@ -92,7 +92,7 @@ export class DeferredDeletion {
   }
 
   /** Records that a later command has deleted a key. */
-  noteDeleted(key: string): void {
+  recordDeleted(key: string): void {
     if (this.#rewritten.get(key) === undefined) return;
     this.#rewritten.delete(key);
     this.#rewrittenKeys--;
@@ -102,8 +102,8 @@ export class DeferredDeletion {
   /**
    * Removes up to `limit` deleted keys in `requested` from `live`, and returns their versions. Calls may overlap.
    */
-  *take(versions: Versions, wanted: KeyRange, limit: number): Steps<readonly Version[]> {
-    const range = intersection(wanted, this.#rest);
+  *take(versions: Versions, requested: KeyRange, limit: number): Steps<readonly Version[]> {
+    const range = intersection(requested, this.#rest);
     const view = versions.view();
     const missed = new Set<string>();
     this.#missed.add(missed);
@@ -117,7 +117,7 @@ export class DeferredDeletion {
     if (versions.hasEnded) return [];
     const taken = found
       .map(([, version]) => version)
-      .filter(({ key, modRevision }) => modRevision < this.place.revision && !missed.has(key));
+      .filter(({ key, modRevision }) => modRevision < this.origin.revision && !missed.has(key));
     // Remove the keys before notifying concurrent calls. `delete` throws after a disk error, and those calls must not
     // skip keys that were never removed.
     for (const { key } of taken) versions.live.delete(key);
@@ -130,19 +130,19 @@ export class DeferredDeletion {
   /** Records that all deleted keys before `end` are removed. Null means that the deletion is complete. */
   #advanceTo(end: string | null): void {
     const passed = this.#rewritten.read({ from: '', to: end }, Number.POSITIVE_INFINITY);
-    for (const [key] of passed) this.noteDeleted(key);
+    for (const [key] of passed) this.recordDeleted(key);
     const after = end === null ? { from: '', to: '' } : { from: end, to: null };
     this.#rest = intersection(this.#rest, after);
   }
 
   /** Records that these versions are deleted. Returns their tombstones. */
   writeTombstones({ old, changes }: Versions, versions: readonly Version[]): Version[] {
-    const tombstones = versions.map(({ key }) => deleted(key, this.place.revision));
+    const tombstones = versions.map(({ key }) => tombstoneOf(key, this.origin.revision));
     const growthOf = ({ key, value }: Version): number =>
       key.length + changeBytes - lengthOf(value);
     this.growthBytes += versions.reduce((sum, version) => sum + growthOf(version), 0);
     for (const tombstone of tombstones) old.set(...oldEntry(tombstone));
-    for (const version of versions) changes.set(...changeEntry(this.place, version));
+    for (const version of versions) changes.set(...changeEntry(this.origin, version));
     return tombstones;
   }
 }

@@ -12,10 +12,10 @@ import type { Version, Versions, VersionsView } from './versions.ts';
 const keysPerRewrite = 10;
 
 /** The parts of the keyspace that deferred deletions use. */
-export interface Owner {
+export interface DeletionOwner {
   readonly versions: Versions;
   compactRevision(): number;
-  noteTombstone(tombstone: Version): void;
+  recordTombstone(tombstone: Version): void;
   /** Adds versions that were removed from the `live` map to the history in the `old` map. */
   keep(versions: readonly Version[]): void;
   /** Discards a version that was removed from all maps: see `Collector.forget`. */
@@ -39,13 +39,13 @@ const unlimitedDisk: DiskState = {
 };
 
 export class DeferredDeletions {
-  readonly #owner: Owner;
+  readonly #owner: DeletionOwner;
   readonly #thresholds: Thresholds;
   /** The pending deferred deletions, oldest first. */
   #all: readonly DeferredDeletion[] = [];
   readonly disk: DiskState;
 
-  constructor(owner: Owner, thresholds: Thresholds, disk: DiskState = unlimitedDisk) {
+  constructor(owner: DeletionOwner, thresholds: Thresholds, disk: DiskState = unlimitedDisk) {
     this.disk = disk;
     this.#thresholds = thresholds;
     this.#owner = owner;
@@ -65,12 +65,12 @@ export class DeferredDeletions {
   }
 
   /** A range deletion is deferred if copying its keys to the history would write more than this many bytes. */
-  get shortBytes(): number {
+  get deferAboveBytes(): number {
     return Math.min(this.#thresholds.shortBytes, this.disk.fileBytes);
   }
 
   get oldestRevision(): number | undefined {
-    return this.#all[0]?.place.revision;
+    return this.#all[0]?.origin.revision;
   }
 
   get remaining(): DeletionProgress[] {
@@ -105,17 +105,17 @@ export class DeferredDeletions {
    */
   get isPostponed(): boolean {
     const compacted = this.#owner.compactRevision();
-    return this.#all.some((each) => each.place.revision === compacted && !this.#isDue(each));
+    return this.#all.some((each) => each.origin.revision === compacted && !this.#isDue(each));
   }
 
   get #next(): DeferredDeletion | undefined {
     return this.#all.find((each) => this.#isDue(each));
   }
 
-  #isDue({ place, awaitsCompaction, growthBytes }: DeferredDeletion): boolean {
+  #isDue({ origin, awaitsCompaction, growthBytes }: DeferredDeletion): boolean {
     const compacted = this.#owner.compactRevision();
-    if (place.revision < compacted) return true;
-    if (place.revision > compacted) return !awaitsCompaction && !this.isLowOnSpace;
+    if (origin.revision < compacted) return true;
+    if (origin.revision > compacted) return !awaitsCompaction && !this.isLowOnSpace;
     // A deletion at exactly the compacted revision must still write tombstones, which can be larger than the deleted
     // data. If disk space is low, it waits for the next compaction, after which no tombstones are needed.
     return !this.isLowOnSpace || growthBytes <= this.disk.fileBytes;
@@ -159,21 +159,21 @@ export class DeferredDeletions {
     );
   }
 
-  add(place: HistoryPosition, range: KeyRange, awaitsCompaction = false): void {
+  add(origin: HistoryPosition, range: KeyRange, awaitsCompaction = false): void {
     const { onMode } = this.#thresholds;
     onMode?.(awaitsCompaction ? 'a deletion waits for a compaction' : 'a deletion is deferred');
     this.#all = [
       ...this.#all,
-      new DeferredDeletion(place, range, awaitsCompaction, this.#thresholds),
+      new DeferredDeletion(origin, range, awaitsCompaction, this.#thresholds),
     ];
   }
 
-  noteCreated(key: string): void {
-    for (const each of this.#all) each.noteCreated(key);
+  recordCreated(key: string): void {
+    for (const each of this.#all) each.recordCreated(key);
   }
 
-  noteDeleted(key: string): void {
-    for (const each of this.#all) each.noteDeleted(key);
+  recordDeleted(key: string): void {
+    for (const each of this.#all) each.recordDeleted(key);
   }
 
   /**
@@ -226,8 +226,8 @@ export class DeferredDeletions {
     // exactly the compacted revision, where a watch can still start.
     if (isCollected) for (const version of taken) owner.forget(version);
     else owner.keep(taken);
-    if (!isCollected || deletion.place.revision === owner.compactRevision())
-      deletion.writeTombstones(versions, taken).forEach(owner.noteTombstone);
+    if (!isCollected || deletion.origin.revision === owner.compactRevision())
+      deletion.writeTombstones(versions, taken).forEach(owner.recordTombstone);
     this.#all = this.#all.filter((each) => each.overlaps(everything));
   }
 }

@@ -1,6 +1,6 @@
 /** Views that present the maps as if all deferred deletions had completed. */
 
-import { deleted, type HistoryState } from './history.ts';
+import { type HistoryState, tombstoneOf } from './history.ts';
 import type { MemoryView } from './memory-map.ts';
 import {
   type Entries,
@@ -63,8 +63,8 @@ export function viewsAfter(
 ): Views {
   const { rewrittenKeys } = stored.thresholds;
   let { live } = stored;
-  const old: Ranges<Version>[] = [stored.old];
-  const changes: Ranges<ChangeRecord>[] = [stored.changes];
+  const old: RangeView<Version>[] = [stored.old];
+  const changes: RangeView<ChangeRecord>[] = [stored.changes];
   for (const remaining of deletions) {
     const gone = within(remaining.rest, deletedIn(remaining, stored.live, rewrittenKeys));
     live = liveAfter(remaining, live, rewrittenKeys);
@@ -75,9 +75,9 @@ export function viewsAfter(
 }
 
 /** A view without point lookups. */
-type Ranges<Value> = Omit<View<Value>, 'get'>;
+type RangeView<Value> = Omit<View<Value>, 'get'>;
 
-const withGet = <Value>(ranges: Ranges<Value>): View<Value> => ({
+const withGet = <Value>(ranges: RangeView<Value>): View<Value> => ({
   ...ranges,
   get: (key) => whenAll([ranges.read(oneKey(key), 1)], ([found]) => found?.[0]?.[1]),
 });
@@ -95,7 +95,7 @@ function liveAfter(
     { from: '', to: rest.from },
     ...(rest.to === null ? [] : [{ from: rest.to, to: null }]),
   ];
-  const between: Ranges<Version> = {
+  const between: RangeView<Version> = {
     read(range, limit, isReverse, maxBytes) {
       const maxKeys = maxBytes === undefined ? limit : Math.min(limit, rewrittenKeys);
       const keys = rewritten.read(range, maxKeys, isReverse);
@@ -119,15 +119,15 @@ function deletedIn(
   { revision, rewritten }: DeletionProgress,
   live: View<Version>,
   rewrittenKeys: number,
-): Ranges<Version> {
+): RangeView<Version> {
   return {
     read(range, limit, isReverse = false, maxBytes) {
-      const wanted = limit + Math.min(rewrittenKeys, rewritten.count(range));
+      const readLimit = limit + Math.min(rewrittenKeys, rewritten.count(range));
       const older: Entry<Version>[] = [];
       const readOn = (part: KeyRange): Entries<Version> | Promise<Entries<Version>> =>
-        whenAll([live.read(part, wanted, isReverse, maxBytes)], ([found = []]) => {
+        whenAll([live.read(part, readLimit, isReverse, maxBytes)], ([found = []]) => {
           for (const entry of found) if (entry[1].modRevision < revision) older.push(entry);
-          const last = mayHaveMore(found, wanted) ? found.at(-1)?.[0] : undefined;
+          const last = mayHaveMore(found, readLimit) ? found.at(-1)?.[0] : undefined;
           // Even a read that is truncated by `maxBytes` must return two keys, because `derived` may filter out the
           // first.
           if (last === undefined || older.length >= (found.isCut ? 2 : limit))
@@ -140,7 +140,7 @@ function deletedIn(
   };
 }
 
-const within = <Value>(part: KeyRange, view: Ranges<Value>): Ranges<Value> => ({
+const within = <Value>(part: KeyRange, view: RangeView<Value>): RangeView<Value> => ({
   read(range, ...limits) {
     const both = intersection(range, part);
     return isEmpty(both) ? [] : view.read(both, ...limits);
@@ -155,7 +155,7 @@ const within = <Value>(part: KeyRange, view: Ranges<Value>): Ranges<Value> => ({
  * Returns the `old` entries that a deferred deletion has yet to write: each remaining key's last version and its
  * tombstone. `count` is only correct for ranges that do not separate a key's two entries.
  */
-function oldOf(revision: number, gone: Ranges<Version>): Ranges<Version> {
+function oldOf(revision: number, gone: RangeView<Version>): RangeView<Version> {
   const keysOf = ({ from, to }: KeyRange): KeyRange => {
     const [first] = from === '' ? [''] : delimitedKeyIn(from, 0);
     const [last] = to === null ? [null] : delimitedKeyIn(to, 0);
@@ -167,19 +167,19 @@ function oldOf(revision: number, gone: Ranges<Version>): Ranges<Version> {
     };
   };
   const entriesOf = (version: Version): Entries<Version> =>
-    [version, deleted(version.key, revision)].map(oldEntry);
+    [version, tombstoneOf(version.key, revision)].map(oldEntry);
   return derived(gone, keysOf, 2, entriesOf);
 }
 
 /** Returns the `changes` entries that a deferred deletion has yet to write. */
-function changesOf(place: HistoryPosition, gone: Ranges<Version>): Ranges<ChangeRecord> {
-  const first = changeKey(place.revision, place.position);
-  const next = changeKey(place.revision, place.position + 1);
+function changesOf(origin: HistoryPosition, gone: RangeView<Version>): RangeView<ChangeRecord> {
+  const first = changeKey(origin.revision, origin.position);
+  const next = changeKey(origin.revision, origin.position + 1);
   const keysOf = ({ from, to }: KeyRange): KeyRange => ({
     from: from.slice(first.length),
     to: to === null || to === next ? null : to.slice(first.length),
   });
-  const added = derived(gone, keysOf, 1, (kv) => [changeEntry(place, kv)]);
+  const added = derived(gone, keysOf, 1, (kv) => [changeEntry(origin, kv)]);
   return within({ from: first, to: next }, added);
 }
 
@@ -189,11 +189,11 @@ function changesOf(place: HistoryPosition, gone: Ranges<Version>): Ranges<Change
  * @param keysOf maps a range in the returned view to the corresponding key range in `live`
  */
 function derived<Value>(
-  live: Ranges<Version>,
+  live: RangeView<Version>,
   keysOf: (range: KeyRange) => KeyRange,
   entriesPerKey: number,
   entriesOf: (version: Version) => Entries<Value>,
-): Ranges<Value> {
+): RangeView<Value> {
   return {
     read: (range, limit, isReverse = false, maxBytes) =>
       // Read one extra key, because the entries of the first or last key may fall outside the requested range.
@@ -210,7 +210,7 @@ function derived<Value>(
 }
 
 /** Merges views with disjoint keys into one sorted view. */
-function union<Value>(views: readonly Ranges<Value>[]): Ranges<Value> {
+function union<Value>(views: readonly RangeView<Value>[]): RangeView<Value> {
   return {
     read(range, limit, isReverse = false, maxBytes) {
       const order = (a: string, b: string): number => (a < b === isReverse ? 1 : -1);
@@ -220,8 +220,8 @@ function union<Value>(views: readonly Ranges<Value>[]): Ranges<Value> {
         const ends = parts.flatMap((part) => (mayHaveMore(part, limit) ? part.slice(-1) : []));
         const [end] = ends.sort(([a], [b]) => order(a, b));
         const all = parts.flat().sort(([a], [b]) => order(a, b));
-        const known = end === undefined ? all : all.slice(0, all.indexOf(end) + 1);
-        return Object.assign(known.slice(0, limit), { isCut: end !== undefined });
+        const complete = end === undefined ? all : all.slice(0, all.indexOf(end) + 1);
+        return Object.assign(complete.slice(0, limit), { isCut: end !== undefined });
       });
     },
     count: (range) =>

@@ -1,10 +1,10 @@
 /** Reads the events of the keyspace, revision by revision, for watches. */
 
 import { type Entries, mayHaveMore, type View, valueAt } from './ordered-map.ts';
-import type { KnownChange } from './recent-changes.ts';
+import type { CachedChange } from './recent-changes.ts';
 import type { KeyValue } from './requests.ts';
 import { awaited, type Steps } from './steps.ts';
-import { paired, pairOf } from './values.ts';
+import { pairOf, toPair } from './values.ts';
 import {
   bytesOf,
   type ChangeRecord,
@@ -41,11 +41,11 @@ export interface History {
 }
 
 /** What a watcher needs for a change: nothing, the event, or the event with the previous key-value pair (slower). */
-export type Wanted = 'nothing' | 'event' | 'previous';
+export type EventDetail = 'nothing' | 'event' | 'previous';
 
 /** Selects the events that a reader needs. */
 export interface EventFilter {
-  wants(key: string, isDeletion: boolean): Wanted;
+  wants(key: string, isDeletion: boolean): EventDetail;
   /** The memory limit for the events of one revision, in bytes. */
   readonly maxBytes: number;
 }
@@ -53,7 +53,7 @@ export interface EventFilter {
 const allEvents: EventFilter = { wants: () => 'previous', maxBytes: Number.POSITIVE_INFINITY };
 
 /** Thrown when the selected events of a single revision exceed `EventFilter.maxBytes`. */
-export class RevisionTooLarge extends Error {
+export class RevisionTooLargeError extends Error {
   readonly revision: number;
 
   constructor(revision: number) {
@@ -65,12 +65,12 @@ export class RevisionTooLarge extends Error {
 /**
  * Reads a batch of events, starting at revision `from`, which must not have been compacted.
  *
- * @throws RevisionTooLarge
+ * @throws RevisionTooLargeError
  */
 export function* readHistory(
   state: HistoryState,
   from: number,
-  interest: EventFilter = allEvents,
+  filter: EventFilter = allEvents,
 ): Steps<History> {
   const { stepEntries, stepBytes } = state.thresholds;
   const rest = { from: sortable(from), to: null };
@@ -83,17 +83,17 @@ export function* readHistory(
     const whole = changes.filter(([at]) => revisionOf(at) !== next);
     if (whole.length > 0) changes = whole;
     else {
-      grouped = new Map([[next, yield* readChanges(state, changes, next, interest)]]);
+      grouped = new Map([[next, yield* readChanges(state, changes, next, filter)]]);
       next++;
     }
   }
   const revisions: RevisionEvents[] = [];
   let bytes = 0;
-  for (const [revision, made] of grouped ?? byRevision(changes)) {
+  for (const [revision, revisionChanges] of grouped ?? byRevision(changes)) {
     if (bytes > 2 * stepBytes) return { revisions, next: revision };
-    const events = yield* eventsOf(state, revision, made, interest);
+    const events = yield* eventsOf(state, revision, revisionChanges, filter);
     if (events === null && revisions.length > 0) return { revisions, next: revision };
-    if (events === null) throw new RevisionTooLarge(revision);
+    if (events === null) throw new RevisionTooLargeError(revision);
     for (const event of events) bytes += bytesOfEvent(event);
     revisions.push({ revision, events });
   }
@@ -108,7 +108,7 @@ function* readChanges(
   { changes, thresholds }: HistoryState,
   first: Entries<ChangeRecord>,
   revision: number,
-  interest: EventFilter,
+  filter: EventFilter,
 ): Steps<readonly ChangeRecord[]> {
   const { stepEntries, stepBytes } = thresholds;
   thresholds.onMode?.('a revision is read in steps');
@@ -116,11 +116,11 @@ function* readChanges(
   let bytes = 0;
   for (let found = first; found.length > 0; ) {
     for (const [, change] of found) {
-      if (!isNeeded(change, interest)) continue;
+      if (!isNeeded(change, filter)) continue;
       all.push(change);
       bytes += bytesOf(change.hidden ?? { key: change.key, value: '' });
     }
-    if (bytes > interest.maxBytes) throw new RevisionTooLarge(revision);
+    if (bytes > filter.maxBytes) throw new RevisionTooLargeError(revision);
     const rest = { from: `${found.at(-1)?.[0]}\0`, to: sortable(revision + 1) };
     found = yield* awaited(changes.read(rest, stepEntries, false, stepBytes));
   }
@@ -140,9 +140,9 @@ function byRevision(changes: Entries<ChangeRecord>): ReadonlyMap<number, ChangeR
   const found = new Map<number, ChangeRecord[]>();
   for (const [at, change] of changes) {
     const revision = revisionOf(at);
-    const made = found.get(revision);
-    if (made === undefined) found.set(revision, [change]);
-    else made.push(change);
+    const revisionChanges = found.get(revision);
+    if (revisionChanges === undefined) found.set(revision, [change]);
+    else revisionChanges.push(change);
   }
   return found;
 }
@@ -154,8 +154,8 @@ function byRevision(changes: Entries<ChangeRecord>): ReadonlyMap<number, ChangeR
 export function* eventsOf(
   state: HistoryState,
   revision: number,
-  changes: readonly KnownChange[],
-  interest: EventFilter,
+  changes: readonly CachedChange[],
+  filter: EventFilter,
 ): Steps<KeyEvent[] | null> {
   const first = new Map<string, number>();
   const hidden = new Map<string, KeyValue>();
@@ -169,7 +169,7 @@ export function* eventsOf(
   let [bytes, pausedBytes] = [0, 0];
   for (const change of changes) {
     const { key, isDeletion, after, value } = change;
-    const wanted = interest.wants(key, isDeletion);
+    const wanted = filter.wants(key, isDeletion);
     if (wanted === 'nothing') continue;
     const replaced = first.get(key) ?? change.replaced;
     // A put that creates a key has no `prevKv`, even if the same transaction has just deleted that key.
@@ -180,14 +180,14 @@ export function* eventsOf(
       revision > state.compactRevision;
     const prevKv = isPrevKept ? yield* versionAt(state, key, replaced, change.before) : undefined;
     const kv = isDeletion
-      ? deleted(key, revision)
+      ? tombstoneOf(key, revision)
       : (hidden.get(key) ??
-        (after ? paired(after, value) : yield* versionAt(state, key, revision)));
+        (after ? toPair(after, value) : yield* versionAt(state, key, revision)));
     if (kv === undefined) continue;
     const event = { isDeletion, kv, prevKv };
     events.push(event);
     bytes += bytesOfEvent(event);
-    if (bytes > interest.maxBytes) return null;
+    if (bytes > filter.maxBytes) return null;
     if (bytes - pausedBytes < state.thresholds.stepBytes) continue;
     pausedBytes = bytes;
     yield;
@@ -206,14 +206,14 @@ export function* versionAt(
   revision: number,
   known?: Version,
 ): Steps<KeyValue | undefined> {
-  const likely = known ?? (yield* valueAt(live, key));
+  const candidate = known ?? (yield* valueAt(live, key));
   const version =
-    likely?.modRevision === revision ? likely : yield* valueAt(old, oldKey(key, revision));
+    candidate?.modRevision === revision ? candidate : yield* valueAt(old, oldKey(key, revision));
   return version && (yield* pairOf(values, version));
 }
 
 /** Creates a tombstone, which has only the key and the revision of its deletion. */
-export const deleted = (key: string, modRevision: number): KeyValue => ({
+export const tombstoneOf = (key: string, modRevision: number): KeyValue => ({
   key,
   value: '',
   createRevision: 0,

@@ -10,7 +10,7 @@ import { Collector } from './collector.ts';
 import { copyBytesIn } from './copy-bytes.ts';
 import { DeferredDeletions, type DiskState } from './deferred-deletions.ts';
 import { oldEntry, viewsAfter } from './deferred-views.ts';
-import { deleted, type HistoryState } from './history.ts';
+import { type HistoryState, tombstoneOf } from './history.ts';
 import { type Lease, Leases } from './leases.ts';
 import { isOneKey, type KeyRange, oneKey, type Releasable, valueAt } from './ordered-map.ts';
 import {
@@ -41,7 +41,7 @@ import { pairsIn, Scan } from './scan.ts';
 import { leaseDatabaseBytes, Sizes } from './sizes.ts';
 import { sortSteps } from './sorting.ts';
 import { awaited, type Steps } from './steps.ts';
-import { isPair, pairOf, textOf } from './values.ts';
+import { hasInlineValue, pairOf, textOf } from './values.ts';
 import {
   bytesOf,
   changeKey,
@@ -63,7 +63,7 @@ export class Keyspace {
    * Whether large values may be stored separately from their keys, and large deletions may be deferred. Version 0.2.0
    * cannot read snapshots that use either feature.
    */
-  usesNewForms = false;
+  usesNewFormat = false;
   /** The range deletions that are executed in the background. */
   readonly deferred: DeferredDeletions;
   /**
@@ -85,7 +85,7 @@ export class Keyspace {
   /** The length of the longest inline value that has been stored under a leased key since startup. */
   leasedValueBytes = 0;
   /** The number of changes so far in the revision that is being written. */
-  #changes = 0;
+  #changeCount = 0;
   /** The keys that the current transaction puts, and for each whether the transaction has already deleted it. */
   #puts = new Map<string, boolean>();
   /** The state before the request that is being applied. */
@@ -104,12 +104,12 @@ export class Keyspace {
       {
         versions,
         compactRevision: () => this.#compactRevision,
-        noteTombstone: (tombstone) => this.sizes.add(tombstone),
+        recordTombstone: (tombstone) => this.sizes.add(tombstone),
         keep: (taken) => {
           for (const version of taken) {
             versions.old.set(...oldEntry(version));
             // An inline value is now on disk twice, until an SSTable merge drops the copy in `live`.
-            if (isPair(version)) this.collectedBytes += bytesOf(version);
+            if (hasInlineValue(version)) this.collectedBytes += bytesOf(version);
           }
         },
         forget: (version) => this.#collector.forget(version),
@@ -150,9 +150,9 @@ export class Keyspace {
    * when the disk has enough free space.
    */
   get copyBytes(): number {
-    const { isFull, isLowOnSpace, shortBytes, copyBytes } = this.deferred;
-    const mayDefer = this.usesNewForms && !(isFull && isLowOnSpace);
-    return mayDefer ? shortBytes + copyBytes : Number.MAX_SAFE_INTEGER;
+    const { isFull, isLowOnSpace, deferAboveBytes, copyBytes } = this.deferred;
+    const mayDefer = this.usesNewFormat && !(isFull && isLowOnSpace);
+    return mayDefer ? deferAboveBytes + copyBytes : Number.MAX_SAFE_INTEGER;
   }
 
   /** Whether `databaseBytes` is exact. After a compaction, it is inexact until garbage collection has finished. */
@@ -187,7 +187,7 @@ export class Keyspace {
   }
 
   get #currentRevision(): number {
-    return this.#revision + (this.#changes > 0 ? 1 : 0);
+    return this.#revision + (this.#changeCount > 0 ? 1 : 0);
   }
 
   /** Applies a multi-step request in isolation: until it finishes, concurrent reads see the state from before it. */
@@ -215,7 +215,7 @@ export class Keyspace {
   }
 
   /** The state against which a request is checked. */
-  #checked({ live, revision, compactRevision }: KeyspaceView): ValidationState {
+  #validationState({ live, revision, compactRevision }: KeyspaceView): ValidationState {
     return { live, leases: this.leases, revision, compactRevision };
   }
 
@@ -253,7 +253,7 @@ export class Keyspace {
 
   *#transact(request: TxnRequest, before: KeyspaceView): Steps<TxnResult> {
     const path = yield* choosePath(before, request);
-    this.#puts = yield* checkPath(this.#checked(before), request, path);
+    this.#puts = yield* checkPath(this.#validationState(before), request, path);
     const { succeeded, responses } = yield* this.#applyPath(request, path);
     return { succeeded, responses, revision: this.#currentRevision };
   }
@@ -351,8 +351,8 @@ export class Keyspace {
 
   /** Combines all changes since the last revision into a new revision. */
   #endRevision(): void {
-    if (this.#changes > 0) this.#revision++;
-    this.#changes = 0;
+    if (this.#changeCount > 0) this.#revision++;
+    this.#changeCount = 0;
     if (this.#puts.size > 0) this.#puts.clear();
   }
 
@@ -364,7 +364,7 @@ export class Keyspace {
     const isRead = prevKv || ignoreValue || before?.modRevision === revision;
     const replaced = before && isRead ? yield* pairOf(values, before) : undefined;
     const bytes = ignoreValue && replaced !== undefined ? replaced.value : value;
-    const isSeparate = bytes.length >= this.thresholds.apartBytes && this.usesNewForms;
+    const isSeparate = bytes.length >= this.thresholds.apartBytes && this.usesNewFormat;
     const after: Version = {
       key,
       value: isSeparate ? bytes.length : textOf(bytes),
@@ -382,10 +382,10 @@ export class Keyspace {
     // If the same transaction has deleted the key, remove the tombstone. The new version has the same key and revision,
     // so it will take the tombstone's place in `old` when it is overwritten.
     if (before === undefined && this.#puts.get(key)) {
-      this.sizes.remove(deleted(key, revision));
+      this.sizes.remove(tombstoneOf(key, revision));
       old.delete(oldKey(key, revision));
     }
-    if (before === undefined) this.deferred.noteCreated(key);
+    if (before === undefined) this.deferred.recordCreated(key);
     this.sizes.add(after);
     this.leases.move(key, before?.lease ?? 0n, after.lease);
     live.set(key, after, before === undefined);
@@ -396,7 +396,7 @@ export class Keyspace {
     const range = rangeOf(request);
     const prevKvs = request.prevKv ? yield* pairsIn(newest, range) : [];
     const isLarge =
-      this.usesNewForms && !isOneKey(range) && (yield* this.#isLargeDeletion(range, newest));
+      this.usesNewFormat && !isOneKey(range) && (yield* this.#isLargeDeletion(range, newest));
     // Split off the keys that the same transaction puts, because each needs its own change record.
     const parts = isLarge
       ? this.deferred.split(range, [...this.#puts.keys()].map(oneKey))
@@ -415,10 +415,10 @@ export class Keyspace {
   *#isLargeDeletion(range: KeyRange, newest: VersionsView): Steps<boolean> {
     const keys = this.deletedKeys + (yield* awaited(newest.live.count(range)));
     if (keys > this.thresholds.shortKeys) return true;
-    const { shortBytes } = this.deferred;
+    const { deferAboveBytes } = this.deferred;
     const earlierBytes = this.deletedKeys === 0 ? 0 : this.#deletedBytes;
-    const bytes = earlierBytes + (yield* copyBytesIn(newest, range, shortBytes));
-    if (bytes > shortBytes) return true;
+    const bytes = earlierBytes + (yield* copyBytesIn(newest, range, deferAboveBytes));
+    if (bytes > deferAboveBytes) return true;
     this.deletedKeys = keys;
     this.#deletedBytes = bytes;
     return false;
@@ -435,9 +435,9 @@ export class Keyspace {
       return yield* this.#deleteNow(range, newest);
     }
     yield* this.leases.detach(range, this.thresholds.stepEntries);
-    const place = { revision: this.#revision + 1, position: this.#changes++ };
-    this.recent.loseUntil(place.revision);
-    this.deferred.add(place, range, this.deferred.shouldAwait(count));
+    const origin = { revision: this.#revision + 1, position: this.#changeCount++ };
+    this.recent.dropUntil(origin.revision);
+    this.deferred.add(origin, range, this.deferred.shouldAwait(count));
     return count;
   }
 
@@ -459,8 +459,8 @@ export class Keyspace {
     const revision = this.#revision + 1;
     this.#record(key, before, pair);
     this.leases.move(key, before.lease, 0n);
-    this.deferred.noteDeleted(key);
-    const tombstone = deleted(key, revision);
+    this.deferred.recordDeleted(key);
+    const tombstone = tombstoneOf(key, revision);
     this.sizes.add(tombstone);
     if (this.#puts.has(key)) this.#puts.set(key, true);
     this.versions.old.set(oldKey(key, revision), tombstone);
@@ -481,9 +481,9 @@ export class Keyspace {
     const hidden = replaced === revision ? pair : undefined;
     if (hidden !== undefined) this.thresholds.onMode?.('a transaction hides its own put');
     if (before !== undefined && hidden === undefined) old.set(oldKey(key, replaced), before);
-    else if (before !== undefined && !isPair(before)) values.delete(valueKey(before));
+    else if (before !== undefined && !hasInlineValue(before)) values.delete(valueKey(before));
     const change = { key, replaced, isDeletion: after === undefined, hidden, before, after, value };
-    changes.set(changeKey(revision, this.#changes++), change);
+    changes.set(changeKey(revision, this.#changeCount++), change);
     this.recent.add(revision, change);
   }
 

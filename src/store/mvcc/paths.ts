@@ -3,7 +3,7 @@
  * branch's operations, and running read-only transactions.
  */
 
-import { deleted } from './history.ts';
+import { tombstoneOf } from './history.ts';
 import type { Leases } from './leases.ts';
 import { type KeyRange, restOf, type View, valueAt } from './ordered-map.ts';
 import { type RangeState, readRange } from './ranges.ts';
@@ -37,12 +37,12 @@ export interface ValidationState {
 }
 
 /** The parts of a keyspace view that are needed to read the latest version of a key. */
-type Newest = Pick<VersionsView, 'live' | 'values' | 'thresholds'>;
+type LatestView = Pick<VersionsView, 'live' | 'values' | 'thresholds'>;
 
-const missing = deleted('', 0);
+const missing = tombstoneOf('', 0);
 
 /** Evaluates all comparisons, including those of nested transactions. */
-export function* choosePath(newest: Newest, request: TxnRequest): Steps<Path> {
+export function* choosePath(newest: LatestView, request: TxnRequest): Steps<Path> {
   let succeeded = true;
   for (const comparison of request.compare) {
     succeeded = yield* holds(newest, comparison);
@@ -55,13 +55,13 @@ export function* choosePath(newest: Newest, request: TxnRequest): Steps<Path> {
   return { succeeded, within };
 }
 
-function* holds(newest: Newest, comparison: Compare): Steps<boolean> {
+function* holds(newest: LatestView, comparison: Compare): Steps<boolean> {
   const { live, values } = newest;
   const { stepEntries, stepBytes } = newest.thresholds;
   const comparesValues = comparison.target === compareTargets.value;
   if (comparison.rangeEnd === '') {
     const kv = yield* valueAt(live, comparison.key);
-    if (kv === undefined) return holdsForNone(comparison);
+    if (kv === undefined) return holdsForMissingKey(comparison);
     return compares(comparison, comparesValues ? yield* pairOf(values, kv) : kv);
   }
   let isEmpty = true;
@@ -78,10 +78,10 @@ function* holds(newest: Newest, comparison: Compare): Steps<boolean> {
     if (found.length > 0) isEmpty = false;
     rest = restOf(rest, found, stepEntries);
   }
-  return !isEmpty || holdsForNone(comparison);
+  return !isEmpty || holdsForMissingKey(comparison);
 }
 
-const holdsForNone = (comparison: Compare): boolean =>
+const holdsForMissingKey = (comparison: Compare): boolean =>
   comparison.target !== compareTargets.value && compares(comparison, missing);
 
 /**
@@ -132,16 +132,16 @@ export function checkLease(leases: Leases, { lease }: PutRequest): void {
  * Evaluates a comparison on one key. As in etcd, an unknown target compares as equal, and an unknown operator is true.
  */
 function compares(comparison: Compare, kv: Version): boolean {
-  const [actual, wanted] = comparedValues(comparison, kv);
+  const [actual, expected] = comparedValues(comparison, kv);
   switch (comparison.result) {
     case comparisons.equal:
-      return actual === wanted;
+      return actual === expected;
     case comparisons.notEqual:
-      return actual !== wanted;
+      return actual !== expected;
     case comparisons.greater:
-      return actual > wanted;
+      return actual > expected;
     case comparisons.less:
-      return actual < wanted;
+      return actual < expected;
     default:
       return true;
   }

@@ -18,7 +18,7 @@ import {
 } from './requests.ts';
 import { sortSteps } from './sorting.ts';
 import { awaited, runSync, type StepEnd, type Steps } from './steps.ts';
-import { isPair, pairOf, streamPairs, withValue } from './values.ts';
+import { hasInlineValue, pairOf, streamPairs, withValue } from './values.ts';
 import {
   bytesOf,
   delimited,
@@ -79,8 +79,8 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
   }
   let read: Version[] = [];
   function take(versions: readonly Version[]): Steps<void> {
-    const wanted = isFiltered ? versions.filter((kv) => isWithin(kv, request)) : versions;
-    const kept = readsValues(request) ? wanted : wanted.map(withoutValue);
+    const matching = isFiltered ? versions.filter((kv) => matchesFilter(kv, request)) : versions;
+    const kept = readsValues(request) ? matching : matching.map(withoutValue);
     const isByValue = request.sortTarget === sortTargets.value;
     if (isByValue) return streamPairs(state, kept, keep);
     keep(kept);
@@ -177,9 +177,9 @@ export function* streamResponse(
     // Read one extra key to set `more`. The range's key count is not used for that, because it may come from a cache.
     limit: countOnly ? 0 : limit + 1,
     take(versions) {
-      const wanted = versions.slice(0, Math.max(0, limit - found));
+      const withinLimit = versions.slice(0, Math.max(0, limit - found));
       found += versions.length;
-      return streamPairs(state, keysOnly ? wanted.map(withoutValue) : wanted, take);
+      return streamPairs(state, keysOnly ? withinLimit.map(withoutValue) : withinLimit, take);
     },
   });
   return { more: found > limit, count, revision: state.revision };
@@ -187,12 +187,12 @@ export function* streamResponse(
 
 /** The memory used by these versions, excluding separately stored values. */
 const bytesOfAll = (kvs: readonly Version[]): number =>
-  kvs.reduce((sum, kv) => sum + bytesOf(isPair(kv) ? kv : withoutValue(kv)), 0);
+  kvs.reduce((sum, kv) => sum + bytesOf(hasInlineValue(kv) ? kv : withoutValue(kv)), 0);
 
 const withoutValue = (version: Version): KeyValue => withValue(version, '');
 
-function revisionAt({ revision, compactRevision }: RangeState, wanted: number): number {
-  const at = wanted <= 0 ? revision : wanted;
+function revisionAt({ revision, compactRevision }: RangeState, requested: number): number {
+  const at = requested <= 0 ? revision : requested;
   if (at > revision) throw new RefusedRequest('futureRevision');
   if (at < compactRevision) throw new RefusedRequest('compacted');
   return at;
@@ -218,13 +218,13 @@ function* streamLatest(
   let rest = range;
   let step = thresholds.firstPairs;
   while (count < limit) {
-    const wanted = Math.min(step, limit - count);
-    const found = live.read(rest, wanted, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
+    const batchSize = Math.min(step, limit - count);
+    const found = live.read(rest, batchSize, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
     // Inlines the synchronous case of `awaited`, whose generator would slow a short range read by 5 %.
     if (!(found instanceof Promise)) yield;
     const entries = found instanceof Promise ? yield* awaited(found) : found;
     count += entries.length;
-    const hasMore = mayHaveMore(entries, wanted);
+    const hasMore = mayHaveMore(entries, batchSize);
     if (hasMore && count < limit && onLong) yield onLong();
     yield* take(entries.map(([, kv]) => kv));
     if (!hasMore) return count;
@@ -336,7 +336,7 @@ function hasFilter(request: RangeRequest): boolean {
   );
 }
 
-function isWithin(kv: Version, request: RangeRequest): boolean {
+function matchesFilter(kv: Version, request: RangeRequest): boolean {
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   return (
     (maxModRevision === 0 || kv.modRevision <= maxModRevision) &&

@@ -3,7 +3,7 @@
 import type { Bytes } from './requests.ts';
 import { bytesOf, type ChangeRecord, type Version } from './versions.ts';
 
-export interface KnownChange extends ChangeRecord {
+export interface CachedChange extends ChangeRecord {
   /** The version that the change has replaced. */
   readonly before?: Version | undefined;
   /** The new version, and its value. */
@@ -13,7 +13,7 @@ export interface KnownChange extends ChangeRecord {
 
 export interface RevisionChanges {
   readonly revision: number;
-  readonly changes: KnownChange[];
+  readonly changes: CachedChange[];
   bytes: number;
 }
 
@@ -22,19 +22,19 @@ export class RecentChanges {
   #revisions: RevisionChanges[] = [];
   #bytes = 0;
   /** Changes up to this revision may be missing. */
-  #lostUntil = 0;
+  #droppedUntil = 0;
 
   /** @param maxBytes all changes are dropped when their size exceeds this */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
-  add(revision: number, change: KnownChange): void {
-    if (revision <= this.#lostUntil) return;
+  add(revision: number, change: CachedChange): void {
+    if (revision <= this.#droppedUntil) return;
     const { before, after } = change;
     const bytes = (before ? bytesOf(before) : 0) + (after ? bytesOf(after) : 0);
     this.#bytes += bytes;
-    if (this.#bytes > this.#maxBytes) return this.loseUntil(revision);
+    if (this.#bytes > this.#maxBytes) return this.dropUntil(revision);
     const last = this.#revisions.at(-1);
     if (last?.revision !== revision)
       return void this.#revisions.push({ revision, changes: [change], bytes });
@@ -43,8 +43,8 @@ export class RecentChanges {
   }
 
   /** Marks the changes up to `revision` as lost, so that they are read from the history. */
-  loseUntil(revision: number): void {
-    this.#lostUntil = revision;
+  dropUntil(revision: number): void {
+    this.#droppedUntil = revision;
     this.#revisions = [];
     this.#bytes = 0;
   }
@@ -57,6 +57,6 @@ export class RecentChanges {
     const end = this.#revisions.findLastIndex(({ revision }) => revision <= until) + 1;
     const taken = this.#revisions.splice(0, end);
     for (const { bytes } of taken) this.#bytes -= bytes;
-    return from <= this.#lostUntil ? null : taken.filter(({ revision }) => revision >= from);
+    return from <= this.#droppedUntil ? null : taken.filter(({ revision }) => revision >= from);
   }
 }

@@ -52,7 +52,7 @@ export function* pairsIn(state: VersionsView, range: KeyRange): Steps<KeyValue[]
   const pairs: KeyValue[] = [];
   for (const scan = new Scan<Version>(state.live, state.thresholds, range); !scan.isAtEnd; ) {
     const versions = (yield* scan.next()).map(([, version]) => version);
-    yield* streamPairs(state, versions, (some) => void pairs.push(...some));
+    yield* streamPairs(state, versions, (batch) => void pairs.push(...batch));
   }
   return pairs;
 }

@@ -70,10 +70,11 @@ function untilWait<Result>(
   let step = first;
   while (!step.done) {
     const { value } = step;
-    if (value instanceof Promise) return { value: value.then((known) => paused(known, pause)) };
+    if (value instanceof Promise)
+      return { value: value.then((resolved) => afterPause(resolved, pause)) };
     let next: unknown;
     try {
-      next = paused(value, pause);
+      next = afterPause(value, pause);
     } catch (error) {
       step = steps.throw(error);
       continue;
@@ -84,7 +85,7 @@ function untilWait<Result>(
   return step;
 }
 
-const paused = (value: unknown, pause: Pause): unknown => pause()?.then(() => value) ?? value;
+const afterPause = (value: unknown, pause: Pause): unknown => pause()?.then(() => value) ?? value;
 
 async function afterWait<Result>(
   steps: Resumable<Result>,

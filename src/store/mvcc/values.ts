@@ -14,7 +14,8 @@ import { awaited, type StepEnd, type Steps } from './steps.ts';
 import { bytesOf, type Version, type VersionsView, valueKey } from './versions.ts';
 
 /** Whether a version's value is stored inline. */
-export const isPair = (version: Version): version is KeyValue => typeof version.value === 'string';
+export const hasInlineValue = (version: Version): version is KeyValue =>
+  typeof version.value === 'string';
 
 /** Copies a version with a new `value` field, which is either the value or the length of a separately stored value. */
 export function withValue<Value extends Version['value']>(
@@ -28,14 +29,14 @@ type Values = Pick<View<Bytes>, 'get'>;
 
 /** Loads a version's value, and returns the key-value pair. Returns a promise only if it must wait for the disk. */
 export function findPair(values: Values, version: Version): KeyValue | Promise<KeyValue> {
-  if (isPair(version)) return version;
+  if (hasInlineValue(version)) return version;
   const found = values.get(valueKey(version));
   return found instanceof Promise
-    ? found.then((value) => paired(version, value))
-    : paired(version, found);
+    ? found.then((value) => toPair(version, value))
+    : toPair(version, found);
 }
 
-export function paired(version: Version, value: Bytes | undefined): KeyValue {
+export function toPair(version: Version, value: Bytes | undefined): KeyValue {
   if (value === undefined)
     throw new Error(`a value written at revision ${version.modRevision} is missing`);
   return withValue(version, textOf(value));
@@ -65,10 +66,14 @@ export function* streamPairs(
   for (let at = 0; at < versions.length; ) {
     const found: (KeyValue | Promise<KeyValue>)[] = [];
     if (at > 0) yield onLong?.();
-    for (let left = at === 0 ? stepBytes / 8 : stepBytes; left > 0 && at < versions.length; at++) {
+    for (
+      let remainingBytes = at === 0 ? stepBytes / 8 : stepBytes;
+      remainingBytes > 0 && at < versions.length;
+      at++
+    ) {
       const version = versions[at] as Version;
       found.push(findPair(values, version));
-      if (!isPair(version)) left -= bytesOf(version);
+      if (!hasInlineValue(version)) remainingBytes -= bytesOf(version);
     }
     const areRead = found.every((each): each is KeyValue => !(each instanceof Promise));
     const waiting = take(areRead ? found : yield* awaited(Promise.all(found)));

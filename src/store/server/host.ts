@@ -7,12 +7,12 @@ import { randomBytes } from 'node:crypto';
 import { stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type BackgroundIo, backgroundIo } from '../../common/background-io.ts';
-import { working } from '../../common/end-of-turn.ts';
+import { effectsPhase } from '../../common/end-of-turn.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../../persistence/index.ts';
 import { type EventLoop, realLoop } from '../../replica/event-loop.ts';
 import { type Clock, realClock } from '../../replica/index.ts';
 import { type Network, TcpNetwork, type TcpNetworkOptions } from '../../transport/index.ts';
-import { askNode } from '../../transport/tcp/discovery.ts';
+import { discoverMembers } from '../../transport/tcp/discovery.ts';
 import { blockBytesOf } from './directory/block-size.ts';
 import { damagedFilesOf } from './directory/damaged-files.ts';
 import { realFiles, type TextFiles } from './directory/text-files.ts';
@@ -45,14 +45,14 @@ export interface Host {
    */
   readonly diskLimits: Map<string, { readonly bytes: number; readonly untilMs: number }>;
   network(options: TcpNetworkOptions): PeerNetwork;
-  readonly ask: typeof askNode;
+  readonly ask: typeof discoverMembers;
 }
 
 /** Returns the file system statistics for a path, or for its nearest existing ancestor. */
 async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
   try {
-    const found = await statfs(path);
-    return { ...found, bsize: blockBytesOf(path, found), device: (await stat(path)).dev };
+    const stats = await statfs(path);
+    return { ...stats, bsize: blockBytesOf(path, stats), device: (await stat(path)).dev };
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (!isMissing || dirname(path) === path) throw error;
@@ -61,7 +61,7 @@ async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
 }
 
 export const realHost: Host = {
-  clock: { ...realClock, defer: working.add },
+  clock: { ...realClock, defer: effectsPhase.add },
   loop: realLoop,
   backgroundIo,
   randomBytes,
@@ -73,5 +73,5 @@ export const realHost: Host = {
   statfs: fileSystemOf,
   diskLimits: new Map(),
   network: (options) => new TcpNetwork(options),
-  ask: askNode,
+  ask: discoverMembers,
 };

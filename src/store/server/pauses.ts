@@ -44,7 +44,7 @@ export function pauses(
 }
 
 /** Schedules client-initiated jobs, whose number is unbounded. They share one time slice per event loop iteration. */
-class SharedTurns {
+class SharedTimeSlice {
   readonly #loop: EventLoop;
   readonly #waiting: (() => void)[] = [];
   /** When the current iteration's time slice began. */
@@ -77,18 +77,18 @@ class SharedTurns {
   }
 }
 
-const turnsOf = new WeakMap<EventLoop, SharedTurns>();
+const slicesByLoop = new WeakMap<EventLoop, SharedTimeSlice>();
 
 /** Like `pauses`, but all jobs share one time slice, so that Raft's delay does not grow with the number of jobs. */
 export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
-  const turns = turnsOf.get(loop) ?? new SharedTurns(loop);
-  turnsOf.set(loop, turns);
-  return turns.pause;
+  const slice = slicesByLoop.get(loop) ?? new SharedTimeSlice(loop);
+  slicesByLoop.set(loop, slice);
+  return slice.pause;
 }
 
 export const wait = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
   new Promise((resolve) => void clock.after(ms, resolve));
 
 /** Whether a client is still connected, and has more than `unreadBytes` left to read. */
-export const isUnread = ({ waitingBytes, isOver }: UnaryCall, unreadBytes: number): boolean =>
+export const hasBacklog = ({ waitingBytes, isOver }: UnaryCall, unreadBytes: number): boolean =>
   waitingBytes > unreadBytes && !isOver;

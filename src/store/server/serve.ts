@@ -1,12 +1,12 @@
 /** Runs a member of the store in this process. */
 
 import { Registry, registerNodejsFamilies } from '../../observe/metrics/index.ts';
-import { closingOnFailure } from '../../persistence/closing.ts';
+import { closeOnFailure } from '../../persistence/closing.ts';
 import type { Network } from '../../transport/index.ts';
 import { findBootstrap } from './cluster/bootstrap.ts';
 import { discardStore } from './cluster/discard.ts';
 import { withDiscovered } from './cluster/discovery.ts';
-import { awaitOwnNames } from './cluster/own-names.ts';
+import { waitForListenHosts } from './cluster/own-names.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { realHost as host } from './host.ts';
 import { type Failure, failureOf } from './log/advice.ts';
@@ -18,9 +18,9 @@ import { type IncarnationsOptions, startIncarnations } from './start/incarnation
 import { readKeyMaterial } from './start/key-material.ts';
 import { Listeners } from './start/listeners.ts';
 import { prepareDirectory } from './start/prepare-directory.ts';
-import { type Running, startMember } from './start/running.ts';
+import { type Incarnation, startMember } from './start/running.ts';
 
-export interface RunningMember extends Pick<Running, 'problems' | 'leads' | 'stop'> {
+export interface RunningMember extends Pick<Incarnation, 'problems' | 'leads' | 'stop'> {
   /** Resolves when the member serves clients, and a rolling restart may stop the next member. */
   readonly ready: Promise<void>;
   /** Resolves when the member has ended, with the failure if there was one. */
@@ -56,20 +56,26 @@ export async function serve(
     // Check the data directory first, so that a rejected start leaves no certificates or log files behind.
     await prepareDirectory(flags, log);
     const keyMaterial = await readKeyMaterial(flags);
-    await awaitOwnNames(flags, host.clock, log);
+    await waitForListenHosts(flags, host.clock, log);
     const auditFile = flags.auditLog === null ? null : await openAuditFile(flags.auditLog);
-    const { whole, bootstrap } = await closingOnFailure(
+    const { whole: resolvedFlags, bootstrap } = await closeOnFailure(
       auditFile ? [auditFile.handle] : [],
       async () => {
-        const whole = await withDiscovered(flags, host.clock, log);
-        const bootstrap = await findBootstrap(whole, keyMaterial.peerTls, host, log, callers);
-        return { whole, bootstrap };
+        const resolvedFlags = await withDiscovered(flags, host.clock, log);
+        const bootstrap = await findBootstrap(
+          resolvedFlags,
+          keyMaterial.peerTls,
+          host,
+          log,
+          callers,
+        );
+        return { whole: resolvedFlags, bootstrap };
       },
     );
     const registry = new Registry();
     stopMeasuring();
     stopMeasuring = registerNodejsFamilies(registry);
-    const shared = { flags: whole, log, registry, ...keyMaterial };
+    const shared = { flags: resolvedFlags, log, registry, ...keyMaterial };
     const frontend = new Listeners({ ...shared, ports });
     return await startMember({
       ...shared,

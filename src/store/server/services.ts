@@ -14,7 +14,7 @@ import { Tokens } from './auth/tokens.ts';
 import { availableOnDisk } from './backup/free-space.ts';
 import { snapshotService } from './backup/snapshot-service.ts';
 import { BackupSchedule } from './backup-schedule/schedule.ts';
-import { sourceOf } from './backup-schedule/source.ts';
+import { backupSourceOf } from './backup-schedule/source.ts';
 import { browseService } from './browsing/browse-service.ts';
 import { clusterService } from './cluster/cluster-service.ts';
 import { syncMembership } from './cluster/membership-sync.ts';
@@ -32,7 +32,7 @@ import { compactRegularly } from './kv/auto-compaction.ts';
 import { kvService } from './kv/kv-service.ts';
 import { Quota } from './kv/quota.ts';
 import { rangeStream } from './kv/range-stream.ts';
-import { Reads } from './kv/reads.ts';
+import { ReadScheduler } from './kv/reads.ts';
 import { SampleFile } from './kv/sample-file.ts';
 import { SpaceCompaction } from './kv/space-compaction.ts';
 import { LeaseClock } from './leases/lease-clock.ts';
@@ -44,9 +44,9 @@ import { Locks } from './locks/locks.ts';
 import type { OpenFile } from './log/line-file.ts';
 import type { Log } from './log/logger.ts';
 import type { Problems } from './log/problems.ts';
-import { noteRepairedFile } from './log/repaired-file.ts';
+import { reportRepairedFile } from './log/repaired-file.ts';
 import { type CommandKind, commandKinds } from './machine/commands.ts';
-import type { Announce, MachineEvent } from './machine/events.ts';
+import type { EmitEvent, MachineEvent } from './machine/events.ts';
 import { leaseExpiry } from './machine/lease-expiry.ts';
 import { CorruptionCheck } from './maintenance/corruption-check.ts';
 import { healthService } from './maintenance/health-service.ts';
@@ -56,7 +56,7 @@ import { Isolation, withRequiredLeader } from './member/isolation.ts';
 import type { Member } from './member/member.ts';
 import { quorumWaitMs, roundTripMs } from './member/waits.ts';
 import { AuditLog } from './request-log/audit-log.ts';
-import { roundTripOfRequests, withSlowRequests } from './request-log/slow-requests.ts';
+import { requestRoundTripMs, withSlowRequests } from './request-log/slow-requests.ts';
 import { DiskSpace, type DiskSpaceOptions } from './space/disk-space.ts';
 import { SpaceReports } from './space/reports.ts';
 import { GarbageCollection } from './state/garbage-collection.ts';
@@ -114,21 +114,21 @@ export interface Services {
   readonly preferredLeader: PreferredLeader;
   readonly auditLog: AuditLog | null;
   readonly backups: BackupSchedule | null;
-  readonly follow: Announce;
+  readonly onMachineEvent: EmitEvent;
   /** Handles a non-Raft message from another member. */
   readonly receive: (from: string, bytes: Uint8Array) => void;
   /** Stops all background work. Otherwise timers and retries would keep the process alive. */
   readonly stop: () => void;
 }
 
-export function createServices(given: ServicesOptions): Services {
-  const clock = new TimerScope(given.clock);
-  const options = { ...given, clock };
-  const parts = createParts(options, given.clock);
+export function createServices(baseOptions: ServicesOptions): Services {
+  const clock = new TimerScope(baseOptions.clock);
+  const options = { ...baseOptions, clock };
+  const parts = createParts(options, baseOptions.clock);
   return {
     ...parts,
     methods: createMethods(options, parts),
-    follow: (event) => follow(options, parts, event),
+    onMachineEvent: (event) => onMachineEvent(options, parts, event),
     receive: (from, bytes) => receive(parts, from, bytes),
     stop: () => clock.end(),
   };
@@ -155,7 +155,7 @@ function createParts(options: ServicesOptions, unscopedClock: Clock) {
   const spaceManagement = createSpaceManagement(options);
   const operations = createOperations(options, spaceManagement, unscopedClock);
   const tokens = new Tokens(clock, flags.tokenTtlMs);
-  clock.every(1000, () => tokens.deleteEnded(member.machine.access));
+  clock.every(1000, () => tokens.deleteInvalid(member.machine.access));
   return { hub, corruptionCheck, tokens, ...leases, ...spaceManagement, ...operations };
 }
 
@@ -192,7 +192,8 @@ function createLeases(options: ServicesOptions) {
     hasLeader: () => member.replica.leader !== null,
     allowanceMs: () => quorumWaitMs(member),
     roundTripMs: () => roundTripMs(member),
-    submit: (expiry) => ownCommand(member, commandKinds.leaseExpire, leaseExpiry.encode(expiry)),
+    submit: (expiry) =>
+      proposeInternal(member, commandKinds.leaseExpire, leaseExpiry.encode(expiry)),
   });
   const sendToPeer = senderOn(options, channels.leases);
   const firstNumber = host.randomBytes(5).readUIntBE(0, 5);
@@ -210,7 +211,7 @@ function startAutoCompaction({ member, flags, host, guard, clock, problems }: Se
     keyspace: () => member.machine.keys,
     isLeader: () => member.replica.leader === member.node,
     file: new SampleFile(flags.dataDir, cluster, host.files, (damage) =>
-      noteRepairedFile(problems, damage),
+      reportRepairedFile(problems, damage),
     ),
   });
 }
@@ -219,32 +220,40 @@ function startAutoCompaction({ member, flags, host, guard, clock, problems }: Se
 function createSpaceManagement(options: ServicesOptions) {
   const { member, state, disk, flags, guard, clock, log, problems } = options;
   const { quotaBytes } = flags;
-  const garbage: GarbageCollection = new GarbageCollection({
+  const garbageCollection: GarbageCollection = new GarbageCollection({
     machine: state.machine,
     clock,
     loop: member.loop,
     pause: () => space.holdCollector() ?? state.pause(),
     reclaim: async () => {
-      admission.advance();
+      admission.recheck();
       if (await state.reclaim()) member.renewSnapshot();
     },
   });
   const reports = new SpaceReports({ member, guard, clock });
   const compact = compactorOf(member);
   const history = flags.compactsForSpace
-    ? new SpaceCompaction({ member, garbage, quotaBytes, disks: reports, clock, compact, log })
+    ? new SpaceCompaction({
+        member,
+        garbageCollection,
+        quotaBytes,
+        disks: reports,
+        clock,
+        compact,
+        log,
+      })
     : null;
   const quota = new Quota(member, quotaBytes, reports, history);
   const admission = new Admission({ member, quota, reports, problems, clock });
   const spaceOptions = {
     ...disk,
     state,
-    garbage,
+    garbage: garbageCollection,
     reports,
     sendToPeer: senderOn(options, channels.space),
   };
-  const space = new DiskSpace({ ...spaceOptions, member, clock, onReport: admission.advance });
-  return { garbage, reports, quota, admission, space };
+  const space = new DiskSpace({ ...spaceOptions, member, clock, onReport: admission.recheck });
+  return { garbage: garbageCollection, reports, quota, admission, space };
 }
 
 /** Creates the operational components: health, preferred leader, audit log, backups and doctor. */
@@ -266,9 +275,9 @@ function createOperations(
   const health = new Health({ ...shared, ...evidence, stalls, quota, space, reports });
   const preferredLeader = new PreferredLeader({
     ...shared,
-    ask: (leader) => options.sendToPeer(leader, Uint8Array.of(channels.leadership)),
+    requestLeadership: (leader) => options.sendToPeer(leader, Uint8Array.of(channels.leadership)),
     isReady: () =>
-      health.obstacles.length === 0 &&
+      health.readinessBlockers.length === 0 &&
       space.volumes.every((it) => it.availableBytesFor('merges') >= 0),
   });
   // The audit log flushes after the services' timers have stopped, so its `after` timers use the unscoped clock.
@@ -285,10 +294,10 @@ function createOperations(
     budgetBytes: member.thresholds.budgetBytes,
     availableSpace: async (directory: string) => {
       const { device } = await host.statfs(directory);
-      const own = space.volumes.filter((volume) => volume.device === device);
+      const memberVolumes = space.volumes.filter((volume) => volume.device === device);
       return Math.min(
         await availableOnDisk(directory),
-        ...own.map((it) => it.availableBytesFor('merges')),
+        ...memberVolumes.map((it) => it.availableBytesFor('merges')),
       );
     },
   };
@@ -296,7 +305,7 @@ function createOperations(
     flags.backups &&
     new BackupSchedule({
       flags: flags.backups,
-      source: sourceOf({ member, clusterName: options.clusterName, guard, ...backupOptions }),
+      source: backupSourceOf({ member, clusterName: options.clusterName, guard, ...backupOptions }),
       availableSpace: backupOptions.availableSpace,
       clock: unscopedClock,
       loop: member.loop,
@@ -320,7 +329,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
     options;
   const { hub, leaseTimes: times, admission, space, garbage, health, tokens } = parts;
   const { machine, thresholds, loop } = member;
-  const reads = new Reads(thresholds, clock, loop);
+  const reads = new ReadScheduler(thresholds, clock, loop);
   const isolation = new Isolation(member, clock, health);
   const checkLeases = leaseMemoryCheck(() => machine.leases, thresholds.leasesBytes, problems);
   const limits = { admission, checkLeases, ...flags };
@@ -348,9 +357,9 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
       guard,
       levels: doctorInputs.levels,
       randomBytes: host.randomBytes,
-      isChecked: flags.isReconfigChecked,
+      isStrictReconfig: flags.isStrictReconfig,
       maxLearners: flags.maxLearners,
-      isReady: () => health.obstacles.length === 0,
+      isReady: () => health.readinessBlockers.length === 0,
     }),
     ...healthService(member, clock),
     ...parts.doctor.methods,
@@ -360,7 +369,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
       clock,
       freeSpace: () => space.free(),
       drain,
-      onMoved: () => parts.preferredLeader.noteMoved(),
+      onMoved: () => parts.preferredLeader.recordManualTransfer(),
     }),
     ...authService({ member, host, passwords, isolation, tokens, signedTokens }),
   };
@@ -368,17 +377,21 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
   const checked = withAuthentication(methods, { member, tokens, signedTokens });
   const gated = new OutageGate(member, clock).guard(checked);
   const admitted = withRequiredLeader(gated, member, isolation);
-  const audited = parts.auditLog?.watch(admitted) ?? admitted;
+  const audited = parts.auditLog?.intercept(admitted) ?? admitted;
   return withSlowRequests(audited, {
     member,
     problems,
     clock,
     slowMs: flags.slowMs,
-    roundTripMs: () => roundTripOfRequests(member.replica),
+    roundTripMs: () => requestRoundTripMs(member.replica),
   });
 }
 
-function follow({ member, onMembers }: ServicesOptions, parts: Parts, event: MachineEvent): void {
+function onMachineEvent(
+  { member, onMembers }: ServicesOptions,
+  parts: Parts,
+  event: MachineEvent,
+): void {
   switch (event.kind) {
     case 'changed':
       return parts.hub.changed();
@@ -389,11 +402,11 @@ function follow({ member, onMembers }: ServicesOptions, parts: Parts, event: Mac
     case 'members':
       return onMembers();
     case 'spaceDisarmed':
-      return parts.quota.noteDisarmed();
+      return parts.quota.recordDisarmed();
     case 'leaseGranted':
       return parts.leaseClock.granted(event.lease);
     case 'leaseExpiry':
-      return parts.leaseClock.ages.follow(event.expiry);
+      return parts.leaseClock.ages.observeExpiry(event.expiry);
     case 'leaseEnding':
       return parts.auditLog?.onLeaseEnding(event);
     case 'leaseEnded':
@@ -420,10 +433,10 @@ const senderOn =
     sendToPeer(to, Buffer.concat([Uint8Array.of(channel), bytes]));
 
 const compactorOf = (member: Member) => (revision: number) =>
-  ownCommand(member, commandKinds.ownCompact, compactionRequest.encode({ revision }));
+  proposeInternal(member, commandKinds.ownCompact, compactionRequest.encode({ revision }));
 
 /** Proposes a command that no client has asked for. Resolves to whether it was applied. */
-function ownCommand(member: Member, kind: CommandKind, request: Uint8Array): Promise<boolean> {
+function proposeInternal(member: Member, kind: CommandKind, request: Uint8Array): Promise<boolean> {
   return new Promise((resolve) => {
     const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => resolve(false) };
     member.command(kind, request, call, () => resolve(true));

@@ -5,34 +5,39 @@ import { backgroundIo } from '../../common/background-io.ts';
 import { Phrase, type Text } from '../../common/phrase.ts';
 import { textOf } from '../../common/phrased-error.ts';
 import { after } from '../../common/timers.ts';
-import type { Access, Report, Request, ThreadData } from '../embedded/messages.ts';
+import type {
+  MemberAccess,
+  ThreadData,
+  ThreadMessage,
+  ThreadRequest,
+} from '../embedded/messages.ts';
 import { type MemberFlags, parseMemberFlags } from '../server/config/flags.ts';
 import { isSecure } from '../server/config/urls.ts';
 import { type Failure, failureOf } from '../server/log/advice.ts';
 import { surviveSystemErrors } from '../server/log/failed-tasks.ts';
-import { type Log, logAbove } from '../server/log/logger.ts';
+import { createLog, type Log } from '../server/log/logger.ts';
 import { type RunningMember, serve } from '../server/serve.ts';
 import { Partitions } from './partitions.ts';
-import { forProgrammer } from './wording.ts';
+import { renderForProgrammer } from './wording.ts';
 
 /** How long to wait for a quorum to confirm that this member is the leader. */
-const confirmationMs = 500;
+const confirmationTimeoutMs = 500;
 
 const data: ThreadData = workerData;
-const program = parentPort as MessagePort;
-const report = (message: Report): void => program.postMessage(message);
+const port = parentPort as MessagePort;
+const report = (message: ThreadMessage): void => port.postMessage(message);
 
 /**
  * Sends a last message to the host program, and exits this worker thread only. Pending messages are still delivered.
  */
-function end(last: Report | null): never {
+function end(last: ThreadMessage | null): never {
   if (last !== null) report(last);
   process.exit();
 }
 
 /** Renders a message for an operator or an embedding program. `endpoint` is the client URL, or null if not serving. */
 const render = (text: Text, endpoint: string | null = null): string =>
-  data.embedding === null ? String(text) : forProgrammer(text, data.embedding, endpoint);
+  data.embedding === null ? String(text) : renderForProgrammer(text, data.embedding, endpoint);
 
 function fail({ code, text }: Failure): never {
   end({ kind: 'failed', code, message: render(text) });
@@ -46,7 +51,7 @@ function flagsOf(args: readonly string[]): MemberFlags {
   }
 }
 
-function accessTo(clientUrls: readonly string[], { clientTls }: MemberFlags): Access {
+function accessTo(clientUrls: readonly string[], { clientTls }: MemberFlags): MemberAccess {
   const endpoints = clientUrls.map((url) =>
     url.replace(/\/\/(?:0\.0\.0\.0|\[::]):/, '//127.0.0.1:'),
   );
@@ -58,7 +63,7 @@ function accessTo(clientUrls: readonly string[], { clientTls }: MemberFlags): Ac
 }
 
 const flags = flagsOf(data.flags);
-const write = logAbove(
+const write = createLog(
   flags.logLevel,
   { write: (line, level) => report({ kind: 'log', line, level }) },
   flags.logFormat,
@@ -72,16 +77,16 @@ const log: Log = (level, msg, fields = {}) => {
   ]);
   write(level, msg, Object.fromEntries(entries));
 };
-for (const { level, msg, fields } of flags.remarks) log(level, msg, fields);
+for (const { level, msg, fields } of flags.notices) log(level, msg, fields);
 
 const partitions = new Partitions(data.cutFrom);
 /** The member that this thread runs. Null until it has started. */
 let member: RunningMember | null = null;
 
-async function handle(request: Request): Promise<boolean> {
+async function handle(request: ThreadRequest): Promise<boolean> {
   switch (request.kind) {
     case 'leads':
-      return member?.leads(confirmationMs) ?? false;
+      return member?.leads(confirmationTimeoutMs) ?? false;
     case 'cut':
       partitions.cut(request.from);
       return true;
@@ -92,10 +97,10 @@ async function handle(request: Request): Promise<boolean> {
   }
 }
 
-let answered = Promise.resolve();
-program.on('message', (request: Request) => {
+let responseQueue = Promise.resolve();
+port.on('message', (request: ThreadRequest) => {
   const result = handle(request);
-  answered = answered.then(async () => report({ kind: 'answer', isTrue: await result }));
+  responseQueue = responseQueue.then(async () => report({ kind: 'answer', isTrue: await result }));
 });
 
 // Tells the host program that the member is listening. This is also called early if the member is corrupt and requests

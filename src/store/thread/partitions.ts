@@ -13,9 +13,9 @@ export class Partitions {
 
   /** Cuts the network links to the members in `from`, and restores the links to all others. */
   cut(from: readonly string[]): void {
-    const repaired = this.#cutFrom.filter((peer) => !from.includes(peer));
+    const reconnected = this.#cutFrom.filter((peer) => !from.includes(peer));
     this.#cutFrom = from;
-    for (const peer of repaired) this.#place?.lost(peer);
+    for (const peer of reconnected) this.#place?.lost(peer);
   }
 
   readonly wrap = (network: Network): Network => ({

@@ -1,7 +1,7 @@
 /** Renders an embedded member's messages in terms of `startStore` options and `npx raftwright ctl`. */
 
 import { type Mention, Phrase, type SettingMention, type Text } from '../../common/phrase.ts';
-import { shellWord } from '../../common/shell-word.ts';
+import { shellQuote } from '../../common/shell-word.ts';
 import type { Embedding } from '../embedded/messages.ts';
 
 /** Maps each command-line flag to the `startStore` option that normally sets it. */
@@ -40,7 +40,11 @@ function settingFor(
  *
  * @param endpoint the member's client URL; null if it is not serving
  */
-export function forProgrammer(text: Text, embedding: Embedding, endpoint: string | null): string {
+export function renderForProgrammer(
+  text: Text,
+  embedding: Embedding,
+  endpoint: string | null,
+): string {
   const ctl = ['ctl', '--endpoints', endpoint ?? 'ENDPOINT', ...embedding.ctlFlags];
   let hasPlaceholder = false;
   const render = (it: Text): string => (it instanceof Phrase ? it.render(renderMention) : it);
@@ -49,7 +53,7 @@ export function forProgrammer(text: Text, embedding: Embedding, endpoint: string
     if (mention.kind === 'choice') return render(mention.programmer);
     if (mention.name === 'raftwright') return 'npx raftwright';
     hasPlaceholder = endpoint === null;
-    return `npx raftwright ${ctl.map(shellWord).join(' ')}`;
+    return `npx raftwright ${ctl.map(shellQuote).join(' ')}`;
   }
   const advice = render(text);
   return hasPlaceholder

@@ -5,17 +5,17 @@
 
 import {
   bitsOf,
+  type DerValue,
   ensureWellFormed,
   hexOf,
   identifierOf,
   integerOf,
   optional,
   partsOf,
-  type Value,
   valueIn,
 } from './der.ts';
 
-const none = '0500';
+const derNull = '0500';
 
 export interface Key {
   /** The algorithm or curve, such as `RSA`, `P-256` or `Ed25519`. */
@@ -34,14 +34,14 @@ const curves = new Map([
 ]);
 
 /** Parses a certificate's public key. @throws Error if Go's crypto/x509 would fail to parse it */
-export function keyOf(info: Value | undefined): Key {
+export function keyOf(info: DerValue | undefined): Key {
   const [algorithm, contents] = partsOf(info);
   const [identifier, parameters] = partsOf(algorithm);
   const bytes = bitsOf(contents);
   ensureWellFormed(contents?.body[0] === 0);
   switch (identifierOf(identifier)) {
     case '1.2.840.113549.1.1.1':
-      ensureWellFormed(hexOf(parameters) === none);
+      ensureWellFormed(hexOf(parameters) === derNull);
       return rsaKeyOf(valueIn(bytes));
     case '1.2.840.10045.2.1': {
       const kind = parameters?.tag === identifier?.tag && curves.get(identifierOf(parameters));
@@ -58,7 +58,7 @@ export function keyOf(info: Value | undefined): Key {
   }
 }
 
-function rsaKeyOf(numbers: Value): Key {
+function rsaKeyOf(numbers: DerValue): Key {
   const [modulus = 0n, exponent = 0n] = partsOf(numbers).map((part) => integerOf(part));
   ensureWellFormed(modulus > 0n && exponent > 0n && exponent < 2n ** 63n);
   const bits = modulus.toString(2).length;
@@ -69,9 +69,9 @@ function rsaKeyOf(numbers: Value): Key {
 }
 
 /** RSA and ECDSA, each with SHA-256, SHA-384 and SHA-512. */
-const strong = /^1\.2\.840\.(113549\.1\.1\.1[123]|10045\.4\.3\.[234])$/;
+const acceptedSignatures = /^1\.2\.840\.(113549\.1\.1\.1[123]|10045\.4\.3\.[234])$/;
 
-const refused = new Map([
+const refusedSignatures = new Map([
   ['1.2.840.113549.1.1.4', 'MD5'],
   ['1.2.840.113549.1.1.5', 'SHA-1'],
   ['1.2.840.10045.4.1', 'SHA-1'],
@@ -82,12 +82,13 @@ const refused = new Map([
 ]);
 
 /** Why signatures of this algorithm are refused, or null. */
-export function signatureFaultOf(algorithm: Value | undefined): string | null {
+export function signatureProblemOf(algorithm: DerValue | undefined): string | null {
   const [identifier, parameters] = partsOf(algorithm);
   const name = identifierOf(identifier);
-  if (strong.test(name) || (name === '1.3.101.112' && parameters === undefined)) return null;
+  if (acceptedSignatures.test(name) || (name === '1.3.101.112' && parameters === undefined))
+    return null;
   if (name !== '1.2.840.113549.1.1.10') {
-    return `is signed with ${refused.get(name) ?? `the algorithm ${name}`}`;
+    return `is signed with ${refusedSignatures.get(name) ?? `the algorithm ${name}`}`;
   }
   if (isUsualPss(parameters)) return null;
   return 'is signed with RSA-PSS, but not with SHA-256, SHA-384 or SHA-512 and a salt of the same length';
@@ -100,15 +101,17 @@ const hashBytes = new Map([
 ]);
 
 /** Whether RSA-PSS parameters (RFC 4055, section 3.1) use SHA-256, -384 or -512 with a salt as long as the hash. */
-function isUsualPss(parameters: Value | undefined): boolean {
+function isUsualPss(parameters: DerValue | undefined): boolean {
   const parts = partsOf(parameters);
   const [hash, mask, salt, trailer] = [0xa0, 0xa1, 0xa2, 0xa3]
     .map((tag) => optional(parts, tag))
     .map((part) => part && valueIn(part.body));
   if (!hash || !mask || !salt) return false;
-  const bytesOf = (algorithm: Value | undefined): bigint | undefined => {
+  const bytesOf = (algorithm: DerValue | undefined): bigint | undefined => {
     const [identifier, more] = partsOf(algorithm);
-    return ['', none].includes(hexOf(more)) ? hashBytes.get(identifierOf(identifier)) : undefined;
+    return ['', derNull].includes(hexOf(more))
+      ? hashBytes.get(identifierOf(identifier))
+      : undefined;
   };
   const lengths = [bytesOf(hash), bytesOf(partsOf(mask)[1])];
   return lengths.every((it) => it === integerOf(salt)) && (!trailer || integerOf(trailer) === 1n);

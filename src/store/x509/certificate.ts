@@ -5,7 +5,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../common/message-of.ts';
-import { type Key, keyOf, signatureFaultOf } from './algorithms.ts';
+import { type Key, keyOf, signatureProblemOf } from './algorithms.ts';
 import {
   bitsOf,
   ensureWellFormed,
@@ -50,12 +50,12 @@ export const isSameCa = (one: Certificate, other: Certificate): boolean =>
   one.subject === other.subject && one.keyInfo === other.keyInfo;
 
 /** The length to which names are truncated in error messages. */
-const maxShown = 200;
+const maxShownLength = 200;
 
-export const quoted = (name: string): string => JSON.stringify(name.slice(0, maxShown));
+export const quoted = (name: string): string => JSON.stringify(name.slice(0, maxShownLength));
 
 /** The subject of a certificate, for messages. */
-export const titleOf = ({ subject = '' }: X509Certificate): string =>
+export const quotedSubjectOf = ({ subject = '' }: X509Certificate): string =>
   quoted(subject.replaceAll('\n', ', '));
 
 /**
@@ -72,15 +72,15 @@ export function readCertificate(x509: X509Certificate): Certificate {
   try {
     return parse(x509);
   } catch (error) {
-    throw new Error(`the certificate ${titleOf(x509)} ${messageOf(error)}`);
+    throw new Error(`the certificate ${quotedSubjectOf(x509)} ${messageOf(error)}`);
   }
 }
 
 function parse(x509: X509Certificate): Certificate {
   const [signed, outerAlgorithm, signature] = partsOf(valueIn(x509.raw));
   const parts = partsOf(signed);
-  const stated = optional(parts, 0xa0);
-  const version = stated ? Number(integerOf(valueIn(stated.body))) + 1 : 1;
+  const versionField = optional(parts, 0xa0);
+  const version = versionField ? Number(integerOf(valueIn(versionField.body))) + 1 : 1;
   const [number, algorithm, issuer, validity, subject, keyInfo, ...rest] = parts;
   ensureWellFormed(version >= 1 && version <= 3 && hexOf(algorithm) === hexOf(outerAlgorithm));
   const serial = integerOf(number);
@@ -107,6 +107,6 @@ function parse(x509: X509Certificate): Certificate {
     fromMs: timeOf(from),
     toMs: timeOf(to),
     key,
-    signatureFault: signatureFaultOf(algorithm),
+    signatureFault: signatureProblemOf(algorithm),
   };
 }

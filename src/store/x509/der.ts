@@ -15,23 +15,23 @@ export const tags = {
   set: 0x31,
 } as const;
 
-export interface Value {
+export interface DerValue {
   readonly tag: number;
   readonly body: Buffer;
   /** The whole encoding, including the tag and the length. */
   readonly whole: Buffer;
 }
 
-export class Malformed extends Error {
+export class MalformedDerError extends Error {
   override readonly message: string = 'is malformed';
 }
 
 export function ensureWellFormed(isWellFormed: boolean): asserts isWellFormed {
-  if (!isWellFormed) throw new Malformed();
+  if (!isWellFormed) throw new MalformedDerError();
 }
 
 /** Parses the first DER value in a buffer. */
-export function valueIn(der: Buffer): Value {
+export function valueIn(der: Buffer): DerValue {
   const [tag = 0, first = 0] = [der[0], der[1]];
   // In DER's long form, used for lengths from 128, the first byte gives the number of length bytes that follow.
   const start = first < 128 ? 2 : 2 + first - 128;
@@ -42,13 +42,13 @@ export function valueIn(der: Buffer): Value {
   return { tag, body: der.subarray(start, start + length), whole: der.subarray(0, start + length) };
 }
 
-export function bodyOf(value: Value | undefined, tag: number): Buffer {
+export function bodyOf(value: DerValue | undefined, tag: number): Buffer {
   ensureWellFormed(value?.tag === tag);
   return value.body;
 }
 
-export function partsOf(value: Value | undefined, tag: number = tags.sequence): Value[] {
-  const parts: Value[] = [];
+export function partsOf(value: DerValue | undefined, tag: number = tags.sequence): DerValue[] {
+  const parts: DerValue[] = [];
   for (let rest = bodyOf(value, tag); rest.length > 0; ) {
     const part = valueIn(rest);
     parts.push(part);
@@ -58,19 +58,19 @@ export function partsOf(value: Value | undefined, tag: number = tags.sequence): 
 }
 
 /** Reads an optional field: removes and returns the first element of `parts` if it has the given tag. */
-export const optional = (parts: Value[], tag: number): Value | undefined =>
+export const optional = (parts: DerValue[], tag: number): DerValue | undefined =>
   parts[0]?.tag === tag ? parts.shift() : undefined;
 
 /** A value's encoding in hexadecimal, for comparisons and as a map key. */
-export const hexOf = (value: Value | undefined): string => value?.whole.toString('hex') ?? '';
+export const hexOf = (value: DerValue | undefined): string => value?.whole.toString('hex') ?? '';
 
 /** Reads a BOOLEAN. An absent value is false. */
-export function isTrue(value: Value | undefined): boolean {
+export function isTrue(value: DerValue | undefined): boolean {
   ensureWellFormed(['', '010100', '0101ff'].includes(hexOf(value)));
   return value?.body[0] === 0xff;
 }
 
-export function integerOf(value: Value | undefined, tag: number = tags.integer): bigint {
+export function integerOf(value: DerValue | undefined, tag: number = tags.integer): bigint {
   const body = bodyOf(value, tag);
   const hex = body.toString('hex');
   ensureWellFormed(hex !== '' && !/^(00[0-7]|ff[89a-f])/.test(hex));
@@ -78,7 +78,7 @@ export function integerOf(value: Value | undefined, tag: number = tags.integer):
 }
 
 /** Reads a BIT STRING. Its first bit is the highest bit of the first byte. */
-export function bitsOf(value: Value | undefined): Buffer {
+export function bitsOf(value: DerValue | undefined): Buffer {
   const body = bodyOf(value, tags.bits);
   const [unused = 8] = body;
   const bytes = body.subarray(1);
@@ -91,7 +91,7 @@ export function bitsOf(value: Value | undefined): Buffer {
  *
  * @param limit the exclusive upper bound of each component. Components above 2^53 are rounded
  */
-export function identifierOf(value: Value | undefined, limit: number = 2 ** 31): string {
+export function identifierOf(value: DerValue | undefined, limit: number = 2 ** 31): string {
   const body = bodyOf(value, tags.identifier);
   const numbers: number[] = [];
   let number = 0;
@@ -110,12 +110,12 @@ export function identifierOf(value: Value | undefined, limit: number = 2 ** 31):
 }
 
 /** Reads a time, in milliseconds since 1970. */
-export function timeOf(value: Value | undefined): number {
+export function timeOf(value: DerValue | undefined): number {
   const isShort = value?.tag === tags.utcTime;
   const text = bodyOf(value, isShort ? tags.utcTime : tags.generalizedTime).toString('latin1');
   const century = isShort ? (text < '50' ? '20' : '19') : '';
-  const form = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)?(Z|[+-](?!0000)\d{4})$/;
-  const [, year, month, day, hour, minute, second, zone] = form.exec(century + text) ?? [];
+  const pattern = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)?(Z|[+-](?!0000)\d{4})$/;
+  const [, year, month, day, hour, minute, second, zone] = pattern.exec(century + text) ?? [];
   const local = `${year}-${month}-${day}T${hour}:${minute}:${second ?? '00'}`;
   const ms = Date.parse(local + zone);
   // Check that the date survives a round trip, because `Date` accepts invalid days such as February 30.

@@ -3,6 +3,7 @@
 import {
   bitsOf,
   bodyOf,
+  type DerValue,
   ensureWellFormed,
   identifierOf,
   integerOf,
@@ -10,7 +11,6 @@ import {
   optional,
   partsOf,
   tags,
-  type Value,
   valueIn,
 } from './der.ts';
 import { type NameConstraints, nameConstraintsOf } from './name-constraints.ts';
@@ -56,7 +56,9 @@ const identifiers = {
 
 type Name = keyof typeof identifiers;
 
-const known = new Map<string, string>(Object.entries(identifiers).map(([name, id]) => [id, name]));
+const namesByOid = new Map<string, string>(
+  Object.entries(identifiers).map(([name, id]) => [id, name]),
+);
 
 /**
  * The extension OIDs for IP and AS resources (RFC 3779) and proxy certificates (RFC 3820). OpenSSL enforces these
@@ -67,13 +69,13 @@ const delegations = ['1.3.6.1.5.5.7.1.7', '1.3.6.1.5.5.7.1.8', '1.3.6.1.5.5.7.1.
 const neverCritical = ['subjectKeyIdentifier', 'authorityKeyIdentifier', 'authorityInfoAccess'];
 
 /** Parses a certificate's extensions. @throws Error if Go's crypto/x509 would fail to parse one */
-export function extensionsOf(list: readonly Value[]): Extensions {
+export function extensionsOf(list: readonly DerValue[]): Extensions {
   const { bodies, critical } = indexOf(list);
-  const find = (name: Name): Value | undefined => {
+  const find = (name: Name): DerValue | undefined => {
     const body = bodies.get(name);
     return body && valueIn(body);
   };
-  const partsIn = (name: Name): Value[] => (bodies.has(name) ? partsOf(find(name)) : []);
+  const partsIn = (name: Name): DerValue[] => (bodies.has(name) ? partsOf(find(name)) : []);
   const basic = partsIn('basicConstraints');
   const isCa = isTrue(optional(basic, tags.boolean));
   const maxPathLength = basic[0]?.tag === tags.integer ? Number(integerOf(basic[0])) : null;
@@ -84,7 +86,7 @@ export function extensionsOf(list: readonly Value[]): Extensions {
   ensureWellFormed(
     !constraints || constraints.whole.length === bodies.get('nameConstraints')?.length,
   );
-  checkPointers(partsIn('crlDistributionPoints'), partsIn('authorityInfoAccess'));
+  checkUrlExtensions(partsIn('crlDistributionPoints'), partsIn('authorityInfoAccess'));
   const isUnderstood = (name: string): boolean => {
     if (name === 'subjectAltName') return countOf(names) > 0;
     return name === 'nameConstraints' ? !nameConstraints?.hasOthers : name in identifiers;
@@ -105,13 +107,13 @@ export function extensionsOf(list: readonly Value[]): Extensions {
 }
 
 /** Indexes known extensions by name, and others by object identifier. */
-function indexOf(list: readonly Value[]): { bodies: Map<string, Buffer>; critical: string[] } {
+function indexOf(list: readonly DerValue[]): { bodies: Map<string, Buffer>; critical: string[] } {
   const bodies = new Map<string, Buffer>();
   const critical: string[] = [];
   for (const extension of list) {
     const parts = partsOf(extension);
     const identifier = identifierOf(parts.shift());
-    const name = known.get(identifier) ?? identifier;
+    const name = namesByOid.get(identifier) ?? identifier;
     if (bodies.has(name)) throw new Error(`has the extension ${name} twice`);
     if (isTrue(optional(parts, tags.boolean))) {
       if (neverCritical.includes(name)) throw new Error(`marks the extension ${name} as critical`);
@@ -123,7 +125,7 @@ function indexOf(list: readonly Value[]): { bodies: Map<string, Buffer>; critica
 }
 
 /** As in Go, a key usage that allows nothing is treated as absent. */
-function keyUsageOf(extension: Value | undefined): Extensions['keyUsage'] {
+function keyUsageOf(extension: DerValue | undefined): Extensions['keyUsage'] {
   const [first = 0, second = 0] = extension ? bitsOf(extension) : [];
   if (first === 0 && second < 0x80) return null;
   return { signs: (first & 0x80) !== 0, signsCertificates: (first & 0x04) !== 0 };
@@ -133,10 +135,10 @@ function keyUsageOf(extension: Value | undefined): Extensions['keyUsage'] {
  * Validates the syntax of the CRL distribution points and authority information access extensions. Their URLs are never
  * fetched, but Go rejects a certificate in which they are malformed.
  */
-function checkPointers(lists: readonly Value[], issuers: readonly Value[]): void {
+function checkUrlExtensions(lists: readonly DerValue[], issuers: readonly DerValue[]): void {
   for (const list of lists) {
-    const place = optional(partsOf(list), 0xa0);
-    if (place) partsOf(valueIn(place.body), 0xa0);
+    const pointName = optional(partsOf(list), 0xa0);
+    if (pointName) partsOf(valueIn(pointName.body), 0xa0);
   }
   for (const issuer of issuers) identifierOf(partsOf(issuer)[0]);
 }

@@ -3,7 +3,7 @@
  * differs from Go's.
  */
 
-import { type Certificate, readCertificate, titleOf, x509Of } from './certificate.ts';
+import { type Certificate, quotedSubjectOf, readCertificate, x509Of } from './certificate.ts';
 import { type Block, blocksIn, hasMalformedBlock, pemOf } from './pem.ts';
 import type { Chain } from './verify.ts';
 
@@ -17,7 +17,7 @@ export function certificateOf({ bytes }: Block): Certificate {
   // Trailing bytes are OpenSSL's trust settings, which may mark the certificate as untrusted.
   if (bytes.length > x509.raw.length) {
     throw new Error(
-      `the certificate ${titleOf(x509)} has OpenSSL trust settings, which "openssl x509" removes`,
+      `the certificate ${quotedSubjectOf(x509)} has OpenSSL trust settings, which "openssl x509" removes`,
     );
   }
   return readCertificate(x509);
@@ -44,8 +44,11 @@ export function keyIn(contents: string): string {
 }
 
 /** Creates the error for a PEM file that lacks the expected certificate or private key. */
-export function missingBlockError(wanted: 'certificate' | 'private key', contents: string): Error {
-  const problem = `it has no ${wanted}`;
+export function missingBlockError(
+  expected: 'certificate' | 'private key',
+  contents: string,
+): Error {
+  const problem = `it has no ${expected}`;
   if (contents.includes('\0')) {
     return new Error(`${problem}: it is DER or UTF-16, and must be PEM in UTF-8`);
   }

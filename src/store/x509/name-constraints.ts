@@ -4,7 +4,7 @@
  */
 
 import { isIP } from 'node:net';
-import { ensureWellFormed, optional, partsOf, type Value } from './der.ts';
+import { type DerValue, ensureWellFormed, optional, partsOf } from './der.ts';
 import { addressText, countOf, hostOfUri, isDomain, type Names, namesOf } from './names.ts';
 
 export interface NameConstraints {
@@ -17,7 +17,7 @@ export interface NameConstraints {
   readonly isSimple: boolean;
 }
 
-export function nameConstraintsOf(extension: Value): NameConstraints {
+export function nameConstraintsOf(extension: DerValue): NameConstraints {
   const parts = partsOf(extension);
   let hasDistances = false;
   const [first = [], second = []] = [0xa0, 0xa1].map((tag) => {

@@ -2,7 +2,7 @@
 
 import { isAscii } from 'node:buffer';
 import { isIP, SocketAddress } from 'node:net';
-import { ensureWellFormed, type Value } from './der.ts';
+import { type DerValue, ensureWellFormed } from './der.ts';
 
 /** Subject alternative names or name constraints, grouped by the name types that Go supports. */
 export interface Names {
@@ -13,7 +13,7 @@ export interface Names {
   readonly uris: readonly string[];
 }
 
-export function namesOf(values: readonly Value[]): Names {
+export function namesOf(values: readonly DerValue[]): Names {
   const bodies = (tag: number): Buffer[] =>
     values.filter((value) => value.tag === tag).map(({ body }) => body);
   const texts = (tag: number): string[] =>
@@ -28,7 +28,7 @@ export const countOf = ({ hosts, addresses, emails, uris }: Names): number =>
   hosts.length + addresses.length + emails.length + uris.length;
 
 /** Parses subject alternative names. @throws Error if Go's crypto/x509 would fail to parse one */
-export function alternativeNamesOf(values: readonly Value[]): Names {
+export function alternativeNamesOf(values: readonly DerValue[]): Names {
   const names = namesOf(values);
   ensureWellFormed(names.addresses.every(({ length }) => length === 4 || length === 16));
   if (names.uris.every((uri) => hostOfUri(uri) !== null)) return names;
@@ -42,8 +42,8 @@ export const isDomain = (name: string): boolean =>
 /** The host of a URI, without the port. Empty if the URI has no host, and null if it is malformed. */
 export function hostOfUri(uri: string): string | null {
   if (/[^ -~]/.test(uri)) return null;
-  const form = /^([a-z][a-z\d+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)[^#]*(.*)$/i;
-  const [, scheme, authority = '', path = '', fragment = ''] = form.exec(uri) ?? [];
+  const pattern = /^([a-z][a-z\d+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)[^#]*(.*)$/i;
+  const [, scheme, authority = '', path = '', fragment = ''] = pattern.exec(uri) ?? [];
   const isOpaque = scheme !== undefined && !path.startsWith('/');
   const hasBadEscape = /%(?![\da-f]{2})/i.test(authority + (isOpaque ? '' : path) + fragment);
   if (hasBadEscape || (!scheme && /^[^/]*:/.test(path))) return null;
@@ -73,6 +73,6 @@ export function matchesHost({ hosts, addresses }: Names, host: string): boolean 
   const isPlain = (text: string): boolean => text.split('.').every((it) => /^\w[\w-]*$/.test(it));
   const exact = host.toLowerCase();
   const name = exact.replace(/\.$/, '');
-  const fitting = isPlain(name) ? [exact, name, name.replace(/^[^.]+\./, '*.')] : [exact];
-  return name !== '' && hosts.some((it) => fitting.includes(it.toLowerCase()));
+  const candidates = isPlain(name) ? [exact, name, name.replace(/^[^.]+\./, '*.')] : [exact];
+  return name !== '' && hosts.some((it) => candidates.includes(it.toLowerCase()));
 }

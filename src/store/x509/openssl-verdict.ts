@@ -12,7 +12,7 @@ import { canBeSent } from './openssl.ts';
 import { allows, type Chain, type VerifyFailure, type VerifyOptions } from './verify.ts';
 
 /** A chain that `verify` has accepted. */
-export interface Verified extends VerifyOptions {
+export interface VerifiedChain extends VerifyOptions {
   /** The certificates that the peer has sent. */
   readonly presented: Chain;
   /** The certificate chain from the leaf to a trusted CA, as built by `verify`. */
@@ -24,14 +24,14 @@ export interface Verified extends VerifyOptions {
 /**
  * Returns a failure if OpenSSL rejected the peer's certificate, unless that is a known difference from etcd's rules.
  */
-export function opensslFault(socket: TLSSocket, verified: Verified): VerifyFailure | null {
+export function opensslFailure(socket: TLSSocket, verified: VerifiedChain): VerifyFailure | null {
   if (socket.authorized) return null;
   const code = String(socket.authorizationError);
   if (isException(code, verified) && isTrustedPath(verified)) return null;
   return { kind: 'other', text: `is rejected by OpenSSL (${code})` };
 }
 
-function isException(code: string, verified: Verified): boolean {
+function isException(code: string, verified: VerifiedChain): boolean {
   // Tolerate any error code if OpenSSL may have built a different certificate chain than `verify` did.
   if (verified.hasCustomContext || mayMissPath(verified)) return true;
   const { path } = verified;
@@ -56,7 +56,7 @@ function isException(code: string, verified: Verified): boolean {
  * Whether OpenSSL may fail to find the certificate chain that `verify` found. OpenSSL takes the first matching issuer,
  * does not backtrack, and directly trusts a leaf certificate only if it is self-signed.
  */
-function mayMissPath({ path, presented, caCertificates }: Verified): boolean {
+function mayMissPath({ path, presented, caCertificates }: VerifiedChain): boolean {
   if (path.length === 1) return true;
   const candidates = [...presented, ...caCertificates];
   return path.some((certificate, at) => {
@@ -91,7 +91,13 @@ function hasStricterConstraints(path: Chain): boolean {
 const hasShortKey = ({ key }: Certificate): boolean => key.kind === 'RSA' && key.bits < 2048;
 
 /** Checks, independently of `verify`, that the chain leads from the peer's certificate to a trusted certificate. */
-function isTrustedPath({ path, presented, caCertificates, purpose, nowMs }: Verified): boolean {
+function isTrustedPath({
+  path,
+  presented,
+  caCertificates,
+  purpose,
+  nowMs,
+}: VerifiedChain): boolean {
   if (!isSame(path[0], presented[0])) return false;
   const isTrusted = (one: Certificate): boolean => caCertificates.some((it) => isSame(it, one));
   return path.every((certificate, depth) => {

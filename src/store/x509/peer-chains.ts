@@ -40,29 +40,29 @@ export class PeerChains {
   }
 
   /** Checks the peer's chain with `check`. Call it once per socket, after the handshake. */
-  faultOf(socket: TLSSocket, check: ChainCheck): VerifyFailure | null {
-    if (this.#leakedBytes < this.#maxLeakedBytes / 4) return this.#faultOfAll(socket, check);
+  failureOf(socket: TLSSocket, check: ChainCheck): VerifyFailure | null {
+    if (this.#leakedBytes < this.#maxLeakedBytes / 4) return this.#checkFullChain(socket, check);
     const path = onePathOf(socket);
-    const fault = parseAndCheck(path, check);
-    if (fault === null || path[0] === undefined) return fault;
+    const failure = parseAndCheck(path, check);
+    if (failure === null || path[0] === undefined) return failure;
     if (parseAndCheck(this.#unusual.get(path[0].fingerprint256) ?? [], check) === null) return null;
     if (this.#leakedBytes >= this.#maxLeakedBytes)
-      return { ...fault, text: `${fault.text}${caveat}` };
-    return this.#faultOfAll(socket, check);
+      return { ...failure, text: `${failure.text}${caveat}` };
+    return this.#checkFullChain(socket, check);
   }
 
-  #faultOfAll(socket: TLSSocket, check: ChainCheck): VerifyFailure | null {
+  #checkFullChain(socket: TLSSocket, check: ChainCheck): VerifyFailure | null {
     const all: X509Certificate[] = [];
     for (let it = socket.getPeerX509Certificate(); it; it = it.issuerCertificate) all.push(it);
-    const fault = parseAndCheck(all, check);
+    const failure = parseAndCheck(all, check);
     const [leaf, ...rest] = all;
     const hasLeaked = rest.length > 0 && !socket.getPeerX509Certificate()?.issuerCertificate;
-    if (leaf === undefined || !hasLeaked) return fault;
+    if (leaf === undefined || !hasLeaked) return failure;
     // Estimate the size of the OpenSSL structures that were leaked for each certificate.
     for (const { raw } of rest) this.#leakedBytes += 4096 + 4 * raw.length;
     const isOnePath = rest.every((issuer, at) => all[at]?.checkIssued(issuer));
-    if (fault === null && !isOnePath) this.#unusual.set(leaf.fingerprint256, all);
-    return fault;
+    if (failure === null && !isOnePath) this.#unusual.set(leaf.fingerprint256, all);
+    return failure;
   }
 }
 

@@ -57,7 +57,7 @@ export function hasMalformedBlock(contents: string): boolean {
 }
 
 /** Whether the text ends in the middle of a PEM block, as a partly written file does. */
-export function isCutOff(contents: string): boolean {
+export function isTruncatedPem(contents: string): boolean {
   const last = linesOf(contents).findLast((line) => /-----(BEGIN |END .*-----)/.test(line));
   return last?.startsWith('-----BEGIN ') ?? false;
 }

@@ -4,13 +4,13 @@
  */
 
 import {
+  type DerValue,
   ensureWellFormed,
   hexOf,
   identifierOf,
   integerOf,
   optional,
   partsOf,
-  type Value,
 } from './der.ts';
 
 export interface Policies {
@@ -24,14 +24,14 @@ export interface Policies {
 }
 
 /** anyPolicy (2.5.29.32.0), as DER in hexadecimal. */
-const any = '0604551d2000';
+const anyPolicy = '0604551d2000';
 
-function policyOf(value: Value | undefined): string {
+function policyOf(value: DerValue | undefined): string {
   identifierOf(value, Infinity);
   return hexOf(value);
 }
 
-function limitOf(value: Value | undefined): number {
+function limitOf(value: DerValue | undefined): number {
   const limit = value === undefined ? Infinity : Number(integerOf(value, value.tag));
   ensureWellFormed(limit >= 0 && (value?.body.length ?? 0) <= 8);
   return limit;
@@ -41,9 +41,9 @@ function limitOf(value: Value | undefined): number {
 export function policiesOf(
   extension: (
     name: 'certificatePolicies' | 'policyMappings' | 'policyConstraints' | 'inhibitAnyPolicy',
-  ) => Value | undefined,
+  ) => DerValue | undefined,
 ): Policies {
-  const listOf = (value: Value | undefined): Value[] => (value ? partsOf(value) : []);
+  const listOf = (value: DerValue | undefined): DerValue[] => (value ? partsOf(value) : []);
   const own = listOf(extension('certificatePolicies')).map((it) => policyOf(partsOf(it)[0]));
   const constraints = listOf(extension('policyConstraints'));
   const inhibition = extension('inhibitAnyPolicy');
@@ -69,7 +69,7 @@ export function policiesOf(
 export function satisfiesPolicies(
   chain: readonly { readonly policies: Policies; readonly isSelfIssued: boolean }[],
 ): boolean {
-  let possible: readonly string[] = [any];
+  let possible: readonly string[] = [anyPolicy];
   let [requireExplicitPolicy, inhibitPolicyMapping, inhibitAnyPolicy] = [
     Infinity,
     Infinity,
@@ -80,13 +80,15 @@ export function satisfiesPolicies(
     // A self-issued intermediate certificate (a CA's key rollover) does not count towards the limits.
     const step = isSelfIssued && !isLast ? 0 : 1;
     const above = new Set(possible);
-    const named = policies.own.filter((it) => it !== any && (above.has(it) || above.has(any)));
-    const inherits = policies.own.includes(any) && (inhibitAnyPolicy > 0 || step === 0);
+    const named = policies.own.filter(
+      (it) => it !== anyPolicy && (above.has(it) || above.has(anyPolicy)),
+    );
+    const inherits = policies.own.includes(anyPolicy) && (inhibitAnyPolicy > 0 || step === 0);
     possible = inherits ? [...named, ...above] : named;
     if (!isLast && policies.own.length > 0) {
       const mayMap = inhibitPolicyMapping > 0;
-      if (mayMap && policies.mappings.flat().includes(any)) return false;
-      possible = mapped(new Set(possible), policies.mappings, mayMap);
+      if (mayMap && policies.mappings.flat().includes(anyPolicy)) return false;
+      possible = applyMappings(new Set(possible), policies.mappings, mayMap);
     }
     requireExplicitPolicy = Math.min(requireExplicitPolicy - step, policies.requireExplicitPolicy);
     inhibitPolicyMapping = Math.min(inhibitPolicyMapping - step, policies.inhibitPolicyMapping);
@@ -95,8 +97,12 @@ export function satisfiesPolicies(
   return requireExplicitPolicy > 0 || possible.length > 0;
 }
 
-function mapped(possible: Set<string>, mappings: Policies['mappings'], mayMap: boolean): string[] {
-  const effective = mappings.filter(([from]) => possible.has(from) || possible.has(any));
+function applyMappings(
+  possible: Set<string>,
+  mappings: Policies['mappings'],
+  mayMap: boolean,
+): string[] {
+  const effective = mappings.filter(([from]) => possible.has(from) || possible.has(anyPolicy));
   for (const [from] of mappings) possible.delete(from);
   return [...possible, ...(mayMap ? effective.map(([, to]) => to) : [])];
 }

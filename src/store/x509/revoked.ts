@@ -4,15 +4,15 @@ import { verify } from 'node:crypto';
 import type { Certificate } from './certificate.ts';
 import {
   bitsOf,
+  type DerValue,
   ensureWellFormed,
   hexOf,
   identifierOf,
   integerOf,
-  Malformed,
+  MalformedDerError,
   partsOf,
   tags,
   timeOf,
-  type Value,
   valueIn,
 } from './der.ts';
 import { blocksIn, hasMalformedBlock } from './pem.ts';
@@ -21,7 +21,7 @@ import type { Chain } from './verify.ts';
 /**
  * Maps each revoked serial number to the names of the CAs that revoked it. Both are hex strings, as in `Certificate`.
  */
-export type Revoked = ReadonlyMap<string, readonly string[]>;
+export type RevokedSerials = ReadonlyMap<string, readonly string[]>;
 
 export interface Crl {
   /** The name of the CA that issued the list. Like `serials`, it is a hex string, as in `Certificate`. */
@@ -42,12 +42,12 @@ export function crlsIn(files: readonly Buffer[]): Crl[] {
   try {
     return files.flatMap(listsIn).map(parse);
   } catch (error) {
-    if (!(error instanceof Malformed)) throw error;
+    if (!(error instanceof MalformedDerError)) throw error;
     throw new Error('it is not a complete revocation list, as DER or PEM');
   }
 }
 
-export function revokedBy(crls: readonly Crl[]): Revoked {
+export function revokedBy(crls: readonly Crl[]): RevokedSerials {
   const revoked = new Map<string, readonly string[]>();
   for (const { issuer, serials } of crls) {
     for (const serial of serials) revoked.set(serial, [...(revoked.get(serial) ?? []), issuer]);
@@ -56,7 +56,7 @@ export function revokedBy(crls: readonly Crl[]): Revoked {
 }
 
 /** Returns the revoked serial numbers in a CRL file. @throws Error if a CRL is malformed or truncated */
-export const revokedIn = (file: Buffer): Revoked => revokedBy(crlsIn([file]));
+export const revokedIn = (file: Buffer): RevokedSerials => revokedBy(crlsIn([file]));
 
 function listsIn(file: Buffer): Buffer[] {
   const text = file.toString();
@@ -66,7 +66,7 @@ function listsIn(file: Buffer): Buffer[] {
   return blocks.map(({ bytes }) => bytes);
 }
 
-const isTime = (value: Value | undefined): boolean =>
+const isTime = (value: DerValue | undefined): boolean =>
   value?.tag === tags.utcTime || value?.tag === tags.generalizedTime;
 
 function parse(der: Buffer): Crl {

@@ -1,10 +1,10 @@
 /** Reads the distinguished names of subjects and issuers, such as `O=Example, CN=db`. */
 
 import { isAscii, isUtf8 } from 'node:buffer';
-import { ensureWellFormed, identifierOf, partsOf, tags, type Value } from './der.ts';
+import { type DerValue, ensureWellFormed, identifierOf, partsOf, tags } from './der.ts';
 
 /** Returns the common names in a distinguished name. @throws Error if Go's crypto/x509 would fail to parse the name */
-export function commonNamesOf(name: Value | undefined): string[] {
+export function commonNamesOf(name: DerValue | undefined): string[] {
   const commonNames: string[] = [];
   for (const attribute of partsOf(name).flatMap((set) => partsOf(set, tags.set))) {
     const [type, value] = partsOf(attribute);
@@ -19,7 +19,7 @@ export function commonNamesOf(name: Value | undefined): string[] {
 
 const types = { utf8: 12, numeric: 18, printable: 19, teletex: 20, ascii: 22, utf16: 30 } as const;
 
-function textOf({ tag, body }: Value): string | null {
+function textOf({ tag, body }: DerValue): string | null {
   const text = body.toString('latin1');
   switch (tag) {
     case types.utf8:

@@ -1,7 +1,7 @@
 /** Reads the trust settings that OpenSSL appends to a `TRUSTED CERTIFICATE`: see openssl-x509(1). */
 
-import { type Certificate, readCertificate, titleOf, x509Of } from './certificate.ts';
-import { identifierOf, optional, partsOf, tags, type Value, valueIn } from './der.ts';
+import { type Certificate, quotedSubjectOf, readCertificate, x509Of } from './certificate.ts';
+import { type DerValue, identifierOf, optional, partsOf, tags, valueIn } from './der.ts';
 import type { Block } from './pem.ts';
 import { includesPurpose, type Purpose } from './verify.ts';
 
@@ -18,7 +18,9 @@ export function readWithTrust({ bytes }: Block, purpose: Purpose): CertificateWi
   try {
     return { certificate, isTrusted: settings.length === 0 || trusts(settings, purpose) };
   } catch {
-    throw new Error(`the certificate ${titleOf(certificate.x509)} has malformed trust settings`);
+    throw new Error(
+      `the certificate ${quotedSubjectOf(certificate.x509)} has malformed trust settings`,
+    );
   }
 }
 
@@ -26,7 +28,7 @@ function trusts(settings: Buffer, purpose: Purpose): boolean {
   const parts = partsOf(valueIn(settings));
   const trusted = optional(parts, tags.sequence);
   const rejected = optional(parts, 0xa0);
-  const isIn = (list: Value): boolean => {
+  const isIn = (list: DerValue): boolean => {
     const identifiers = partsOf(list, list.tag).map((it) => identifierOf(it));
     return includesPurpose(identifiers, purpose);
   };

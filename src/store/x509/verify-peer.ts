@@ -2,14 +2,14 @@
 
 import { type Certificate, isSame } from './certificate.ts';
 import { matchesHost } from './names.ts';
-import type { Revoked } from './revoked.ts';
+import type { RevokedSerials } from './revoked.ts';
 import { type Chain, type Verdict, type VerifyFailure, verify } from './verify.ts';
 
 export interface Trust {
   /** The trusted CAs, which need not be roots. */
   readonly caCertificates: readonly Certificate[];
   /** The revoked certificates, or an error if the CRL is unusable. In that case every certificate is rejected. */
-  readonly revoked: Revoked | Error | null;
+  readonly revoked: RevokedSerials | Error | null;
   /** The wall-clock time. */
   readonly nowMs: number;
 }
@@ -20,7 +20,7 @@ export interface Trust {
  */
 export function verifyClient(presented: Chain, trust: Trust): Verdict {
   const { path, fault } = verify(presented, { ...trust, purpose: 'clientAuth' });
-  return { path, fault: fault ?? revocationFault(presented, trust.revoked) };
+  return { path, fault: fault ?? revocationFailure(presented, trust.revoked) };
 }
 
 /** Verifies a server. @param host the host that was dialled, or null to accept any */
@@ -33,7 +33,7 @@ export function verifyServer(presented: Chain, trust: Trust, host: string | null
   const counted = issuers.filter((it) => !isTrusted(it, trust) || isRevokedByIssuer(it, trust));
   return {
     path,
-    fault: revocationFault([leaf, ...counted], trust.revoked) ?? hostFault(leaf, host),
+    fault: revocationFailure([leaf, ...counted], trust.revoked) ?? hostFailure(leaf, host),
   };
 }
 
@@ -46,7 +46,7 @@ const isRevokedByIssuer = ({ serial, issuer }: Certificate, { revoked }: Trust):
 /**
  * Returns a failure if any of the certificates is revoked. As in etcd, only serial numbers are compared, not issuers.
  */
-export function revocationFault(all: Chain, revoked: Trust['revoked']): VerifyFailure | null {
+export function revocationFailure(all: Chain, revoked: Trust['revoked']): VerifyFailure | null {
   if (revoked instanceof Error) {
     return { kind: 'list', text: 'is refused, because the revocation list cannot be used' };
   }
@@ -54,13 +54,13 @@ export function revocationFault(all: Chain, revoked: Trust['revoked']): VerifyFa
   return found ? { kind: 'revoked', text: `is revoked (serial number ${found.serial})` } : null;
 }
 
-function hostFault(leaf: Certificate, host: string | null): VerifyFailure | null {
+function hostFailure(leaf: Certificate, host: string | null): VerifyFailure | null {
   if (host === null || matchesHost(leaf.names, host)) return null;
   return { kind: 'host', text: `is not for the host ${host}, but for ${hostsOf(leaf)}` };
 }
 
 /** Error messages truncate a certificate's host list to this many characters. */
-const maxShown = 200;
+const maxShownLength = 200;
 
 export const hostsOf = ({ x509 }: Certificate): string =>
-  x509.subjectAltName?.slice(0, maxShown) ?? 'no host (its common name is ignored)';
+  x509.subjectAltName?.slice(0, maxShownLength) ?? 'no host (its common name is ignored)';

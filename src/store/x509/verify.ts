@@ -5,7 +5,7 @@
  * first issuer with the right name fails. But it accepts more algorithms, and is less strict about CA certificates.
  */
 
-import { type Certificate, isSame, isSameCa, quoted, titleOf } from './certificate.ts';
+import { type Certificate, isSame, isSameCa, quoted, quotedSubjectOf } from './certificate.ts';
 import { forbiddenName } from './name-constraints.ts';
 import { satisfiesPolicies } from './policies.ts';
 
@@ -57,7 +57,7 @@ const maxRsaBits = 8192;
  * Limits how many candidate issuers are tried, in case many certificates have the same name. Go's limit is 100. Here,
  * each candidate supplied by the peer counts as five, because its key may be slow to verify and block the event loop.
  */
-const tries = { max: 100, ofTrusted: 1, ofShown: 5 } as const;
+const tries = { max: 100, perTrusted: 1, perPresented: 5 } as const;
 
 const untrusted: VerifyFailure = {
   kind: 'untrusted',
@@ -68,8 +68,8 @@ const untrusted: VerifyFailure = {
 export const includesPurpose = (identifiers: readonly string[], purpose: Purpose): boolean =>
   identifiers.includes(anyPurpose) || identifiers.includes(purposes[purpose]);
 
-export const allows = ({ purposes: own }: Certificate, purpose: Purpose): boolean =>
-  own.length === 0 || includesPurpose(own, purpose);
+export const allows = ({ purposes: allowedPurposes }: Certificate, purpose: Purpose): boolean =>
+  allowedPurposes.length === 0 || includesPurpose(allowedPurposes, purpose);
 
 /**
  * Verifies that a peer's certificate chains up to a trusted CA.
@@ -97,9 +97,9 @@ export function verify(presented: Chain, options: VerifyOptions): Verdict {
     const failures: Verdict[] = [];
     for (const pool of [caCertificates, intermediates]) {
       for (const issuer of possibleIssuers(last, pool)) {
-        triesLeft -= pool === caCertificates ? tries.ofTrusted : tries.ofShown;
+        triesLeft -= pool === caCertificates ? tries.perTrusted : tries.perPresented;
         if (triesLeft < 0) return refused([leaf], 'has too many candidate issuers');
-        if (path.some((it) => isTwin(it, issuer)) || !isSignedBy(last, issuer)) continue;
+        if (path.some((it) => isRepeatedCa(it, issuer)) || !isSignedBy(last, issuer)) continue;
         const verdict = search([...path, issuer], pool === caCertificates);
         if (verdict.fault === null) return verdict;
         failures.push(verdict);
@@ -125,7 +125,7 @@ function possibleIssuers(issued: Certificate, pool: readonly Certificate[]): Cer
 }
 
 /** Detects a repeated CA in a path, because cross-signed CAs would form a cycle. */
-const isTwin = (one: Certificate, other: Certificate): boolean =>
+const isRepeatedCa = (one: Certificate, other: Certificate): boolean =>
   isSameCa(one, other) && one.x509.subjectAltName === other.x509.subjectAltName;
 
 function isSignedBy({ x509, signatureFault }: Certificate, issuer: Certificate): boolean {
@@ -140,7 +140,7 @@ function isSignedBy({ x509, signatureFault }: Certificate, issuer: Certificate):
 /** Builds a failed verification result. `text` describes the problem with the last certificate in `path`. */
 function refused(path: Chain, text: string, kind: VerifyFailure['kind'] = 'other'): Verdict {
   if (path.length === 1 && kind !== 'other') return { path, fault: { kind, text } };
-  const culprit = path.length === 1 ? 'it' : `its authority ${titleOf(lastOf(path).x509)}`;
+  const culprit = path.length === 1 ? 'it' : `its authority ${quotedSubjectOf(lastOf(path).x509)}`;
   return { path, fault: { kind, text: `is not acceptable: ${culprit} ${text}` } };
 }
 
@@ -160,12 +160,12 @@ function refusalOfLast(path: Chain, isTrusted: boolean, options: VerifyOptions):
     );
   }
   const text =
-    last.key.fault ?? (path.length > 1 ? issuerFault(last, path.length - 2, isTrusted) : null);
+    last.key.fault ?? (path.length > 1 ? issuerProblem(last, path.length - 2, isTrusted) : null);
   return text === null ? null : refused(path, text);
 }
 
 /** Returns why `issuer` may not act as a CA with `depth` intermediate CAs below it, or null if it may. */
-function issuerFault(issuer: Certificate, depth: number, isTrusted: boolean): string | null {
+function issuerProblem(issuer: Certificate, depth: number, isTrusted: boolean): string | null {
   const { isCa, version, keyUsage, maxPathLength } = issuer;
   // Versions 1 and 2 have no basic constraints, so such a certificate is a CA only if it is trusted.
   if (!(isCa ?? (isTrusted && version < 3))) return 'lacks CA:TRUE in its basic constraints';

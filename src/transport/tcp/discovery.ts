@@ -2,12 +2,12 @@
 
 import { messageOf } from '../../common/message-of.ts';
 import type { Clock } from '../../replica/index.ts';
-import { dialFault, timeoutOf } from './faults.ts';
+import { dialErrorOf, timeoutErrorOf } from './faults.ts';
 import { FrameReader, frame } from './frames.ts';
 import { type Address, connectTo, helloBody, maxHelloBytes, sanitizeForLog } from './hello.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
-export interface AskOptions {
+export interface DiscoveryOptions {
   readonly address: Address;
   readonly cluster: string;
   /** The name of the requesting node, which the peer logs if it rejects the request. */
@@ -18,19 +18,19 @@ export interface AskOptions {
 }
 
 /** The peer's `introduction` response, or the reason for the failure. */
-export type Reply =
+export type DiscoveryReply =
   | { readonly kind: 'answer'; readonly text: string }
   | { readonly kind: 'refused' | 'unreachable'; readonly reason: string; readonly cause?: Error };
 
-export function askNode(options: AskOptions): Promise<Reply> {
+export function discoverMembers(options: DiscoveryOptions): Promise<DiscoveryReply> {
   const { address, cluster, from, tls, clock, timeoutMs } = options;
   return new Promise((resolve) => {
     const names = { cluster, from, to: '', life: '', isDurable: true };
     const socket = connectTo(address, tls, () => socket.write(frame('question', helloBody(names))));
     const reader = new FrameReader(maxHelloBytes);
-    let reply: Reply | null = null;
+    let reply: DiscoveryReply | null = null;
     let failure: Error | null = null;
-    const cancel = clock.after(timeoutMs, () => socket.destroy(timeoutOf(socket, timeoutMs)));
+    const cancel = clock.after(timeoutMs, () => socket.destroy(timeoutErrorOf(socket, timeoutMs)));
     socket.on('data', (chunk: Buffer) => {
       try {
         reader.push(chunk, ({ kind, body }) => {
@@ -48,7 +48,7 @@ export function askNode(options: AskOptions): Promise<Reply> {
     });
     socket.on('close', () => {
       cancel();
-      const cause = dialFault(socket, failure);
+      const cause = dialErrorOf(socket, failure);
       resolve(reply ?? { kind: 'unreachable', reason: messageOf(cause), cause });
     });
   });

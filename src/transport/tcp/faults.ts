@@ -6,9 +6,9 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
-import { FrameFault } from './frames.ts';
+import { FrameError } from './frames.ts';
 
-export type ConnectionFaultCode =
+export type ConnectionErrorCode =
   | 'portClosed'
   | 'nameNotFound'
   | 'unreachable'
@@ -23,10 +23,10 @@ export type ConnectionFaultCode =
   | 'handshake';
 
 /** A connection failure at the network or TLS level, as opposed to a deliberate rejection by either node. */
-export class ConnectionFault extends Error {
-  readonly fault: ConnectionFaultCode;
+export class ConnectionError extends Error {
+  readonly fault: ConnectionErrorCode;
 
-  constructor(fault: ConnectionFaultCode, message: string) {
+  constructor(fault: ConnectionErrorCode, message: string) {
     super(message);
     this.fault = fault;
   }
@@ -35,7 +35,7 @@ export class ConnectionFault extends Error {
 const untrustedCa = 'is signed by an authority that is not trusted';
 
 /** Descriptions by node:tls error code. A code may also refer to a CA certificate in the chain. */
-const certificateFaults = new Map([
+const certificateProblems = new Map([
   ['CERT_HAS_EXPIRED', 'has expired'],
   ['CERT_NOT_YET_VALID', 'is not valid yet'],
   ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', untrustedCa],
@@ -52,7 +52,7 @@ const certificateFaults = new Map([
  *
  * @param purpose the extended key usage that the certificate must allow
  */
-export function certificateFault(
+export function certificateProblemOf(
   socket: TLSSocket,
   purpose: 'serverAuth' | 'clientAuth',
 ): string | null {
@@ -60,11 +60,11 @@ export function certificateFault(
   // `authorizationError` is typed as an Error, but holds an error code string at run time.
   const code = String(socket.authorizationError);
   if (code === 'INVALID_PURPOSE') return `does not allow ${purpose}`;
-  return certificateFaults.get(code) ?? `cannot be verified (${code})`;
+  return certificateProblems.get(code) ?? `cannot be verified (${code})`;
 }
 
 /** Extracts the reason from an OpenSSL message, which also contains memory addresses and source file names. */
-function tlsFault(error: Error): string {
+function tlsReasonOf(error: Error): string {
   const { message, reason } = error as Error & { readonly reason?: string };
   return reason ?? /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1] ?? messageOf(error);
 }
@@ -76,10 +76,10 @@ const lacksTls = /wrong version number|packet length too long|http request/;
  *
  * @param error null if the other side has closed it
  */
-export function dialFault(socket: Socket, error: NodeJS.ErrnoException | null): Error {
-  if (error === null) return hungUp(socket);
-  if (error instanceof FrameFault) {
-    return new ConnectionFault('otherProtocol', 'the port speaks a different protocol');
+export function dialErrorOf(socket: Socket, error: NodeJS.ErrnoException | null): Error {
+  if (error === null) return closedByPeerError(socket);
+  if (error instanceof FrameError) {
+    return new ConnectionError('otherProtocol', 'the port speaks a different protocol');
   }
   const detail = messageOf(error);
   switch (error.code) {
@@ -87,52 +87,52 @@ export function dialFault(socket: Socket, error: NodeJS.ErrnoException | null): 
       return error;
     case 'ECONNREFUSED':
     case 'ENOENT':
-      return new ConnectionFault('portClosed', `the connection was refused (${detail})`);
+      return new ConnectionError('portClosed', `the connection was refused (${detail})`);
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return new ConnectionFault('nameNotFound', `the host name was not found (${detail})`);
+      return new ConnectionError('nameNotFound', `the host name was not found (${detail})`);
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
-      return new ConnectionFault('unreachable', `there is no route to the host (${detail})`);
+      return new ConnectionError('unreachable', `there is no route to the host (${detail})`);
     case 'ETIMEDOUT':
-      return new ConnectionFault('unreachable', `the attempt to connect timed out (${detail})`);
+      return new ConnectionError('unreachable', `the attempt to connect timed out (${detail})`);
     case 'ECONNRESET':
     case 'EPIPE':
-      return hungUp(socket);
+      return closedByPeerError(socket);
   }
   // Blame the certificate only if the error codes match. With `rejectUnauthorized: false`, a connection survives failed
   // verification, and may fail later for another reason.
   if (socket instanceof TLSSocket && error.code === String(socket.authorizationError)) {
-    return new Error(`its certificate ${certificateFault(socket, 'serverAuth')}`);
+    return new Error(`its certificate ${certificateProblemOf(socket, 'serverAuth')}`);
   }
   if (!detail.includes('SSL routines')) return error;
   if (lacksTls.test(detail))
-    return new ConnectionFault('portLacksTls', 'the port does not speak TLS');
-  return failedHandshake(tlsFault(error));
+    return new ConnectionError('portLacksTls', 'the port does not speak TLS');
+  return failedHandshake(tlsReasonOf(error));
 }
 
-const hungUp = (socket: Socket): ConnectionFault =>
+const closedByPeerError = (socket: Socket): ConnectionError =>
   socket instanceof TLSSocket
-    ? new ConnectionFault('tlsHungUp', 'the TLS connection was closed without an answer')
-    : new ConnectionFault(
+    ? new ConnectionError('tlsHungUp', 'the TLS connection was closed without an answer')
+    : new ConnectionError(
         'hungUp',
         'the connection was closed without an answer; the port may require TLS',
       );
 
-const failedHandshake = (reason: string): ConnectionFault =>
-  new ConnectionFault('handshake', `the TLS handshake has failed: ${reason}`);
+const failedHandshake = (reason: string): ConnectionError =>
+  new ConnectionError('handshake', `the TLS handshake has failed: ${reason}`);
 
 /** The error for a node that has not answered within this time. */
-export const timeoutOf = (socket: Socket, ms: number): Error =>
+export const timeoutErrorOf = (socket: Socket, ms: number): Error =>
   socket.connecting
-    ? new ConnectionFault('unreachable', `the attempt to connect timed out after ${ms} ms`)
-    : new ConnectionFault(
+    ? new ConnectionError('unreachable', `the attempt to connect timed out after ${ms} ms`)
+    : new ConnectionError(
         'silent',
         `the port accepts connections, but is silent: no answer for ${ms} ms`,
       );
 
 /** Returns a rejection message if a client's first bytes are TLS or HTTP instead of a frame; otherwise null. */
-export function foreignProtocol(first: Buffer): string | null {
+export function detectOtherProtocol(first: Buffer): string | null {
   if (first[0] === 0x16 && first[1] === 0x03)
     return 'the caller speaks TLS, and this port does not';
   return /^[A-Z]+ \S+ HTTP\//.test(first.toString('latin1', 0, 256))
@@ -145,20 +145,20 @@ export function foreignProtocol(first: Buffer): string | null {
  *
  * @param error the error from the server's event `tlsClientError`
  */
-export function handshakeFault(error: Error): ConnectionFault | null {
+export function handshakeErrorOf(error: Error): ConnectionError | null {
   if (!error.message.includes('SSL routines')) return null;
-  const reason = tlsFault(error);
+  const reason = tlsReasonOf(error);
   if (lacksTls.test(reason)) {
-    return new ConnectionFault(
+    return new ConnectionError(
       'callerLacksTls',
       'the caller does not speak TLS, and this port needs it',
     );
   }
   if (reason.includes('did not return a certificate')) {
-    return new ConnectionFault('noCertificate', 'the caller has no certificate');
+    return new ConnectionError('noCertificate', 'the caller has no certificate');
   }
   if (/alert.* (certificate|unknown ca)/.test(reason)) {
-    return new ConnectionFault(
+    return new ConnectionError(
       'distrusted',
       `the caller does not accept the certificate of this port (${reason})`,
     );

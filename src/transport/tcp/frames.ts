@@ -112,7 +112,7 @@ export function parsePong(body: Uint8Array): Pong | null {
 }
 
 /** Thrown when the peer violates the framing protocol. The connection is unusable afterwards. */
-export class FrameFault extends Error {
+export class FrameError extends Error {
   override readonly name: string = 'FrameError';
 }
 
@@ -144,14 +144,14 @@ export class FrameReader {
    * Adds a chunk, and calls `onFrame` for each frame that is now complete. A frame that lies wholly within the chunk is
    * not copied.
    *
-   * @throws FrameFault when the data is not a valid frame, or too long
+   * @throws FrameError when the data is not a valid frame, or too long
    */
   push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
     const end = chunk.length;
     for (let at = 0; at < end; ) {
-      const left = end - at;
-      const length = this.#bytes > 0 || left < headerBytes ? null : this.#lengthOf(chunk, at);
-      if (length !== null && length <= left) {
+      const remaining = end - at;
+      const length = this.#bytes > 0 || remaining < headerBytes ? null : this.#lengthOf(chunk, at);
+      if (length !== null && length <= remaining) {
         at += length;
         onFrame(frameIn(chunk, at - length, at));
       } else {
@@ -189,10 +189,10 @@ export class FrameReader {
   #lengthOf(bytes: Buffer, at: number): number {
     const bodyBytes = bytes.readUInt32BE(at) - 1;
     if (!kindOf.has(bytes[at + lengthBytes] ?? 0) || bodyBytes < 0) {
-      throw new FrameFault('invalid frame header');
+      throw new FrameError('invalid frame header');
     }
     if (bodyBytes > this.maxBodyBytes) {
-      throw new FrameFault(
+      throw new FrameError(
         `a frame of ${bodyBytes} bytes exceeds the limit of ${this.maxBodyBytes}`,
       );
     }

@@ -10,7 +10,7 @@ import {
   unixAddress,
   zoneHint,
 } from '../../common/socket-address.ts';
-import { connectUnenforced } from '../../common/tls-connect.ts';
+import { connectWithoutRejecting } from '../../common/tls-connect.ts';
 import { dialOptions } from './dial-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
@@ -61,7 +61,7 @@ export function connectTo(
   const secure = { ...options, ...dialOptions(tls, endpoint.host) };
   const { verifier, rejectUnauthorized } = tls;
   if (!verifier || rejectUnauthorized === false) return connectTls(secure, onOpen);
-  const socket = connectUnenforced(secure);
+  const socket = connectWithoutRejecting(secure);
   socket.once('secureConnect', () => {
     const reason = verifier.ofCalled(socket, endpoint.host);
     if (reason === null) onOpen();
@@ -154,9 +154,9 @@ export function parseAddress(address: string, label = 'this'): Address {
   if (unix !== null) return { ...unix, isPlain: address.startsWith('unix:') };
   const isPlain = `${address}`.startsWith(plainScheme);
   const endpoint = isPlain ? address.slice(plainScheme.length) : address;
-  const [, inBrackets, name = null, digits] =
+  const [, bracketedHost, name = null, digits] =
     /^(?:\[([^\]]+)\]|([^:[\]\s]+)):([0-9]{1,5})$/.exec(endpoint) ?? [];
-  const host = inBrackets === undefined ? name : ipv6Host(inBrackets);
+  const host = bracketedHost === undefined ? name : ipv6Host(bracketedHost);
   const port = Number(digits);
   if (host === null || port > 65_535) {
     throw new TypeError(

@@ -1,7 +1,7 @@
 /** Writes the frames of one connection to a peer, and records their sizes in the lane's meter. */
 
 import type { Socket } from 'node:net';
-import { withOtherWrites } from '../../common/end-of-turn.ts';
+import { deferToWritePhase } from '../../common/end-of-turn.ts';
 import { inNextTick } from '../../common/timers.ts';
 import type { SendingMeter } from '../lane-meter.ts';
 import { type FrameKind, frame, frameHeader, frames, headerBytes } from './frames.ts';
@@ -32,7 +32,7 @@ export class OutgoingLane {
 
   /** Queues a message. All messages of one event loop turn are written to the socket together. */
   send(message: Uint8Array): void {
-    if (this.#unsent.length === 0) withOtherWrites(() => this.flush(), inNextTick);
+    if (this.#unsent.length === 0) deferToWritePhase(() => this.flush(), inNextTick);
     this.#unsent.push(message);
     this.#unsentBytes += headerBytes + message.length;
   }
@@ -63,11 +63,11 @@ export class OutgoingLane {
 
   ping(nowMs: number): void {
     this.#write(frame('ping'));
-    this.#meter.notePing(nowMs);
+    this.#meter.recordPing(nowMs);
   }
 
   #write(bytes: Uint8Array): void {
     this.socket.write(bytes);
-    this.#meter.noteWritten(bytes.length);
+    this.#meter.recordWritten(bytes.length);
   }
 }

@@ -13,7 +13,7 @@ import type { Checkpoint, Gate } from '../gate.ts';
 import { HandshakeDeltas } from '../handshake-deltas.ts';
 import type { LinkMeter } from '../link-meter.ts';
 import type { Lane } from '../network.ts';
-import { ConnectionFault, dialFault, timeoutOf } from './faults.ts';
+import { ConnectionError, dialErrorOf, timeoutErrorOf } from './faults.ts';
 import { type Frame, FrameReader, headerBytes, parsePong } from './frames.ts';
 import {
   type Address,
@@ -96,9 +96,9 @@ export class OutgoingLink {
     return [this.#main, this.#bulk].filter((lane) => lane !== null);
   }
 
-  send(message: Uint8Array, wanted: Lane): void {
+  send(message: Uint8Array, preferredLane: Lane): void {
     const { limits, observer, to } = this.#options;
-    const lane = (wanted === 'bulk' ? this.#bulk : null) ?? this.#main;
+    const lane = (preferredLane === 'bulk' ? this.#bulk : null) ?? this.#main;
     if (message.length > limits.maxMessageBytes) return observer.onMessageLost?.(to, 'tooLong');
     if (lane === null || !this.#isOpen) {
       this.#hasLost = true;
@@ -180,7 +180,7 @@ export class OutgoingLink {
     this.#cancelTimer = clock.after(timeoutMs, () => {
       // If TCP connected but the reply timed out, the link may just be slow, so allow more time on the next attempt.
       if (!socket.connecting) this.#helloTimeoutMs = Math.min(2 * timeoutMs, maxHelloTimeoutMs);
-      socket.destroy(timeoutOf(socket, timeoutMs));
+      socket.destroy(timeoutErrorOf(socket, timeoutMs));
     });
   }
 
@@ -223,8 +223,8 @@ export class OutgoingLink {
     });
     socket.on('close', () => {
       if (!isCurrent()) return;
-      if (!this.#isAccepted) this.#ended(dialFault(socket, failure));
-      else this.#ended(failure ?? new Error('the connection was closed'));
+      if (!this.#isAccepted) this.#onDisconnected(dialErrorOf(socket, failure));
+      else this.#onDisconnected(failure ?? new Error('the connection was closed'));
     });
     return lane;
   }
@@ -236,7 +236,7 @@ export class OutgoingLink {
     if (kind === 'pong') {
       const pong = parsePong(body);
       if (pong === null) return;
-      if (meter.notePong(isMain ? 'main' : 'bulk', pong)) onAlive();
+      if (meter.recordPong(isMain ? 'main' : 'bulk', pong)) onAlive();
       else onMeasured();
     } else if (kind === 'greeting' && isMain) {
       this.#hasPeerHandshake = true;
@@ -259,7 +259,7 @@ export class OutgoingLink {
     this.#isAccepted = true;
     this.#retryMs = firstRetryMs;
     this.#helloTimeoutMs = helloTimeoutMs;
-    meter.noteRoundTrip(clock.now() - this.#helloAtMs);
+    meter.recordRoundTrip(clock.now() - this.#helloAtMs);
     this.#options.onMeasured();
     if (token !== '') {
       this.#join(token);
@@ -296,9 +296,9 @@ export class OutgoingLink {
     const bulk = this.#bulk;
     const mainMs = main.silentPolls++ * pingIntervalMs;
     const bulkMs = bulk === null ? mainMs : bulk.silentPolls++ * pingIntervalMs;
-    if (meter.isGone(mainMs, bulkMs))
+    if (meter.isPeerDead(mainMs, bulkMs))
       main.socket.destroy(
-        new ConnectionFault(
+        new ConnectionError(
           'silent',
           `no answer for ${mainMs >= meter.silenceMs ? mainMs : bulkMs} ms`,
         ),
@@ -317,7 +317,7 @@ export class OutgoingLink {
     this.#options.onLost();
   }
 
-  #ended(cause: Error): void {
+  #onDisconnected(cause: Error): void {
     const { clock, random, observer, to, meter } = this.#options;
     for (const { socket } of this.#lanes) socket.destroy();
     this.#main = null;

@@ -10,13 +10,13 @@ import { createServer as createTcpServer, type Server, type Socket } from 'node:
 import { createServer as createTlsServer, type TLSSocket, Server as TlsServer } from 'node:tls';
 import { interned } from '../../common/interned.ts';
 import { messageOf } from '../../common/message-of.ts';
-import { addressText, listenAt, remoteHostOf } from '../../common/socket-address.ts';
+import { formatAddress, listenOn, remoteHostOf } from '../../common/socket-address.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
 import { HandshakeDeltas } from '../handshake-deltas.ts';
 import { type Pong, ReceivingMeter } from '../lane-meter.ts';
-import { foreignProtocol, handshakeFault } from './faults.ts';
-import { type Frame, FrameFault, FrameReader, frame, headerBytes, pongFrame } from './frames.ts';
+import { detectOtherProtocol, handshakeErrorOf } from './faults.ts';
+import { type Frame, FrameError, FrameReader, frame, headerBytes, pongFrame } from './frames.ts';
 import {
   type Address,
   type Hello,
@@ -70,8 +70,8 @@ interface InboundPeer {
   readonly token: string;
   bulk: Socket | null;
   readonly checkpoint: Checkpoint | undefined;
-  readonly changes: HandshakeDeltas;
-  readonly life: string;
+  readonly handshakeDeltas: HandshakeDeltas;
+  readonly incarnation: string;
   readonly earlierIncarnations: string[];
   /** The number of consecutive keepalive intervals without any data from the peer. */
   silentPolls: number;
@@ -121,9 +121,9 @@ export class PeerListener {
   async #listen(address: Address): Promise<void> {
     const server = this.#createServer(address.isPlain ? undefined : this.#options.tls);
     try {
-      await listenAt(server, address);
+      await listenOn(server, address);
     } catch (error) {
-      throw new Error(`cannot listen at ${addressText(address)}: ${messageOf(error)}`, {
+      throw new Error(`cannot listen at ${formatAddress(address)}: ${messageOf(error)}`, {
         cause: error,
       });
     }
@@ -157,7 +157,7 @@ export class PeerListener {
     const isChecked = requestCert && tls.rejectUnauthorized !== false;
     const verify = isChecked ? createClientVerifier(server, () => this.#tls ?? tls) : null;
     server.on('tlsClientError', (error, socket) => {
-      const fault = handshakeFault(error);
+      const fault = handshakeErrorOf(error);
       if (fault !== null) this.#reportRejection(socket, fault.message, null, { cause: fault });
       // Node.js leaves the socket open after a handshake timeout.
       socket.destroy();
@@ -271,7 +271,7 @@ export class PeerListener {
         );
       }
       if (received.kind !== 'hello')
-        throw new FrameFault(`unexpected ${received.kind} frame before hello`);
+        throw new FrameError(`unexpected ${received.kind} frame before hello`);
       hello = parseHello(received.body);
       this.#checkNames(hello);
       // Run the identity check even for unknown nodes, because this node may have lost its own member list.
@@ -292,21 +292,21 @@ export class PeerListener {
         reader.push(chunk, onFrame);
         arrival.bytes = chunk.length;
         arrival.isUnfinished = reader.isUnfinished;
-        const pong = meter.noteArrival(arrival, clock.now());
+        const pong = meter.recordArrival(arrival, clock.now());
         if (inbound !== null) this.#onData(inbound, socket, pong);
       } catch (error) {
-        reject((inbound === null ? foreignProtocol(chunk) : null) ?? messageOf(error));
+        reject((inbound === null ? detectOtherProtocol(chunk) : null) ?? messageOf(error));
       }
     });
     socket.on('close', () => {
       cancel();
       checkpoint?.close();
       if (inbound === null) this.#unidentifiedCount--;
-      else if (socket === inbound.socket) this.#ended(inbound);
+      else if (socket === inbound.socket) this.#onClosed(inbound);
     });
   }
 
-  #ended(inbound: InboundPeer): void {
+  #onClosed(inbound: InboundPeer): void {
     inbound.bulk?.destroy();
     if (this.#peers.get(inbound.name) === inbound)
       this.#options.observer.onCallEnded?.(inbound.name);
@@ -345,8 +345,8 @@ export class PeerListener {
   #checkNames(hello: Hello): void {
     const { id, cluster, admit } = this.#options;
     if (hello.cluster !== cluster) {
-      const [own, other] = [sanitizeForLog(cluster), sanitizeForLog(hello.cluster)];
-      throw new Error(`this is the cluster "${own}", and not "${other}"`);
+      const [localCluster, other] = [sanitizeForLog(cluster), sanitizeForLog(hello.cluster)];
+      throw new Error(`this is the cluster "${localCluster}", and not "${other}"`);
     }
     if (hello.to !== id) throw new Error(`this is node ${id}, and not ${sanitizeForLog(hello.to)}`);
     admit?.(hello.from, hello.about ?? null);
@@ -361,25 +361,26 @@ export class PeerListener {
    */
   #registerPeer(hello: Hello, socket: Socket, checkpoint: Checkpoint | undefined): InboundPeer {
     const { id, observer, isPeer, onWelcomed } = this.#options;
-    const { from, life, isDurable, about } = hello;
+    const { from, life: incarnation, isDurable, about } = hello;
     if (!isPeer(from)) {
       throw new Error(
         `${sanitizeForLog(from)} is no peer of ${id}, which was not told its address`,
       );
     }
     const known = this.#peers.get(from);
-    if (known !== undefined && known.life !== life && !isDurable) {
+    if (known !== undefined && known.incarnation !== incarnation && !isDurable) {
       throw new Error(
         `${from} has restarted, and has lost its term, vote and log: an in-memory ` +
           'node must not restart under the same name',
       );
     }
-    if (known?.socket.writable && known.earlierIncarnations.includes(life)) {
+    if (known?.socket.writable && known.earlierIncarnations.includes(incarnation)) {
       throw new Error(`another process goes by the name ${from}, and connected more recently`);
     }
     const earlierIncarnations =
-      known?.earlierIncarnations.filter((earlier) => earlier !== life) ?? [];
-    if (known !== undefined && known.life !== life) earlierIncarnations.push(known.life);
+      known?.earlierIncarnations.filter((earlier) => earlier !== incarnation) ?? [];
+    if (known !== undefined && known.incarnation !== incarnation)
+      earlierIncarnations.push(known.incarnation);
     if (earlierIncarnations.length > maxEarlierIncarnations) earlierIncarnations.shift();
     known?.socket.destroy();
     known?.bulk?.destroy();
@@ -390,8 +391,8 @@ export class PeerListener {
       token,
       bulk: null,
       checkpoint,
-      changes: new HandshakeDeltas(),
-      life,
+      handshakeDeltas: new HandshakeDeltas(),
+      incarnation,
       earlierIncarnations,
       silentPolls: 0,
     };
@@ -403,12 +404,12 @@ export class PeerListener {
   }
 
   /** @throws Error saying why the connection is refused */
-  #handleFrame({ name, checkpoint, changes }: InboundPeer, { kind, body }: Frame): void {
+  #handleFrame({ name, checkpoint, handshakeDeltas }: InboundPeer, { kind, body }: Frame): void {
     if (kind === 'message') {
       if (checkpoint?.isOpen !== false) this.#options.receive(name, body);
     } else if (kind === 'greeting') checkpoint?.hear(Buffer.from(body).toString());
-    else if (kind === 'change') checkpoint?.hear(changes.decode(body));
-    else throw new FrameFault(`unexpected ${kind} frame on an inbound connection`);
+    else if (kind === 'change') checkpoint?.hear(handshakeDeltas.decode(body));
+    else throw new FrameError(`unexpected ${kind} frame on an inbound connection`);
   }
 
   /** Handles the arrival of any data, even a part of a long message. */

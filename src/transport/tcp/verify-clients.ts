@@ -3,7 +3,7 @@
 import type { Server, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
 import { remoteHostOf } from '../../common/socket-address.ts';
-import { certificateFault } from './faults.ts';
+import { certificateProblemOf } from './faults.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 type Checks = Pick<NonNullable<TcpNetworkOptions['tls']>, 'checkCaller' | 'verifier'>;
@@ -39,8 +39,8 @@ async function checkCertificate(
   if (verifier) return verifier.ofCaller(socket);
   // Node.js reports a resumed TLS session as authorized even if it had no client certificate.
   if (socket.getPeerCertificate()?.raw === undefined) return 'the caller has no certificate';
-  const fault = socket.authorized
+  const problem = socket.authorized
     ? ((await checkCaller?.(socket.getPeerCertificate(true), remoteHostOf(socket))) ?? null)
-    : (certificateFault(socket, 'clientAuth') ?? 'cannot be verified');
-  return fault === null ? null : `the certificate of the caller ${fault}`;
+    : (certificateProblemOf(socket, 'clientAuth') ?? 'cannot be verified');
+  return problem === null ? null : `the certificate of the caller ${problem}`;
 }

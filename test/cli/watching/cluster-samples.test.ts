@@ -7,22 +7,25 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
-import { ClusterSamples, samplesType } from '../../../src/cli/watching/cluster-samples.ts';
+import { ClusterSamples, samplesContentType } from '../../../src/cli/watching/cluster-samples.ts';
 import { RecentLines } from '../../../src/cli/watching/recent-lines.ts';
 import { freePort } from '../../../src/lab/run/bench/free-ports.ts';
-import type { ClusterHead, Reach } from '../../../src/observe/pages/cluster/answer.ts';
+import type {
+  ClusterResponseHeader,
+  Reachability,
+} from '../../../src/observe/pages/cluster/answer.ts';
 import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
 import { recordedDirectory, recordedSamples } from '../../observe/samples/recorded.ts';
 
 function collector(port: number | null, folder: string | null = null): ClusterSamples {
-  const own = new RecentLines(100);
-  own.add(1, 'own\n');
+  const ownSamples = new RecentLines(100);
+  ownSamples.add(1, 'own\n');
   return new ClusterSamples({
     node: 'n0',
     nodes: ['n0', 'n1'],
     run: 'a',
     folder,
-    own,
+    ownSamples,
     portOf: () => port,
   });
 }
@@ -35,9 +38,9 @@ async function listening(t: TestContext, listener: RequestListener): Promise<num
 }
 
 /** Returns the reported reachability of peer n1. Retries if a slow host makes the peer appear paused. */
-async function reachOfPeer(port: number | null): Promise<Reach | undefined> {
+async function reachOfPeer(port: number | null): Promise<Reachability | undefined> {
   const [first = ''] = (await collector(port).allSamples(new URLSearchParams(), 0)).split('\n');
-  const reach = (JSON.parse(first) as ClusterHead).members[1]?.reach;
+  const reach = (JSON.parse(first) as ClusterResponseHeader).members[1]?.reach;
   return reach === 'paused' ? reachOfPeer(port) : reach;
 }
 
@@ -51,7 +54,7 @@ test('a node rejects a request for metric samples that is meant for another node
 test('the cluster page shows a closed peer port as down, and a foreign listener as unreachable', async (t) => {
   const stranger = await listening(t, (_, response) => response.end('hello'));
   const endless = await listening(t, (_, response) => {
-    response.writeHead(200, { 'Content-Type': samplesType }).write('x'.repeat(3e6));
+    response.writeHead(200, { 'Content-Type': samplesContentType }).write('x'.repeat(3e6));
   });
   assert.equal(await reachOfPeer(await freePort()), 'down');
   for (const port of [null, stranger, endless])

@@ -55,15 +55,15 @@ function playStep(run: ScenarioRun, step: Step, hasBug: boolean): StepOutput {
   } catch (error) {
     throw new Error(`${command}\n  ${(error as Error).message}`, { cause: error });
   }
-  const { findings, breach } = played;
+  const { expectationResults, violation } = played;
   // The steps that led to the safety violation were already shown.
-  const trace = breach?.by === 'safety' ? played.trace.slice(-1) : played.trace;
-  const failures = findings
-    .filter(({ wanted, actual }) => wanted !== actual)
+  const trace = violation?.by === 'safety' ? played.trace.slice(-1) : played.trace;
+  const failures = expectationResults
+    .filter(({ expected, actual }) => expected !== actual)
     .map(({ subject, actual }) => `FAILS: ${subject}: ${actual}`);
   const isExpected = step.command === 'expect' && step.words[0] === 'broken';
-  if (!hasBug && (failures.length > 0 || (breach !== null && !isExpected))) {
+  if (!hasBug && (failures.length > 0 || (violation !== null && !isExpected))) {
     throw new Error([command, ...trace, ...failures].join('\n  '));
   }
-  return { trace: [...trace, ...failures], isOver: breach !== null };
+  return { trace: [...trace, ...failures], isOver: violation !== null };
 }

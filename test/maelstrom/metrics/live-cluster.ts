@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import type { TestContext } from 'node:test';
-import { fileStoreIn } from '../../../src/cli/node-store.ts';
+import { createFileStore } from '../../../src/cli/node-store.ts';
 import { serveLinKv } from '../../../src/maelstrom/lin-kv.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 import { registerNodeMetrics } from '../../../src/maelstrom/node-metrics.ts';
@@ -95,7 +95,7 @@ export async function startLive(t: TestContext, size = 3): Promise<LiveCluster> 
       log: () => {},
     });
     serveLinKv(node, {
-      createStore: () => fileStoreIn(join(directory, name), node, linKv, wal),
+      createStore: () => createFileStore(join(directory, name), node, linKv, wal),
       seed: 7,
       requestTimeoutMs: hangMs,
       settings,

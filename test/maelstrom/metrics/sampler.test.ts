@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Sampler } from '../../../src/maelstrom/metrics/sampler.ts';
-import { answersOf } from '../../../src/observe/pages/cluster/graphs.ts';
-import { storyOf } from '../../../src/observe/pages/cluster/story.ts';
+import { countReplies } from '../../../src/observe/pages/cluster/graphs.ts';
+import { eventsOf } from '../../../src/observe/pages/cluster/story.ts';
 import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
 import type { NodeSample } from '../../../src/observe/samples/sample.ts';
 import { defaultSettings } from '../../../src/raft/index.ts';
@@ -21,7 +21,7 @@ async function sampledCluster(settings = defaultSettings) {
   });
   const latest = (node: string): NodeSample => samples.get(node)?.at(-1) ?? assert.fail(node);
   const story = (): string =>
-    storyOf(samples, 0)
+    eventsOf(samples, 0)
       .map(({ text }) => text)
       .join('\n');
   return { cluster, samples, latest, story };
@@ -49,7 +49,7 @@ test("metric samples show that an isolated leader's uncommitted entries are late
   const { leader } = cluster;
   assert.deepEqual(latest(old).log, [[term, 1, lastIndex + 4]]);
   assert.deepEqual(latest(leader).log[0], [term, 1, lastIndex]);
-  assert.equal(answersOf(latest(old), 'info'), 4);
+  assert.equal(countReplies(latest(old), 'info'), 4);
 
   cluster.heal();
   await cluster.clock.advance(5000);
@@ -85,7 +85,9 @@ test('metric samples count replies by outcome, and show that a commit takes one 
   await cluster.answer(leader, { type: 'write', key: 1, value: 1 });
   await cluster.answer(leader, { type: 'cas', key: 1, from: 7, to: 8 });
   await cluster.answer(leader, { type: 'write' });
-  const counts = ['ok', 'no', 'fail', 'info'].map((outcome) => answersOf(latest(leader), outcome));
+  const counts = ['ok', 'no', 'fail', 'info'].map((outcome) =>
+    countReplies(latest(leader), outcome),
+  );
   assert.deepEqual(counts, [1, 2, 1, 0]);
   assert.equal(latest(leader).commits.sumMs - before.sumMs, 2 * 6);
 });

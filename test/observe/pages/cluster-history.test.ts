@@ -2,21 +2,21 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Reach } from '../../../src/observe/pages/cluster/answer.ts';
+import type { Reachability } from '../../../src/observe/pages/cluster/answer.ts';
 import { clusterHistory } from '../../../src/observe/pages/cluster/history.ts';
 import { logColumns } from '../../../src/observe/pages/cluster/log-columns.ts';
 import { clusterAt } from '../../../src/observe/pages/cluster/moment.ts';
-import { observe } from '../../../src/observe/pages/cluster/observed.ts';
-import { lessons } from '../../../src/observe/pages/cluster/story.ts';
+import { inferTimeline } from '../../../src/observe/pages/cluster/observed.ts';
+import { guideAnchors } from '../../../src/observe/pages/cluster/story.ts';
 import { renderGuide } from '../../../src/observe/pages/guide.ts';
 import type { NodeSample, SamplesByNode } from '../../../src/observe/samples/sample.ts';
 import { recordedSamples, recordedZeroMs, someSample } from '../samples/recorded.ts';
 
-function seen(samples: SamplesByNode, zeroMs = 0, toMs = 15_000, reach: Reach = 'up') {
+function seen(samples: SamplesByNode, zeroMs = 0, toMs = 15_000, reach: Reachability = 'up') {
   const history = clusterHistory(samples, zeroMs, { fromMs: 0, toMs });
   const members = history.nodes.map((node) => ({ node, port: null, reach }));
   const head = { servedBy: 'n0', run: '', nowMs: zeroMs + toMs, members };
-  const { lanes, faults } = observe(history, samples, head, zeroMs);
+  const { lanes, faults } = inferTimeline(history, samples, head, zeroMs);
   return {
     history,
     faults: faults.map(({ kind, fromMs, toMs, text }) => `${kind} ${fromMs}-${toMs} ${text}`),
@@ -134,7 +134,7 @@ test('no partition is inferred from a message that arrives seconds late, or is c
 });
 
 test("the cluster page infers whether a gap in a node's samples is a pause, a kill or only lost samples", () => {
-  const faultsWith = (next: Partial<NodeSample>, reach?: Reach): string[] => {
+  const faultsWith = (next: Partial<NodeSample>, reach?: Reachability): string[] => {
     const first = { ...someSample, atMs: 1000, sequence: 1 };
     return seen(new Map([['n0', [first, { ...first, atMs: 5000, ...next }]]]), 0, 9000, reach)
       .faults;
@@ -148,7 +148,7 @@ test("the cluster page infers whether a gap in a node's samples is a pause, a ki
 
 test('the rendered guide has every section that events link to, and no raw Markdown', () => {
   const guide = renderGuide();
-  for (const id of Object.values(lessons)) assert.ok(guide.includes(`<h2 id="${id}">`), id);
+  for (const id of Object.values(guideAnchors)) assert.ok(guide.includes(`<h2 id="${id}">`), id);
   const prose = guide.replace(/<(pre|code|style)>[\s\S]*?<\/\1>/g, '');
   assert.deepEqual(prose.match(/.*(`|\*|\]\(|&lt;!--|^\||^- |^#).*/gm), null);
 });

@@ -7,7 +7,11 @@ import { textFormat } from '../../../src/observe/metrics/text-format.ts';
 import { parseMetrics } from '../../../src/observe/pages/browser/live/prometheus-text.ts';
 import { scaleOf } from '../../../src/observe/pages/browser/live/scale.ts';
 import { StatusHistory } from '../../../src/observe/pages/browser/live/status-history.ts';
-import { keptMax, Line, type Source } from '../../../src/observe/pages/browser/live/time-series.ts';
+import {
+  Line,
+  maxPoints,
+  type Source,
+} from '../../../src/observe/pages/browser/live/time-series.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
 import { quantileOf } from '../../../src/observe/pages/quantile.ts';
 
@@ -102,10 +106,10 @@ test('a plotted quantile covers the last ten seconds, and resets when the node r
 test('a time series keeps only five minutes, however long the page is open', () => {
   const values = valuesOf(
     { kind: 'value', family: 'a' },
-    Array.from({ length: 3 * keptMax }, (_, second) => `a ${second}`),
+    Array.from({ length: 3 * maxPoints }, (_, second) => `a ${second}`),
   );
-  assert.equal(values.length, keptMax);
-  assert.equal(values.at(-1), 3 * keptMax - 1);
+  assert.equal(values.length, maxPoints);
+  assert.equal(values.at(-1), 3 * maxPoints - 1);
 });
 
 test("the node page's log index axis covers all indexes, and its range rarely changes", () => {
@@ -125,14 +129,17 @@ const change = (atMs: number) =>
 
 test('the node page remembers when its node was unresponsive, and the role changes from before a restart', () => {
   const memory = new StatusHistory();
-  memory.noteSilence();
+  memory.recordNoResponse();
   assert.equal(memory.silentSinceMs, null, 'nothing has been heard yet, so nothing is missed');
-  memory.noteAnswer(answer({ roleChanges: [change(1000)] }), 500);
+  memory.recordResponse(answer({ roleChanges: [change(1000)] }), 500);
   assert.equal(memory.nodeMs(700), 2200);
-  memory.noteSilence();
-  memory.noteSilence();
+  memory.recordNoResponse();
+  memory.recordNoResponse();
   assert.equal(memory.silentSinceMs, 2000);
-  memory.noteAnswer(answer({ startedMs: 9000, nowMs: 9500, roleChanges: [change(9000)] }), 8000);
+  memory.recordResponse(
+    answer({ startedMs: 9000, nowMs: 9500, roleChanges: [change(9000)] }),
+    8000,
+  );
   assert.equal(memory.silentSinceMs, null);
   assert.deepEqual(memory.silences, [{ fromMs: 2000, toMs: 9500 }]);
   assert.deepEqual(
@@ -143,9 +150,9 @@ test('the node page remembers when its node was unresponsive, and the role chang
 
 test('the node page resets its history when a different node takes over the port', () => {
   const memory = new StatusHistory();
-  memory.noteAnswer(answer({ roleChanges: [change(1000)] }), 0);
-  memory.noteSilence();
-  memory.noteAnswer(answer({ node: 'n7', roleChanges: [change(5000)] }), 0);
+  memory.recordResponse(answer({ roleChanges: [change(1000)] }), 0);
+  memory.recordNoResponse();
+  memory.recordResponse(answer({ node: 'n7', roleChanges: [change(5000)] }), 0);
   assert.deepEqual(
     memory.changes.map(({ atMs }) => atMs),
     [5000],
@@ -157,8 +164,8 @@ test('the history of the node page is bounded', () => {
   const memory = new StatusHistory();
   for (let life = 1; life <= 500; life++) {
     const roleChanges = [change(life), change(life + 0.5)];
-    memory.noteAnswer(answer({ startedMs: life, nowMs: life, roleChanges }), life);
-    memory.noteSilence();
+    memory.recordResponse(answer({ startedMs: life, nowMs: life, roleChanges }), life);
+    memory.recordNoResponse();
   }
   assert.ok(memory.changes.length <= 512);
   assert.ok(memory.silences.length <= 64);

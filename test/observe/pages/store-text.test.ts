@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  addressOf,
+  fragmentOf,
   parseSelection,
 } from '../../../src/observe/pages/browser/store/key-selection.ts';
 import {
@@ -29,7 +29,7 @@ test('keys round-trip through their display text and their URL', () => {
     );
     assert.equal(keyOf(keyText(key)), key);
     const place = { prefix: '', from: key, key };
-    assert.deepEqual(parseSelection(addressOf(place)), place);
+    assert.deepEqual(parseSelection(fragmentOf(place)), place);
   }
 });
 

@@ -10,10 +10,10 @@ import {
   encodeEvent,
   encodeHeader,
   eventKinds,
-  readPlacedTrace,
+  readLocatedTrace,
   readTrace,
+  TraceError,
   type TraceEvent,
-  TraceFault,
   type TraceHeader,
 } from '../../../src/observe/trace/index.ts';
 import { asLogIndex, asNodeId, asTerm } from '../../../src/raft/index.ts';
@@ -140,7 +140,7 @@ function faultOf(...wrong: readonly string[]): string {
   try {
     for (const _event of readTrace(path).events);
   } catch (error) {
-    assert.ok(error instanceof TraceFault, String(error));
+    assert.ok(error instanceof TraceError, String(error));
     return error.message.replace(path, 'FILE');
   }
   assert.fail('nothing was wrong');
@@ -168,7 +168,7 @@ test('trace timestamps are rounded to three decimals', () => {
 
 test('each trace event is read with its file and line number', () => {
   const path = fileOf(lines);
-  const places = Array.from(readPlacedTrace(path).events, ({ place }) => place);
+  const places = Array.from(readLocatedTrace(path).events, ({ location }) => location);
   assert.deepEqual(
     places,
     events.map((_event, at) => `${path}:${at + 2}`),

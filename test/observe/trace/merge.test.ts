@@ -5,15 +5,15 @@ import { test } from 'node:test';
 import {
   encodeEvent,
   encodeHeader,
+  type LocatedTrace,
   mergeTraces,
-  type PlacedTrace,
-  readPlacedTrace,
+  readLocatedTrace,
   type TraceEvent,
   type TraceHeader,
 } from '../../../src/observe/trace/index.ts';
 import { fileOf } from './simulated.ts';
 
-function traceOf(header: Partial<TraceHeader>, events: readonly TraceEvent[]): PlacedTrace {
+function traceOf(header: Partial<TraceHeader>, events: readonly TraceEvent[]): LocatedTrace {
   const whole: TraceHeader = {
     format: 'raftwright-trace',
     version: 1,
@@ -24,7 +24,7 @@ function traceOf(header: Partial<TraceHeader>, events: readonly TraceEvent[]): P
     about: {},
     ...header,
   };
-  return readPlacedTrace(fileOf([encodeHeader(whole), ...events.map(encodeEvent)]));
+  return readLocatedTrace(fileOf([encodeHeader(whole), ...events.map(encodeEvent)]));
 }
 
 const crash = (timeMs: number, node: string): TraceEvent => ({ timeMs, kind: 'crash', node });
@@ -67,7 +67,7 @@ const receives = (timeMs: number, round: number): TraceEvent => ({
   state,
 });
 
-const summarize = ({ events }: PlacedTrace): string[] =>
+const summarize = ({ events }: LocatedTrace): string[] =>
   Array.from(events, ({ event }) =>
     `${event.timeMs} ${event.kind} ${'node' in event ? event.node : ''}`.trimEnd(),
   );
@@ -153,6 +153,6 @@ test('merging reports a malformed line with the name of its trace file', () => {
   const good = traceOf({ about: { node: 'n1' } }, [crash(1, 'n1')]);
   const { header } = good;
   const path = fileOf([encodeHeader(header), encodeEvent(crash(1, 'n2')), 'nonsense', '']);
-  const merged = mergeTraces([good, readPlacedTrace(path)]);
+  const merged = mergeTraces([good, readLocatedTrace(path)]);
   assert.throws(() => summarize(merged), new RegExp(`${path}:3: not a JSON object: nonsense`));
 });

@@ -9,7 +9,7 @@ import { traceFile } from '../../../src/cli/node-trace.ts';
 import { checkTrace } from '../../../src/lab/check/invariants/trace-check.ts';
 import {
   mergeTraces,
-  readPlacedTrace,
+  readLocatedTrace,
   readTrace,
   type Trace,
   type TraceEvent,
@@ -48,11 +48,11 @@ deepTest(
       ...['--nemesis', 'kill,partition', '--nemesis-interval', '0.7', '--trace', whole],
     ];
     const judge = (ended: Ended) =>
-      checkTrace(mergeTraces(tracesAt(resultsOf(ended)).map(readPlacedTrace)));
+      checkTrace(mergeTraces(tracesAt(resultsOf(ended)).map(readLocatedTrace)));
     const isLively: RunPredicate = (ended) => {
-      const { breach, starts, committed } = judge(ended);
+      const { violation, starts, committed } = judge(ended);
       const isEnough = starts > 3 && committed > 50 && ended.status !== 2;
-      return breach !== null || ended.status === 1 || isEnough;
+      return violation !== null || ended.status === 1 || isEnough;
     };
     const ended = await runHarnessUntil(linKv, flags, ['--data-dir', data], isLively);
     assert.equal(ended.status, 0, ended.stdout);
@@ -63,12 +63,12 @@ deepTest(
     );
 
     const judgement = judge(ended);
-    assert.equal(judgement.breach, null, JSON.stringify(judgement.breach));
+    assert.equal(judgement.violation, null, JSON.stringify(judgement.violation));
     assert.ok(judgement.hasInvariants);
     assert.ok(judgement.starts > 3, 'some nodes have started again');
     assert.ok(judgement.committed > 50);
     assert.deepEqual(
-      checkTrace(readPlacedTrace(whole)),
+      checkTrace(readLocatedTrace(whole)),
       judgement,
       'the test harness merges in the same way',
     );
@@ -133,7 +133,7 @@ deepTest('trace checking detects nodes that lose their persistent state', async 
   const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '100', '--seed', '4'];
   const kills = ['--nemesis', 'kill', '--nemesis-interval', '0.5'];
   const whole = join(store, 'forgetful.jsonl');
-  const breachIn = () => checkTrace(readPlacedTrace(whole)).breach;
+  const breachIn = () => checkTrace(readLocatedTrace(whole)).violation;
   const all = [...flags, ...kills, '--trace', whole];
   const ended = await runHarnessUntil(linKv, all, ['--in-memory'], () => breachIn() !== null);
   const breach = breachIn();
@@ -188,15 +188,15 @@ deepTest(
     await runOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
     const first = readFileSync(own, 'utf8');
     assert.equal(startsIn(own), 1);
-    assert.equal(checkTrace(readPlacedTrace(own)).breach, null);
+    assert.equal(checkTrace(readLocatedTrace(own)).violation, null);
 
     // The kill could have come in the middle of a line.
     writeFileSync(own, `${first}{"timeMs":12,"kind":"st`);
     await runOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
     assert.ok(readFileSync(own, 'utf8').startsWith(first), 'what was there stays');
     assert.equal(startsIn(own), 2);
-    const judgement = checkTrace(readPlacedTrace(own));
-    assert.equal(judgement.breach, null, JSON.stringify(judgement.breach));
+    const judgement = checkTrace(readLocatedTrace(own));
+    assert.equal(judgement.violation, null, JSON.stringify(judgement.violation));
     assert.ok(judgement.hasInvariants && judgement.committed >= 3);
 
     await runOnce(path, { RAFTWRIGHT_RUN: 'two' }, data);

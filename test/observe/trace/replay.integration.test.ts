@@ -15,8 +15,8 @@ import {
   encodeEvent,
   encodeHeader,
   type NodeEvent,
-  ReplayDifference,
-  readPlacedTrace,
+  ReplayMismatchError,
+  readLocatedTrace,
   readTrace,
   summaryOf,
   type TraceEvent,
@@ -25,7 +25,7 @@ import { deepTest } from '../../support/tiers.ts';
 import { fileOf, simulatedTrace } from './simulated.ts';
 
 const checkLines = (lines: readonly string[]): TraceCheckResult =>
-  checkTrace(readPlacedTrace(fileOf(lines)));
+  checkTrace(readLocatedTrace(fileOf(lines)));
 
 deepTest('simulated runs with crashes replay identically and satisfy all invariants', async () => {
   let starts = 0;
@@ -36,7 +36,7 @@ deepTest('simulated runs with crashes replay identically and satisfy all invaria
     const { result, lines } = await simulatedTrace(seed, changes);
     assert.equal(result.verdict, 'valid');
     const judgement = checkLines(lines);
-    assert.equal(judgement.breach, null, `seed ${seed}`);
+    assert.equal(judgement.violation, null, `seed ${seed}`);
     assert.equal(judgement.steps, result.counts.steps);
     assert.equal(judgement.leaders, result.counts.elections);
     assert.equal(judgement.committed, result.counts.committed);
@@ -75,7 +75,7 @@ test('a state machine violation is traced, while the Raft replay still satisfies
   assert.deepEqual(broken, [
     { timeMs: roundMs(timeMs), kind: 'broken', rule, node: violation.node, detail },
   ]);
-  assert.equal(checkLines(trace).breach, null, 'the cores have kept their rules');
+  assert.equal(checkLines(trace).violation, null, 'the cores have kept their rules');
 });
 
 test('a replayed Raft core can be inspected at any event, and matches the traced state', async () => {
@@ -216,10 +216,10 @@ test('trace checking detects a tampered trace', async (t) => {
   for (const { what, change, skip = 0, rule, isAtOnce = false } of tamperings) {
     await t.test(`trace checking detects ${what}`, () => {
       const changed = tampered(lines, change, skip);
-      const { breach } = checkLines(changed.lines);
-      assert.ok(breach !== null, 'nothing was noticed');
-      assert.match(breach.rule, rule);
-      const line = Number(breach.place.split(':').at(-1));
+      const { violation } = checkLines(changed.lines);
+      assert.ok(violation !== null, 'nothing was noticed');
+      assert.match(violation.rule, rule);
+      const line = Number(violation.location.split(':').at(-1));
       if (isAtOnce) assert.equal(line, changed.at + 1);
       else assert.ok(line > changed.at, `${line} is before ${changed.at + 1}`);
     });
@@ -234,11 +234,11 @@ test('a replay mismatch reports both the actual and the traced effect', async ()
   const replay = new CoreReplay(start);
   assert.throws(
     () => replay.drain({ effects: [{ kind: 'halt', reason: 'none' }] }),
-    new ReplayDifference('n1 emits nothing where the trace has {"kind":"halt","reason":"none"}'),
+    new ReplayMismatchError('n1 emits nothing where the trace has {"kind":"halt","reason":"none"}'),
   );
   const state = { ...start.state, term: 9 };
   assert.throws(
     () => replay.step({ input: { kind: 'tick' }, state }),
-    new ReplayDifference('n1 has term 0, but had 9 in the trace'),
+    new ReplayMismatchError('n1 has term 0, but had 9 in the trace'),
   );
 });

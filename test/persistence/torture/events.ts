@@ -2,7 +2,7 @@
 
 import type {
   ExpectedWrites,
-  Pending,
+  PendingWrite,
 } from '../../../src/persistence/conformance/expected-writes.ts';
 import type { StoredState, StoreWrite } from '../../../src/persistence/log-store.ts';
 import type { SnapshotMeta } from '../../../src/raft/index.ts';
@@ -43,7 +43,7 @@ export interface RunSummary {
 
 /** Replays the writer process's output into `expected`, to determine what the store must contain. */
 export function recordEvents(expected: ExpectedWrites, lines: readonly string[]): RunSummary {
-  const writes = new Map<number, Pending>();
+  const writes = new Map<number, PendingWrite>();
   const saves = new Map<number, ReturnType<ExpectedWrites['submitSnapshot']>>();
   let fault: string | null = null;
   let failure: string | null = null;

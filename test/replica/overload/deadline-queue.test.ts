@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../src/lab/ground/time/virtual-clock.ts';
-import { DeadlineQueue, type Queued } from '../../../src/replica/overload/deadline-queue.ts';
+import { DeadlineQueue, type QueuedRequest } from '../../../src/replica/overload/deadline-queue.ts';
 
 const serviceMs = 10;
 
-interface Request extends Queued {
+interface Request extends QueuedRequest {
   outcome?: string;
   tookMs?: number;
 }
@@ -26,12 +26,12 @@ function setUp({ isStalled = false, slowUntilMs = 0 } = {}) {
     isBusy = true;
     clock.after(serviceMs, () => {
       end(request, clock.now() <= request.deadlineMs ? 'done' : 'late');
-      queue.noteServed(1, serviceMs);
+      queue.recordServed(1, serviceMs);
       isBusy = false;
       serve();
     });
   };
-  const send = (timeoutMs: number, fields: Partial<Queued> = {}): Request => {
+  const send = (timeoutMs: number, fields: Partial<QueuedRequest> = {}): Request => {
     const startMs = clock.now();
     const deadlineMs = startMs + timeoutMs;
     const request = { client: 'a', cost: 1, startMs, deadlineMs, latestMs: deadlineMs, ...fields };
@@ -39,8 +39,11 @@ function setUp({ isStalled = false, slowUntilMs = 0 } = {}) {
     serve();
     return request;
   };
-  const burst = (count: number, timeoutMs: number, fields: Partial<Queued> = {}): Request[] =>
-    Array.from({ length: count }, () => send(timeoutMs, fields));
+  const burst = (
+    count: number,
+    timeoutMs: number,
+    fields: Partial<QueuedRequest> = {},
+  ): Request[] => Array.from({ length: count }, () => send(timeoutMs, fields));
   const flood = async (factor: number, ms: number, timeoutMs = 1000): Promise<Request[]> => {
     const requests: Request[] = [];
     const cancel = clock.every(serviceMs, () => requests.push(...burst(factor, timeoutMs)));
@@ -131,7 +134,11 @@ test('DeadlineQueue extends deadlines while large messages are transferring slow
 });
 
 test("DeadlineQueue limits a client's round-robin turn to turnCost and to requests queued before the turn", () => {
-  const queue = new DeadlineQueue<Queued>({ clock: new VirtualClock(), onDrop() {}, turnCost: 3 });
+  const queue = new DeadlineQueue<QueuedRequest>({
+    clock: new VirtualClock(),
+    onDrop() {},
+    turnCost: 3,
+  });
   const add = (client: string): void =>
     queue.add({ client, cost: 1, startMs: 0, deadlineMs: 1, latestMs: 1 });
   for (const client of 'aabbbb') add(client);

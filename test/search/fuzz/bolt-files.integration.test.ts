@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { nextInteger } from '../../../src/raft/index.ts';
-import { BoltFault } from '../../../src/store/bolt/index.ts';
+import { BoltError } from '../../../src/store/bolt/index.ts';
 import { contentsOf, written } from '../../store/bolt/files.ts';
 import { several } from './generators.ts';
 import { fuzz } from './harness.ts';
@@ -28,7 +28,7 @@ fuzz<Uint8Array>({
     try {
       contentsOf(Buffer.from(bytes));
     } catch (error) {
-      assert.ok(error instanceof BoltFault, `refused by ${String(error)}`);
+      assert.ok(error instanceof BoltError, `refused by ${String(error)}`);
     }
   },
 });

@@ -8,8 +8,8 @@ import { type Method, serveCall } from '../../../src/rpc/grpc/server.ts';
 import { Connection } from '../../../src/rpc/http2/connection.ts';
 import { HeaderDecoder } from '../../../src/rpc/http2/header-decoder.ts';
 import { HeaderEncoder } from '../../../src/rpc/http2/header-encoder.ts';
-import { ConnectionFault, preface } from '../../../src/rpc/http2/protocol.ts';
-import { ProtobufFault } from '../../../src/rpc/protobuf/reader.ts';
+import { ConnectionError, preface } from '../../../src/rpc/http2/protocol.ts';
+import { ProtobufError } from '../../../src/rpc/protobuf/reader.ts';
 import { keyValue, putRequest, rangeRequest, txnRequest } from '../../../src/store/api/kv.ts';
 import { framed } from '../../rpc/framed.ts';
 import { happens, pick, several, someText } from './generators.ts';
@@ -42,7 +42,7 @@ fuzz<{ readonly type: number; readonly bytes: Uint8Array }>({
     try {
       message = messages.decode(bytes);
     } catch (error) {
-      assert.ok(error instanceof ProtobufFault, String(error));
+      assert.ok(error instanceof ProtobufError, String(error));
       return;
     }
     assert.deepEqual(messages.decode(messages.encode(message)), message);
@@ -73,7 +73,7 @@ fuzz<readonly Uint8Array[]>({
     try {
       for (const block of blocks) decoder.decode(Buffer.from(block));
     } catch (error) {
-      assert.ok(error instanceof ConnectionFault, String(error));
+      assert.ok(error instanceof ConnectionError, String(error));
     }
   },
 });

@@ -14,10 +14,10 @@ import {
   encodeEvent,
   encodeHeader,
   mergeTraces,
-  readPlacedTrace,
+  readLocatedTrace,
   shivizLines,
-  TraceFault,
-  withoutPlaces,
+  TraceError,
+  withoutLocations,
 } from '../../../src/observe/trace/index.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import { happens } from './generators.ts';
@@ -73,10 +73,11 @@ fuzz({
   check(text) {
     writeFileSync(path, text);
     try {
-      const trace = mergeTraces([readPlacedTrace(path)]);
+      const trace = mergeTraces([readLocatedTrace(path)]);
       const judgement = checkTrace(trace);
-      if (judgement.breach !== null) assert.match(judgement.breach.place, /trace\.jsonl:\d+$/);
-      const { events } = withoutPlaces(trace);
+      if (judgement.violation !== null)
+        assert.match(judgement.violation.location, /trace\.jsonl:\d+$/);
+      const { events } = withoutLocations(trace);
       const teller = new TraceFormatter({ isAll: true, hasNetwork: false });
       for (const event of events) assert.ok(Array.isArray(teller.format(event)));
       const describe = (): string => '';
@@ -86,7 +87,7 @@ fuzz({
         }
       }
     } catch (error) {
-      if (!(error instanceof TraceFault)) throw error;
+      if (!(error instanceof TraceError)) throw error;
       assert.match(error.message, /^\S+trace\.jsonl(:\d+)?: /);
     }
   },

@@ -10,7 +10,7 @@ import type { Packet } from '../../../src/replica/index.ts';
 import type { TypedFields } from '../../../src/replica/relaying/packet-fields.ts';
 import { decodePacket, encodePacket, parseMessageFields } from '../../../src/transport/packets.ts';
 import {
-  FrameFault,
+  FrameError,
   type FrameKind,
   FrameReader,
   frame,
@@ -78,7 +78,7 @@ fuzz<readonly Uint8Array[]>({
       try {
         return read(parts);
       } catch (error) {
-        assert.ok(error instanceof FrameFault, String(error));
+        assert.ok(error instanceof FrameError, String(error));
         return 'refused';
       }
     };

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { BoltFault, BoltWriter, Planner } from '../../../src/store/bolt/index.ts';
+import { BoltError, BoltWriter, Planner } from '../../../src/store/bolt/index.ts';
 import { type Buckets, contentsOf, written } from './files.ts';
 
 const numbered = (count: number, bytes: (at: number) => number) =>
@@ -66,7 +66,7 @@ test('a corrupt bbolt file is rejected, unless the corruption is in a value or i
     try {
       contentsOf(damaged);
     } catch (error) {
-      assert.ok(error instanceof BoltFault, `byte ${at}: ${error}`);
+      assert.ok(error instanceof BoltError, `byte ${at}: ${error}`);
       found++;
     }
   }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { metaChecksum, metaFields } from '../../../src/store/bolt/format.ts';
-import { BoltFault, ChangingReader } from '../../../src/store/bolt/index.ts';
+import { BoltError, ChangingReader } from '../../../src/store/bolt/index.ts';
 import { written } from './files.ts';
 
 const entries = Array.from(
@@ -56,5 +56,5 @@ test('ChangingReader gives up on a bbolt file that changes on every read, and re
   const damaged = written([['key', entries]]).fill(0, 5 * 4096, 6 * 4096);
   const read = (offset: number, bytes: number) => damaged.subarray(offset, offset + bytes);
   const reader = new ChangingReader({ bytes: damaged.length, read });
-  assert.throws(() => [...reader.entries('key')], BoltFault);
+  assert.throws(() => [...reader.entries('key')], BoltError);
 });

@@ -18,20 +18,20 @@ import { StoreRefusal } from '../../../src/persistence/index.ts';
 import { embeddingOf, type StoreOptions } from '../../../src/store/embedded/options.ts';
 import { linkProblem } from '../../../src/store/server/cluster/link-problems.ts';
 import {
-  lostData,
-  noAnswer,
+  joinFailedError,
+  lostDataError,
+  memberRemovedError,
   noMajority,
+  noResponse,
   notAdded,
-  notJoined,
-  wasRemoved,
 } from '../../../src/store/server/cluster/remedies.ts';
-import { defaults, switches } from '../../../src/store/server/config/flag-table.ts';
+import { booleanDefaults, defaults } from '../../../src/store/server/config/flag-table.ts';
 import { parseMemberFlags } from '../../../src/store/server/config/flags.ts';
 import { quotaRemedy } from '../../../src/store/server/health/conditions.ts';
 import { remedyOf } from '../../../src/store/server/health/file-problems.ts';
 import { failureOf } from '../../../src/store/server/log/advice.ts';
-import { forProgrammer } from '../../../src/store/thread/wording.ts';
-import { ConnectionFault } from '../../../src/transport/index.ts';
+import { renderForProgrammer } from '../../../src/store/thread/wording.ts';
+import { ConnectionError } from '../../../src/transport/index.ts';
 import { quotaError } from '../../common/quota-error.ts';
 import { repositoryFile } from '../../support/process.ts';
 
@@ -41,7 +41,7 @@ const render = (
   text: Text,
   options: StoreOptions<unknown> = {},
   endpoint: string | null = 'http://h:1',
-): string => forProgrammer(text, embeddingOf(options), endpoint);
+): string => renderForProgrammer(text, embeddingOf(options), endpoint);
 
 test('messages refer to flags and etcdctl in a server, and to options and npx raftwright when embedded', () => {
   for (const [text, operator, programmer] of [
@@ -91,7 +91,7 @@ function* remedies(): Iterable<Text> {
         'noCertificate',
         'handshake',
       ] as const
-    ).map((code) => ({ reason: code, cause: new ConnectionFault(code, code) })),
+    ).map((code) => ({ reason: code, cause: new ConnectionError(code, code) })),
     ...[
       'its certificate has expired',
       'its certificate is not valid yet',
@@ -113,7 +113,7 @@ function* remedies(): Iterable<Text> {
     yield remedyOf(prospect, flags);
   }
   yield failureOf(new StoreRefusal('damaged', 'd/f', 'it has changed', 'd'), 'd').text;
-  yield failureOf(lostData('it is empty', flags), 'd').text;
+  yield failureOf(lostDataError('it is empty', flags), 'd').text;
   yield quotaRemedy;
 }
 
@@ -138,7 +138,7 @@ test('message templates refer only to existing flags, and never render a doubled
   const names = source.match(/(?<=\b(?:setting|bareSetting)\(')[^']*/g) ?? [];
   assert.ok(names.length > 50);
   assert.deepEqual(
-    names.filter((name) => !(name in defaults || name in switches)),
+    names.filter((name) => !(name in defaults || name in booleanDefaults)),
     [],
   );
   assert.equal(source.match(/\b(its|an?|the|same|another|this|no|own|new) \$\{setting\(.*/g), null);
@@ -163,11 +163,11 @@ test('each startup failure has an error code, and user-supplied strings do not a
       [refusal('otherNode'), 'DIRECTORY_MISMATCH'],
       [refusal('newerFormat'), 'VERSION_TOO_OLD'],
       [refusal('failed', full), 'EDQUOT'],
-      [lostData('it is empty', flags), 'DIRECTORY_LOST'],
-      [wasRemoved(flags), 'MEMBER_REMOVED'],
-      [notJoined(notAdded(flags), []), 'MEMBER_NOT_ADDED'],
-      [notJoined(noAnswer, [words]), 'NO_MAJORITY'],
-      [notJoined(noMajority, [words]), 'NO_MAJORITY'],
+      [lostDataError('it is empty', flags), 'DIRECTORY_LOST'],
+      [memberRemovedError(flags), 'MEMBER_REMOVED'],
+      [joinFailedError(notAdded(flags), []), 'MEMBER_NOT_ADDED'],
+      [joinFailedError(noResponse, [words]), 'NO_MAJORITY'],
+      [joinFailedError(noMajority, [words]), 'NO_MAJORITY'],
       [new Error(words, { cause: full }), 'EDQUOT'],
       [new Error(words), 'FAILED'],
     ] as const) {

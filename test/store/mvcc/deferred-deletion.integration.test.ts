@@ -55,7 +55,7 @@ function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
   for (const key of [rest.from, ...Array.from({ length: 25 }, () => keys[draw(keys.length)])]) {
     const put = putOf(key as string, 'v'.repeat(draw(2000)));
     for (const each of [keyspace, direct]) {
-      each.usesNewForms = true;
+      each.usesNewFormat = true;
       runSync(each.put(put));
     }
   }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deleted } from '../../../src/store/mvcc/history.ts';
+import { tombstoneOf } from '../../../src/store/mvcc/history.ts';
 import { RecentChanges } from '../../../src/store/mvcc/recent-changes.ts';
 import { bytesOf } from '../../../src/store/mvcc/versions.ts';
 
-const change = { key: 'a', replaced: 0, isDeletion: false, after: deleted('a', 1) };
+const change = { key: 'a', replaced: 0, isDeletion: false, after: tombstoneOf('a', 1) };
 
 /** Creates a buffer with room for three changes. */
 function setUp() {

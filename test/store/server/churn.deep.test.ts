@@ -184,7 +184,7 @@ deepTest('memory stays flat while tokens are created and removed', async (contex
       tokens.addLocal({ user: 'anna', since }, access.revision, newSecret(randomBytes));
     if (round % 2 === 0) await clock.advance(1000 * TTL);
     else access.changePassword('anna', '');
-    tokens.deleteEnded(access);
+    tokens.deleteInvalid(access);
     collectAll();
     const { heapUsed, external } = process.memoryUsage();
     bytes.push([heapUsed, external]);

@@ -7,7 +7,7 @@ import { ActiveFaults } from '../../../src/lab/simulate/store/active-faults.ts';
 import { Connection } from '../../../src/lab/simulate/store/connection.ts';
 import { Machine, peerUrlOf } from '../../../src/lab/simulate/store/machine.ts';
 import { Rng } from '../../../src/lab/simulate/store/rng.ts';
-import type { DrawnThresholds } from '../../../src/lab/simulate/store/thresholds.ts';
+import type { RandomThresholds } from '../../../src/lab/simulate/store/thresholds.ts';
 import { World } from '../../../src/lab/simulate/store/world.ts';
 import type { MessageType } from '../../../src/rpc/protobuf/message-type.ts';
 import type { Member } from '../../../src/store/server/member/member.ts';
@@ -18,7 +18,7 @@ export interface FarOptions {
   readonly linkOf: (from: string, to: string) => Partial<Link>;
   readonly flags?: readonly string[];
   readonly seed?: number;
-  readonly thresholds?: DrawnThresholds;
+  readonly thresholds?: RandomThresholds;
 }
 
 export class FarCluster {

@@ -1,5 +1,5 @@
 import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
-import type { Announce } from '../../../src/store/server/machine/events.ts';
+import type { EmitEvent } from '../../../src/store/server/machine/events.ts';
 import { StoreMachine } from '../../../src/store/server/machine/store-machine.ts';
 import { copyVersions } from '../mvcc/copy-versions.ts';
 import { versionsInMemory } from '../mvcc/in-memory.ts';
@@ -8,7 +8,7 @@ import { versionsInMemory } from '../mvcc/in-memory.ts';
 export class MachineInMemory extends StoreMachine {
   readonly #tables: { versions: Keyspace['versions'] };
 
-  constructor(announce?: Announce) {
+  constructor(announce?: EmitEvent) {
     const tables = { versions: versionsInMemory() };
     super(() => new Keyspace(tables.versions), null, announce);
     this.#tables = tables;

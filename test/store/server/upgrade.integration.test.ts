@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { clusterVersion, ownLevel } from '../../../src/store/server/config/version.ts';
+import { clusterVersion, maxSupportedLevel } from '../../../src/store/server/config/version.ts';
 import { earlierLevel, earlierVersion } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';
 import { Writers } from './writers.ts';
@@ -55,7 +55,7 @@ test('a rolling upgrade loses no writes', async () => {
   await change(members, writers, 1, program);
   assert.ok(await haveLevel(members, earlierLevel));
   await change(members, writers, 2, program);
-  while (!(await haveLevel(members, ownLevel)));
+  while (!(await haveLevel(members, maxSupportedLevel)));
   for (const at of [0, 1, 2]) await members.untilLogged(at, /is admitted to its cluster/);
   await writers.end();
   assert.deepEqual(await idsOf(members), ids, 'clients know the same IDs');
@@ -74,7 +74,7 @@ test('a rolling upgrade loses no writes', async () => {
 
 test('a new member that runs an older version does not become a voter, and logs the required version', async () => {
   const members = await Members.start(1);
-  while (!(await haveLevel(members, ownLevel)));
+  while (!(await haveLevel(members, maxSupportedLevel)));
   members.program = await earlierVersion();
   await members.add(/too old for the cluster/);
   // If the old member had become a voter, the cluster would lack a quorum for these writes.

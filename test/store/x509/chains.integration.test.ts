@@ -13,7 +13,11 @@ import { connectSecurely } from '../../../src/store/client/tls-connect.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
 import { readCertificates } from '../../../src/store/server/tls/certificates.ts';
-import { askNode, parseAddress, type Reply } from '../../../src/transport/index.ts';
+import {
+  type DiscoveryReply,
+  discoverMembers,
+  parseAddress,
+} from '../../../src/transport/index.ts';
 import { Child } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 import {
@@ -92,7 +96,7 @@ test('the client port accepts exactly the certificate chains that etcd accepts',
 
 const question = { cluster: 'test', from: 'a', clock, timeoutMs: 1 };
 
-function isAnswer(reply: Reply, fault: RegExp | null): boolean {
+function isAnswer(reply: DiscoveryReply, fault: RegExp | null): boolean {
   if (reply.kind !== 'answer' && fault !== null) assert.match(reply.reason, fault);
   return reply.kind === 'answer';
 }
@@ -108,7 +112,7 @@ async function startPeer(t: TestContext, tls: ReturnType<typeof settings | typeo
 test('the peer port accepts the same certificate chains as etcd, and sends the reason for a rejection', async (t) => {
   const { address } = await startPeer(t, settings('peer'));
   await compare(inboundCases, 'clientAuth', async (each) => {
-    const reply = await askNode({ ...question, address, tls: presenting(each) });
+    const reply = await discoverMembers({ ...question, address, tls: presenting(each) });
     return isAnswer(reply, each.faultOf('clientAuth'));
   });
 });
@@ -121,7 +125,10 @@ test('a member that dials a peer accepts the same certificate chains as etcd', a
   const tls = settings('peer');
   await compare(cases, 'serverAuth', async (each) => {
     network.renewTls(presenting(each));
-    return isAnswer(await askNode({ ...question, address, tls }), each.faultOf('serverAuth'));
+    return isAnswer(
+      await discoverMembers({ ...question, address, tls }),
+      each.faultOf('serverAuth'),
+    );
   });
 });
 
@@ -136,7 +143,7 @@ test('two members connect if etcd accepts both of their certificate chains', asy
     network.renewTls(tls);
     const versions = [tls, { ...tls, maxVersion: 'TLSv1.2' } as const];
     const replies = await Promise.all(
-      versions.map((it) => askNode({ ...question, address, tls: it })),
+      versions.map((it) => discoverMembers({ ...question, address, tls: it })),
     );
     return replies.every(({ kind }) => kind === 'answer');
   });
@@ -216,7 +223,7 @@ test('a member or client does not send its CA, whose serial number may be in a C
   const { address } = await startPeer(t, tls);
   const { options } = readTls({ ca: root.cert, cert: own.cert, key: own.key });
   for (const outbound of [settings('peer'), { ca: options.ca, cert: options.cert, key: own.key }]) {
-    assert.equal((await askNode({ ...question, address, tls: outbound })).kind, 'answer');
+    assert.equal((await discoverMembers({ ...question, address, tls: outbound })).kind, 'answer');
   }
 });
 

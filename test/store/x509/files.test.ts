@@ -5,7 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
 import {
   certificatesIn,
-  isCutOff,
+  isTruncatedPem,
   keyIn,
   pemOf,
   revokedIn,
@@ -23,7 +23,7 @@ test('a # before any line of a PEM certificate disables only that certificate', 
   const edited = lines.map((_, at) => `${lines.with(at, `#${lines[at]}`).join('\n')}\n`);
   for (const off of [...edited, commented(old.cert)]) {
     assert.deepEqual(found(off + current.cert + off), [current.cert]);
-    assert.equal(isCutOff(current.cert + off), false);
+    assert.equal(isTruncatedPem(current.cert + off), false);
   }
 });
 
@@ -61,9 +61,9 @@ test('the error for a PEM file without a certificate explains the likely cause',
 test('a partly written PEM file is recognized as truncated', () => {
   const whole = old.cert + current.cert.trimEnd();
   for (let end = old.cert.length + '-----BEGIN '.length + 1; end < whole.length; end++) {
-    assert.ok(isCutOff(whole.slice(0, end)), `${end}`);
+    assert.ok(isTruncatedPem(whole.slice(0, end)), `${end}`);
   }
-  assert.equal(isCutOff(whole), false);
+  assert.equal(isTruncatedPem(whole), false);
 });
 
 test('a PEM revocation list can be commented out with #, but is never silently skipped after any other edit', () => {

@@ -12,7 +12,7 @@ import type * as Trusting from '../../../src/store/client/tls-connect.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
 import type * as Certificates from '../../../src/store/server/tls/certificates.ts';
-import { askNode, parseAddress } from '../../../src/transport/index.ts';
+import { discoverMembers, parseAddress } from '../../../src/transport/index.ts';
 import { connectTo } from '../../../src/transport/tcp/hello.ts';
 import { repositoryFile } from '../../support/process.ts';
 import {
@@ -173,7 +173,9 @@ test('the peer port rejects untrusted certificates even if the built-in verifier
   t.after(() => links.close());
   const address = parseAddress(addresses['b'] ?? '');
   const question = { cluster: 'test', from: 'a', clock, timeoutMs: 1, address };
-  await assertVerdicts(async (tls) => (await askNode({ ...question, tls })).kind === 'answer');
+  await assertVerdicts(
+    async (tls) => (await discoverMembers({ ...question, tls })).kind === 'answer',
+  );
 });
 
 test('a member dialing a peer rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {

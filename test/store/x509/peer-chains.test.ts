@@ -38,7 +38,7 @@ function fakeSockets(isLeaking: boolean) {
         return chain;
       },
     };
-    return chains.faultOf(socket as unknown as TLSSocket, check)?.text ?? null;
+    return chains.failureOf(socket as unknown as TLSSocket, check)?.text ?? null;
   };
   return { call, counts };
 }

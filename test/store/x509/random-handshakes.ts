@@ -139,7 +139,7 @@ function randomSpec(rng: Rng, extensions: readonly Extension[]): CertificateSpec
 }
 
 function randomCa(rng: Rng, issuer: Issued | null): Issued {
-  const some = rng.some(1 + rng.below(2), () => rng.pick(constraints));
+  const some = rng.times(1 + rng.below(2), () => rng.pick(constraints));
   const limits = [has.constraints(some), has.constraints([], some), has.authority(rng.below(2))];
   const order = randomSpec(rng, rng.chance(0.35) ? [rng.pick(limits)] : []);
   return issueCa(issuer, { ...order, hash: rng.chance(0.03) ? 'sha1' : 'sha256' });

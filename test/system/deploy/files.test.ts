@@ -11,9 +11,9 @@ const members = [...composeContainers, ...pods(), ...pods({ 'cluster-state': 'ex
 
 test('each container in deploy/ has valid flags, and keeps its data directory on its volume', () => {
   for (const { command, env, volumePath } of [plainContainer, ...members]) {
-    const { dataDir, remarks } = parseMemberFlags(command.slice(2), env);
+    const { dataDir, notices } = parseMemberFlags(command.slice(2), env);
     assert.ok(dataDir.startsWith(`${volumePath}/`), dataDir);
-    assert.deepEqual(remarks, []);
+    assert.deepEqual(notices, []);
   }
 });
 

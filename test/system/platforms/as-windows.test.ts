@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { shellWord } from '../../../src/common/shell-word.ts';
+import { shellQuote } from '../../../src/common/shell-word.ts';
 import { launchOf } from '../../../src/lab/teach/course/launch.ts';
 import { nodeDisk } from '../../../src/persistence/index.ts';
 import { replaceFile } from '../../../src/store/server/directory/files.ts';
@@ -72,5 +72,5 @@ test('on Windows, the course grader finds programs by their executable file exte
 
 test('on Windows, printed commands use Windows quoting', (t) => {
   pretendWindows(t);
-  assert.deepEqual(['C:\\a\\node.py', 'my raft'].map(shellWord), ['C:\\a\\node.py', '"my raft"']);
+  assert.deepEqual(['C:\\a\\node.py', 'my raft'].map(shellQuote), ['C:\\a\\node.py', '"my raft"']);
 });

@@ -20,38 +20,41 @@ const emptySums: Sums = { count: 0, sum: 0, negative: 0, positive: 0 };
 export class AddSums {
   /** All add operations, sorted by invocation time. */
   readonly #adds: readonly CounterAdd[];
-  readonly #untilInvoked: readonly Sums[];
+  readonly #sumsByInvocation: readonly Sums[];
   /** The acknowledged add operations, sorted by completion time. */
-  readonly #ended: readonly CounterAdd[];
-  readonly #untilEnded: readonly Sums[];
+  readonly #acknowledged: readonly CounterAdd[];
+  readonly #sumsByCompletion: readonly Sums[];
   /** The add operations with an unknown outcome, sorted by invocation time. */
-  readonly #uncertain: readonly CounterAdd[];
+  readonly #indeterminate: readonly CounterAdd[];
 
   /** @param adds the add operations that did not fail, sorted by invocation time */
   constructor(adds: readonly CounterAdd[]) {
     this.#adds = adds;
-    this.#untilInvoked = prefixSums(adds);
+    this.#sumsByInvocation = prefixSums(adds);
     const isCertain = (add: CounterAdd): boolean => endRank(add) < Number.POSITIVE_INFINITY;
-    this.#ended = adds.filter(isCertain).sort((a, b) => endRank(a) - endRank(b));
-    this.#untilEnded = prefixSums(this.#ended);
-    this.#uncertain = adds.filter((add) => !isCertain(add));
+    this.#acknowledged = adds.filter(isCertain).sort((a, b) => endRank(a) - endRank(b));
+    this.#sumsByCompletion = prefixSums(this.#acknowledged);
+    this.#indeterminate = adds.filter((add) => !isCertain(add));
   }
 
   /** Returns the totals of the add operations invoked before history position `rank`. */
   invokedBefore(rank: number): Sums {
-    return this.#untilInvoked[this.#placeInvoked(rank)] ?? emptySums;
+    return this.#sumsByInvocation[this.#countInvokedBefore(rank)] ?? emptySums;
   }
 
   /** Returns the totals of the add operations acknowledged before history position `rank`. */
   endedBefore(rank: number): Sums {
-    return this.#untilEnded[this.#placeEnded(rank)] ?? emptySums;
+    return this.#sumsByCompletion[this.#countEndedBefore(rank)] ?? emptySums;
   }
 
   /**
    * Returns the totals of the add operations invoked after history position `after` and acknowledged before `before`.
    */
   within(after: number, before: number): Sums {
-    const invoked = this.#adds.slice(this.#placeInvoked(after), this.#placeInvoked(before));
+    const invoked = this.#adds.slice(
+      this.#countInvokedBefore(after),
+      this.#countInvokedBefore(before),
+    );
     return prefixSums(invoked.filter((add) => endRank(add) < before)).at(-1) ?? emptySums;
   }
 
@@ -59,24 +62,30 @@ export class AddSums {
    * Returns the add operations that were invoked before history position `invokedBefore` and were still unacknowledged
    * at position `notEndedBefore`. Returns null if there are more than `max`.
    */
-  open(invokedBefore: number, notEndedBefore: number, max: number): readonly CounterAdd[] | null {
+  unacknowledged(
+    invokedBefore: number,
+    notEndedBefore: number,
+    max: number,
+  ): readonly CounterAdd[] | null {
     const all = this.invokedBefore(invokedBefore).count - this.endedBefore(notEndedBefore).count;
     if (all > max) return null;
-    const open = this.#uncertain.filter(({ invoked }) => invoked.rank < invokedBefore);
-    for (let at = this.#placeEnded(notEndedBefore); open.length < all; at++) {
-      const add = this.#ended[at];
+    const unacknowledged = this.#indeterminate.filter(
+      ({ invoked }) => invoked.rank < invokedBefore,
+    );
+    for (let at = this.#countEndedBefore(notEndedBefore); unacknowledged.length < all; at++) {
+      const add = this.#acknowledged[at];
       if (add === undefined) break;
-      if (add.invoked.rank < invokedBefore) open.push(add);
+      if (add.invoked.rank < invokedBefore) unacknowledged.push(add);
     }
-    return open;
+    return unacknowledged;
   }
 
-  #placeInvoked(rank: number): number {
+  #countInvokedBefore(rank: number): number {
     return partitionPoint(this.#adds, ({ invoked }) => invoked.rank < rank);
   }
 
-  #placeEnded(rank: number): number {
-    return partitionPoint(this.#ended, (add) => endRank(add) < rank);
+  #countEndedBefore(rank: number): number {
+    return partitionPoint(this.#acknowledged, (add) => endRank(add) < rank);
   }
 }
 

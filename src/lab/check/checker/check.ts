@@ -1,6 +1,6 @@
 /** Decides whether a history is linearizable. */
 
-import { checkOptionalsOf, describeValue, type OptionKinds } from '../../../common/options.ts';
+import { checkOptionalOptions, describeValue, type OptionKinds } from '../../../common/options.ts';
 import type { Contents, History, KeyHistory, Operation, Outcome } from './history.ts';
 import { orderingOf } from './ordering.ts';
 import {
@@ -11,7 +11,7 @@ import {
   type State,
   type Step,
 } from './register.ts';
-import { type Finding, search } from './search.ts';
+import { type SearchResult, search } from './search.ts';
 import { type Schedule, scheduleOf } from './segments.ts';
 
 /**
@@ -114,7 +114,7 @@ export function checkHistory(history: History, options: CheckOptions = {}): Chec
       `checkHistory needs { keys }, as returned by readHistory, but got ${describeValue(history)}`,
     );
   }
-  checkOptionalsOf('checkHistory', options, optionKinds);
+  checkOptionalOptions('checkHistory', options, optionKinds);
   const { strict = false, maxConfigurations = defaultMaxConfigurations } = options;
   const keys = history.keys.map((it) => checkKey(it, options, maxConfigurations));
   const operations = { ok: 0, fail: 0, info: 0, open: 0 };
@@ -122,10 +122,10 @@ export function checkHistory(history: History, options: CheckOptions = {}): Chec
     for (const { outcome } of key.operations) operations[outcome] += 1;
   }
   const configurations = keys.reduce((sum, it) => sum + it.configurations, 0);
-  return { verdict: overall(keys), strict, keys, operations, configurations };
+  return { verdict: overallVerdict(keys), strict, keys, operations, configurations };
 }
 
-function overall(keys: readonly KeyResult[]): Verdict {
+function overallVerdict(keys: readonly KeyResult[]): Verdict {
   if (keys.some((it) => it.verdict === 'invalid')) return 'invalid';
   return keys.some((it) => it.verdict === 'unknown') ? 'unknown' : 'valid';
 }
@@ -150,8 +150,8 @@ function checkKey(history: KeyHistory, rules: RegisterRules, maxConfigurations: 
 function counterexampleOf(
   { operations }: KeyHistory,
   { contents }: Register,
-  { segments, unseen }: Schedule,
-  { segment, before, possible }: Extract<Finding, { kind: 'contradiction' }>,
+  { segments, unobserved }: Schedule,
+  { segment, before, possible }: Extract<SearchResult, { kind: 'contradiction' }>,
 ): Counterexample {
   const { step } = segment.completes;
   const { operation } = step;
@@ -162,14 +162,14 @@ function counterexampleOf(
     if (placed.result !== undefined) state = placed.result;
     ordering.push({ operation: placed.operation, leaves: contentsOf(state) });
   }
-  const invoked = unseen.filter((it) => it.invoked < segment.rank);
+  const invoked = unobserved.filter((it) => it.invoked < segment.rank);
   const earlier = operations.filter((it) => it.invoked.rank < segment.rank);
   return {
     operation,
     ordering,
     // The search skips indeterminate operations that no client observed, but the register could also hold their values,
     // so include those. Exclude any value that would have made the failing operation valid.
-    possible: withUnseen(possible, invoked)
+    possible: withUnobserved(possible, invoked)
       .filter((it) => !step.admits(it))
       .map(contentsOf),
     concurrent: earlier.filter((it) => it !== operation && endOf(it) > operation.invoked.rank),
@@ -181,7 +181,7 @@ function counterexampleOf(
  * Adds to `possible` the register values that unobserved indeterminate operations could have produced, and returns them
  * sorted.
  */
-function withUnseen(possible: ReadonlySet<State>, unseen: readonly Step[]): readonly State[] {
+function withUnobserved(possible: ReadonlySet<State>, unseen: readonly Step[]): readonly State[] {
   const states = new Set(possible);
   for (const { kind, result } of unseen) {
     if (kind === 'write' && result !== undefined) states.add(result);

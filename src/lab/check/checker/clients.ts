@@ -2,7 +2,7 @@
  * Assigns numbers to the client processes in a history, and counts the events of other processes, such as the nemesis.
  */
 
-import { plainWord } from './event-fields.ts';
+import { normalizeName } from './event-fields.ts';
 import { MalformedHistory } from './history.ts';
 
 const nemesis = 'nemesis';
@@ -29,7 +29,7 @@ export class Clients {
 
   /** Records the function name (`f`) of a fault event, to detect whether nodes were killed. */
   noteFault(f: string): void {
-    if (plainWord(f) === 'kill') this.#hasKills = true;
+    if (normalizeName(f) === 'kill') this.#hasKills = true;
   }
 
   /** The number of non-client events, by process name. */
@@ -56,7 +56,7 @@ export class Clients {
       if (!Number.isSafeInteger(number) || number < 0) {
         throw new MalformedHistory(line, `process is ${process}, not a non-negative integer`);
       }
-      if (this.#names.size > 0) throw mixed(line);
+      if (this.#names.size > 0) throw mixedProcessIdsError(line);
       this.#hasNumbers = true;
       return number;
     }
@@ -70,13 +70,13 @@ export class Clients {
       this.#others.set(name, (this.#others.get(name) ?? 0) + 1);
       return undefined;
     }
-    if (this.#hasNumbers) throw mixed(line);
+    if (this.#hasNumbers) throw mixedProcessIdsError(line);
     this.#names.set(name, this.#names.size);
     return this.#names.size - 1;
   }
 }
 
-function mixed(line: number): MalformedHistory {
+function mixedProcessIdsError(line: number): MalformedHistory {
   return new MalformedHistory(
     line,
     'process is a number in some events, and a name or missing in others',

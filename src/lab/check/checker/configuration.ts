@@ -5,13 +5,13 @@ import type { InFlightStep } from './segments.ts';
 
 /** A linked list of the write and cas operations linearized so far, newest first. */
 export interface Trail {
-  readonly before: Trail | undefined;
-  readonly flight: InFlightStep;
+  readonly previous: Trail | undefined;
+  readonly inFlightStep: InFlightStep;
   /**
    * Whether the operation was appended to the linearization (`open`) or inserted before its latest write (`shadow`).
    * See `explore.ts`.
    */
-  readonly place: 'open' | 'shadow';
+  readonly placement: 'open' | 'shadow';
   /** The history position that the search had reached when it linearized this operation. */
   readonly rank: number;
 }
@@ -61,7 +61,7 @@ export const initialConfiguration: Configuration = {
  * at the same history position with the same register value. `a` dominates if it has satisfied at least the same
  * operations (`done`), has used up no others (`spent`), and allows at least the same insertions (`shadow`).
  */
-export function covers(a: Configuration, b: Configuration): boolean {
+export function dominates(a: Configuration, b: Configuration): boolean {
   return (a.done & b.done) === b.done && (a.spent & b.spent) === a.spent && a.shadow >= b.shadow;
 }
 

@@ -38,13 +38,13 @@ export type CounterDisorder =
   | { readonly kind: 'no-sum'; readonly read: CounterRead; readonly possible: Range };
 
 /** The number of preceding reads that each read is compared with. */
-const maxCompared = 16;
+const maxComparedReads = 16;
 
 /**
  * If more adds than this may or may not be visible to a read, its value is checked only against the minimum and maximum
  * sum.
  */
-const maxExact = 48;
+const maxExactAdds = 48;
 
 /** Returns the first linearizability violation found in a counter's history, or null. */
 export function findCounterDisorder(history: CounterHistory): CounterDisorder | null {
@@ -59,7 +59,7 @@ export function findCounterDisorder(history: CounterHistory): CounterDisorder | 
     while ((ended[before]?.completed.rank ?? Number.POSITIVE_INFINITY) < read.invoked.rank) {
       before++;
     }
-    for (const earlier of ended.slice(Math.max(0, before - maxCompared), before)) {
+    for (const earlier of ended.slice(Math.max(0, before - maxComparedReads), before)) {
       const possible = changeBetween(earlier, read, adds);
       const change = read.value - earlier.value;
       if (change < possible.from || change > possible.to) {
@@ -72,17 +72,17 @@ export function findCounterDisorder(history: CounterHistory): CounterDisorder | 
 
 function findWrongValue(read: CounterRead, adds: AddSums): CounterDisorder | null {
   const { invoked, completed, value } = read;
-  const asked = adds.invokedBefore(completed.rank);
+  const invokedSums = adds.invokedBefore(completed.rank);
   const certain = adds.endedBefore(invoked.rank);
   const acknowledged = certain.sum;
   const possible = {
-    from: acknowledged + asked.negative - certain.negative,
-    to: acknowledged + asked.positive - certain.positive,
+    from: acknowledged + invokedSums.negative - certain.negative,
+    to: acknowledged + invokedSums.positive - certain.positive,
   };
   if (value < possible.from || value > possible.to) {
     return { kind: 'stale', read, acknowledged, possible };
   }
-  const open = adds.open(completed.rank, invoked.rank, maxExact);
+  const open = adds.unacknowledged(completed.rank, invoked.rank, maxExactAdds);
   if (open === null) return null;
   const sums = reachableSums(
     acknowledged,
@@ -93,11 +93,11 @@ function findWrongValue(read: CounterRead, adds: AddSums): CounterDisorder | nul
 
 /** Returns the range by which the counter may have changed between two reads. */
 function changeBetween(first: CounterRead, second: CounterRead, adds: AddSums): Range {
-  const asked = adds.invokedBefore(second.completed.rank);
-  const over = adds.endedBefore(first.invoked.rank);
+  const invoked = adds.invokedBefore(second.completed.rank);
+  const endedEarlier = adds.endedBefore(first.invoked.rank);
   const certain = adds.within(first.completed.rank, second.invoked.rank);
   return {
-    from: certain.sum + asked.negative - over.negative - certain.negative,
-    to: certain.sum + asked.positive - over.positive - certain.positive,
+    from: certain.sum + invoked.negative - endedEarlier.negative - certain.negative,
+    to: certain.sum + invoked.positive - endedEarlier.positive - certain.positive,
   };
 }

@@ -90,13 +90,13 @@ export function checkCounter({ adds, reads }: CounterHistory): CounterFindings {
  * strictly.
  */
 function impossibleValues({ adds, reads }: CounterHistory): ImpossibleValue[] {
-  const asked = adds.filter(({ outcome }) => outcome !== 'fail');
+  const possibleAdds = adds.filter(({ outcome }) => outcome !== 'fail');
   const found: ImpossibleValue[] = [];
   const possible = { from: 0, to: 0 };
   let next = 0;
-  const inOrderOfEnds = [...reads].sort((a, b) => a.completed.rank - b.completed.rank);
-  for (const read of inOrderOfEnds) {
-    for (let add = asked[next]; add !== undefined; add = asked[++next]) {
+  const readsByCompletion = [...reads].sort((a, b) => a.completed.rank - b.completed.rank);
+  for (const read of readsByCompletion) {
+    for (let add = possibleAdds[next]; add !== undefined; add = possibleAdds[++next]) {
       if (add.invoked.rank > read.completed.rank) break;
       possible.from += Math.min(0, add.delta);
       possible.to += Math.max(0, add.delta);

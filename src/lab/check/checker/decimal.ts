@@ -22,7 +22,7 @@ export function canonicalDecimal(numeral: string): string {
 
   // The number is `digits` × 10^exponent, where `digits` is an integer without trailing zeros.
   const significant = `${whole}${fraction}`.replace(/^0+/, '');
-  const digits = withoutFinalZeros(significant);
+  const digits = trimTrailingZeros(significant);
   if (digits === '') return '0';
   const minus = sign === '-' ? '-' : '';
   const exponent =
@@ -41,7 +41,7 @@ export function canonicalDecimal(numeral: string): string {
 }
 
 /** Strips trailing zeros with a loop, because the pattern /0+$/ restarts at each zero, which is quadratic. */
-function withoutFinalZeros(digits: string): string {
+function trimTrailingZeros(digits: string): string {
   let end = digits.length;
   while (digits[end - 1] === '0') end--;
   return digits.slice(0, end);

@@ -27,15 +27,15 @@ export function describeResult(result: CheckResult): string {
 function summaryOf({ verdict, strict, keys, operations }: CheckResult): string {
   const count = operations.ok + operations.fail + operations.info + operations.open;
   const affected = keys.filter((it) => it.verdict === verdict).length;
-  const every = plural(keys.length, 'key');
-  const all = `${plural(count, 'operation')}${strict ? ', including the errors of failed ones' : ''}`;
+  const keysText = plural(keys.length, 'key');
+  const operationsText = `${plural(count, 'operation')}${strict ? ', including the errors of failed ones' : ''}`;
   switch (verdict) {
     case 'valid':
-      return `Linearizable: ${every}, ${all}.`;
+      return `Linearizable: ${keysText}, ${operationsText}.`;
     case 'invalid':
-      return `Not linearizable: ${affected} of ${every}, ${all}.`;
+      return `Not linearizable: ${affected} of ${keysText}, ${operationsText}.`;
     case 'unknown':
-      return `Unknown: gave up on ${affected} of ${every}, ${all}.`;
+      return `Unknown: gave up on ${affected} of ${keysText}, ${operationsText}.`;
   }
 }
 
@@ -66,7 +66,10 @@ function describeCounterexample(counterexample: Counterexample): readonly Paragr
   const { operation, ordering, possible, concurrent, refused } = counterexample;
   const paragraphs = [table([rowOf(operation)]), [whyNot(operation, possible)]];
   if (refused.length > 0) {
-    paragraphs.push(['Failed operations that would have written that value:'], latest(refused));
+    paragraphs.push(
+      ['Failed operations that would have written that value:'],
+      formatLatest(refused),
+    );
   }
   if (ordering.length > 0) {
     const shown = ordering.slice(-maxOperations);
@@ -80,14 +83,14 @@ function describeCounterexample(counterexample: Counterexample): readonly Paragr
       table(shown.map(rowOfPlacement)),
     );
   }
-  if (concurrent.length > 0) paragraphs.push(['Concurrent with it:'], latest(concurrent));
+  if (concurrent.length > 0) paragraphs.push(['Concurrent with it:'], formatLatest(concurrent));
   return paragraphs;
 }
 
 /**
  * Formats the most recent operations of a list as a table. Older operations are rarely relevant, and are only counted.
  */
-function latest(operations: readonly Operation[]): Paragraph {
+function formatLatest(operations: readonly Operation[]): Paragraph {
   const shown = table(operations.slice(-maxOperations).map(rowOf));
   const more = operations.length - shown.length;
   return more > 0 ? [...shown, `  and ${more} invoked before these`] : shown;
@@ -121,7 +124,7 @@ function rowOf(operation: Operation): Row {
   return [
     `process ${process}`,
     showOperation(operation),
-    showPlaces(invoked, completed),
+    showPositions(invoked, completed),
     showTimes(invoked, completed),
   ];
 }
@@ -133,18 +136,18 @@ function rowOfPlacement({ operation, leaves }: Placement): Row {
 /** Formats an operation, for example `read 3`, `write 1 (info)` or `cas 1 to 2 (fail)`. */
 export function showOperation(operation: Operation): string {
   const { f, outcome, observation } = operation;
-  const ending = outcome === 'ok' ? '' : ` (${observation ?? outcome})`;
+  const suffix = outcome === 'ok' ? '' : ` (${observation ?? outcome})`;
   switch (f) {
     case 'read':
-      return `read${outcome === 'ok' ? ` ${showValue(operation.value)}` : ''}${ending}`;
+      return `read${outcome === 'ok' ? ` ${showValue(operation.value)}` : ''}${suffix}`;
     case 'write':
-      return `write ${showValue(operation.value)}${ending}`;
+      return `write ${showValue(operation.value)}${suffix}`;
     case 'cas':
-      return `cas ${showValue(operation.from)} to ${showValue(operation.to)}${ending}`;
+      return `cas ${showValue(operation.from)} to ${showValue(operation.to)}${suffix}`;
   }
 }
 
-function showPlaces(from: Moment, to: Moment | undefined): string {
+function showPositions(from: Moment, to: Moment | undefined): string {
   if (from.index === undefined) return `lines ${from.line}–${to?.line ?? ''}`;
   return `index ${from.index}–${to?.index ?? ''}`;
 }

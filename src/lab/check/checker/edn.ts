@@ -93,7 +93,7 @@ const blankPattern = /[\s,]*(?:;[^\n]*[\s,]*)*/y;
 const stringPattern = /"([^"\\]*(?:\\[\s\S][^"\\]*)*)"/y;
 /** Matches an EDN character literal, such as `\a` or `\newline`. */
 const characterPattern = /\\[\s\S](?:[^\s,;"()[\]{}\\]*)/y;
-const wordPattern = /[^\s,;"()[\]{}\\@^`~]+/y;
+const tokenPattern = /[^\s,;"()[\]{}\\@^`~]+/y;
 
 const integerPattern = /^([+-]?(?:0|[1-9]\d*))N?$/;
 const hexadecimalPattern = /^([+-]?)(0[xX][0-9a-fA-F]+)N?$/;
@@ -136,7 +136,7 @@ class EdnReader {
   *items(): Generator<Edn, void, undefined> {
     let open: { readonly at: number; readonly close: string } | null = null;
     let isFirst = true;
-    let isOver = false;
+    let isListClosed = false;
     for (; ; isFirst = false) {
       this.match(blankPattern);
       const next = this.text.charAt(this.at);
@@ -144,7 +144,7 @@ class EdnReader {
         if (open !== null) throw new EdnError(open.at, `"${open.close}" is missing`);
         return;
       }
-      if (isOver) throw new EdnError(this.at, 'unexpected content after the top-level list');
+      if (isListClosed) throw new EdnError(this.at, 'unexpected content after the top-level list');
       if (open === null && (next === '[' || next === '(')) {
         if (!isFirst) throw new EdnError(this.at, 'unexpected top-level list after other forms');
         this.at += 1;
@@ -152,7 +152,7 @@ class EdnReader {
       } else if (next === open?.close) {
         this.at += 1;
         open = null;
-        isOver = true;
+        isListClosed = true;
       } else {
         const form = this.form(0);
         if (form !== undefined) yield form;
@@ -243,14 +243,14 @@ class EdnReader {
     }
     if (second === '#') {
       this.at += 1;
-      const word = this.match(wordPattern);
+      const word = this.match(tokenPattern);
       if (word !== 'NaN' && word !== 'Inf' && word !== '-Inf') {
         throw new EdnError(at, `not a number: ##${word}`);
       }
       return { kind: 'atom', text: `##${word}`, at };
     }
     if (second === ':') return this.namespacedMap(at, depth);
-    const tag = this.match(wordPattern);
+    const tag = this.match(tokenPattern);
     if (!/^\p{L}/u.test(tag) || !symbolPattern.test(tag))
       throw new EdnError(at, `not a tag: #${tag}`);
     return { kind: 'tagged', tag, form: this.required(`the form of #${tag}`, at, depth + 1), at };
@@ -258,7 +258,7 @@ class EdnReader {
 
   /** Reads a namespaced map: `#:a{:b 1, :_/c 2}` means `{:a/b 1, :c 2}`. */
   private namespacedMap(at: number, depth: number): Edn {
-    const name = keywordPattern.exec(this.match(wordPattern))?.[1];
+    const name = keywordPattern.exec(this.match(tokenPattern))?.[1];
     this.match(blankPattern);
     if (name === undefined || name.includes('/') || this.text.charAt(this.at) !== '{') {
       throw new EdnError(at, 'invalid namespaced map');
@@ -296,24 +296,24 @@ class EdnReader {
     return quoted
       .slice(1, -1)
       .replace(/\\(u[0-9a-fA-F]{4}|[0-3]?[0-7]{1,2}|[\s\S])/g, (_, code: string) => {
-        const plain = escapes.get(code) ?? codedCharacter(code.replace(/^(?=\d)/, 'o'));
-        if (plain === undefined) throw new EdnError(at, `invalid escape \\${code} in a string`);
-        return plain;
+        const decoded = escapes.get(code) ?? decodeNumericEscape(code.replace(/^(?=\d)/, 'o'));
+        if (decoded === undefined) throw new EdnError(at, `invalid escape \\${code} in a string`);
+        return decoded;
       });
   }
 
   private character(): string {
     const { at } = this;
     const name = this.match(characterPattern).slice(1);
-    const plain =
-      [...name].length === 1 ? name : (characterNames.get(name) ?? codedCharacter(name));
-    if (plain === undefined) throw new EdnError(at, `not a character: \\${name}`);
-    return `\\${plain}`;
+    const decoded =
+      [...name].length === 1 ? name : (characterNames.get(name) ?? decodeNumericEscape(name));
+    if (decoded === undefined) throw new EdnError(at, `not a character: \\${name}`);
+    return `\\${decoded}`;
   }
 
   private word(): Edn {
     const { at } = this;
-    const word = this.match(wordPattern);
+    const word = this.match(tokenPattern);
     if (word === '') throw new EdnError(at, `unexpected "${this.text.charAt(at)}"`);
     if (word === 'nil') return { kind: 'nil', at };
     const keyword = keywordPattern.exec(word)?.[1];
@@ -347,7 +347,7 @@ function qualified(key: Edn, namespace: string): Edn {
 }
 
 /** Decodes a numeric character escape: `u` with four hexadecimal digits, or `o` with up to three octal digits. */
-function codedCharacter(code: string): string | undefined {
+function decodeNumericEscape(code: string): string | undefined {
   if (/^u[0-9a-fA-F]{4}$/.test(code))
     return String.fromCharCode(Number.parseInt(code.slice(1), 16));
   if (/^o[0-3]?[0-7]{1,2}$/.test(code))
@@ -367,8 +367,9 @@ function numberOf(word: string, at: number): Edn {
     const magnitude = BigInt(hexadecimal);
     return { kind: 'integer', text: String(sign === '-' ? -magnitude : magnitude), at };
   }
-  const [, above, below] = ratioPattern.exec(word) ?? [];
-  if (above !== undefined && below !== undefined) return ratioOf(BigInt(above), BigInt(below), at);
+  const [, rawNumerator, rawDenominator] = ratioPattern.exec(word) ?? [];
+  if (rawNumerator !== undefined && rawDenominator !== undefined)
+    return ratioOf(BigInt(rawNumerator), BigInt(rawDenominator), at);
   const [, decimal, big] = decimalPattern.exec(word) ?? [];
   if (decimal === undefined) throw new EdnError(at, `not a number: ${word}`);
   const text = canonicalDecimal(decimal);
@@ -379,11 +380,11 @@ function numberOf(word: string, at: number): Edn {
   };
 }
 
-function ratioOf(above: bigint, below: bigint, at: number): Edn {
-  if (below === 0n) throw new EdnError(at, 'ratio has a zero denominator');
-  let [divisor, rest] = [above < 0n ? -above : above, below];
+function ratioOf(rawNumerator: bigint, rawDenominator: bigint, at: number): Edn {
+  if (rawDenominator === 0n) throw new EdnError(at, 'ratio has a zero denominator');
+  let [divisor, rest] = [rawNumerator < 0n ? -rawNumerator : rawNumerator, rawDenominator];
   while (rest !== 0n) [divisor, rest] = [rest, divisor % rest];
-  const [numerator, denominator] = [above / divisor, below / divisor];
+  const [numerator, denominator] = [rawNumerator / divisor, rawDenominator / divisor];
   if (denominator === 1n) return { kind: 'integer', text: String(numerator), at };
   return { kind: 'atom', text: `${numerator}/${denominator}`, at };
 }

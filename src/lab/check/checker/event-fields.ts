@@ -19,7 +19,7 @@ export function fieldsOf({ form, line }: EdnEvent): EventFields {
   }
   const fields = new Map<string, Edn>();
   for (const [key, value] of map.entries) {
-    const name = wordIn(key) ?? '';
+    const name = nameIn(key) ?? '';
     const local = name.slice(name.lastIndexOf('/') + 1);
     if (local === name || !fields.has(local)) fields.set(local, value);
   }
@@ -35,12 +35,12 @@ export function fieldsOf({ form, line }: EdnEvent): EventFields {
 /**
  * Normalizes field names written by other tools, such as `Type` (a Go struct field) or `":type"` (a keyword in JSON).
  */
-export function plainWord(word: string): string {
+export function normalizeName(word: string): string {
   return word.replace(/^:/, '').toLowerCase();
 }
 
 /** Returns the text of a keyword, string or symbol. */
-export function wordIn(form: Edn | undefined): string | undefined {
+export function nameIn(form: Edn | undefined): string | undefined {
   if (form?.kind === 'keyword') return form.name;
   if (form?.kind === 'string') return form.value;
   return form?.kind === 'atom' ? form.text : undefined;
@@ -49,21 +49,21 @@ export function wordIn(form: Edn | undefined): string | undefined {
 /**
  * Returns an event field that must be one of a fixed set of keywords, such as `:type`.
  *
- * @throws MalformedHistory when the field is missing or not one of `words`
+ * @throws MalformedHistory when the field is missing or not one of `allowed`
  */
-export function fieldWord<Word extends string>(
+export function keywordField<Word extends string>(
   fields: EventFields,
   name: string,
-  words: readonly Word[],
+  allowed: readonly Word[],
   line: number,
 ): Word {
   const form = fields.get(name);
   if (form === undefined || form.kind === 'nil')
     throw new MalformedHistory(line, `missing :${name}`);
-  const actual = plainWord(wordIn(form) ?? '');
-  const word = words.find((it) => it === actual);
+  const actual = normalizeName(nameIn(form) ?? '');
+  const word = allowed.find((it) => it === actual);
   if (word !== undefined) return word;
-  const choice = words.map((it) => `:${it}`).join(', ');
+  const choice = allowed.map((it) => `:${it}`).join(', ');
   throw new MalformedHistory(line, `:${name} is ${showEdn(form)}, not one of ${choice}`);
 }
 
@@ -75,7 +75,7 @@ export function fieldWord<Word extends string>(
 export function processIn(fields: EventFields, line: number): string | null {
   const form = fields.get('process');
   if (form === undefined || form.kind === 'nil') return null;
-  const name = form.kind === 'integer' ? form.text : wordIn(form);
+  const name = form.kind === 'integer' ? form.text : nameIn(form);
   if (name !== undefined) return name;
   throw new MalformedHistory(line, `:process is ${showEdn(form)}, neither a number nor a name`);
 }
@@ -84,7 +84,7 @@ export function processIn(fields: EventFields, line: number): string | null {
  * Returns an integer field (`:index` or `:time`), or undefined if it is not an integer. The verdict does not depend on
  * these fields.
  */
-export function fieldNumber(fields: EventFields, name: string): number | undefined {
+export function integerField(fields: EventFields, name: string): number | undefined {
   const form = fields.get(name);
   return form?.kind === 'integer' ? Number(form.text) : undefined;
 }

@@ -38,25 +38,26 @@ export class EventOrder {
   /** @throws MalformedHistory when the event is out of order */
   add({ line, type, process, index, time }: OrderedEvent): void {
     if (index !== undefined) {
-      if (index < this.#lastIndex) throw misplaced(line, `index ${index}`, `${this.#lastIndex}`);
+      if (index < this.#lastIndex)
+        throw outOfOrderError(line, `index ${index}`, `${this.#lastIndex}`);
       this.#lastIndex = index;
     }
     if (time === undefined) return;
     const { last, before } = this.#clients.get(process) ?? { last: never, before: never };
     const later = [last, before].find((it) => time < it.time);
     if (later !== undefined) {
-      throw misplaced(line, `time ${time}`, `${later.time} of line ${later.line}`);
+      throw outOfOrderError(line, `time ${time}`, `${later.time} of line ${later.line}`);
     }
-    const isBeginning = type === 'invoke';
-    if (!isBeginning && last.time > this.#latest.time) this.#latest = last;
+    const isInvocation = type === 'invoke';
+    if (!isInvocation && last.time > this.#latest.time) this.#latest = last;
     this.#clients.set(process, {
       last: { line, time },
-      before: isBeginning ? this.#latest : before,
+      before: isInvocation ? this.#latest : before,
     });
   }
 }
 
-function misplaced(line: number, what: string, before: string): MalformedHistory {
+function outOfOrderError(line: number, what: string, before: string): MalformedHistory {
   return new MalformedHistory(
     line,
     `${what} appears after ${before}; a history must contain a single run, in chronological order`,

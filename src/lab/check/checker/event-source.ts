@@ -14,7 +14,7 @@ export type EventSource =
   | { readonly notation: 'json'; readonly events: Iterable<JsonEvent> };
 
 /** Recognizes files that are commonly mistaken for a history, by their first characters. */
-const others: readonly (readonly [beginning: RegExp, what: string])[] = [
+const nonHistoryFiles: readonly (readonly [beginning: RegExp, what: string])[] = [
   [/^\s*\{\s*"format"\s*:\s*"raftwright-trace"/, 'this is a trace; see raftwright trace --help'],
   [/^\s*\{\s*"verdict"/, 'this is a results file; use history.jsonl in the same directory'],
   [/^\s*<(!doctype|html)/i, 'this is an HTML page, not a history'],
@@ -27,17 +27,17 @@ const others: readonly (readonly [beginning: RegExp, what: string])[] = [
  *
  * @throws MalformedHistory if the input is malformed, either immediately or during iteration
  */
-export function eventsIn(whole: string): EventSource {
+export function eventsIn(input: string): EventSource {
   // Text copied from a Markdown page may include the fences of its code block.
-  const text = /^\s*```/.test(whole) ? whole.replaceAll(/^[ \t]*```.*$/gm, '') : whole;
-  const [, other] = others.find(([pattern]) => pattern.test(text)) ?? [];
-  if (other !== undefined) throw new MalformedHistory(1, other);
-  const again = <T>(read: (text: string) => Iterator<T>): Iterable<T> => ({
+  const text = /^\s*```/.test(input) ? input.replaceAll(/^[ \t]*```.*$/gm, '') : input;
+  const [, problem] = nonHistoryFiles.find(([pattern]) => pattern.test(text)) ?? [];
+  if (problem !== undefined) throw new MalformedHistory(1, problem);
+  const reiterable = <T>(read: (text: string) => Iterator<T>): Iterable<T> => ({
     [Symbol.iterator]: () => read(text),
   });
-  if (/^[\s[]*\{\s*"/.test(text)) return { notation: 'json', events: again(readJsonEvents) };
-  if (/^\s*($|[[({#;,])/.test(text)) return { notation: 'edn', events: again(readEdnEvents) };
-  if (isHistoryTxt(text)) return { notation: 'edn', events: again(readHistoryTxt) };
+  if (/^[\s[]*\{\s*"/.test(text)) return { notation: 'json', events: reiterable(readJsonEvents) };
+  if (/^\s*($|[[({#;,])/.test(text)) return { notation: 'edn', events: reiterable(readEdnEvents) };
+  if (isHistoryTxt(text)) return { notation: 'edn', events: reiterable(readHistoryTxt) };
   const block = firstBlock(text);
   if (block !== null) return eventsIn(block);
   throw new MalformedHistory(1, "unknown format: expected EDN, JSON or Jepsen's history.txt");

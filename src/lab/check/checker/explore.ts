@@ -75,13 +75,13 @@ export class SearchBudget {
 }
 
 /** Constraints on the cas operations that may be added to a partial linearization. */
-interface Route {
+interface ChainConstraints {
   /** Only operations invoked before this history position may be used. Infinity when appending to the linearization. */
   readonly before: number;
   /** The maximum total number of indeterminate operations that the linearization may use. */
   readonly costMax: number;
   /** The register values that an intermediate cas may write. Undefined allows any value. */
-  readonly towards: ReadonlySet<State> | undefined;
+  readonly allowedResults: ReadonlySet<State> | undefined;
 }
 
 /** Processes one completion event: extends each partial linearization to include the operation that completes. */
@@ -90,43 +90,43 @@ export class Exploration {
   readonly found: Frontier = new Frontier();
   private readonly inFlight: InFlight;
   private readonly rank: number;
-  private readonly completes: InFlightStep;
-  private readonly effort: SearchLimits;
-  private meter: SearchBudget = new SearchBudget(0);
+  private readonly completing: InFlightStep;
+  private readonly searchLimits: SearchLimits;
+  private budget: SearchBudget = new SearchBudget(0);
   private loops: Map<State, ReadonlySet<State>> | undefined;
   private goalStates: ReadonlySet<State> | undefined;
 
-  constructor(inFlight: InFlight, segment: HistorySegment, effort: SearchLimits) {
+  constructor(inFlight: InFlight, segment: HistorySegment, searchLimits: SearchLimits) {
     this.inFlight = inFlight;
     this.rank = segment.rank;
-    this.completes = segment.completes;
-    this.effort = effort;
+    this.completing = segment.completes;
+    this.searchLimits = searchLimits;
   }
 
   /**
    * Adds the successors of a search state to `found`, shortest extensions first. Stops early if `budget` reaches its
    * limit.
    */
-  from(configuration: Configuration, meter: SearchBudget): void {
-    this.meter = meter;
+  from(configuration: Configuration, budget: SearchBudget): void {
+    this.budget = budget;
     const start = this.collapseLoop(configuration);
-    const { step, bit } = this.completes;
+    const { step, bit } = this.completing;
     const done = (start.done & bit) !== 0n;
     const fitsShadow = step.invoked < start.shadow;
     if ((start.spent & bit) !== 0n) {
       this.found.add(start);
     } else if (step.kind === 'write') {
-      if (fitsShadow) this.insertInShadow(start, this.completes);
+      if (fitsShadow) this.insertInShadow(start, this.completing);
       else if (done) this.found.add(start);
-      for (const it of this.chain(start, this.openRoute(start, undefined))) {
-        if (!it.idle) this.found.add(this.begin(it, this.completes));
+      for (const it of this.casChains(start, this.appendConstraints(start, undefined))) {
+        if (!it.idle) this.found.add(this.appendWrite(it, this.completing));
       }
     } else if (done) {
       this.found.add(start);
     } else {
-      this.reach(start);
+      this.appendCompleting(start);
       if (!fitsShadow) return;
-      const limits = { before: start.shadow, costMax: start.cost + this.effort.pendingMax };
+      const limits = { before: start.shadow, costMax: start.cost + this.searchLimits.pendingMax };
       for (const group of this.writesTowardsGoal()) {
         const write = firstUnused(group, start, limits);
         if (write !== undefined) this.insertInShadow(start, write);
@@ -135,18 +135,18 @@ export class Exploration {
   }
 
   /** Tries to append the completing read or cas to the linearization, after any in-flight updates that it needs. */
-  private reach(start: Configuration): void {
-    const { bit } = this.completes;
+  private appendCompleting(start: Configuration): void {
+    const { bit } = this.completing;
     const writes = this.writesTowardsGoal();
-    const onward = this.openRoute(start, this.goal());
-    const anywhere = this.openRoute(start, writes.length > 0 ? undefined : this.goal());
-    for (const it of this.chain(start, anywhere)) {
+    const afterWrite = this.appendConstraints(start, this.goal());
+    const beforeWrite = this.appendConstraints(start, writes.length > 0 ? undefined : this.goal());
+    for (const it of this.casChains(start, beforeWrite)) {
       if ((it.done & bit) !== 0n) this.found.add(it);
       if ((it.done & bit) !== 0n || it.idle) continue;
       for (const group of writes) {
-        const write = firstUnused(group, it, onward);
+        const write = firstUnused(group, it, afterWrite);
         if (write === undefined) continue;
-        for (const last of this.chain(this.begin(it, write), onward)) {
+        for (const last of this.casChains(this.appendWrite(it, write), afterWrite)) {
           if ((last.done & bit) !== 0n) this.found.add(last);
         }
       }
@@ -158,25 +158,25 @@ export class Exploration {
    * operations there.
    */
   private insertInShadow(start: Configuration, write: InFlightStep): void {
-    const route = {
+    const constraints = {
       before: start.shadow,
-      costMax: start.cost + this.effort.pendingMax,
-      towards: undefined,
+      costMax: start.cost + this.searchLimits.pendingMax,
+      allowedResults: undefined,
     };
-    const first = this.move(start, write, route.before);
-    for (const it of this.chain(first, route)) {
+    const first = this.applyStep(start, write, constraints.before);
+    for (const it of this.casChains(first, constraints)) {
       // If the inserted write is itself the completing operation, keep the result even though nothing reads its value.
-      const isUseless = it.idle && !(it === first && write === this.completes);
-      if ((it.done & this.completes.bit) !== 0n && !isUseless) {
+      const isUseless = it.idle && !(it === first && write === this.completing);
+      if ((it.done & this.completing.bit) !== 0n && !isUseless) {
         this.found.add({ ...it, state: start.state });
       }
     }
   }
 
   /** Returns `start` and all search states reachable from it by in-flight cas operations, in breadth-first order. */
-  private chain(start: Configuration, route: Route): readonly Configuration[] {
-    const { bit, step } = this.completes;
-    const open = route.before === unbounded;
+  private casChains(start: Configuration, constraints: ChainConstraints): readonly Configuration[] {
+    const { bit, step } = this.completing;
+    const open = constraints.before === unbounded;
     const reached = [start];
     const seen = new Frontier();
     seen.add(start);
@@ -186,10 +186,11 @@ export class Exploration {
       if (open && step.kind !== 'write' && (it.done & bit) !== 0n) continue;
       for (const group of this.inFlight.cas) {
         if (!this.admits(group, it.state)) continue;
-        for (const cas of choices(group, it, route)) {
-          if (cas !== this.completes && route.towards?.has(group.result) === false) continue;
-          if (this.meter.exhausted) return reached;
-          const next = this.move(it, cas, route.before);
+        for (const cas of casCandidates(group, it, constraints)) {
+          if (cas !== this.completing && constraints.allowedResults?.has(group.result) === false)
+            continue;
+          if (this.budget.exhausted) return reached;
+          const next = this.applyStep(it, cas, constraints.before);
           if (seen.add(next)) reached.push(next);
         }
       }
@@ -201,15 +202,19 @@ export class Exploration {
    * Appends a write to the linearization. This also satisfies all other in-flight writes, which can be placed just
    * before it.
    */
-  private begin(before: Configuration, write: InFlightStep): Configuration {
-    const { state, done, spent, cost, idle, trail } = this.move(before, write, unbounded);
-    const slipped = done | this.inFlight.dueWrites;
-    return { state, done: slipped, spent, shadow: this.rank, cost, idle, trail };
+  private appendWrite(before: Configuration, write: InFlightStep): Configuration {
+    const { state, done, spent, cost, idle, trail } = this.applyStep(before, write, unbounded);
+    const doneWithWrites = done | this.inFlight.determinateWrites;
+    return { state, done: doneWithWrites, spent, shadow: this.rank, cost, idle, trail };
   }
 
-  private move(from: Configuration, flight: InFlightStep, before: number): Configuration {
-    this.meter.count += 1;
-    const { step, bit } = flight;
+  private applyStep(
+    from: Configuration,
+    inFlightStep: InFlightStep,
+    before: number,
+  ): Configuration {
+    this.budget.count += 1;
+    const { step, bit } = inFlightStep;
     const pending = isPending(step);
     const result = step.result ?? from.state;
     const settled = this.inFlight.settled(result, before) | (pending ? 0n : bit);
@@ -217,14 +222,19 @@ export class Exploration {
     const after = {
       state: result,
       done: from.done | settled,
-      spent: pending && this.effort.reusePending ? from.spent : from.spent | bit,
+      spent: pending && this.searchLimits.reusePending ? from.spent : from.spent | bit,
       shadow: from.shadow,
       cost: from.cost + (pending ? 1 : 0),
       idle: false,
-      trail: { before: from.trail, flight, place: open ? 'open' : 'shadow', rank: this.rank },
+      trail: {
+        previous: from.trail,
+        inFlightStep,
+        placement: open ? 'open' : 'shadow',
+        rank: this.rank,
+      },
     } satisfies Configuration;
     const { state, done, spent, shadow, cost, trail } = open ? this.collapseLoop(after) : after;
-    const idle = (done & ~from.done & ~this.inFlight.dueWrites) === 0n;
+    const idle = (done & ~from.done & ~this.inFlight.determinateWrites) === 0n;
     return { state, done, spent, shadow, cost, idle, trail };
   }
 
@@ -233,7 +243,7 @@ export class Exploration {
    * equivalent, so every operation that any of them satisfies is marked done, as are all in-flight writes.
    */
   private collapseLoop(it: Configuration): Configuration {
-    if (!this.effort.reusePending) return it;
+    if (!this.searchLimits.reusePending) return it;
     const loop = this.loop(it.state);
     if (loop.size === 1) return it;
     let { state, done } = it;
@@ -241,11 +251,11 @@ export class Exploration {
       state = Math.min(state, other);
       done |= this.inFlight.settled(other, unbounded);
     }
-    return { ...it, state, done: done | this.inFlight.dueWrites, shadow: this.rank };
+    return { ...it, state, done: done | this.inFlight.determinateWrites, shadow: this.rank };
   }
 
   private admits(group: Group, state: State): boolean {
-    if (!this.effort.reusePending) return group.step.admits(state);
+    if (!this.searchLimits.reusePending) return group.step.admits(state);
     return [...this.loop(state)].some(group.step.admits);
   }
 
@@ -261,7 +271,7 @@ export class Exploration {
    * observed. Returns undefined if it needs no specific value.
    */
   private goal(): ReadonlySet<State> | undefined {
-    const { sees } = this.completes.step;
+    const { sees } = this.completing.step;
     if (sees === 'any') return undefined;
     this.goalStates ??= this.inFlight.leadingTo(sees);
     return this.goalStates;
@@ -272,12 +282,15 @@ export class Exploration {
     return [...this.inFlight.writes].filter(({ result }) => goal?.has(result) !== false);
   }
 
-  private openRoute({ cost }: Configuration, towards: ReadonlySet<State> | undefined): Route {
-    return { before: unbounded, costMax: cost + this.effort.pendingMax, towards };
+  private appendConstraints(
+    { cost }: Configuration,
+    allowedResults: ReadonlySet<State> | undefined,
+  ): ChainConstraints {
+    return { before: unbounded, costMax: cost + this.searchLimits.pendingMax, allowedResults };
   }
 }
 
-type StepLimits = Pick<Route, 'before' | 'costMax'>;
+type StepLimits = Pick<ChainConstraints, 'before' | 'costMax'>;
 
 /**
  * From a group of operations with the same effect, returns the first that is not yet linearized and satisfies `limits`.
@@ -288,7 +301,7 @@ function firstUnused(
   limits: StepLimits,
   from = 0,
 ): InFlightStep | undefined {
-  return group.flights.find(
+  return group.steps.find(
     ({ step, bit }) =>
       (it.spent & bit) === 0n &&
       step.invoked < limits.before &&
@@ -300,7 +313,11 @@ function firstUnused(
 /**
  * From a group of cas operations with the same effect, returns the one or two to try. The others can never do better.
  */
-function choices(group: Group, it: Configuration, limits: StepLimits): readonly InFlightStep[] {
+function casCandidates(
+  group: Group,
+  it: Configuration,
+  limits: StepLimits,
+): readonly InFlightStep[] {
   const first = firstUnused(group, it, limits);
   if (first === undefined) return [];
   // Normally, use the cas that completes first. But if that cas could still be inserted before the latest write, it may

@@ -1,6 +1,6 @@
 /** Sets of search states at one point in the history, with dominated states pruned (see `dominates`). */
 
-import { type Configuration, covers } from './configuration.ts';
+import { type Configuration, dominates } from './configuration.ts';
 import type { State } from './register.ts';
 
 /**
@@ -43,33 +43,33 @@ class StateBucket {
   readonly #done: number[] = [];
   readonly #spent: number[] = [];
   /** An index of the search states beyond the first `maxComparisons`, used to detect exact duplicates. */
-  #others: Map<number, Map<bigint, Set<bigint>>> | undefined;
+  #overflow: Map<number, Map<bigint, Set<bigint>>> | undefined;
 
   add(configuration: Configuration): boolean {
-    const done = lowOf(configuration.done);
-    const spent = lowOf(configuration.spent);
+    const done = lowBitsOf(configuration.done);
+    const spent = lowBitsOf(configuration.spent);
     const count = Math.min(this.all.length, maxComparisons);
     for (let at = 0; at < count; at += 1) {
       if ((~(this.#done[at] ?? 0) & done) !== 0 || (~spent & (this.#spent[at] ?? 0)) !== 0)
         continue;
       const other = this.all[at];
-      if (other !== undefined && covers(other, configuration)) return false;
+      if (other !== undefined && dominates(other, configuration)) return false;
     }
-    if (count === maxComparisons) return this.#addToOthers(configuration);
-    this.#removeCovered(configuration, done, spent);
+    if (count === maxComparisons) return this.#addToOverflow(configuration);
+    this.#removeDominated(configuration, done, spent);
     this.all.push(configuration);
     this.#done.push(done);
     this.#spent.push(spent);
     return true;
   }
 
-  #removeCovered(configuration: Configuration, done: number, spent: number): void {
+  #removeDominated(configuration: Configuration, done: number, spent: number): void {
     let kept = 0;
     for (const [at, other] of this.all.entries()) {
       const otherDone = this.#done[at] ?? 0;
       const otherSpent = this.#spent[at] ?? 0;
-      const mayBeCovered = (~done & otherDone) === 0 && (~otherSpent & spent) === 0;
-      if (mayBeCovered && covers(configuration, other)) continue;
+      const mayBeDominated = (~done & otherDone) === 0 && (~otherSpent & spent) === 0;
+      if (mayBeDominated && dominates(configuration, other)) continue;
       this.all[kept] = other;
       this.#done[kept] = otherDone;
       this.#spent[kept] = otherSpent;
@@ -81,18 +81,18 @@ class StateBucket {
     this.#spent.length = kept;
   }
 
-  #addToOthers(configuration: Configuration): boolean {
-    this.#others ??= new Map();
+  #addToOverflow(configuration: Configuration): boolean {
+    this.#overflow ??= new Map();
     const { done, spent, shadow } = configuration;
-    const ofShadow = this.#others.get(shadow) ?? new Map<bigint, Set<bigint>>();
-    const ofDone = ofShadow.get(done) ?? new Set<bigint>();
-    if (ofDone.has(spent)) return false;
-    this.#others.set(shadow, ofShadow.set(done, ofDone.add(spent)));
+    const spentByDone = this.#overflow.get(shadow) ?? new Map<bigint, Set<bigint>>();
+    const spentSets = spentByDone.get(done) ?? new Set<bigint>();
+    if (spentSets.has(spent)) return false;
+    this.#overflow.set(shadow, spentByDone.set(done, spentSets.add(spent)));
     this.all.push(configuration);
     return true;
   }
 }
 
-function lowOf(set: bigint): number {
+function lowBitsOf(set: bigint): number {
   return Number(BigInt.asUintN(lowBits, set));
 }

@@ -121,16 +121,16 @@ interface Element {
 /** Checks a set for eventual consistency. Use `findSetDisorder` to check linearizability. */
 export function checkGrowOnlySet({ adds, reads }: SetHistory): SetFindings {
   const elements = new Map<string, Element>();
-  for (const add of adds) noteAdd(elementOf(elements, add.element), add);
+  for (const add of adds) recordAdd(elementOf(elements, add.element), add);
   const duplicated: DuplicatedElement[] = [];
   for (const read of reads) {
     for (const [element, times] of countByName(read.elements)) {
-      noteSeen(elementOf(elements, element), read);
+      recordSeen(elementOf(elements, element), read);
       if (times > 1) duplicated.push({ element, times, read });
     }
   }
   const all = [...elements.values()];
-  for (const read of reads) noteRead(all, read);
+  for (const read of reads) recordRead(all, read);
   // Elements that should never have been in the set are not also reported as lost.
   const expected = all.filter(({ unexpectedIn }) => unexpectedIn === null);
   return {
@@ -138,9 +138,9 @@ export function checkGrowOnlySet({ adds, reads }: SetHistory): SetFindings {
     acknowledged: all.filter((it) => it.adds.some(({ outcome }) => outcome === 'ok')).length,
     finalReads: reads.filter(({ isFinal }) => isFinal).length,
     lost: expected.filter(isLost),
-    stale: expected.flatMap(staleness).sort((a, b) => b.latencyMs - a.latencyMs),
+    stale: expected.flatMap(toStaleElements).sort((a, b) => b.latencyMs - a.latencyMs),
     neverRead: all.filter(isNeverRead).map(({ element }) => element),
-    unexpected: all.flatMap(unexpectedness),
+    unexpected: all.flatMap(toUnexpectedElements),
     duplicated: onePerElement(duplicated),
     disputed: expected.filter((it) => !isLost(it) && isDisputed(it, reads)).map(disputeOf(reads)),
     visibleAfterMs: expected
@@ -169,19 +169,19 @@ function elementOf(elements: Map<string, Element>, element: string): Element {
   return created;
 }
 
-function noteAdd(it: Element, add: SetAdd): void {
+function recordAdd(it: Element, add: SetAdd): void {
   it.adds.push(add);
-  if (add.outcome === 'ok' && add.completed !== undefined) noteKnown(it, add as AnsweredCall);
+  if (add.outcome === 'ok' && add.completed !== undefined) recordKnown(it, add as AnsweredCall);
 }
 
-function noteKnown(it: Element, { completed }: AnsweredCall): void {
+function recordKnown(it: Element, { completed }: AnsweredCall): void {
   if (completed.rank >= it.knownRank) return;
   it.knownRank = completed.rank;
   it.knownNs = completed.timeNs ?? 0;
 }
 
-function noteSeen(it: Element, read: SetRead): void {
-  noteKnown(it, read);
+function recordSeen(it: Element, read: SetRead): void {
+  recordKnown(it, read);
   if (it.firstSeen === null || read.completed.rank < it.firstSeen.completed.rank) {
     it.firstSeen = read;
   }
@@ -193,12 +193,12 @@ function noteSeen(it: Element, read: SetRead): void {
   if (!isPossible) it.unexpectedIn ??= read;
 }
 
-function noteRead(all: readonly Element[], read: SetRead): void {
-  const has = new Set(read.elements);
+function recordRead(all: readonly Element[], read: SetRead): void {
+  const present = new Set(read.elements);
   for (const it of all) {
     if (it.knownRank >= read.invoked.rank) continue;
     it.isRead = true;
-    if (has.has(it.element)) continue;
+    if (present.has(it.element)) continue;
     if (read.isFinal) it.missingIn.push(read);
     // Reads are processed in invocation order, so this ends up as the last read that missed the element.
     it.lastWithout = read;
@@ -213,7 +213,7 @@ function isNeverRead({ knownRank, isRead, firstSeen }: Element): boolean {
   return knownRank < Number.POSITIVE_INFINITY && !isRead && firstSeen === null;
 }
 
-function staleness(it: Element): StaleElement[] {
+function toStaleElements(it: Element): StaleElement[] {
   const { element, adds, lastWithout } = it;
   if (lastWithout === null || isLost(it)) return [];
   return [{ element, adds, latencyMs: latencyMsOf(it), lastWithout }];
@@ -223,7 +223,7 @@ function latencyMsOf({ lastWithout, knownNs }: Element): number {
   return lastWithout === null ? 0 : Math.max(0, (lastWithout.invoked.timeNs ?? 0) - knownNs) / 1e6;
 }
 
-function unexpectedness({ element, adds, unexpectedIn: read }: Element): UnexpectedElement[] {
+function toUnexpectedElements({ element, adds, unexpectedIn: read }: Element): UnexpectedElement[] {
   if (read === null) return [];
   if (adds.length === 0) return [{ element, why: 'never-added', adds, read }];
   const haveFailed = adds.every(({ outcome }) => outcome === 'fail');
@@ -237,8 +237,8 @@ function isDisputed({ presentIn }: Element, reads: readonly SetRead[]): boolean 
 
 function disputeOf(reads: readonly SetRead[]): (it: Element) => DisputedElement {
   return ({ element, adds, presentIn }) => {
-    const has = new Set(presentIn);
-    const missingIn = reads.filter((read) => read.isFinal && !has.has(read));
+    const present = new Set(presentIn);
+    const missingIn = reads.filter((read) => read.isFinal && !present.has(read));
     return { element, adds, missingIn, presentIn };
   };
 }

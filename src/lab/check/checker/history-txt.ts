@@ -32,16 +32,16 @@ export function isHistoryTxt(text: string): boolean {
  * @throws MalformedHistory on any other line that is not an event
  */
 export function* readHistoryTxt(text: string): Generator<EdnEvent, void, undefined> {
-  let mayBeOther = /^\S.*\bjepsen\./.test(text);
+  let allowsNonEventLine = /^\S.*\bjepsen\./.test(text);
   let line = 0;
   for (const row of text.split('\n')) {
     line += 1;
     const [, logger, columns] = eventPattern.exec(row) ?? [];
     if (columns !== undefined) {
       const { form, hasError } = eventOf(columns, line);
-      mayBeOther = hasError || logger !== undefined;
+      allowsNonEventLine = hasError || logger !== undefined;
       yield { form, line };
-    } else if (!mayBeOther && row.trim() !== '') {
+    } else if (!allowsNonEventLine && row.trim() !== '') {
       throw new MalformedHistory(line, 'expected an event such as "0 :invoke :read nil"');
     }
   }

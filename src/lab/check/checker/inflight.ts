@@ -10,23 +10,23 @@ import type { InFlightStep } from './segments.ts';
 export interface Group {
   readonly step: Step;
   readonly result: State;
-  readonly flights: readonly InFlightStep[];
+  readonly steps: readonly InFlightStep[];
 }
 
 export class InFlight {
-  private readonly due = new Set<InFlightStep>();
+  private readonly determinate = new Set<InFlightStep>();
   private readonly pending = new Set<InFlightStep>();
   private readonly writesByGroup = new Map<number, Group>();
   private readonly casByGroup = new Map<number, Group>();
   /**
    * Caches the result of `settled` for each register value. Cleared whenever the set of in-flight operations changes.
    */
-  private readonly settledBy = new Map<State, bigint>();
+  private readonly settledCache = new Map<State, bigint>();
   private writeBits = 0n;
 
   /** The in-flight operations that complete later in the history, in invocation order. */
   get completing(): Iterable<InFlightStep> {
-    return this.due;
+    return this.determinate;
   }
 
   get hasPending(): boolean {
@@ -34,7 +34,7 @@ export class InFlight {
   }
 
   /** Bitset of the in-flight writes, excluding those with an unknown outcome. */
-  get dueWrites(): bigint {
+  get determinateWrites(): bigint {
     return this.writeBits;
   }
 
@@ -48,31 +48,31 @@ export class InFlight {
 
   enter(flight: InFlightStep): void {
     const { step, bit } = flight;
-    this.settledBy.clear();
-    (isPending(step) ? this.pending : this.due).add(flight);
+    this.settledCache.clear();
+    (isPending(step) ? this.pending : this.determinate).add(flight);
     if (step.kind === 'write' && !isPending(step)) this.writeBits |= bit;
     const { result } = step;
     if (result === undefined) return;
     const groups = this.groupsOf(step);
-    const flights = groups.get(step.group)?.flights ?? [];
+    const steps = groups.get(step.group)?.steps ?? [];
     // Keep the group sorted by completion time. Operations are added in invocation order, so ties stay in that order.
-    const later = flights.findIndex((it) => it.step.completed > step.completed);
-    const at = later === -1 ? flights.length : later;
-    groups.set(step.group, { step, result, flights: flights.toSpliced(at, 0, flight) });
+    const later = steps.findIndex((it) => it.step.completed > step.completed);
+    const at = later === -1 ? steps.length : later;
+    groups.set(step.group, { step, result, steps: steps.toSpliced(at, 0, flight) });
   }
 
   leave(flight: InFlightStep): void {
     const { step, bit } = flight;
-    this.settledBy.clear();
-    this.due.delete(flight);
+    this.settledCache.clear();
+    this.determinate.delete(flight);
     this.pending.delete(flight);
     if (step.kind === 'write' && !isPending(step)) this.writeBits &= ~bit;
     const groups = this.groupsOf(step);
     const group = groups.get(step.group);
     if (group === undefined) return;
-    const flights = group.flights.filter((it) => it !== flight);
+    const steps = group.steps.filter((it) => it !== flight);
     const { result } = group;
-    if (flights.length > 0) groups.set(step.group, { step: group.step, result, flights });
+    if (steps.length > 0) groups.set(step.group, { step: group.step, result, steps });
     else groups.delete(step.group);
   }
 
@@ -81,11 +81,11 @@ export class InFlight {
    * register holds `state`. See `settledAmong`.
    */
   settled(state: State, before: number): bigint {
-    if (before !== Number.POSITIVE_INFINITY) return settledAmong(this.due, state, before);
-    let bits = this.settledBy.get(state);
+    if (before !== Number.POSITIVE_INFINITY) return settledAmong(this.determinate, state, before);
+    let bits = this.settledCache.get(state);
     if (bits === undefined) {
-      bits = settledAmong(this.due, state, before);
-      this.settledBy.set(state, bits);
+      bits = settledAmong(this.determinate, state, before);
+      this.settledCache.set(state, bits);
     }
     return bits;
   }
@@ -96,8 +96,8 @@ export class InFlight {
    */
   normalizeRank(rank: number): number {
     let min = 0;
-    for (const flights of [this.due, this.pending]) {
-      for (const { step } of flights) {
+    for (const steps of [this.determinate, this.pending]) {
+      for (const { step } of steps) {
         if (step.invoked < rank) min = Math.max(min, step.invoked + 1);
       }
     }
@@ -141,8 +141,8 @@ export class InFlight {
   }
 }
 
-function hasPending({ flights }: Group): boolean {
-  return flights.some(({ step }) => isPending(step));
+function hasPending({ steps }: Group): boolean {
+  return steps.some(({ step }) => isPending(step));
 }
 
 function reachable(
@@ -163,13 +163,9 @@ function reachable(
  * the register value `state`: read-only operations consistent with that value, and writes of it. Indeterminate
  * operations are excluded, because they need not take effect.
  */
-export function settledAmong(
-  flights: Iterable<InFlightStep>,
-  state: State,
-  before: number,
-): bigint {
+export function settledAmong(steps: Iterable<InFlightStep>, state: State, before: number): bigint {
   let bits = 0n;
-  for (const { step, bit } of flights) {
+  for (const { step, bit } of steps) {
     if (step.invoked >= before || isPending(step)) continue;
     const settles =
       step.kind === 'write'

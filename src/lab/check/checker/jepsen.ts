@@ -4,7 +4,14 @@ import { type Observation, observationOf } from '../../ground/workload/observati
 import { Clients } from './clients.ts';
 import { canonicalEdn, type Edn } from './edn.ts';
 import { type EdnEvent, readEdnEvents } from './edn-events.ts';
-import { fieldNumber, fieldsOf, fieldWord, processIn, showEdn, wordIn } from './event-fields.ts';
+import {
+  fieldsOf,
+  integerField,
+  keywordField,
+  nameIn,
+  processIn,
+  showEdn,
+} from './event-fields.ts';
 import { type History, MalformedHistory, type Value } from './history.ts';
 import { type EventValue, type HistoryEvent, Pairing, requireOperations } from './pairing.ts';
 
@@ -42,16 +49,16 @@ export function historyOfOps(events: Iterable<EdnEvent>, clients: Clients): Hist
     const op = opOf(event, clients);
     if (op !== undefined) ops.push(op);
   }
-  const named = ops.some(({ key }) => key !== undefined);
+  const hasKeyFields = ops.some(({ key }) => key !== undefined);
   const keyed =
     ops.some(({ type, value }) => type === 'invoke' && value !== undefined) &&
     ops.every(mayBeKeyed);
   const pairing = new Pairing();
   for (const op of ops) {
-    if (named && op.type === 'invoke' && op.key === undefined) {
+    if (hasKeyFields && op.type === 'invoke' && op.key === undefined) {
       throw new MalformedHistory(op.line, 'the event has no :key, which other events have');
     }
-    const [key, value] = keyed && !named ? tupleOf(op) : [op.key, op.value];
+    const [key, value] = keyed && !hasKeyFields ? tupleOf(op) : [op.key, op.value];
     pairing.add({
       ...op,
       key: key === undefined ? undefined : toValue(key),
@@ -68,19 +75,19 @@ const functions = ['read', 'write', 'cas'] as const;
 function opOf(event: EdnEvent, clients: Clients): Op | undefined {
   const { line } = event;
   const fields = fieldsOf(event);
-  const type = fieldWord(fields, 'type', types, line);
+  const type = keywordField(fields, 'type', types, line);
   const process = clients.numberOf(processIn(fields, line), type === 'info', line);
   if (process === undefined) {
-    clients.noteFault(wordIn(fields.get('f')) ?? '');
+    clients.noteFault(nameIn(fields.get('f')) ?? '');
     return undefined;
   }
   return {
     line,
-    index: fieldNumber(fields, 'index'),
-    timeNs: fieldNumber(fields, 'time'),
+    index: integerField(fields, 'index'),
+    timeNs: integerField(fields, 'time'),
     process,
     type,
-    f: fieldWord(fields, 'f', functions, line),
+    f: keywordField(fields, 'f', functions, line),
     key: fields.get('key'),
     value: fields.get('value'),
     observation: errorOf(fields.get('error')),
@@ -135,7 +142,7 @@ function errorOf(form: Edn | undefined): Observation | undefined {
     case 'sequence':
       return errorOf(form.items[0]);
     case 'map':
-      return errorOf(form.entries.find(([key]) => wordIn(key) === 'code')?.[1]);
+      return errorOf(form.entries.find(([key]) => nameIn(key) === 'code')?.[1]);
     case 'integer':
       return observationOf(Number(form.text));
     case 'keyword':

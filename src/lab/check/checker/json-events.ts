@@ -20,21 +20,24 @@ export interface JsonEvent {
 export function* readJsonEvents(text: string): Generator<JsonEvent, void, undefined> {
   const lineOf = lineCounter(text);
   let isInArray = false;
-  let isOver = false;
+  let isArrayClosed = false;
   /**
    * Checks that the text between two events contains only whitespace, commas, or the brackets of the enclosing array.
    */
-  const pass = (from: number, to: number): void => {
-    for (const { 0: sign, index } of text.slice(from, to).matchAll(/[^\s,]/g)) {
-      if (sign !== (isInArray ? ']' : '[')) {
-        throw new MalformedHistory(lineOf(from + index), `unexpected "${sign}" between events`);
+  const checkSeparator = (from: number, to: number): void => {
+    for (const { 0: character, index } of text.slice(from, to).matchAll(/[^\s,]/g)) {
+      if (character !== (isInArray ? ']' : '[')) {
+        throw new MalformedHistory(
+          lineOf(from + index),
+          `unexpected "${character}" between events`,
+        );
       }
-      if (isOver || (sign === '[' && from > 0)) throw another(from + index);
-      isOver = isInArray;
+      if (isArrayClosed || (character === '[' && from > 0)) throw secondHistoryError(from + index);
+      isArrayClosed = isInArray;
       isInArray = !isInArray;
     }
   };
-  const another = (at: number): MalformedHistory =>
+  const secondHistoryError = (at: number): MalformedHistory =>
     new MalformedHistory(
       lineOf(at),
       'a second history begins here; an array of events must be the only content',
@@ -45,8 +48,8 @@ export function* readJsonEvents(text: string): Generator<JsonEvent, void, undefi
   for (const { 0: token, index } of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}]/g)) {
     if (token === '{') {
       if (depth === 0) {
-        pass(end, index);
-        if (isOver) throw another(index);
+        checkSeparator(end, index);
+        if (isArrayClosed) throw secondHistoryError(index);
         start = index;
       }
       depth += 1;
@@ -58,6 +61,6 @@ export function* readJsonEvents(text: string): Generator<JsonEvent, void, undefi
     }
   }
   if (depth > 0) yield { text: text.slice(start), line: lineOf(start) };
-  else pass(end, text.length);
+  else checkSeparator(end, text.length);
   if (isInArray) throw new MalformedHistory(lineOf(text.length), 'unterminated array of events');
 }

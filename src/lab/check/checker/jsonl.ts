@@ -2,7 +2,7 @@
 
 import { type Observation, observationOf } from '../../ground/workload/observation.ts';
 import { Clients } from './clients.ts';
-import { plainWord } from './event-fields.ts';
+import { normalizeName } from './event-fields.ts';
 import { type History, MalformedHistory, type Value } from './history.ts';
 import type { JsonEvent } from './json-events.ts';
 import { canonicalLosslessJson, type LosslessJson, parseLosslessJson } from './lossless-json.ts';
@@ -68,19 +68,19 @@ export function membersOf(text: string, line: number): Members {
     throw new MalformedHistory(line, `an event must be an object, not ${show(json)}`);
   const { members } = json;
   if (members.has('type')) return members;
-  return new Map([...members].map(([name, value]) => [plainWord(name), value]));
+  return new Map([...members].map(([name, value]) => [normalizeName(name), value]));
 }
 
 /** Parses a client event. Returns undefined for other events, such as those of the nemesis. */
 function eventOf(members: Members, clients: Clients, line: number): HistoryEvent | undefined {
-  const type = wordOf(members, 'type', types, line);
+  const type = enumField(members, 'type', types, line);
   const process = clients.numberOf(processOf(members, line), type === 'info', line);
   if (process === undefined) {
     const fault = members.get('f');
     if (fault?.kind === 'string') clients.noteFault(fault.value);
     return undefined;
   }
-  const f = wordOf(members, 'f', functions, line);
+  const f = enumField(members, 'f', functions, line);
   const key = members.get('key');
   if (type === 'invoke' && key === undefined) throw new MalformedHistory(line, 'missing key');
   return {
@@ -99,18 +99,18 @@ function eventOf(members: Members, clients: Clients, line: number): HistoryEvent
 const types = ['invoke', 'ok', 'fail', 'info'] as const;
 const functions = ['read', 'write', 'cas'] as const;
 
-function wordOf<Word extends string>(
+function enumField<Word extends string>(
   members: Members,
   name: string,
-  words: readonly Word[],
+  allowed: readonly Word[],
   line: number,
 ): Word {
   const json = members.get(name);
   if (json === undefined) throw new MalformedHistory(line, `missing ${name}`);
   const word =
-    json.kind === 'string' ? words.find((it) => it === plainWord(json.value)) : undefined;
+    json.kind === 'string' ? allowed.find((it) => it === normalizeName(json.value)) : undefined;
   if (word === undefined) {
-    throw new MalformedHistory(line, `${name} is ${show(json)}, not one of ${words.join(', ')}`);
+    throw new MalformedHistory(line, `${name} is ${show(json)}, not one of ${allowed.join(', ')}`);
   }
   return word;
 }

@@ -23,10 +23,10 @@ const maxDepth = 200;
  */
 const stringPattern = /"[^"\\]*(?:\\.[^"\\]*)*"/y;
 const numberPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
-const wordPattern = /(?:true|false|null)\b/y;
+const literalPattern = /(?:true|false|null)\b/y;
 
 /** Integers with at most this many digits take a fast path without a regex. */
-const plainDigitsMax = 15;
+const maxFastPathDigits = 15;
 
 /** Reads one JSON text. Throws a `SyntaxError` that gives the problem and its column. */
 export function parseLosslessJson(text: string): LosslessJson {
@@ -112,7 +112,7 @@ class JsonReader {
         return { kind: 'array', items: this.items(depth) };
       default:
         if (first === code.minus || isDigit(first)) return { kind: 'number', text: this.number() };
-        return this.word();
+        return this.literal();
     }
   }
 
@@ -174,11 +174,11 @@ class JsonReader {
         return this.text.slice(start, end);
       }
       // Escapes and control characters take the slow path.
-      if (!(unit >= code.space) || unit === code.backslash) return this.unquoted();
+      if (!(unit >= code.space) || unit === code.backslash) return this.escapedString();
     }
   }
 
-  private unquoted(): string {
+  private escapedString(): string {
     const start = this.at;
     const quoted = this.match(stringPattern);
     try {
@@ -195,7 +195,7 @@ class JsonReader {
     while (isDigit(this.text.charCodeAt(end))) end += 1;
     const isPlain =
       end > start &&
-      end - start <= plainDigitsMax &&
+      end - start <= maxFastPathDigits &&
       (this.text.charCodeAt(start) !== code.zero || end === start + 1) &&
       !continuesNumber(this.text.charCodeAt(end));
     if (!isPlain) return canonicalDecimal(this.match(numberPattern));
@@ -203,11 +203,11 @@ class JsonReader {
     return this.text.slice(start, end);
   }
 
-  private word(): LosslessJson {
+  private literal(): LosslessJson {
     const isPresent = this.at < this.text.length && !']},:'.includes(this.text.charAt(this.at));
     if (!isPresent) throw this.syntaxError('a value is missing');
-    const word = this.match(wordPattern);
-    return word === 'null' ? { kind: 'null' } : { kind: 'boolean', value: word === 'true' };
+    const literal = this.match(literalPattern);
+    return literal === 'null' ? { kind: 'null' } : { kind: 'boolean', value: literal === 'true' };
   }
 
   private match(pattern: RegExp): string {

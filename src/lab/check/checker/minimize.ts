@@ -68,44 +68,49 @@ export function minimize(
 }
 
 class Minimizer {
-  readonly #whole: KeyHistory;
+  readonly #fullHistory: KeyHistory;
   readonly #original: Counterexample;
   readonly #rules: RegisterRules;
   #workLeft: number;
   #counterexample: Counterexample;
-  #part: readonly Operation[];
-  #overwrites: Operation | null = null;
+  #current: readonly Operation[];
+  #startWrite: Operation | null = null;
 
-  constructor(whole: KeyHistory, original: Counterexample, rules: RegisterRules, maxWork: number) {
-    this.#whole = whole;
+  constructor(
+    fullHistory: KeyHistory,
+    original: Counterexample,
+    rules: RegisterRules,
+    maxWork: number,
+  ) {
+    this.#fullHistory = fullHistory;
     this.#original = original;
     this.#counterexample = original;
     this.#rules = rules;
     this.#workLeft = maxWork;
-    this.#part = whole.operations;
+    this.#current = fullHistory.operations;
   }
 
   run(): MinimalPart {
     const relevant = this.#relevantOperations();
     if (this.#trimPrefix(relevant) || this.#tryCandidate(relevant)) {
-      for (let before = -1; before !== this.#part.length && this.#workLeft > 0; ) {
-        before = this.#part.length;
-        this.#leaveOut((it) => isObservation(it));
-        this.#leaveOut((it, rest) => !isObservation(it) && !isSeen(it, rest));
-        this.#leaveOut((it, rest) => isPending(it) && !mayMatter(rest).has(it));
+      for (let before = -1; before !== this.#current.length && this.#workLeft > 0; ) {
+        before = this.#current.length;
+        this.#removeWhere((it) => isObservation(it));
+        this.#removeWhere((it, rest) => !isObservation(it) && !isObserved(it, rest));
+        this.#removeWhere((it, rest) => isPending(it) && !relevantUpdates(rest).has(it));
       }
-      this.#showOverwritten();
+      this.#restoreOverwrittenWrite();
     }
-    const part = this.#part;
-    const byId = new Map(this.#whole.operations.map((it) => [it.id, it]));
+    const part = this.#current;
+    const byId = new Map(this.#fullHistory.operations.map((it) => [it.id, it]));
     const wasOk = ({ id }: Operation): boolean => byId.get(id)?.outcome === 'ok';
     return {
-      history: { ...this.#whole, operations: part },
+      history: { ...this.#fullHistory, operations: part },
       counterexample: this.#counterexample,
-      leftOut: this.#whole.operations.length - part.length,
-      overwrites: this.#overwrites,
+      leftOut: this.#fullHistory.operations.length - part.length,
+      overwrites: this.#startWrite,
       loosened: new Set(part.filter((it) => it.outcome === 'info' && wasOk(it))),
-      isMinimal: this.#workLeft > 0 && part !== this.#whole.operations,
+      isMinimal: this.#workLeft > 0 && part !== this.#fullHistory.operations,
     };
   }
 
@@ -115,13 +120,15 @@ class Minimizer {
    */
   #relevantOperations(): readonly Operation[] {
     const endRank = this.#endRank;
-    return this.#whole.operations.flatMap((it): Operation[] => {
+    return this.#fullHistory.operations.flatMap((it): Operation[] => {
       if (it.invoked.rank > endRank) return [];
-      const isOver = it.completed !== undefined && it.completed.rank <= endRank;
+      const isCompleted = it.completed !== undefined && it.completed.rank <= endRank;
       if (it.outcome === 'fail') {
-        return isOver && this.#rules.strict === true && it.observation !== undefined ? [it] : [];
+        return isCompleted && this.#rules.strict === true && it.observation !== undefined
+          ? [it]
+          : [];
       }
-      if (isOver && it.outcome !== 'info') return [it];
+      if (isCompleted && it.outcome !== 'info') return [it];
       // A read without a response imposes no constraint.
       return it.f === 'read' ? [] : [asPending(it)];
     });
@@ -142,8 +149,8 @@ class Minimizer {
         f === 'write' && outcome === 'ok' && (completed?.rank ?? 0) < operation.invoked.rank,
     );
     for (const write of writes.slice(-maxStartWrites).reverse()) {
-      if (!this.#tryCandidate(beginningWith(write, relevant))) continue;
-      this.#overwrites = write;
+      if (!this.#tryCandidate(suffixFrom(write, relevant))) continue;
+      this.#startWrite = write;
       return true;
     }
     return false;
@@ -153,12 +160,12 @@ class Minimizer {
    * Makes a stale read easier to understand by adding back the write whose value it returned, if minimization removed
    * that write. The value is overwritten afterwards, so the history remains non-linearizable.
    */
-  #showOverwritten(): void {
-    const from = this.#overwrites?.invoked.rank;
+  #restoreOverwrittenWrite(): void {
+    const from = this.#startWrite?.invoked.rank;
     const { operation } = this.#original;
     if (from === undefined || operation.outcome !== 'ok' || operation.f === 'write') return;
     const seen = operation.f === 'read' ? operation.value : operation.from;
-    const source = this.#whole.operations.findLast(
+    const source = this.#fullHistory.operations.findLast(
       (it) =>
         it.f === 'write' &&
         it.value === seen &&
@@ -166,24 +173,24 @@ class Minimizer {
         it.completed !== undefined &&
         it.completed.rank < from,
     );
-    const isPresent = this.#part.some((it) => writtenValue(it) === seen);
+    const isPresent = this.#current.some((it) => writtenValue(it) === seen);
     if (source === undefined || isPresent) return;
-    const more = [source, ...this.#part].sort((a, b) => a.invoked.rank - b.invoked.rank);
+    const more = [source, ...this.#current].sort((a, b) => a.invoked.rank - b.invoked.rank);
     this.#tryCandidate(more);
   }
 
   /** Tries to remove the operations that satisfy `isRemovable`, first in large batches and finally one at a time. */
-  #leaveOut(isRemovable: (it: Operation, rest: readonly Operation[]) => boolean): void {
-    const spared = [this.#original.operation.id, this.#overwrites?.id];
-    const isSpared = ({ id }: Operation): boolean => spared.includes(id);
+  #removeWhere(isRemovable: (it: Operation, rest: readonly Operation[]) => boolean): void {
+    const protectedIds = [this.#original.operation.id, this.#startWrite?.id];
+    const isProtected = ({ id }: Operation): boolean => protectedIds.includes(id);
     const candidates = (): readonly Operation[] =>
-      this.#part.filter((it) => !isSpared(it) && isRemovable(it, this.#part));
+      this.#current.filter((it) => !isProtected(it) && isRemovable(it, this.#current));
     for (let size = Math.ceil(candidates().length / 2); size >= 1; size = Math.floor(size / 2)) {
       let at = 0;
       for (;;) {
-        const piece = new Set(candidates().slice(at, at + size));
-        if (piece.size === 0 || this.#workLeft <= 0) break;
-        const rest = this.#part.filter((it) => !piece.has(it));
+        const batch = new Set(candidates().slice(at, at + size));
+        if (batch.size === 0 || this.#workLeft <= 0) break;
+        const rest = this.#current.filter((it) => !batch.has(it));
         if (!this.#tryCandidate(rest)) at += size;
       }
     }
@@ -197,10 +204,10 @@ class Minimizer {
     if (this.#workLeft <= 0 || operations.length === 0) return false;
     this.#workLeft -= operations.length;
     const maxConfigurations = configurationsPerOperation * operations.length + 1000;
-    const history = { keys: [{ ...this.#whole, operations }] };
+    const history = { keys: [{ ...this.#fullHistory, operations }] };
     const [result] = checkHistory(history, { ...this.#rules, maxConfigurations }).keys;
     if (result?.verdict !== 'invalid') return false;
-    this.#part = operations;
+    this.#current = operations;
     this.#counterexample = result.counterexample;
     return true;
   }
@@ -222,28 +229,29 @@ function writtenValue(it: Operation): Value | undefined {
 }
 
 /** Whether the operation's result may depend on the register holding `value`. */
-function sees(it: Operation, value: Value | undefined): boolean {
+function mayObserve(it: Operation, value: Value | undefined): boolean {
   if (it.outcome === 'fail') return it.observation !== 'key-does-not-exist';
   if (it.f === 'write') return false;
   return (it.f === 'read' ? it.value : it.from) === value;
 }
 
 /** Whether any other operation in `rest` may have observed the value written by `it`. */
-function isSeen(it: Operation, rest: readonly Operation[]): boolean {
-  const left = writtenValue(it);
-  return rest.some((other) => other !== it && sees(other, left));
+function isObserved(it: Operation, rest: readonly Operation[]): boolean {
+  const written = writtenValue(it);
+  return rest.some((other) => other !== it && mayObserve(other, written));
 }
 
 /**
  * Returns the operations that a completed operation may depend on, directly or through indeterminate ones. All other
  * indeterminate operations are observed at most by each other, so they can be removed.
  */
-function mayMatter(operations: readonly Operation[]): ReadonlySet<Operation> {
+function relevantUpdates(operations: readonly Operation[]): ReadonlySet<Operation> {
   const found = new Set<Operation>();
   const next = operations.filter((it) => !isPending(it));
   for (let it = next.pop(); it !== undefined; it = next.pop()) {
     for (const other of operations) {
-      if (found.has(other) || isObservation(other) || !sees(it, writtenValue(other))) continue;
+      if (found.has(other) || isObservation(other) || !mayObserve(it, writtenValue(other)))
+        continue;
       found.add(other);
       next.push(other);
     }
@@ -252,7 +260,7 @@ function mayMatter(operations: readonly Operation[]): ReadonlySet<Operation> {
 }
 
 /** Returns the history from `write` on: the write, concurrent updates as indeterminate, and all later operations. */
-function beginningWith(write: Operation, operations: readonly Operation[]): readonly Operation[] {
+function suffixFrom(write: Operation, operations: readonly Operation[]): readonly Operation[] {
   const from = write.invoked.rank;
   const to = write.completed?.rank ?? 0;
   return operations.flatMap((it): Operation[] => {

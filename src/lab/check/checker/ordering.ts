@@ -17,7 +17,10 @@ export function orderingOf(
   configuration: Configuration,
 ): readonly Step[] {
   const moves = movesOf(configuration.trail);
-  const replay = new Replay(new Set(moves.map((it) => it.flight)), segments.at(-1)?.rank ?? 0);
+  const replay = new Replay(
+    new Set(moves.map((it) => it.inFlightStep)),
+    segments.at(-1)?.rank ?? 0,
+  );
   let next = 0;
   for (const segment of segments) {
     replay.arrive(segment.arrivals);
@@ -33,7 +36,7 @@ export function orderingOf(
 /** Converts the linked list of linearized operations to an array, oldest first. */
 function movesOf(trail: Trail | undefined): readonly Trail[] {
   const moves: Trail[] = [];
-  for (let move = trail; move !== undefined; move = move.before) moves.push(move);
+  for (let move = trail; move !== undefined; move = move.previous) moves.push(move);
   return moves.reverse();
 }
 
@@ -66,11 +69,11 @@ class Replay {
     this.settle(this.currentEpoch, this.state, unbounded);
   }
 
-  move({ flight: { step }, place, rank }: Trail): void {
+  move({ inFlightStep: { step }, placement, rank }: Trail): void {
     if (step.result === undefined)
       throw new Error('a linearization trail must not contain a read-only step');
     const begins = step.kind === 'write';
-    if (place === 'open') {
+    if (placement === 'open') {
       if (begins) this.begin(rank);
       this.currentEpoch.push(step);
       this.state = step.result;

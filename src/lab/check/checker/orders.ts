@@ -50,16 +50,16 @@ export function deadEndsOf(
   let tries = 0;
   const extend = (order: readonly Step[], state: State): void => {
     if (found.length > maxDeadEnds || tries++ > maxTries) return;
-    const left = steps.filter((step) => !order.includes(step));
-    const due = Math.min(...left.map(({ completed }) => completed));
-    const next = left.filter((step) => step.invoked < due);
+    const remaining = steps.filter((step) => !order.includes(step));
+    const nextCompletion = Math.min(...remaining.map(({ completed }) => completed));
+    const next = remaining.filter((step) => step.invoked < nextCompletion);
     const possible = next.filter((step) => step.admits(state));
     for (const step of possible) extend([...order, step], step.result ?? state);
     const isStuck = possible.every(isPending);
     if (!isStuck) return;
     const stuck = next.filter((step) => !isPending(step)).map(({ operation }) => operation);
     // An indeterminate operation need not take effect, so being unable to place one is not a dead end.
-    if (stuck.length === 0 || (order.length > 0 && isIdle(order))) return;
+    if (stuck.length === 0 || (order.length > 0 && endsInPending(order))) return;
     found.push({
       order: order.map(({ operation }) => operation),
       holds: contentsOf(state),
@@ -67,7 +67,7 @@ export function deadEndsOf(
     });
   };
   /** Whether an order ends in an indeterminate operation. Such a dead end is reported only without that operation. */
-  const isIdle = (order: readonly Step[]): boolean => {
+  const endsInPending = (order: readonly Step[]): boolean => {
     const last = order.at(-1);
     return last !== undefined && isPending(last);
   };

@@ -44,21 +44,21 @@ export interface HistoryEvent {
 }
 
 /** The fields that an operation's completion fills in. */
-interface Ending {
+interface CompletionFields {
   completed: Moment | undefined;
   outcome: Outcome;
   observation: Observation | undefined;
 }
 
 /** An operation that may not have completed yet. */
-type OpenOperation = Ending &
+type OpenOperation = CompletionFields &
   (
-    | (Omit<ReadOperation, keyof Ending | 'value'> & { value: Value })
-    | Omit<WriteOperation, keyof Ending>
-    | Omit<CasOperation, keyof Ending>
+    | (Omit<ReadOperation, keyof CompletionFields | 'value'> & { value: Value })
+    | Omit<WriteOperation, keyof CompletionFields>
+    | Omit<CasOperation, keyof CompletionFields>
   );
 
-interface Running {
+interface InFlightOperation {
   readonly asked: HistoryEvent;
   readonly operation: OpenOperation;
 }
@@ -69,7 +69,7 @@ interface Running {
  */
 export class Pairing {
   /** The in-flight operation of each client process. */
-  private readonly running = new Map<number, Running>();
+  private readonly running = new Map<number, InFlightOperation>();
   private readonly keys = new Map<Value | undefined, Operation[]>();
   private readonly order = new EventOrder();
   private rank = 0;
@@ -150,9 +150,10 @@ export class Pairing {
     }
     // Compare the completion's value with the invocation's only for `ok` events, because some clients put null or an
     // error into other completions. Skip reads that were invoked without a value.
-    const known = outcome === 'ok' && (f !== 'read' || (asked.value?.value ?? null) !== null);
+    const shouldCompare =
+      outcome === 'ok' && (f !== 'read' || (asked.value?.value ?? null) !== null);
     const agrees = event.value === undefined || event.value.value === asked.value?.value;
-    if (known && !agrees) {
+    if (shouldCompare && !agrees) {
       throw new MalformedHistory(
         line,
         `process ${process} completes its ${asked.f} of line ${asked.line} with another value: ${event.value?.value}, not ${asked.value?.value}`,
@@ -185,12 +186,12 @@ function openOperation(
   const completed = undefined;
   const outcome = 'open';
   const observation = undefined;
-  const asked = value?.value ?? null;
+  const requestedValue = value?.value ?? null;
   switch (f) {
     case 'read':
       return { id, process, invoked, completed, outcome, observation, f, value: null };
     case 'write':
-      return { id, process, invoked, completed, outcome, observation, f, value: asked };
+      return { id, process, invoked, completed, outcome, observation, f, value: requestedValue };
     case 'cas': {
       const [from, to] = value?.pair ?? [null, null];
       return { id, process, invoked, completed, outcome, observation, f, from, to };

@@ -22,12 +22,12 @@ export interface ReachableSums {
  */
 export function reachableSums(base: number, optional: readonly number[]): ReachableSums {
   let ranges: readonly Range[] = [{ from: base, to: base }];
-  for (const [place, number] of optional.entries()) {
+  for (const [index, number] of optional.entries()) {
     if (number === 0) continue;
     const moved = ranges.map(({ from, to }) => ({ from: from + number, to: to + number }));
-    ranges = merged(ranges, moved);
+    ranges = unionOfRanges(ranges, moved);
     if (ranges.length > maxRanges) {
-      return { ranges: [boundsOf(ranges, optional.slice(place + 1))], isExact: false };
+      return { ranges: [boundsOf(ranges, optional.slice(index + 1))], isExact: false };
     }
   }
   return { ranges, isExact: true };
@@ -45,7 +45,7 @@ function boundsOf(ranges: readonly Range[], optional: readonly number[]): Range 
 }
 
 /** Returns the union of two sorted lists of ranges. */
-function merged(a: readonly Range[], b: readonly Range[]): Range[] {
+function unionOfRanges(a: readonly Range[], b: readonly Range[]): Range[] {
   const all = [...a, ...b].sort((one, other) => one.from - other.from);
   const ranges: { from: number; to: number }[] = [];
   for (const { from, to } of all) {

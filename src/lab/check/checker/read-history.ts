@@ -3,7 +3,7 @@
 import { Clients } from './clients.ts';
 import type { Edn } from './edn.ts';
 import type { EdnEvent } from './edn-events.ts';
-import { plainWord } from './event-fields.ts';
+import { normalizeName } from './event-fields.ts';
 import { eventsIn } from './event-source.ts';
 import type { History } from './history.ts';
 import { historyOfOps } from './jepsen.ts';
@@ -24,7 +24,7 @@ export function readHistory(text: string, clients: Clients = new Clients()): His
   if (source.notation === 'edn') return historyOfOps(source.events, clients);
   return haveKeys(source.events)
     ? historyOfJson(source.events, clients)
-    : historyOfOps(inEdn(source.events), clients);
+    : historyOfOps(toEdnEvents(source.events), clients);
 }
 
 /** Whether the history's events have a `key` field, based on its first invocation. */
@@ -32,12 +32,13 @@ function haveKeys(events: Iterable<JsonEvent>): boolean {
   for (const { text, line } of events) {
     const members = membersOf(text, line);
     const type = members.get('type');
-    if (type?.kind === 'string' && plainWord(type.value) === 'invoke') return members.has('key');
+    if (type?.kind === 'string' && normalizeName(type.value) === 'invoke')
+      return members.has('key');
   }
   return true;
 }
 
-function* inEdn(events: Iterable<JsonEvent>): Generator<EdnEvent, void, undefined> {
+function* toEdnEvents(events: Iterable<JsonEvent>): Generator<EdnEvent, void, undefined> {
   for (const { text, line } of events) {
     yield { form: ednOf({ kind: 'object', members: membersOf(text, line) }), line };
   }

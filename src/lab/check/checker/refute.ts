@@ -7,12 +7,12 @@ import { type HistorySegment, inFlightAt, scheduleOf } from './segments.ts';
 import { Walk } from './walk.ts';
 
 /** The parameters of one attempt to prove, from a window of the history, that an operation cannot be linearized. */
-export interface Attempt {
+export interface RefutationOptions {
   /** How many completion events before the suspect operation's invocation the window starts. */
   readonly segmentsBefore: number;
   /** Whether an indeterminate operation may take effect more than once. See `SearchLimits.reusePending`. */
   readonly reusePending: boolean;
-  readonly meter: SearchBudget;
+  readonly budget: SearchBudget;
 }
 
 /**
@@ -28,7 +28,7 @@ export interface Attempt {
 export function refute(
   segments: readonly HistorySegment[],
   stuck: number,
-  { segmentsBefore, reusePending, meter }: Attempt,
+  { segmentsBefore, reusePending, budget }: RefutationOptions,
 ): ReadonlySet<State> | undefined {
   const completes = segments[stuck]?.completes;
   const invoked = segments.findIndex((it) => it.arrivals.some((flight) => flight === completes));
@@ -42,11 +42,11 @@ export function refute(
   }));
   const excerpt = scheduleOf(steps).segments;
   const end = excerpt.findIndex((it) => it.completes.step === completes?.step);
-  const walk = new Walk(excerpt, 0, starts, true, meter);
+  const walk = new Walk(excerpt, 0, starts, true, budget);
   const unbounded = Number.POSITIVE_INFINITY;
-  const pace = { pendingMax: unbounded, reusePending, width: unbounded };
+  const limits = { pendingMax: unbounded, reusePending, width: unbounded };
   while (walk.at <= end) {
-    if (walk.step(pace)) continue;
+    if (walk.step(limits)) continue;
     return walk.at === end && walk.complete ? walk.possible : undefined;
   }
   return undefined;
@@ -82,11 +82,11 @@ function statesBefore(
   for (const { arrivals } of segments.slice(0, begin)) {
     for (const { step } of arrivals) if (step.result !== undefined) written.add(step.result);
   }
-  const sought = new Set<State>();
+  const expected = new Set<State>();
   for (const { sees } of next) {
     if (sees === 'any') return [...written];
-    for (const state of sees) sought.add(state);
+    for (const state of sees) expected.add(state);
   }
-  const unsought = [...written].find((it) => !sought.has(it));
-  return [...written].filter((it) => sought.has(it) || it === unsought);
+  const representative = [...written].find((it) => !expected.has(it));
+  return [...written].filter((it) => expected.has(it) || it === representative);
 }

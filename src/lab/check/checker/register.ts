@@ -67,7 +67,7 @@ export function isPending(step: Step): boolean {
 
 /** Converts the operations on one key to steps. Omits those that neither change nor constrain the register. */
 export function registerOf(operations: readonly Operation[], rules: RegisterRules): Register {
-  const states = new States(rules.initialValue);
+  const states = new StateTable(rules.initialValue);
   const steps: Step[] = [];
   for (const operation of operations) {
     const step = stepOf(operation, states, rules);
@@ -80,10 +80,10 @@ export function registerOf(operations: readonly Operation[], rules: RegisterRule
 type Precondition = Pick<Step, 'sees' | 'admits'>;
 
 /** A write works with any current value. */
-const anything: Precondition = { sees: [], admits: () => true };
+const noPrecondition: Precondition = { sees: [], admits: () => true };
 
 /** Assigns small integer IDs to a register's values and to the effects of its steps. */
-class States {
+class StateTable {
   readonly contents: Contents[] = [];
   readonly absent: State;
   private readonly states = new Map<Value, State>();
@@ -91,12 +91,12 @@ class States {
   private readonly groups = new Map<string, number>();
 
   constructor(initialValue: Value | undefined) {
-    if (initialValue !== undefined) this.of(initialValue);
+    if (initialValue !== undefined) this.idOf(initialValue);
     this.absent = this.contents.push({ kind: 'absent' }) - 1;
-    this.of(null);
+    this.idOf(null);
   }
 
-  of(value: Value): State {
+  idOf(value: Value): State {
     let state = this.states.get(value);
     if (state === undefined) {
       state = this.contents.length;
@@ -110,7 +110,9 @@ class States {
   preconditionFor(value: Value): Precondition {
     let precondition = this.preconditions.get(value);
     if (precondition === undefined) {
-      precondition = sightOf(value === null ? [this.absent, this.of(null)] : [this.of(value)]);
+      precondition = preconditionOf(
+        value === null ? [this.absent, this.idOf(null)] : [this.idOf(value)],
+      );
       this.preconditions.set(value, precondition);
     }
     return precondition;
@@ -124,11 +126,11 @@ class States {
   }
 }
 
-function sightOf(sees: readonly State[]): Precondition {
+function preconditionOf(sees: readonly State[]): Precondition {
   return { sees, admits: (state) => sees.includes(state) };
 }
 
-function stepOf(operation: Operation, states: States, rules: RegisterRules): Step | undefined {
+function stepOf(operation: Operation, states: StateTable, rules: RegisterRules): Step | undefined {
   const { outcome } = operation;
   if (outcome === 'fail') return rules.strict === true ? failureOf(operation, states) : undefined;
   switch (operation.f) {
@@ -138,9 +140,9 @@ function stepOf(operation: Operation, states: States, rules: RegisterRules): Ste
       if (operation.value === null && rules.ignoreNullReads === true) return undefined;
       return observationOf(operation, states.preconditionFor(operation.value));
     case 'write': {
-      const result = states.of(operation.value);
+      const result = states.idOf(operation.value);
       const group = states.group(undefined, result);
-      return toStep(operation, 'write', anything, result, group);
+      return toStep(operation, 'write', noPrecondition, result, group);
     }
     case 'cas': {
       const precondition = states.preconditionFor(operation.from);
@@ -149,18 +151,18 @@ function stepOf(operation: Operation, states: States, rules: RegisterRules): Ste
       if (operation.from === operation.to && operation.from !== null) {
         return outcome === 'ok' ? observationOf(operation, precondition) : undefined;
       }
-      const result = states.of(operation.to);
-      const group = states.group(states.of(operation.from), result);
+      const result = states.idOf(operation.to);
+      const group = states.group(states.idOf(operation.from), result);
       return toStep(operation, 'cas', precondition, result, group);
     }
   }
 }
 
 /** Converts a failed operation into a read-only step if its error reveals something about the register's value. */
-function failureOf(operation: Operation, states: States): Step | undefined {
+function failureOf(operation: Operation, states: StateTable): Step | undefined {
   if (operation.f === 'write') return undefined;
   if (operation.observation === 'key-does-not-exist')
-    return observationOf(operation, sightOf([states.absent]));
+    return observationOf(operation, preconditionOf([states.absent]));
   if (operation.observation !== 'precondition-failed' || operation.f !== 'cas') return undefined;
   const expected = states.preconditionFor(operation.from);
   const admits = (state: State): boolean => state !== states.absent && !expected.admits(state);
@@ -179,8 +181,8 @@ function toStep(
   group: number,
 ): Step {
   const invoked = operation.invoked.rank;
-  const isOver = operation.outcome === 'ok' || operation.outcome === 'fail';
-  const ended = isOver ? operation.completed?.rank : undefined;
+  const isDeterminate = operation.outcome === 'ok' || operation.outcome === 'fail';
+  const ended = isDeterminate ? operation.completed?.rank : undefined;
   const completed = ended ?? Number.POSITIVE_INFINITY;
   return { operation, kind, admits, sees, result, group, invoked, completed };
 }

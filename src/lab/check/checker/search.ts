@@ -22,7 +22,7 @@ import type { State } from './register.ts';
 import type { HistorySegment } from './segments.ts';
 import { Walk, type WalkLimits } from './walk.ts';
 
-export type Finding =
+export type SearchResult =
   | { readonly kind: 'ordered'; readonly configurations: number }
   | {
       /** The history is linearizable before `segment`, but not once the operation that completes there is included. */
@@ -52,18 +52,18 @@ export interface Tuning {
   readonly width: number;
   readonly widthFactor: number;
   /**
-   * How many history segments the search backtracks on its first retry. Each retry multiplies this by `vicinityFactor`.
+   * How many history segments the search backtracks on its first retry. Each retry multiplies this by `backtrackFactor`.
    */
-  readonly vicinity: number;
-  readonly vicinityFactor: number;
+  readonly backtrackSegments: number;
+  readonly backtrackFactor: number;
   /**
    * The number of search states that one `refute` call may explore. Each retry multiplies it by `refutationFactor`. It
    * is kept small because `refute` is called many times, and always in vain if the history is valid.
    */
-  readonly refutation: number;
+  readonly refutationBudget: number;
   readonly refutationFactor: number;
   /** The number of search states saved at each history segment for backtracking. */
-  readonly saved: number;
+  readonly savedStates: number;
 }
 
 /**
@@ -74,11 +74,11 @@ const defaultTuning: Tuning = {
   levels: 6,
   width: 8,
   widthFactor: 4,
-  vicinity: 32,
-  vicinityFactor: 8,
-  refutation: 100,
+  backtrackSegments: 32,
+  backtrackFactor: 8,
+  refutationBudget: 100,
   refutationFactor: 4,
-  saved: 8,
+  savedStates: 8,
 };
 
 /** Searches for a linearization, and gives up after about `configurationsMax` search states. */
@@ -86,7 +86,7 @@ export function search(
   segments: readonly HistorySegment[],
   configurationsMax: number,
   tuning: Tuning = defaultTuning,
-): Finding {
+): SearchResult {
   return new Search(segments, new SearchBudget(configurationsMax), tuning).run();
 }
 
@@ -99,7 +99,7 @@ const initial: SavedFrontier = { frontier: [initialConfiguration], complete: tru
 
 class Search {
   private readonly segments: readonly HistorySegment[];
-  private readonly meter: SearchBudget;
+  private readonly budget: SearchBudget;
   private readonly tuning: Tuning;
   private readonly savedFrontiers: SavedFrontier[] = [];
   private level = 0;
@@ -107,33 +107,33 @@ class Search {
   private furthest = 0;
   private walk: Walk;
 
-  constructor(segments: readonly HistorySegment[], meter: SearchBudget, tuning: Tuning) {
+  constructor(segments: readonly HistorySegment[], budget: SearchBudget, tuning: Tuning) {
     this.segments = segments;
-    this.meter = meter;
+    this.budget = budget;
     this.tuning = tuning;
     this.walk = this.walkFrom(0, initial);
   }
 
-  run(): Finding {
+  run(): SearchResult {
     for (;;) {
       const { at, frontier } = this.walk;
       const segment = this.segments[at];
       const [before] = frontier;
       if (segment === undefined || before === undefined) {
-        return { kind: 'ordered', configurations: this.meter.count };
+        return { kind: 'ordered', configurations: this.budget.count };
       }
       this.savedFrontiers[at] = this.saveFrontier();
-      if (!this.isExhaustive && at > this.furthest + this.vicinity) this.level = 0;
-      if (this.walk.step(this.pace())) continue;
+      if (!this.isExhaustive && at > this.furthest + this.backtrackSegments) this.level = 0;
+      if (this.walk.step(this.walkLimits())) continue;
 
-      if (this.meter.exhausted) {
-        return { kind: 'exhausted', segment, configurations: this.meter.count };
+      if (this.budget.exhausted) {
+        return { kind: 'exhausted', segment, configurations: this.budget.count };
       }
       if (!this.isExhaustive && at > this.furthest) this.level = 0;
       this.furthest = Math.max(this.furthest, at);
       const possible = this.walk.complete ? this.walk.possible : this.refuteNearby(at);
       if (possible !== undefined) {
-        const configurations = this.meter.count;
+        const configurations = this.budget.count;
         return { kind: 'contradiction', segment, before, possible, configurations };
       }
       this.retry(at);
@@ -144,11 +144,11 @@ class Search {
     return this.level === this.tuning.levels;
   }
 
-  private get vicinity(): number {
-    return this.tuning.vicinity * this.tuning.vicinityFactor ** this.level;
+  private get backtrackSegments(): number {
+    return this.tuning.backtrackSegments * this.tuning.backtrackFactor ** this.level;
   }
 
-  private pace(): WalkLimits {
+  private walkLimits(): WalkLimits {
     if (this.isExhaustive) {
       const unbounded = Number.POSITIVE_INFINITY;
       return { width: unbounded, pendingMax: unbounded, reusePending: false };
@@ -159,20 +159,28 @@ class Search {
 
   private saveFrontier(): SavedFrontier {
     const { frontier, complete } = this.walk;
-    const { saved } = this.tuning;
-    if (frontier.length <= saved) return { frontier, complete };
-    return { frontier: this.walk.best(saved), complete: false };
+    const { savedStates } = this.tuning;
+    if (frontier.length <= savedStates) return { frontier, complete };
+    return { frontier: this.walk.best(savedStates), complete: false };
   }
 
   /** Tries to prove that the history is not linearizable at segment `stuck`, using increasingly large windows. */
   private refuteNearby(stuck: number): ReadonlySet<State> | undefined {
-    const { refutation, refutationFactor, vicinity } = this.tuning;
+    const { refutationBudget, refutationFactor, backtrackSegments } = this.tuning;
     for (const reusePending of [true, false]) {
-      for (const segmentsBefore of [0, vicinity / 16, vicinity / 4, vicinity, this.vicinity]) {
-        const left = this.meter.limit - this.meter.count;
-        const meter = new SearchBudget(Math.min(left, refutation * refutationFactor ** this.level));
-        const possible = refute(this.segments, stuck, { segmentsBefore, reusePending, meter });
-        this.meter.count += meter.count;
+      for (const segmentsBefore of [
+        0,
+        backtrackSegments / 16,
+        backtrackSegments / 4,
+        backtrackSegments,
+        this.backtrackSegments,
+      ]) {
+        const remaining = this.budget.limit - this.budget.count;
+        const budget = new SearchBudget(
+          Math.min(remaining, refutationBudget * refutationFactor ** this.level),
+        );
+        const possible = refute(this.segments, stuck, { segmentsBefore, reusePending, budget });
+        this.budget.count += budget.count;
         if (possible !== undefined) return possible;
       }
     }
@@ -181,7 +189,7 @@ class Search {
 
   /** Backtracks from segment `stuck`, and resumes the search with a wider beam. */
   private retry(stuck: number): void {
-    const back = Math.max(0, stuck - Math.ceil(this.vicinity));
+    const back = Math.max(0, stuck - Math.ceil(this.backtrackSegments));
     this.level += 1;
     this.walk = this.isExhaustive
       ? this.walkFrom(0, initial)
@@ -189,6 +197,6 @@ class Search {
   }
 
   private walkFrom(at: number, { frontier, complete }: SavedFrontier): Walk {
-    return new Walk(this.segments, at, frontier, complete, this.meter);
+    return new Walk(this.segments, at, frontier, complete, this.budget);
   }
 }

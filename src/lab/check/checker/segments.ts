@@ -34,21 +34,21 @@ export interface Schedule {
    * Indeterminate operations whose effect no client observed. Any linearization stays valid without them, so the search
    * skips them.
    */
-  readonly unseen: readonly Step[];
+  readonly unobserved: readonly Step[];
 }
 
 /** Splits a register's history into one segment per completion event. `steps` must be in invocation order. */
 export function scheduleOf(steps: readonly Step[]): Schedule {
   const lastObservationOf = lastObservations(steps);
   const bits = new BitAllocator();
-  const flights = new Map<Step, InFlightStep>();
+  const inFlight = new Map<Step, InFlightStep>();
   const expiring = new Map<number, InFlightStep[]>();
-  const unseen: Step[] = [];
+  const unobserved: Step[] = [];
   const segments: HistorySegment[] = [];
   let arrivals: InFlightStep[] = [];
   for (const { step, rank } of eventsOf(steps)) {
     if (rank === step.completed) {
-      const completes = flights.get(step);
+      const completes = inFlight.get(step);
       if (completes === undefined)
         throw new Error(`an operation completed at position ${rank}, but was never invoked`);
       const expired = expiring.get(rank) ?? [];
@@ -59,16 +59,16 @@ export function scheduleOf(steps: readonly Step[]): Schedule {
     }
     const lastObservation = isPending(step) ? lastObservationOf(step) : step.completed;
     if (lastObservation < rank) {
-      unseen.push(step);
+      unobserved.push(step);
       continue;
     }
     const flight = { step, bit: bits.take() };
-    flights.set(step, flight);
+    inFlight.set(step, flight);
     arrivals.push(flight);
     if (!isPending(step)) continue;
     addToGroup(expiring, lastObservation, flight);
   }
-  return { segments, unseen };
+  return { segments, unobserved };
 }
 
 /** Returns the operations in flight at the start of segment `at`, in invocation order. */
@@ -76,12 +76,12 @@ export function inFlightAt(
   segments: readonly HistorySegment[],
   at: number,
 ): ReadonlySet<InFlightStep> {
-  const flights = new Set<InFlightStep>();
+  const inFlight = new Set<InFlightStep>();
   for (const { arrivals, completes, expired } of segments.slice(0, at)) {
-    for (const flight of arrivals) flights.add(flight);
-    for (const flight of [completes, ...expired]) flights.delete(flight);
+    for (const flight of arrivals) inFlight.add(flight);
+    for (const flight of [completes, ...expired]) inFlight.delete(flight);
   }
-  return flights;
+  return inFlight;
 }
 
 function eventsOf(steps: readonly Step[]): readonly { step: Step; rank: number }[] {
@@ -98,7 +98,7 @@ function lastObservations(steps: readonly Step[]): (step: Step) => number {
   const lastObservedAt = new Map<State, number>();
   const lastObservationOfResult = ({ result }: Step): number =>
     result === undefined ? -1 : (lastObservedAt.get(result) ?? -1);
-  const see = (states: Iterable<State>, rank: number): boolean => {
+  const recordObservation = (states: Iterable<State>, rank: number): boolean => {
     let hasChanged = false;
     for (const state of states) {
       if ((lastObservedAt.get(state) ?? -1) >= rank) continue;
@@ -110,10 +110,10 @@ function lastObservations(steps: readonly Step[]): (step: Step) => number {
   let lastObservationOfAny = -1;
   for (const { sees, completed } of steps.filter((it) => !isPending(it))) {
     if (sees === 'any') lastObservationOfAny = Math.max(lastObservationOfAny, completed);
-    else see(sees, completed);
+    else recordObservation(sees, completed);
   }
   const chain = steps.filter((it) => isPending(it) && it.kind === 'cas');
-  see(
+  recordObservation(
     chain.flatMap(({ result }) => result ?? []),
     lastObservationOfAny,
   );
@@ -121,7 +121,7 @@ function lastObservations(steps: readonly Step[]): (step: Step) => number {
     hasChanged = false;
     for (const step of chain) {
       if (step.sees !== 'any')
-        hasChanged = see(step.sees, lastObservationOfResult(step)) || hasChanged;
+        hasChanged = recordObservation(step.sees, lastObservationOfResult(step)) || hasChanged;
     }
   }
   return (step) => Math.max(lastObservationOfResult(step), lastObservationOfAny);

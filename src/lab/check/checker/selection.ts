@@ -16,7 +16,7 @@ const horizon = 32;
  *   place those operations;
  * - a mix of register values, because states with the same value tend to fail together.
  */
-export function mostPromising(
+export function selectMostPromising(
   configurations: readonly Configuration[],
   count: number,
   completing: Iterable<InFlightStep>,
@@ -25,14 +25,14 @@ export function mostPromising(
   const next = [...completing]
     .sort((a, b) => a.step.completed - b.step.completed)
     .slice(0, horizon);
-  const rated = configurations.map((it) => ({ it, urgency: urgencyOf(it, next), place: 0 }));
+  const rated = configurations.map((it) => ({ it, urgency: urgencyOf(it, next), rankInState: 0 }));
   rated.sort((a, b) => a.it.cost - b.it.cost || a.urgency - b.urgency);
-  const places = new Map<State, number>();
+  const countsByState = new Map<State, number>();
   for (const one of rated) {
-    one.place = places.get(one.it.state) ?? 0;
-    places.set(one.it.state, one.place + 1);
+    one.rankInState = countsByState.get(one.it.state) ?? 0;
+    countsByState.set(one.it.state, one.rankInState + 1);
   }
-  rated.sort((a, b) => a.place - b.place);
+  rated.sort((a, b) => a.rankInState - b.rankInState);
   return rated.slice(0, count).map(({ it }) => it);
 }
 

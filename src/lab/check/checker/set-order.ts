@@ -61,8 +61,8 @@ export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null
   const chain = reads
     .map((read) => ({ read, size: new Set(read.elements).size }))
     .sort((a, b) => a.size - b.size);
-  const apart = findIncomparableReads(chain.map(({ read }) => read));
-  if (apart !== null) return apart;
+  const incomparable = findIncomparableReads(chain.map(({ read }) => read));
+  if (incomparable !== null) return incomparable;
   const firstWith = new Map<string, SetRead>();
   const levelOf = new Map<SetRead, number>();
   let level = 0;
@@ -97,11 +97,11 @@ export function findSetDisorder({ adds, reads }: SetHistory): SetDisorder | null
 
 /** Finds two reads of which neither is a subset of the other. `chain` must be sorted by increasing result size. */
 function findIncomparableReads(chain: readonly SetRead[]): SetDisorder | null {
-  for (const [place, larger] of chain.entries()) {
-    const smaller = chain[place - 1];
+  for (const [index, larger] of chain.entries()) {
+    const smaller = chain[index - 1];
     if (smaller === undefined) continue;
-    const has = new Set(larger.elements);
-    const missing = smaller.elements.find((element) => !has.has(element));
+    const present = new Set(larger.elements);
+    const missing = smaller.elements.find((element) => !present.has(element));
     if (missing === undefined) continue;
     if (isBefore(smaller, larger)) {
       return { kind: 'back', reads: [smaller, larger], element: missing };
@@ -147,8 +147,8 @@ function explain(
     return { kind: 'stale', add: before.add, read: after.read };
   }
   if (before.kind === 'read' && after.kind === 'read') {
-    const has = new Set(after.read.elements);
-    const element = before.read.elements.find((it) => !has.has(it)) ?? '';
+    const present = new Set(after.read.elements);
+    const element = before.read.elements.find((it) => !present.has(it)) ?? '';
     return { kind: 'back', reads: [before.read, after.read], element };
   }
   const add = after.kind === 'add' ? after.add : undefined;

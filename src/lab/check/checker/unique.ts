@@ -15,10 +15,10 @@ export interface RepeatedId {
 }
 
 /** Returns the duplicate IDs, in the order of their second occurrence. */
-export function findRepeatedIds(given: readonly GivenId[]): RepeatedId[] {
+export function findRepeatedIds(generated: readonly GivenId[]): RepeatedId[] {
   const byId = new Map<string, GivenId[]>();
   const repeated: { readonly id: string; readonly calls: GivenId[] }[] = [];
-  for (const call of given.toSorted((a, b) => a.completed.rank - b.completed.rank)) {
+  for (const call of generated.toSorted((a, b) => a.completed.rank - b.completed.rank)) {
     const calls = byId.get(call.id) ?? [];
     calls.push(call);
     byId.set(call.id, calls);

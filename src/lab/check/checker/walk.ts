@@ -8,7 +8,7 @@ import { Frontier } from './frontier.ts';
 import { InFlight, settledAmong } from './inflight.ts';
 import type { State } from './register.ts';
 import { type HistorySegment, type InFlightStep, inFlightAt } from './segments.ts';
-import { mostPromising } from './selection.ts';
+import { selectMostPromising } from './selection.ts';
 
 /** The limits that the beam search applies at each completion event. */
 export interface WalkLimits extends SearchLimits {
@@ -30,7 +30,7 @@ const budgetPerConfiguration = 64;
 
 export class Walk {
   private readonly segments: readonly HistorySegment[];
-  private readonly meter: SearchBudget;
+  private readonly budget: SearchBudget;
   private readonly inFlight = new InFlight();
   private position: number;
   private configurations: readonly Configuration[];
@@ -46,13 +46,13 @@ export class Walk {
     at: number,
     configurations: readonly Configuration[],
     complete: boolean,
-    meter: SearchBudget,
+    budget: SearchBudget,
   ) {
     this.segments = segments;
     this.position = at;
     this.configurations = configurations;
     this.isExhaustive = complete;
-    this.meter = meter;
+    this.budget = budget;
     for (const flight of inFlightAt(segments, at)) this.inFlight.enter(flight);
   }
 
@@ -68,7 +68,7 @@ export class Walk {
 
   /** Returns up to `count` of the most promising current search states. */
   best(count: number): readonly Configuration[] {
-    return mostPromising(this.configurations, count, this.inFlight.completing);
+    return selectMostPromising(this.configurations, count, this.inFlight.completing);
   }
 
   /**
@@ -95,7 +95,7 @@ export class Walk {
       this.statesWhenStuck = this.inFlight.reachable(this.configurations.map((it) => it.state));
       return false;
     }
-    this.leave(segment, found);
+    this.finishSegment(segment, found);
     this.position += 1;
     return true;
   }
@@ -105,13 +105,20 @@ export class Walk {
       const done = it.done | settledAmong(segment.arrivals, it.state, Number.POSITIVE_INFINITY);
       return done === it.done ? it : withDone(it, done);
     });
-    const more = this.inFlight.hasPending && limits.pendingMax !== Number.POSITIVE_INFINITY;
-    if (more) this.isExhaustive = false;
+    const mayRaisePendingMax =
+      this.inFlight.hasPending && limits.pendingMax !== Number.POSITIVE_INFINITY;
+    if (mayRaisePendingMax) this.isExhaustive = false;
     let { pendingMax } = limits;
     for (;;) {
-      const found = this.tryAll(segment, starts, more ? { ...limits, pendingMax } : limits);
+      const found = this.tryAll(
+        segment,
+        starts,
+        mayRaisePendingMax ? { ...limits, pendingMax } : limits,
+      );
       const enough =
-        found.length > 0 || !more || pendingMax === limits.pendingMax + maxExtraPending;
+        found.length > 0 ||
+        !mayRaisePendingMax ||
+        pendingMax === limits.pendingMax + maxExtraPending;
       if (enough) return found;
       pendingMax += 1;
     }
@@ -122,11 +129,11 @@ export class Walk {
     starts: readonly Configuration[],
     limits: WalkLimits,
   ): readonly Configuration[] {
-    const found = starts.every((it) => isOver(segment.completes, it))
+    const found = starts.every((it) => isLinearized(segment.completes, it))
       ? starts
       : this.exploreAll(segment, starts, limits);
     if (found.length > limits.width) this.isExhaustive = false;
-    return mostPromising(found, limits.width, this.inFlight.completing);
+    return selectMostPromising(found, limits.width, this.inFlight.completing);
   }
 
   private exploreAll(
@@ -136,16 +143,21 @@ export class Walk {
   ): readonly Configuration[] {
     const exploration = new Exploration(this.inFlight, segment, limits);
     const unlimited = limits.width === Number.POSITIVE_INFINITY;
-    let left = Math.min(this.meter.limit - this.meter.count, limits.width * budgetPerConfiguration);
+    let remainingBudget = Math.min(
+      this.budget.limit - this.budget.count,
+      limits.width * budgetPerConfiguration,
+    );
     for (const start of starts) {
       // Cap the work per starting state, so that one expensive state cannot use up the search limit before the others
       // are tried.
-      const meter = new SearchBudget(unlimited ? left : Math.min(left, budgetPerConfiguration));
-      exploration.from(start, meter);
-      this.meter.count += meter.count;
-      left -= meter.count;
-      if (meter.exhausted) this.isExhaustive = false;
-      if (left <= 0) break;
+      const budget = new SearchBudget(
+        unlimited ? remainingBudget : Math.min(remainingBudget, budgetPerConfiguration),
+      );
+      exploration.from(start, budget);
+      this.budget.count += budget.count;
+      remainingBudget -= budget.count;
+      if (budget.exhausted) this.isExhaustive = false;
+      if (remainingBudget <= 0) break;
     }
     return exploration.found.all;
   }
@@ -153,21 +165,22 @@ export class Walk {
   /**
    * Finishes a history segment, and clears the bits of operations that are no longer in flight from all search states.
    */
-  private leave(segment: HistorySegment, found: readonly Configuration[]): void {
-    let stay = -1n;
+  private finishSegment(segment: HistorySegment, found: readonly Configuration[]): void {
+    let keepMask = -1n;
     for (const flight of [segment.completes, ...segment.expired]) {
       this.inFlight.leave(flight);
-      stay &= ~flight.bit;
+      keepMask &= ~flight.bit;
     }
     const shadows = new Map<number, number>();
-    const left = found.map((it) => {
+    const nextConfigurations = found.map((it) => {
       const shadow = shadows.get(it.shadow) ?? this.inFlight.normalizeRank(it.shadow);
       shadows.set(it.shadow, shadow);
       const { state, cost, trail } = it;
-      const [done, spent] = [it.done & stay, it.spent & stay];
+      const [done, spent] = [it.done & keepMask, it.spent & keepMask];
       return { state, done, spent, shadow, cost, idle: false, trail };
     });
-    this.configurations = left.length === 1 ? left : uncovered(left);
+    this.configurations =
+      nextConfigurations.length === 1 ? nextConfigurations : withoutDominated(nextConfigurations);
   }
 }
 
@@ -175,11 +188,11 @@ export class Walk {
  * Whether the completing operation is already linearized in this search state, so that nothing needs exploring. A write
  * counts only if it has been applied (`spent`).
  */
-function isOver({ step, bit }: InFlightStep, { done, spent }: Configuration): boolean {
+function isLinearized({ step, bit }: InFlightStep, { done, spent }: Configuration): boolean {
   return ((step.kind === 'write' ? spent : done) & bit) !== 0n;
 }
 
-function uncovered(configurations: readonly Configuration[]): readonly Configuration[] {
+function withoutDominated(configurations: readonly Configuration[]): readonly Configuration[] {
   const frontier = new Frontier();
   for (const it of configurations) frontier.add(it);
   return frontier.all;

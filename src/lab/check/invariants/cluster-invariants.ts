@@ -13,33 +13,33 @@ import type { PeerMessage } from '../../../replica/transport.ts';
 import { CommittedLog } from './committed-log.ts';
 import type { DurableLog } from './durable-log.ts';
 import { durableIndexOf } from './durable-quorum.ts';
-import { type LogEntry, NodeWatch } from './node-watch.ts';
+import { type LogEntry, NodeTracker } from './node-watch.ts';
 import { isSameValue } from './same-value.ts';
 
-export type OnBroken = (rule: string, node: string, detail: string) => void;
+export type OnViolation = (rule: string, node: string, detail: string) => void;
 
 type AnyMessage = PeerMessage<unknown, unknown>;
 
 export class ClusterInvariants {
-  readonly #onBroken: OnBroken;
-  readonly #nodes = new Map<string, NodeWatch>();
+  readonly #onViolation: OnViolation;
+  readonly #nodes = new Map<string, NodeTracker>();
   readonly #committed: CommittedLog;
   /** The leader of each term. */
   readonly #leaders = new Map<number, string>();
-  #newestLeader: NodeWatch | null = null;
+  #newestLeader: NodeTracker | null = null;
   #newestTerm = 0;
   /** For each node, the candidate that it voted for in each term. */
   readonly #votes = new Map<string, Map<number, string>>();
   /** The highest commit index of any node so far. */
   #knownCommit = 0;
 
-  constructor(nodes: readonly string[], onBroken: OnBroken) {
-    this.#onBroken = onBroken;
+  constructor(nodes: readonly string[], onViolation: OnViolation) {
+    this.#onViolation = onViolation;
     for (const name of nodes) {
-      this.#nodes.set(name, new NodeWatch(name));
+      this.#nodes.set(name, new NodeTracker(name));
       this.#votes.set(name, new Map());
     }
-    this.#committed = new CommittedLog((rule, detail) => onBroken(rule, '', detail));
+    this.#committed = new CommittedLog((rule, detail) => onViolation(rule, '', detail));
   }
 
   get leadersSeen(): number {
@@ -55,7 +55,7 @@ export class ClusterInvariants {
   loaded(name: string, view: RaftView): void {
     const node = this.#node(name);
     const { disk } = node;
-    node.begin(view);
+    node.reset(view);
     this.#expect(
       view.currentTerm === disk.currentTerm && view.votedFor === disk.votedFor,
       'a node remembers its term and vote',
@@ -82,10 +82,10 @@ export class ClusterInvariants {
   /** Called when a write has become durable. */
   durable(name: string, write: StoreWrite<unknown>): void {
     const { disk } = this.#node(name);
-    disk.note(write);
+    disk.applyWrite(write);
     const hasNewEntries =
       write.entries.length > 0 && disk.lastIndex > this.#committed.entries.length;
-    if (hasNewEntries) this.#noteDurableQuorum();
+    if (hasNewEntries) this.#commitDurableEntries();
   }
 
   stepped(name: string, input: Input<unknown>, view: RaftView): void {
@@ -109,7 +109,7 @@ export class ClusterInvariants {
     for (const effect of effects) this.#checkEffect(node, effect);
   }
 
-  #checkEffect(node: NodeWatch, effect: Effect<unknown>): void {
+  #checkEffect(node: NodeTracker, effect: Effect<unknown>): void {
     switch (effect.kind) {
       case 'apply':
         for (const { index } of effect.entries) {
@@ -182,7 +182,7 @@ export class ClusterInvariants {
     const { disk } = node;
     switch (message.kind) {
       case 'voteResponse':
-        if (message.granted) this.#noteVote(node, message.term, message.to);
+        if (message.granted) this.#recordVote(node, message.term, message.to);
         break;
       case 'appendResponse':
         this.#expectDurableTerm(node, message.term);
@@ -207,7 +207,7 @@ export class ClusterInvariants {
     }
   }
 
-  #noteVote(node: NodeWatch, term: number, candidate: string): void {
+  #recordVote(node: NodeTracker, term: number, candidate: string): void {
     const votes = this.#votes.get(node.name);
     const earlier = votes?.get(term);
     this.#expect(
@@ -228,7 +228,7 @@ export class ClusterInvariants {
     );
   }
 
-  #expectDurableTerm(node: NodeWatch, term: number): void {
+  #expectDurableTerm(node: NodeTracker, term: number): void {
     this.#expect(
       node.disk.currentTerm >= term,
       'a term is durable before the node responds in it',
@@ -240,7 +240,7 @@ export class ClusterInvariants {
    * Checks that the entries a follower acknowledges are on its disk. Skips replies from an older term, because the log
    * may have been truncated since.
    */
-  #expectDurable(node: NodeWatch, messageTerm: number, index: number): void {
+  #expectDurable(node: NodeTracker, messageTerm: number, index: number): void {
     if (messageTerm < node.disk.currentTerm) return;
     const term = messageTerm === node.term ? node.entryAt(index)?.term : undefined;
     const isDurable =
@@ -254,7 +254,7 @@ export class ClusterInvariants {
     );
   }
 
-  #checkLog(node: NodeWatch, view: RaftView): void {
+  #checkLog(node: NodeTracker, view: RaftView): void {
     const baseBefore = node.baseIndex;
     const { removed, added } = node.diffLog(view);
     if (removed !== null) {
@@ -276,13 +276,13 @@ export class ClusterInvariants {
     if (mayHaveNewMembership) this.#checkMembership(node, view);
   }
 
-  #termBefore(node: NodeWatch, view: RaftView, { index }: LogEntry): number {
+  #termBefore(node: NodeTracker, view: RaftView, { index }: LogEntry): number {
     if (index === node.baseIndex + 1) return view.log.baseTerm;
     return node.entryAt(index - 1)?.term ?? 0;
   }
 
   /** Checks that the active membership is the last one in the log, or else the snapshot's, or else the initial one. */
-  #checkMembership(node: NodeWatch, view: RaftView): void {
+  #checkMembership(node: NodeTracker, view: RaftView): void {
     const actual = view.memberships.at(-1);
     if (actual === undefined) return;
     const entry = node.findMembership() ?? this.#committed.membershipAt(node.baseIndex);
@@ -300,16 +300,16 @@ export class ClusterInvariants {
     );
   }
 
-  #checkRole(node: NodeWatch, view: RaftView): void {
+  #checkRole(node: NodeTracker, view: RaftView): void {
     const term = view.currentTerm;
     this.#expect(term >= node.term, 'terms never decrease', node);
     const isLeader = view.role.kind === 'leader';
-    if (isLeader && (!node.wasLeader || term !== node.term)) this.#noteLeader(node, term);
+    if (isLeader && (!node.wasLeader || term !== node.term)) this.#recordLeader(node, term);
     node.term = term;
     node.wasLeader = isLeader;
   }
 
-  #noteLeader(node: NodeWatch, term: number): void {
+  #recordLeader(node: NodeTracker, term: number): void {
     const other = this.#leaders.get(term);
     this.#expect(
       other === undefined || other === node.name,
@@ -318,7 +318,7 @@ export class ClusterInvariants {
       () => `term ${term} already has the leader ${other}`,
     );
     this.#leaders.set(term, node.name);
-    this.#noteVote(node, term, node.name);
+    this.#recordVote(node, term, node.name);
     if (term > this.#newestTerm) {
       this.#newestTerm = term;
       this.#newestLeader = node;
@@ -326,7 +326,7 @@ export class ClusterInvariants {
     this.#expectComplete(node, term);
   }
 
-  #expectComplete(leader: NodeWatch, term: number): void {
+  #expectComplete(leader: NodeTracker, term: number): void {
     const last = this.#committed.lastCommittedBefore(term);
     this.#expect(
       last === undefined || leader.has(last.index, last.term),
@@ -336,20 +336,20 @@ export class ClusterInvariants {
     );
   }
 
-  #checkCommit(node: NodeWatch, view: RaftView): void {
+  #checkCommit(node: NodeTracker, view: RaftView): void {
     const { commitIndex } = view;
     if (commitIndex === node.commitIndex) return;
     this.#expect(commitIndex > node.commitIndex, 'the commit index never decreases', node);
     const { entries } = this.#committed;
-    if (commitIndex > entries.length) this.#noteDurableQuorum();
+    if (commitIndex > entries.length) this.#commitDurableEntries();
     // A leader that has not yet learned of its successor may still commit entries from its own term.
-    if (commitIndex > entries.length) this.#noteDurableQuorum(node, commitIndex);
+    if (commitIndex > entries.length) this.#commitDurableEntries(node, commitIndex);
     this.#expectCommitted(node, node.commitIndex, commitIndex);
     node.commitIndex = commitIndex;
     this.#knownCommit = Math.max(this.#knownCommit, commitIndex);
   }
 
-  #expectCommitted(node: NodeWatch, after: number, upTo: number): void {
+  #expectCommitted(node: NodeTracker, after: number, upTo: number): void {
     const { entries } = this.#committed;
     this.#expect(
       upTo <= entries.length,
@@ -369,7 +369,7 @@ export class ClusterInvariants {
     }
   }
 
-  #expectSnapshot(node: NodeWatch, { index, term, membership }: SnapshotMeta): void {
+  #expectSnapshot(node: NodeTracker, { index, term, membership }: SnapshotMeta): void {
     const last = this.#committed.entries[index - 1];
     this.#expect(
       last?.term === term,
@@ -377,18 +377,18 @@ export class ClusterInvariants {
       node,
       () => `the snapshot ends at ${index}@${term}, but the committed entry has term ${last?.term}`,
     );
-    const wanted = this.#committed.membershipAt(index);
+    const expected = this.#committed.membershipAt(index);
     this.#expect(
-      wanted === null ? membership.index === 0 : membership.index === wanted.index,
+      expected === null ? membership.index === 0 : membership.index === expected.index,
       'a snapshot carries the membership in effect at its end',
       node,
       () =>
-        `the snapshot has the membership of index ${membership.index}, expected index ${wanted?.index ?? 0}`,
+        `the snapshot has the membership of index ${membership.index}, expected index ${expected?.index ?? 0}`,
     );
   }
 
   /** Marks the leader's log as committed up to the last current-term entry that a quorum has on disk. (Paper 5.4.2) */
-  #noteDurableQuorum(leader = this.#newestLeader, upTo = Number.POSITIVE_INFINITY): void {
+  #commitDurableEntries(leader = this.#newestLeader, upTo = Number.POSITIVE_INFINITY): void {
     const { view } = leader ?? {};
     if (leader === null || view?.role.kind !== 'leader') return;
     const membership = view.memberships.at(-1)?.membership;
@@ -403,13 +403,13 @@ export class ClusterInvariants {
     if (newest?.view?.role.kind === 'leader') this.#expectComplete(newest, this.#newestTerm);
   }
 
-  #node(name: string): NodeWatch {
+  #node(name: string): NodeTracker {
     const node = this.#nodes.get(name);
     if (node === undefined) throw new Error(`unknown node ${name}`);
     return node;
   }
 
-  #expect(holds: boolean, rule: string, node: NodeWatch, detail?: () => string): void {
-    if (!holds) this.#onBroken(rule, node.name, detail?.() ?? '');
+  #expect(holds: boolean, rule: string, node: NodeTracker, detail?: () => string): void {
+    if (!holds) this.#onViolation(rule, node.name, detail?.() ?? '');
   }
 }

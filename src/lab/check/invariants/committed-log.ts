@@ -1,9 +1,9 @@
 /** Tracks every entry that was ever in a log, and which entries are committed, even if no node knows that yet. */
 
-import type { LogEntry, NodeWatch } from './node-watch.ts';
+import type { LogEntry, NodeTracker } from './node-watch.ts';
 import { isSameValue } from './same-value.ts';
 
-interface Registered {
+interface RegisteredEntry {
   readonly entry: LogEntry;
   readonly termBefore: number;
 }
@@ -11,9 +11,9 @@ interface Registered {
 type MembershipEntry = Extract<LogEntry, { kind: 'membership' }>;
 
 export class CommittedLog {
-  readonly #onBroken: (rule: string, detail: string) => void;
+  readonly #onViolation: (rule: string, detail: string) => void;
   /** Every entry ever seen in any node's log, keyed by log index and then by term. */
-  readonly #registered: Map<number, Registered>[] = [];
+  readonly #registered: Map<number, RegisteredEntry>[] = [];
   readonly #committed: LogEntry[] = [];
   /** The term in which each entry was committed, which may be later than the entry's own term. */
   readonly #terms: number[] = [];
@@ -21,8 +21,8 @@ export class CommittedLog {
   /** The entries whose proposals were definitely rejected, as a map from index to terms. */
   readonly #refused = new Map<number, Set<number>>();
 
-  constructor(onBroken: (rule: string, detail: string) => void) {
-    this.#onBroken = onBroken;
+  constructor(onViolation: (rule: string, detail: string) => void) {
+    this.#onViolation = onViolation;
   }
 
   /** The committed entries, starting at index 1. */
@@ -46,7 +46,7 @@ export class CommittedLog {
    */
   register(entry: LogEntry, termBefore: number): void {
     const { index, term } = entry;
-    if (term < termBefore) this.#onBroken('terms in a log never decrease', `${index}@${term}`);
+    if (term < termBefore) this.#onViolation('terms in a log never decrease', `${index}@${term}`);
     this.#registered[index] ??= new Map();
     const known = this.#registered[index]?.get(term);
     if (known === undefined) {
@@ -54,7 +54,8 @@ export class CommittedLog {
       return;
     }
     const isSame = known.termBefore === termBefore && isSameContent(known.entry, entry);
-    if (!isSame) this.#onBroken('logs that agree at an index agree before it', `${index}@${term}`);
+    if (!isSame)
+      this.#onViolation('logs that agree at an index agree before it', `${index}@${term}`);
   }
 
   /**
@@ -65,11 +66,11 @@ export class CommittedLog {
   }
 
   /** Marks the log of the leader of `term` as committed up to `upTo`. */
-  extend(leader: NodeWatch, upTo: number, term: number): void {
+  extend(leader: NodeTracker, upTo: number, term: number): void {
     for (let index = this.#committed.length + 1; index <= upTo; index++) {
       const entry = leader.entryAt(index);
       if (entry === undefined) {
-        return this.#onBroken(
+        return this.#onViolation(
           'only committed entries are compacted',
           `the leader lacks entry ${index}`,
         );
@@ -91,7 +92,7 @@ export class CommittedLog {
 
   #expectNotRefused({ index, term }: LogEntry): void {
     if (!this.#refused.get(index)?.has(term)) return;
-    this.#onBroken('what was refused never takes effect', `${index}@${term}`);
+    this.#onViolation('what was refused never takes effect', `${index}@${term}`);
   }
 }
 

@@ -32,7 +32,7 @@ export class DurableLog {
     return copy;
   }
 
-  note({ hardState, snapshotChunk, truncateFrom, entries }: StoreWrite<unknown>): void {
+  applyWrite({ hardState, snapshotChunk, truncateFrom, entries }: StoreWrite<unknown>): void {
     if (hardState !== null) {
       this.currentTerm = hardState.currentTerm;
       this.votedFor = hardState.votedFor;

@@ -1,7 +1,7 @@
 /** Finds how much of a leader's log is on the disks of a quorum. */
 
 import type { DurableLog } from './durable-log.ts';
-import type { NodeWatch } from './node-watch.ts';
+import type { NodeTracker } from './node-watch.ts';
 
 interface Voters {
   readonly voters: readonly string[];
@@ -11,13 +11,13 @@ interface Voters {
 
 /** The highest index up to which the disks of a quorum agree with the leader's log. */
 export function durableIndexOf(
-  leader: NodeWatch,
+  leader: NodeTracker,
   { voters, outgoing }: Voters,
   diskOf: (name: string) => DurableLog | undefined,
 ): number {
   const majorityIndex = (names: readonly string[]): number => {
     const matches: number[] = [];
-    for (const name of names) matches.push(agreedIndex(leader, diskOf(name)));
+    for (const name of names) matches.push(diskMatchIndex(leader, diskOf(name)));
     let highest = 0;
     for (const index of matches) {
       const holders = matches.reduce((sum, match) => sum + (match >= index ? 1 : 0), 0);
@@ -25,15 +25,15 @@ export function durableIndexOf(
     }
     return highest;
   };
-  const ofVoters = majorityIndex(voters);
-  return outgoing.length === 0 ? ofVoters : Math.min(ofVoters, majorityIndex(outgoing));
+  const votersIndex = majorityIndex(voters);
+  return outgoing.length === 0 ? votersIndex : Math.min(votersIndex, majorityIndex(outgoing));
 }
 
 /**
  * Returns the last index at which a node's on-disk log matches the leader's log. Beyond that index, the disk may hold
  * entries from a later leader.
  */
-function agreedIndex(leader: NodeWatch, disk: DurableLog | undefined): number {
+function diskMatchIndex(leader: NodeTracker, disk: DurableLog | undefined): number {
   if (disk === undefined) return 0;
   for (let last = Math.min(disk.lastIndex, leader.lastIndex); ; last--) {
     const term = leader.entryAt(last)?.term;

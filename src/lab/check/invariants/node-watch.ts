@@ -15,7 +15,7 @@ export type LogEntry = RaftView['log']['entries'][number];
 
 const noChange: LogChange = { removed: null, added: [] };
 
-export class NodeWatch {
+export class NodeTracker {
   readonly name: string;
   readonly disk: DurableLog = new DurableLog();
   /** The core's in-memory state, or null while the node is down. */
@@ -44,7 +44,7 @@ export class NodeWatch {
   }
 
   /** Resets the volatile state when the node starts or restarts. */
-  begin(view: RaftView): void {
+  reset(view: RaftView): void {
     this.view = view;
     this.#baseIndex = view.log.baseIndex;
     this.#entries = [];

@@ -8,12 +8,12 @@ import {
   Specification,
   SpecificationViolation,
 } from '../specification/specification.ts';
-import type { OnBroken } from './cluster-invariants.ts';
+import type { OnViolation } from './cluster-invariants.ts';
 
 export class SpecificationChecker {
   /** Set to null at the first violation, because the specification's model no longer matches the nodes after that. */
   #specification: Specification | null;
-  readonly #onBroken: OnBroken;
+  readonly #onViolation: OnViolation;
   /** The nodes that have started. A node that crashes during its start is not among them. */
   readonly #running = new Set<string>();
 
@@ -21,7 +21,7 @@ export class SpecificationChecker {
   constructor(
     nodes: readonly string[],
     { leaseReads, electionTimeoutTicks }: Pick<Settings, 'leaseReads'> & Partial<Settings>,
-    onBroken: OnBroken,
+    onViolation: OnViolation,
     voters: readonly string[] = nodes,
     learners: readonly string[] = [],
   ) {
@@ -29,7 +29,7 @@ export class SpecificationChecker {
     const doClocksAgree = leaseReads;
     const leaseTicks = electionTimeoutTicks?.min ?? Number.MAX_SAFE_INTEGER;
     this.#specification = new Specification({ nodes, voters, learners, doClocksAgree, leaseTicks });
-    this.#onBroken = onBroken;
+    this.#onViolation = onViolation;
   }
 
   started(node: string, view: NodeView): void {
@@ -64,6 +64,6 @@ export class SpecificationChecker {
   #report(error: unknown): void {
     if (!(error instanceof SpecificationViolation)) throw error;
     this.#specification = null;
-    this.#onBroken(error.rule, error.node, error.message);
+    this.#onViolation(error.rule, error.node, error.message);
   }
 }

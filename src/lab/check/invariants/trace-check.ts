@@ -6,11 +6,11 @@
 import {
   CoreReplay,
   type CoreStart,
+  type LocatedEvent,
+  type LocatedTrace,
   type NodeEvent,
-  type PlacedEvent,
-  type PlacedTrace,
-  ReplayDifference,
-  TraceFault,
+  ReplayMismatchError,
+  TraceError,
 } from '../../../observe/trace/index.ts';
 import type { StoreWrite } from '../../../persistence/log-store.ts';
 import { partsOf } from '../../../persistence/stored-contents.ts';
@@ -22,9 +22,9 @@ import { SpecificationChecker } from './specification-checker.ts';
 /** A rule violation, or a divergence between a replayed core and the trace. */
 export interface TraceViolation {
   /** `FILE:LINE` of the event. */
-  readonly place: string;
+  readonly location: string;
   readonly timeMs: number;
-  readonly by: 'replay' | 'invariants' | 'specification';
+  readonly detector: 'replay' | 'invariants' | 'specification';
   readonly rule: string;
   readonly node: string;
   readonly detail: string;
@@ -32,7 +32,7 @@ export interface TraceViolation {
 
 export interface TraceCheckResult {
   /** The first violation; later ones may only be its consequences. */
-  readonly breach: TraceViolation | null;
+  readonly violation: TraceViolation | null;
   readonly steps: number;
   readonly drains: number;
   readonly starts: number;
@@ -50,13 +50,13 @@ export interface TraceCheckResult {
  *
  * @param isWhole whether the trace has all nodes; if not, cores are only replayed, and no rule is
  *   checked
- * @throws TraceFault when the trace cannot be read
+ * @throws TraceError when the trace cannot be read
  */
 export function checkTrace(
-  trace: PlacedTrace,
-  { isWhole = true }: { readonly isWhole?: boolean } = {},
+  trace: LocatedTrace,
+  { hasAllNodes = true }: { readonly hasAllNodes?: boolean } = {},
 ): TraceCheckResult {
-  return new TraceCheck(trace, isWhole).run();
+  return new TraceCheck(trace, hasAllNodes).run();
 }
 
 /**
@@ -77,46 +77,46 @@ interface ReplayedNode {
 }
 
 class TraceCheck {
-  readonly #trace: PlacedTrace;
+  readonly #trace: LocatedTrace;
   readonly #nodes = new Map<string, ReplayedNode>();
   readonly #allInvariants: ClusterInvariants;
   /** The specification checker, created when the first node's start event reveals the initial membership. */
   #specification: SpecificationChecker | null = null;
   /** Whether the trace has `durable` events. */
   readonly #hasDurableEvents: boolean;
-  readonly #isWhole: boolean;
+  readonly #hasAllNodes: boolean;
   #hasInvariants: boolean;
-  #found: Omit<TraceViolation, 'place' | 'timeMs'> | null = null;
+  #firstViolation: Omit<TraceViolation, 'location' | 'timeMs'> | null = null;
   #steps = 0;
   #drains = 0;
   #starts = 0;
 
-  constructor(trace: PlacedTrace, isWhole: boolean) {
+  constructor(trace: LocatedTrace, hasAllNodes: boolean) {
     this.#trace = trace;
-    this.#isWhole = isWhole;
-    this.#hasInvariants = isWhole;
+    this.#hasAllNodes = hasAllNodes;
+    this.#hasInvariants = hasAllNodes;
     const { nodes, source } = trace.header;
     this.#hasDurableEvents = source === 'simulation' || source === 'scenario';
     this.#allInvariants = new ClusterInvariants(nodes, (rule, node, detail) =>
-      this.#broken('invariants', rule, node, detail),
+      this.#recordViolation('invariants', rule, node, detail),
     );
   }
 
   run(): TraceCheckResult {
-    let breach: TraceViolation | null = null;
-    for (const { event, place } of this.#trace.events) {
+    let violation: TraceViolation | null = null;
+    for (const { event, location } of this.#trace.events) {
       if (event.kind === 'start' && event.core === null) {
-        throw new TraceFault(
-          `${place}: ${event.node} recorded only role changes, not a full trace`,
+        throw new TraceError(
+          `${location}: ${event.node} recorded only role changes, not a full trace`,
         );
       }
       this.#process(event);
-      if (this.#found === null) continue;
-      breach = { place, timeMs: event.timeMs, ...this.#found };
+      if (this.#firstViolation === null) continue;
+      violation = { location, timeMs: event.timeMs, ...this.#firstViolation };
       break;
     }
     return {
-      breach,
+      violation,
       steps: this.#steps,
       drains: this.#drains,
       starts: this.#starts,
@@ -131,23 +131,38 @@ class TraceCheck {
     return this.#hasInvariants ? this.#allInvariants : null;
   }
 
-  #broken(by: TraceViolation['by'], rule: string, node: string, detail: string): void {
+  #recordViolation(
+    detector: TraceViolation['detector'],
+    rule: string,
+    node: string,
+    detail: string,
+  ): void {
     // The detail repeats the node and the rule; remove them.
-    this.#found ??= { by, rule, node, detail: detail.replace(`${node}: ${rule}`, '').trim() };
+    this.#firstViolation ??= {
+      detector,
+      rule,
+      node,
+      detail: detail.replace(`${node}: ${rule}`, '').trim(),
+    };
   }
 
-  #process(event: PlacedEvent['event']): void {
+  #process(event: LocatedEvent['event']): void {
     try {
       this.#checkEvent(event);
     } catch (error) {
       const node = 'node' in event ? (event.node ?? '') : '';
-      if (error instanceof TraceFault) throw error;
+      if (error instanceof TraceError) throw error;
       // An edited trace may have inputs or effects that no core can produce.
-      this.#broken('replay', 'a replayed core behaves as recorded', node, (error as Error).message);
+      this.#recordViolation(
+        'replay',
+        'a replayed core behaves as recorded',
+        node,
+        (error as Error).message,
+      );
     }
   }
 
-  #checkEvent(event: PlacedEvent['event']): void {
+  #checkEvent(event: LocatedEvent['event']): void {
     switch (event.kind) {
       case 'start':
         return this.#start(event);
@@ -172,11 +187,11 @@ class TraceCheck {
     this.#crash(node);
     const replay = new CoreReplay(event, { isHeadStartLater: true });
     const known = this.#nodes.get(node);
-    const watched = known ?? { replay: null, disk: new DurableLog(), pending: [] };
-    this.#nodes.set(node, watched);
-    if (core !== null && known === undefined && this.#isWhole) this.#firstSeen(core);
-    if (core !== null) this.#settleDisk(node, watched, core);
-    watched.replay = replay;
+    const replayed = known ?? { replay: null, disk: new DurableLog(), pending: [] };
+    this.#nodes.set(node, replayed);
+    if (core !== null && known === undefined && this.#hasAllNodes) this.#handleFirstStart(core);
+    if (core !== null) this.#reconcileDisk(node, replayed, core);
+    replayed.replay = replay;
     this.#invariants?.loaded(node, replay.view);
     this.#specification?.started(node, replay.view);
     replay.giveHeadStart();
@@ -186,9 +201,9 @@ class TraceCheck {
    * Handles a node's first start event. If the node has data from before the trace, disables the cluster-wide invariant
    * checks.
    */
-  #firstSeen({ hardState, snapshot, entries, membership, settings }: CoreStart): void {
+  #handleFirstStart({ hardState, snapshot, entries, membership, settings }: CoreStart): void {
     if ((snapshot?.index ?? 0) > maxInitialSnapshotIndex) {
-      throw new TraceFault(
+      throw new TraceError(
         `a node starts with a snapshot at index ${snapshot?.index}, which is too large to check`,
       );
     }
@@ -199,7 +214,7 @@ class TraceCheck {
     this.#specification ??= new SpecificationChecker(
       this.#trace.header.nodes,
       { leaseReads: (settings as { readonly leaseReads?: unknown }).leaseReads === true },
-      (rule, node, detail) => this.#broken('specification', rule, node, detail),
+      (rule, node, detail) => this.#recordViolation('specification', rule, node, detail),
       voters,
       learners,
     );
@@ -209,47 +224,47 @@ class TraceCheck {
    * Determines which in-flight writes reached the disk before a node was killed. Writes complete in order, so this
    * looks for the prefix of them that matches the state loaded at restart.
    */
-  #settleDisk(node: string, watched: ReplayedNode, core: CoreStart): void {
-    const { disk, pending } = watched;
+  #reconcileDisk(node: string, replayed: ReplayedNode, core: CoreStart): void {
+    const { disk, pending } = replayed;
     const parts = pending.splice(0).flatMap(partsOf);
     if (this.#hasDurableEvents) return;
     const found = disk.copy();
     let done = matchesStartState(found, core) ? 0 : -1;
     for (const [at, part] of parts.entries()) {
-      found.note(part);
+      found.applyWrite(part);
       if (matchesStartState(found, core)) done = at + 1;
     }
-    for (const part of parts.slice(0, Math.max(done, 0))) this.#noteDurable(node, watched, part);
+    for (const part of parts.slice(0, Math.max(done, 0))) this.#recordDurable(node, replayed, part);
   }
 
-  #noteDurable(node: string, { disk }: ReplayedNode, write: StoreWrite<unknown>): void {
-    disk.note(write);
+  #recordDurable(node: string, { disk }: ReplayedNode, write: StoreWrite<unknown>): void {
+    disk.applyWrite(write);
     this.#invariants?.durable(node, write);
   }
 
   #crash(node: string): void {
-    const watched = this.#nodes.get(node);
-    if (watched === undefined || watched.replay === null) return;
-    watched.replay = null;
+    const replayed = this.#nodes.get(node);
+    if (replayed === undefined || replayed.replay === null) return;
+    replayed.replay = null;
     this.#invariants?.crashed(node);
     this.#specification?.crashed(node);
   }
 
-  #running(node: string): ReplayedNode & { readonly replay: CoreReplay } {
-    const watched = this.#nodes.get(node);
-    if (watched === undefined || watched.replay === null) {
-      throw new ReplayDifference(`${node} has an event while it is not running`);
+  #runningNode(node: string): ReplayedNode & { readonly replay: CoreReplay } {
+    const replayed = this.#nodes.get(node);
+    if (replayed === undefined || replayed.replay === null) {
+      throw new ReplayMismatchError(`${node} has an event while it is not running`);
     }
-    return watched as ReplayedNode & { readonly replay: CoreReplay };
+    return replayed as ReplayedNode & { readonly replay: CoreReplay };
   }
 
   #step(event: EventOf<'step'>): void {
     const { node, input } = event;
-    const watched = this.#running(node);
+    const replayed = this.#runningNode(node);
     this.#steps++;
-    if (input.kind === 'persisted') this.#persisted(node, watched, input);
-    watched.replay.step(event);
-    const { view } = watched.replay;
+    if (input.kind === 'persisted') this.#persisted(node, replayed, input);
+    replayed.replay.step(event);
+    const { view } = replayed.replay;
     this.#invariants?.stepped(node, input, view);
     this.#specification?.stepped(node, input, view);
   }
@@ -260,41 +275,41 @@ class TraceCheck {
    */
   #persisted(
     node: string,
-    watched: ReplayedNode,
+    replayed: ReplayedNode,
     { token }: Extract<Input<unknown>, { readonly kind: 'persisted' }>,
   ): void {
-    const [write] = watched.pending;
+    const [write] = replayed.pending;
     if (write?.token !== token) {
-      throw new ReplayDifference(
+      throw new ReplayMismatchError(
         `${node} reports write ${token} as durable, but its oldest pending write is ${write?.token}`,
       );
     }
-    watched.pending.shift();
-    if (!this.#hasDurableEvents) this.#noteDurable(node, watched, write);
+    replayed.pending.shift();
+    if (!this.#hasDurableEvents) this.#recordDurable(node, replayed, write);
     for (const message of write.messages) this.#invariants?.sent(message);
   }
 
   #drain(event: EventOf<'drain'>): void {
     const { node } = event;
-    const watched = this.#running(node);
+    const replayed = this.#runningNode(node);
     this.#drains++;
-    const effects = watched.replay.drain(event);
-    const { view } = watched.replay;
+    const effects = replayed.replay.drain(event);
+    const { view } = replayed.replay;
     this.#invariants?.drained(node, effects, view);
     this.#specification?.drained(node, effects, view);
-    for (const effect of effects) this.#noteExecuted(watched, effect);
+    for (const effect of effects) this.#recordEffect(replayed, effect);
   }
 
-  #noteExecuted(watched: ReplayedNode, effect: Effect<unknown>): void {
-    if (effect.kind === 'persist') watched.pending.push(effect);
+  #recordEffect(replayed: ReplayedNode, effect: Effect<unknown>): void {
+    if (effect.kind === 'persist') replayed.pending.push(effect);
     if (effect.kind === 'send') this.#invariants?.sent(effect.message);
   }
 
   #halt({ node, input }: EventOf<'halt'>): void {
-    const watched = this.#nodes.get(node);
+    const replayed = this.#nodes.get(node);
     // A node that cannot read its disk halts before its core starts.
-    if (input === null || watched === undefined || watched.replay === null) return;
-    watched.replay.halt(input);
+    if (input === null || replayed === undefined || replayed.replay === null) return;
+    replayed.replay.halt(input);
   }
 }
 

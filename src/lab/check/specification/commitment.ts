@@ -12,23 +12,27 @@ import type { EntryView, MembershipView, NodeView, SnapshotView } from './view.t
 import { assertRule } from './violation.ts';
 
 /** Updates the match index that a leader may assume for a follower, based on the follower's reply. */
-export function noteMatch(node: Node, message: MessageView): void {
-  const { leading } = node;
-  if (leading === null || message.term !== leading.term) return;
+export function recordMatchIndex(node: Node, message: MessageView): void {
+  const { leaderState } = node;
+  if (leaderState === null || message.term !== leaderState.term) return;
   const index = matchIndexOf(message);
   if (index === null) return;
   const { from } = message;
-  leading.match.set(from, Math.max(leading.match.get(from) ?? 0, index));
+  leaderState.match.set(from, Math.max(leaderState.match.get(from) ?? 0, index));
 }
 
 /**
  * Checks that the leader's `matchIndex` for a follower does not exceed what that follower has acknowledged. (Paper,
  * Figure 2)
  */
-export function checkMatch({ id, leading }: Node, { from }: MessageView, { role }: NodeView): void {
-  if (role.kind !== 'leader' || leading === null) return;
+export function checkMatch(
+  { id, leaderState }: Node,
+  { from }: MessageView,
+  { role }: NodeView,
+): void {
+  if (role.kind !== 'leader' || leaderState === null) return;
   const known = role.progress.find(({ peer }) => peer === from)?.matchIndex ?? 0;
-  const acknowledged = leading.match.get(from) ?? 0;
+  const acknowledged = leaderState.match.get(from) ?? 0;
   assertRule(
     known <= acknowledged,
     id,
@@ -63,26 +67,27 @@ function matchIndexOf(message: MessageView): number | null {
  * @param membership the membership before this input, because a node commits entries before it appends new ones
  */
 export function checkCommit(
-  world: ClusterState,
+  cluster: ClusterState,
   node: Node,
   membership: MembershipView,
   input: InputView,
   { commitIndex }: NodeView,
 ): void {
   if (commitIndex === node.commit) return;
-  const { id, log, leading } = node;
+  const { id, log, leaderState } = node;
   assertRule(commitIndex > node.commit, id, 'the commit index never decreases', commitIndex);
   assertRule(commitIndex <= log.lastIndex, id, 'committed entries are in the log', commitIndex);
-  if (leading !== null) {
+  if (leaderState !== null) {
     // Entries from older terms are committed only together with an entry from the leader's own term. (Paper, Figure 8)
     const term = log.termAt(commitIndex);
     const rule = 'a leader counts replicas only for entries of its own term';
-    assertRule(term === leading.term, id, rule, commitIndex, term);
+    assertRule(term === leaderState.term, id, rule, commitIndex, term);
     // The leader counts towards the quorum only for entries that are already on its own disk. (Dissertation 10.2.1)
-    const own = durableUpTo(world, node, node.disk);
+    const ownDurableIndex = durableUpTo(cluster, node, node.disk);
     const isCommitted = isQuorum(
       membership,
-      (voter) => (voter === id ? own : (leading.match.get(voter) ?? 0)) >= commitIndex,
+      (voter) =>
+        (voter === id ? ownDurableIndex : (leaderState.match.get(voter) ?? 0)) >= commitIndex,
     );
     assertRule(
       isCommitted,
@@ -90,7 +95,7 @@ export function checkCommit(
       'a leader commits only entries that a quorum has on disk',
       commitIndex,
     );
-    world.history.commit(id, leading.term, log, node.commit + 1, commitIndex);
+    cluster.history.commit(id, leaderState.term, log, node.commit + 1, commitIndex);
   } else {
     const max = maxCommitIndex(node, input);
     assertRule(
@@ -100,7 +105,7 @@ export function checkCommit(
       commitIndex,
       max,
     );
-    world.history.checkCommitted(id, log, node.commit + 1, commitIndex);
+    cluster.history.checkCommitted(id, log, node.commit + 1, commitIndex);
   }
   node.commit = commitIndex;
 }
@@ -121,18 +126,19 @@ function maxCommitIndex(node: Node, input: InputView): number {
     case 'commitHint':
     case 'readIndexResponse':
     case 'snapshotRequest':
-      return Math.min(node.announced, node.verified);
+      return Math.min(node.leaderCommit, node.verifiedIndex);
     default:
       return node.commit;
   }
 }
 
 /** Records the commit index announced by the current term's leader. */
-export function noteAnnounced(node: Node, message: MessageView): void {
-  if (message.term === node.term) node.announced = Math.max(node.announced, announcedBy(message));
+export function recordLeaderCommit(node: Node, message: MessageView): void {
+  if (message.term === node.term)
+    node.leaderCommit = Math.max(node.leaderCommit, leaderCommitOf(message));
 }
 
-function announcedBy(message: MessageView): number {
+function leaderCommitOf(message: MessageView): number {
   switch (message.kind) {
     case 'appendRequest':
     case 'heartbeatRequest':
@@ -149,7 +155,7 @@ function announcedBy(message: MessageView): number {
 }
 
 /** Checks that entries are applied exactly once, in order, and only after they are committed. (Paper 5.3) */
-export function checkApply(world: ClusterState, node: Node, entries: readonly EntryView[]): void {
+export function checkApply(cluster: ClusterState, node: Node, entries: readonly EntryView[]): void {
   const { id, log } = node;
   for (const entry of entries) {
     const { index } = entry;
@@ -157,7 +163,7 @@ export function checkApply(world: ClusterState, node: Node, entries: readonly En
     assertRule(index <= node.commit, id, 'only committed entries are applied', index, node.commit);
     const matchesLog = log.termAt(index) === entry.term;
     assertRule(matchesLog, id, 'applied entries match the log', index, entry.term);
-    if (entry !== log.entryAt(index)) world.history.checkEntry(id, entry);
+    if (entry !== log.entryAt(index)) cluster.history.checkEntry(id, entry);
     node.applied = index;
   }
 }
@@ -175,7 +181,7 @@ export function checkRestore(node: Node, { index, term }: SnapshotView): void {
 }
 
 /** Whether `data` equals one of the chunks that the node has read from its snapshot. */
-export function isAmong(data: Uint8Array, chunks: readonly Uint8Array[]): boolean {
+export function includesChunk(data: Uint8Array, chunks: readonly Uint8Array[]): boolean {
   if (chunks.includes(data)) return true;
   const fingerprint = fingerprintOfData(data);
   return chunks.some((chunk) => fingerprintOfData(chunk) === fingerprint);

@@ -12,7 +12,7 @@ interface PartialSnapshot {
   readonly snapshot: SnapshotView;
   readonly nextOffset: number;
   /** The term of the leader that sent the chunks. */
-  readonly source: number;
+  readonly sourceTerm: number;
 }
 
 export class Disk {
@@ -20,11 +20,11 @@ export class Disk {
   votedFor: string | null;
   snapshot: SnapshotView | null;
   readonly log: Log;
-  parts: PartialSnapshot | null = null;
+  partialSnapshot: PartialSnapshot | null = null;
   /** The term of the leader whose snapshot chunk is written next. */
-  source = 0;
+  sourceTerm = 0;
   /** The index up to which the on-disk and in-memory logs are known to match. Caches the result of `agreesUpTo`. */
-  #agreed = 0;
+  #matchIndex = 0;
 
   constructor(term: number, votedFor: string | null, snapshot: SnapshotView | null, log: Log) {
     this.term = term;
@@ -44,27 +44,28 @@ export class Disk {
 
   /** Returns the index up to which the on-disk log matches the in-memory log. */
   agreesUpTo(memory: Log, history: History): number {
-    if (this.#agreed < this.log.baseIndex) this.#agreed = this.log.baseIndex;
+    if (this.#matchIndex < this.log.baseIndex) this.#matchIndex = this.log.baseIndex;
     const end = Math.min(this.log.lastIndex, memory.lastIndex);
-    while (this.#agreed < end) {
-      const next = this.#agreed + 1;
-      const wanted = next <= memory.baseIndex ? history.committedTerm(next) : memory.termAt(next);
-      if (this.log.termAt(next) !== wanted) break;
-      this.#agreed = next;
+    while (this.#matchIndex < end) {
+      const next = this.#matchIndex + 1;
+      const expectedTerm =
+        next <= memory.baseIndex ? history.committedTerm(next) : memory.termAt(next);
+      if (this.log.termAt(next) !== expectedTerm) break;
+      this.#matchIndex = next;
     }
-    return Math.min(this.#agreed, memory.lastIndex);
+    return Math.min(this.#matchIndex, memory.lastIndex);
   }
 
   /** Makes `agreesUpTo` compare the entries after `index` again, because the log has changed there. */
   invalidateAfter(index: number): void {
-    this.#agreed = Math.min(this.#agreed, index);
+    this.#matchIndex = Math.min(this.#matchIndex, index);
   }
 
   /** Applies a complete write. */
   write(write: WriteView): void {
     const { hardState, snapshotChunk, truncateFrom, entries } = write;
     if (hardState !== null) this.setHardState(hardState);
-    if (snapshotChunk !== null) this.store(snapshotChunk);
+    if (snapshotChunk !== null) this.storeChunk(snapshotChunk);
     if (truncateFrom !== null) this.truncate(truncateFrom);
     for (const entry of entries) this.log.push(entry);
   }
@@ -75,18 +76,20 @@ export class Disk {
   }
 
   truncate(from: number): void {
-    this.log.keepUpTo(from - 1);
+    this.log.truncateAfter(from - 1);
     this.invalidateAfter(from - 1);
   }
 
-  store(chunk: ChunkView): void {
+  storeChunk(chunk: ChunkView): void {
     const { snapshot, offset, data, isLast } = chunk;
-    const { source } = this;
-    this.parts = isLast ? null : { snapshot, nextOffset: offset + data.length, source };
+    const { sourceTerm } = this;
+    this.partialSnapshot = isLast
+      ? null
+      : { snapshot, nextOffset: offset + data.length, sourceTerm };
     if (!isLast) return;
     this.snapshot = snapshot;
     this.log.replace(snapshot.index, snapshot.term);
-    this.#agreed = snapshot.index;
+    this.#matchIndex = snapshot.index;
   }
 }
 
@@ -95,7 +98,7 @@ export function partsOf(write: WriteView): ((disk: Disk) => void)[] {
   const { hardState, snapshotChunk, truncateFrom, entries } = write;
   const parts: ((disk: Disk) => void)[] = [];
   if (hardState !== null) parts.push((disk) => disk.setHardState(hardState));
-  if (snapshotChunk !== null) parts.push((disk) => disk.store(snapshotChunk));
+  if (snapshotChunk !== null) parts.push((disk) => disk.storeChunk(snapshotChunk));
   if (truncateFrom !== null) parts.push((disk) => disk.truncate(truncateFrom));
   for (const entry of entries) parts.push((disk) => disk.log.push(entry));
   return parts;

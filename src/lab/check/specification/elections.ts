@@ -21,24 +21,24 @@ import type { NodeView, RoleName } from './view.ts';
 import { assertRule } from './violation.ts';
 
 /** Records the votes and pre-votes that a node receives, and whether it may grant an incoming pre-vote request. */
-export function noteVotes(node: Node, message: MessageView): void {
+export function recordVotes(node: Node, message: MessageView): void {
   if (message.kind === 'preVoteRequest') {
     const { from, round, term } = message;
     const mayGrant = term > node.term && isAtLeastAsUpToDate(message, node.log);
     node.window.preVotes.push({ from, round, mayGrant });
   } else if (message.kind === 'voteResponse') {
-    const isOfThisCampaign = node.role === 'candidate' && message.term === node.term;
-    if (isOfThisCampaign && message.granted) node.votes.add(message.from);
+    const isCurrentCampaign = node.role === 'candidate' && message.term === node.term;
+    if (isCurrentCampaign && message.granted) node.votes.add(message.from);
   } else if (message.kind === 'preVoteResponse' && node.role === 'preCandidate') {
     // Count only replies to the current pre-vote, and not late replies to a pre-vote from before a restart.
     const { round } = message;
-    const isOfThisPreVote = round >= node.firstPreVoteRound && round <= node.lastPreVoteRound;
-    if (message.granted && isOfThisPreVote) node.preVotes.add(message.from);
+    const isCurrentPreVote = round >= node.firstPreVoteRound && round <= node.lastPreVoteRound;
+    if (message.granted && isCurrentPreVote) node.preVotes.add(message.from);
   }
 }
 
 export function checkTermAndRole(
-  world: ClusterState,
+  cluster: ClusterState,
   node: Node,
   input: InputView,
   view: NodeView,
@@ -49,12 +49,12 @@ export function checkTermAndRole(
     beginPreVote(node);
     node.firstPreVoteRound = view.role.firstRound;
   }
-  const hasMoved = view.currentTerm !== node.term || view.votedFor !== node.votedFor;
-  if (!hasMoved && role === node.role) return;
-  if (role === 'candidate' && hasMoved) return becomeCandidate(node, input, view);
+  const hasHardStateChanged = view.currentTerm !== node.term || view.votedFor !== node.votedFor;
+  if (!hasHardStateChanged && role === node.role) return;
+  if (role === 'candidate' && hasHardStateChanged) return becomeCandidate(node, input, view);
   if (view.currentTerm !== node.term) adoptTerm(node, input, view);
   if (view.votedFor !== node.votedFor) grantVote(node, input, view);
-  changeRole(world, node, role);
+  changeRole(cluster, node, role);
 }
 
 /** Any node that learns of a higher term adopts it and becomes a follower. (5.1, UpdateTerm) */
@@ -82,13 +82,13 @@ function adoptTerm(node: Node, input: InputView, { currentTerm, role }: NodeView
 }
 
 function enterTerm(node: Node, term: number): void {
-  const { window, verified, roundHeard } = node;
-  window.leftTerms.push({ term: node.term, verified, roundHeard });
+  const { window, verifiedIndex, lastReceivedRound } = node;
+  window.pastTerms.push({ term: node.term, verifiedIndex, lastReceivedRound });
   node.term = term;
   node.votedFor = null;
-  node.verified = 0;
-  node.announced = 0;
-  node.roundHeard = -1;
+  node.verifiedIndex = 0;
+  node.leaderCommit = 0;
+  node.lastReceivedRound = -1;
 }
 
 /**
@@ -114,9 +114,9 @@ function grantVote(node: Node, input: InputView, { votedFor }: NodeView): void {
   node.votedFor = votedFor;
 }
 
-function changeRole(world: ClusterState, node: Node, role: RoleName): void {
+function changeRole(cluster: ClusterState, node: Node, role: RoleName): void {
   if (role === node.role) return;
-  if (role === 'leader') return becomeLeader(world, node);
+  if (role === 'leader') return becomeLeader(cluster, node);
   assertRule(role !== 'candidate', node.id, 'a candidate starts a new term');
   const mayCampaign = role !== 'preCandidate' || node.role !== 'leader';
   assertRule(mayCampaign, node.id, 'a leader does not campaign');
@@ -125,7 +125,7 @@ function changeRole(world: ClusterState, node: Node, role: RoleName): void {
 }
 
 function leaveRole(node: Node, role: RoleName): void {
-  node.leading = null;
+  node.leaderState = null;
   node.role = role;
 }
 
@@ -154,9 +154,9 @@ function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
   const isTransfer = input.kind === 'receive' && input.message.kind === 'timeoutNow';
   if (isTransfer) {
     // A leadership transfer needs no pre-vote, because the current leader requested the election. (Dissertation 3.10)
-    const isOfThisTerm = input.message.term === node.term;
+    const isCurrentTerm = input.message.term === node.term;
     assertRule(
-      isOfThisTerm,
+      isCurrentTerm,
       id,
       'only the leader of the current term transfers leadership',
       input.message.term,
@@ -181,16 +181,16 @@ function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
 }
 
 /** Checks that a new leader received a quorum of votes in its term, and has all committed entries. (Paper 5.2) */
-function becomeLeader(world: ClusterState, node: Node): void {
+function becomeLeader(cluster: ClusterState, node: Node): void {
   const { id, term, log, disk } = node;
-  const { history } = world;
+  const { history } = cluster;
   assertRule(node.role === 'candidate', id, 'only a candidate becomes leader', node.role);
   // The candidate's vote for itself counts only once it is on disk, like any other vote.
   if (disk.remembersVote(term, id)) node.votes.add(id);
   const hasWon = isQuorum(membershipOf(node), (voter) => node.votes.has(voter));
   assertRule(hasWon, id, 'a leader has the votes of a quorum', term, [...node.votes].join(' '));
-  history.noteLeader(id, term);
-  history.noteVote(id, term, id);
+  history.recordLeader(id, term);
+  history.recordVote(id, term, id);
   // Leader completeness: the new leader must have every entry committed in an earlier term (paper 5.4.3, Figure 3). By
   // log matching, it is enough to compare the last such entry. Entries committed in later terms are excluded, because a
   // delayed vote can elect this leader after its successors.
@@ -199,7 +199,7 @@ function becomeLeader(world: ClusterState, node: Node): void {
     log.baseIndex > committed || log.termAt(committed) === history.committedTerm(committed);
   assertRule(isComplete, id, 'a leader has every committed entry', committed, log.lastIndex);
   leaveRole(node, 'leader');
-  node.leading = {
+  node.leaderState = {
     term,
     termStart: log.lastIndex + 1,
     match: new Map(),
@@ -210,5 +210,5 @@ function becomeLeader(world: ClusterState, node: Node): void {
     unconfirmed: [],
     readIndexRequests: new ReadIndexRequests(),
   };
-  node.window.led = node.leading;
+  node.window.recentLeaderState = node.leaderState;
 }

@@ -8,7 +8,7 @@
 import type { MessageView } from './message-view.ts';
 import type { EntryView, MembershipView, SnapshotView } from './view.ts';
 
-class Mixer {
+class Hasher {
   #hash = 0;
 
   /** Mixes in 32 bits, as MurmurHash3 does. */
@@ -102,9 +102,9 @@ const digests = new Map<string, number>();
 const maxDigests = 10_000;
 
 function digestOf(text: string): number {
-  const mixer = new Mixer();
-  mixer.text(text);
-  return mixer.digest;
+  const hasher = new Hasher();
+  hasher.text(text);
+  return hasher.digest;
 }
 
 function digestOfFields(fields: { readonly [key: string]: unknown }): number {
@@ -112,37 +112,37 @@ function digestOfFields(fields: { readonly [key: string]: unknown }): number {
   for (const key in fields) {
     const field = fields[key];
     if (field === undefined) continue;
-    const mixer = new Mixer();
-    mixer.name(key);
-    mixer.value(field);
-    sum = (sum + mixer.digest) | 0;
+    const hasher = new Hasher();
+    hasher.name(key);
+    hasher.value(field);
+    sum = (sum + hasher.digest) | 0;
   }
   return sum;
 }
 
 export function fingerprintOfEntry(entry: EntryView): number {
-  const mixer = new Mixer();
-  mixer.name(entry.kind);
-  mixer.number(entry.index);
-  mixer.number(entry.term);
-  if (entry.kind === 'membership') mixer.membership(entry.membership);
+  const hasher = new Hasher();
+  hasher.name(entry.kind);
+  hasher.number(entry.index);
+  hasher.number(entry.term);
+  if (entry.kind === 'membership') hasher.membership(entry.membership);
   if (entry.kind === 'command') {
-    mixer.value(entry.command);
-    mixer.number(entry.bytes);
+    hasher.value(entry.command);
+    hasher.number(entry.bytes);
   }
-  return mixer.digest;
+  return hasher.digest;
 }
 
 export function fingerprintOfCommand(command: unknown): number {
-  const mixer = new Mixer();
-  mixer.value(command);
-  return mixer.digest;
+  const hasher = new Hasher();
+  hasher.value(command);
+  return hasher.digest;
 }
 
 export function fingerprintOfData(data: Uint8Array): number {
-  const mixer = new Mixer();
-  mixer.bytes(data);
-  return mixer.digest;
+  const hasher = new Hasher();
+  hasher.bytes(data);
+  return hasher.digest;
 }
 
 /**
@@ -150,75 +150,75 @@ export function fingerprintOfData(data: Uint8Array): number {
  * arrival.
  */
 export function fingerprintOfMessage(message: MessageView): number {
-  const mixer = new Mixer();
+  const hasher = new Hasher();
   const { kind } = message;
   // The first letter and the length of a message kind identify it uniquely, so hash only those.
-  mixer.number(256 * kind.length + kind.charCodeAt(0));
-  mixer.text(message.from);
-  mixer.text(message.to);
-  mixer.number(message.term);
-  mixContent(mixer, message);
-  return mixer.digest;
+  hasher.number(256 * kind.length + kind.charCodeAt(0));
+  hasher.text(message.from);
+  hasher.text(message.to);
+  hasher.number(message.term);
+  mixContent(hasher, message);
+  return hasher.digest;
 }
 
-function mixContent(mixer: Mixer, message: MessageView): void {
+function mixContent(hasher: Hasher, message: MessageView): void {
   switch (message.kind) {
     case 'voteRequest':
-      mixer.value(message.isTransfer);
-      mixer.number(message.lastLogIndex);
-      return mixer.number(message.lastLogTerm);
+      hasher.value(message.isTransfer);
+      hasher.number(message.lastLogIndex);
+      return hasher.number(message.lastLogTerm);
     case 'preVoteRequest':
-      mixer.number(message.round);
-      mixer.number(message.lastLogIndex);
-      return mixer.number(message.lastLogTerm);
+      hasher.number(message.round);
+      hasher.number(message.lastLogIndex);
+      return hasher.number(message.lastLogTerm);
     case 'preVoteResponse':
-      mixer.number(message.round);
-      return mixer.value(message.granted);
+      hasher.number(message.round);
+      return hasher.value(message.granted);
     case 'voteResponse':
-      mixer.value(message.granted);
-      mixer.number(message.lastLogIndex);
-      return mixer.number(message.lastLogTerm);
+      hasher.value(message.granted);
+      hasher.number(message.lastLogIndex);
+      return hasher.number(message.lastLogTerm);
     case 'appendRequest':
       for (const { index, term } of message.entries) {
-        mixer.number(index);
-        mixer.number(term);
+        hasher.number(index);
+        hasher.number(term);
       }
-      mixer.number(message.prevIndex);
-      mixer.number(message.prevTerm);
-      mixer.number(message.commitIndex);
-      mixer.number(message.round);
-      return mixer.number(message.electionTicks);
+      hasher.number(message.prevIndex);
+      hasher.number(message.prevTerm);
+      hasher.number(message.commitIndex);
+      hasher.number(message.round);
+      return hasher.number(message.electionTicks);
     case 'heartbeatRequest':
-      mixer.number(message.commitIndex);
-      mixer.number(message.round);
-      return mixer.number(message.electionTicks);
+      hasher.number(message.commitIndex);
+      hasher.number(message.round);
+      return hasher.number(message.electionTicks);
     case 'heartbeatResponse':
-      mixer.number(message.round);
-      mixer.number(message.matchIndex);
-      return mixer.number(message.priority);
+      hasher.number(message.round);
+      hasher.number(message.matchIndex);
+      return hasher.number(message.priority);
     case 'commitHint':
-      mixer.number(message.commitIndex);
-      return mixer.number(message.electionTicks);
+      hasher.number(message.commitIndex);
+      return hasher.number(message.electionTicks);
     case 'snapshotRequest':
-      mixer.number(message.round);
-      mixer.snapshot(message.snapshot);
-      mixer.number(message.offset);
-      mixer.bytes(message.data);
-      return mixer.value(message.isLast);
+      hasher.number(message.round);
+      hasher.snapshot(message.snapshot);
+      hasher.number(message.offset);
+      hasher.bytes(message.data);
+      return hasher.value(message.isLast);
     case 'readIndexRequest':
-      return mixer.number(message.sequence);
+      return hasher.number(message.sequence);
     case 'readIndexResponse':
-      mixer.number(message.sequence);
-      return mixer.value(message.index);
+      hasher.number(message.sequence);
+      return hasher.value(message.index);
     case 'appendResponse':
-      mixer.number(message.round);
-      if (message.result.kind === 'accepted') return mixer.number(message.result.matchIndex);
-      return mixer.value(message.result);
+      hasher.number(message.round);
+      if (message.result.kind === 'accepted') return hasher.number(message.result.matchIndex);
+      return hasher.value(message.result);
     case 'snapshotResponse':
-      mixer.number(message.round);
-      mixer.number(message.snapshotIndex);
-      mixer.number(message.offset);
-      return mixer.value(message.result);
+      hasher.number(message.round);
+      hasher.number(message.snapshotIndex);
+      hasher.number(message.offset);
+      return hasher.value(message.result);
     case 'newerTerm':
     case 'timeoutNow':
       return;

@@ -34,14 +34,14 @@ export class History {
   }
 
   /** Election safety: at most one leader per term. (Paper 5.2, Figure 3) */
-  noteLeader(node: string, term: number): void {
+  recordLeader(node: string, term: number): void {
     const other = this.#leaders.get(term);
     assertRule(other === undefined || other === node, node, 'a term has at most one leader', other);
     this.#leaders.set(term, node);
   }
 
   /** Each voter casts at most one vote per term, even after a restart. (Paper 5.2) */
-  noteVote(node: string, term: number, candidate: string): void {
+  recordVote(node: string, term: number, candidate: string): void {
     const votes = this.#votes.get(term) ?? new Map<string, string>();
     this.#votes.set(term, votes);
     const earlier = votes.get(node) ?? candidate;
@@ -56,12 +56,18 @@ export class History {
   }
 
   /** Records an entry that a leader has created. */
-  noteCreated(node: string, entry: EntryView): void {
+  recordCreated(node: string, entry: EntryView): void {
     const { term, index } = entry;
-    const ofTerm = this.#created.get(term) ?? new Map<number, number>();
-    this.#created.set(term, ofTerm);
-    assertRule(!ofTerm.has(index), node, 'an index and term identify only one entry', index, term);
-    ofTerm.set(index, fingerprintOfEntry(entry));
+    const fingerprints = this.#created.get(term) ?? new Map<number, number>();
+    this.#created.set(term, fingerprints);
+    assertRule(
+      !fingerprints.has(index),
+      node,
+      'an index and term identify only one entry',
+      index,
+      term,
+    );
+    fingerprints.set(index, fingerprintOfEntry(entry));
   }
 
   /** Log matching: all entries with the same index and term have the same content. (Paper 5.3) */
@@ -83,7 +89,7 @@ export class History {
       const entry = log.entryAt(index);
       if (entry === null) continue;
       if (this.#created.get(entry.term)?.has(index) === true) this.checkEntry(node, entry);
-      else this.noteCreated(node, entry);
+      else this.recordCreated(node, entry);
     }
   }
 

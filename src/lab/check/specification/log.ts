@@ -42,12 +42,12 @@ export class Log {
   }
 
   /** Deletes everything after `index`. */
-  keepUpTo(index: number): void {
+  truncateAfter(index: number): void {
     this.#entries.length = Math.max(0, Math.min(this.#entries.length, index - this.baseIndex));
   }
 
   /** Drops everything up to and including `index`. */
-  forgetUpTo(index: number): void {
+  compactUpTo(index: number): void {
     const last = Math.min(index, this.lastIndex);
     const term = this.termAt(last);
     if (last <= this.baseIndex || term === null) return;

@@ -14,29 +14,34 @@ import type { InputView } from './step-view.ts';
 import type { EntryView, MembershipView, NodeView } from './view.ts';
 import { assertRule } from './violation.ts';
 
-export function checkLog(world: ClusterState, node: Node, input: InputView, view: NodeView): void {
+export function checkLog(
+  cluster: ClusterState,
+  node: Node,
+  input: InputView,
+  view: NodeView,
+): void {
   if (view.log.baseIndex > node.log.baseIndex && input.kind === 'snapshotTaken') {
     compact(node, view);
   }
-  if (node.role === 'leader') appendAsLeader(world, node, input, view);
+  if (node.role === 'leader') appendAsLeader(cluster, node, input, view);
   else if (input.kind === 'receive' && input.message.term === node.term) {
     const { message } = input;
-    if (message.kind === 'appendRequest') appendAsFollower(world, node, message, view);
+    if (message.kind === 'appendRequest') appendAsFollower(cluster, node, message, view);
     if (message.kind === 'snapshotRequest') installSnapshot(node, message, view);
   }
   assertSameLog(node, view);
 }
 
 /** Asserts that the node's in-memory log equals the expected log. */
-export function assertSameLog(node: Node, { log: seen, memberships }: NodeView): void {
+export function assertSameLog(node: Node, { log: actualLog, memberships }: NodeView): void {
   const { id, log } = node;
   assertRule(
-    seen.baseIndex === log.baseIndex,
+    actualLog.baseIndex === log.baseIndex,
     id,
     'only a snapshot shortens a log',
-    seen.baseIndex,
+    actualLog.baseIndex,
   );
-  const lastIndex = seen.baseIndex + seen.entries.length;
+  const lastIndex = actualLog.baseIndex + actualLog.entries.length;
   assertRule(
     lastIndex === log.lastIndex,
     id,
@@ -44,14 +49,14 @@ export function assertSameLog(node: Node, { log: seen, memberships }: NodeView):
     lastIndex,
     log.lastIndex,
   );
-  const last = seen.entries.at(-1) ?? null;
-  const isSame = last === log.entryAt(log.lastIndex) && seen.baseTerm === log.baseTerm;
+  const last = actualLog.entries.at(-1) ?? null;
+  const isSame = last === log.entryAt(log.lastIndex) && actualLog.baseTerm === log.baseTerm;
   assertRule(isSame, id, 'the log ends with the expected entry', lastIndex);
   // Each step also checks one older entry, so that all are checked eventually.
-  if (seen.entries.length > 0) {
-    node.scanCursor = (node.scanCursor + 1) % seen.entries.length;
+  if (actualLog.entries.length > 0) {
+    node.scanCursor = (node.scanCursor + 1) % actualLog.entries.length;
     const isUntouched =
-      seen.entries[node.scanCursor] === log.entryAt(log.baseIndex + 1 + node.scanCursor);
+      actualLog.entries[node.scanCursor] === log.entryAt(log.baseIndex + 1 + node.scanCursor);
     assertRule(
       isUntouched,
       id,
@@ -82,7 +87,7 @@ function compact(node: Node, { log: { baseIndex } }: NodeView): void {
     'only entries covered by a durable snapshot are compacted',
     baseIndex,
   );
-  log.forgetUpTo(baseIndex);
+  log.compactUpTo(baseIndex);
   while ((memberships[1]?.index ?? Number.POSITIVE_INFINITY) <= baseIndex) memberships.shift();
 }
 
@@ -90,7 +95,7 @@ function compact(node: Node, { log: { baseIndex } }: NodeView): void {
  * Checks that a leader only appends to its log, and only entries from its own term. (Paper, Figure 3: Leader
  * Append-Only)
  */
-function appendAsLeader(world: ClusterState, node: Node, input: InputView, view: NodeView): void {
+function appendAsLeader(cluster: ClusterState, node: Node, input: InputView, view: NodeView): void {
   const { id, log, term } = node;
   const { baseIndex, entries } = view.log;
   const end = baseIndex + entries.length;
@@ -101,18 +106,18 @@ function appendAsLeader(world: ClusterState, node: Node, input: InputView, view:
     const isNext = entry !== undefined && entry.index === index && entry.term === term;
     assertRule(isNext, id, 'a leader appends entries of its own term', index, entry?.term);
     checkLeaderEntry(node, input, entry, view);
-    world.history.noteCreated(id, entry);
+    cluster.history.recordCreated(id, entry);
     log.push(entry);
     if (entry.kind === 'membership') node.memberships.push(entry);
   }
 }
 
 function checkLeaderEntry(node: Node, input: InputView, entry: EntryView, view: NodeView): void {
-  const { id, log, leading } = node;
+  const { id, log, leaderState } = node;
   switch (entry.kind) {
     case 'noop': {
       // A leader appends a no-op only at the start of its term, to commit the entries from earlier terms. (Paper 8)
-      const isFirst = log.lastIndex + 1 === leading?.termStart;
+      const isFirst = log.lastIndex + 1 === leaderState?.termStart;
       return assertRule(
         isFirst,
         id,
@@ -136,10 +141,10 @@ function checkLeaderEntry(node: Node, input: InputView, entry: EntryView, view: 
 
 /** The receiver's side of AppendEntries. (Figure 2; 5.3) */
 function appendAsFollower(
-  world: ClusterState,
+  cluster: ClusterState,
   node: Node,
   message: AppendRequestView,
-  { log: seen }: NodeView,
+  { log: actualLog }: NodeView,
 ): void {
   const { id, log } = node;
   const { prevIndex, prevTerm, entries } = message;
@@ -153,8 +158,8 @@ function appendAsFollower(
   const newEntries = first === -1 ? [] : entries.slice(first);
   const last = newEntries.at(-1);
   if (last !== undefined) {
-    const isTaken = seen.entries[last.index - seen.baseIndex - 1]?.term === last.term;
-    if (!isTaken) return;
+    const isAppended = actualLog.entries[last.index - actualLog.baseIndex - 1]?.term === last.term;
+    if (!isAppended) return;
     // Truncate the log only at a conflict, because entries beyond this request may come from a newer request that
     // overtook it. A committed entry must never conflict.
     const from = newEntries[0]?.index ?? 0;
@@ -162,35 +167,35 @@ function appendAsFollower(
     if (from <= log.lastIndex) truncate(node, from - 1);
   }
   for (const { index } of newEntries) {
-    const entry = seen.entries[index - seen.baseIndex - 1];
+    const entry = actualLog.entries[index - actualLog.baseIndex - 1];
     assertRule(
       entry?.index === index && index === log.lastIndex + 1 && entry.term >= log.lastTerm,
       id,
       'a log has no gaps, and its terms do not decrease',
       index,
     );
-    world.history.checkEntry(id, entry);
+    cluster.history.checkEntry(id, entry);
     log.push(entry);
     if (entry.kind === 'membership') node.memberships.push(entry);
   }
-  node.verified = Math.max(node.verified, prevIndex + entries.length);
+  node.verifiedIndex = Math.max(node.verifiedIndex, prevIndex + entries.length);
 }
 
 /** The receiver's side of InstallSnapshot, after the last chunk. (Figure 13) */
 function installSnapshot(
   node: Node,
   { snapshot, isLast }: SnapshotRequestView,
-  { log: seen }: NodeView,
+  { log: actualLog }: NodeView,
 ): void {
   const { log, disk, written, memberships, window } = node;
   const { index, term } = snapshot;
   if (index <= node.commit || (index > log.baseIndex && log.termAt(index) === term)) {
     // The log already contains everything in the snapshot, so the entries after it are kept (paper, Figure 13, step 6).
     // Divergence from the paper: the snapshot is not installed, because it would add nothing.
-    node.verified = Math.max(node.verified, index);
+    node.verifiedIndex = Math.max(node.verifiedIndex, index);
     return;
   }
-  const isInstalled = isLast && seen.baseIndex === index && seen.entries.length === 0;
+  const isInstalled = isLast && actualLog.baseIndex === index && actualLog.entries.length === 0;
   if (!isInstalled) return;
   // The snapshot replaces the in-memory log, so uncommitted entries on disk can no longer be assumed to match it.
   disk.invalidateAfter(node.commit);
@@ -198,7 +203,7 @@ function installSnapshot(
   window.keptUpTo = Math.min(window.keptUpTo, node.commit);
   log.replace(index, term);
   memberships.splice(0, Number.POSITIVE_INFINITY, snapshot.membership);
-  node.verified = index;
+  node.verifiedIndex = index;
 }
 
 /** Whether the membership in effect is committed and does not include this node. */
@@ -216,12 +221,12 @@ export function isRemoved(node: Node): boolean {
  * entry, because learners do not count towards quorums.
  */
 function checkMembershipChange(node: Node, next: MembershipView, commit: number): void {
-  const { id, leading } = node;
-  const present = membershipOf(node);
+  const { id, leaderState } = node;
+  const current = membershipOf(node);
   const since = node.memberships.at(-1)?.index ?? 0;
-  const knowsCommitted = leading !== null && commit >= leading.termStart;
-  const ownTerm = 'no membership is appended before an entry of the current term is committed';
-  assertRule(knowsCommitted, id, ownTerm, commit, leading?.termStart);
+  const knowsCommitted = leaderState !== null && commit >= leaderState.termStart;
+  const rule = 'no membership is appended before an entry of the current term is committed';
+  assertRule(knowsCommitted, id, rule, commit, leaderState?.termStart);
   assertRule(
     since <= commit,
     id,
@@ -236,14 +241,14 @@ function checkMembershipChange(node: Node, next: MembershipView, commit: number)
     'a membership names each node once',
     all.join(' '),
   );
-  if (isJoint(present)) {
-    const isLeaving = !isJoint(next) && isSameGroup(next.voters, present.voters);
+  if (isJoint(current)) {
+    const isLeaving = !isJoint(next) && isSameGroup(next.voters, current.voters);
     assertRule(isLeaving, id, 'leaving a joint membership keeps exactly its new voters');
   } else if (isJoint(next)) {
-    const isEntering = isSameGroup(next.outgoing, present.voters);
+    const isEntering = isSameGroup(next.outgoing, current.voters);
     assertRule(isEntering, id, 'the outgoing voters of a joint membership are the previous voters');
   } else {
-    const isSame = isSameGroup(next.voters, present.voters);
+    const isSame = isSameGroup(next.voters, current.voters);
     assertRule(isSame, id, 'voters change only through a joint membership');
   }
 }

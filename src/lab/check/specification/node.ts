@@ -46,7 +46,7 @@ export interface Read {
   /** On a follower: the sequence number of the first ReadIndex request sent after the read arrived. */
   sequence: number | null;
   /** On a follower: the indexes that the leader returned for ReadIndex requests sent after this read arrived. */
-  readonly answers: number[];
+  readonly readIndexes: number[];
 }
 
 /** The state that only a leader has. */
@@ -76,18 +76,18 @@ export interface LeaderState {
 /** A node's final state in a term that it has just left. Used to check the messages that it queued during that term. */
 export interface PastTerm {
   readonly term: number;
-  readonly verified: number;
-  readonly roundHeard: number;
+  readonly verifiedIndex: number;
+  readonly lastReceivedRound: number;
 }
 
 /**
  * What happened on a node since its effects (messages, writes and so on) were last drained. A node may process many
  * inputs between two drains, and each effect must have been valid after one of those inputs.
  */
-export interface Window {
-  readonly leftTerms: PastTerm[];
+export interface DrainWindow {
+  readonly pastTerms: PastTerm[];
   /** The node's leader state, if it has been leader at any time since its effects were last drained. */
-  led: LeaderState | null;
+  recentLeaderState: LeaderState | null;
   readonly campaigns: Campaign[];
   readonly preCampaigns: Campaign[];
   /** Requests for pre-votes that arrived, and whether they may be granted. */
@@ -96,7 +96,7 @@ export interface Window {
     readonly round: number;
     readonly mayGrant: boolean;
   }[];
-  readonly parts: SnapshotRequestView[];
+  readonly snapshotRequests: SnapshotRequestView[];
   /** The snapshot chunks that the node has read from disk to send to followers. */
   readonly chunks: Uint8Array[];
   /** The last log index that has survived all truncations since the node's effects were last drained. */
@@ -121,11 +121,11 @@ export interface Node {
   /** The index of the last entry passed to the state machine. */
   applied: number;
   /** The index up to which the node's log is known to match the current leader's log. */
-  verified: number;
+  verifiedIndex: number;
   /** The highest commit index received from the current leader. */
-  announced: number;
+  leaderCommit: number;
   /** The latest heartbeat round received from the current leader. */
-  roundHeard: number;
+  lastReceivedRound: number;
   /**
    * The nodes that granted the current pre-vote. Only replies to rounds `firstPreVoteRound` to `lastPreVoteRound`
    * count.
@@ -135,7 +135,7 @@ export interface Node {
   lastPreVoteRound: number;
   /** The nodes that voted for this node in its current term. */
   readonly votes: Set<string>;
-  leading: LeaderState | null;
+  leaderState: LeaderState | null;
   readonly reads: Map<number, Read>;
   /** Maps each proposal's request ID to the position of its log entry. */
   readonly proposals: Map<number, { readonly index: number; readonly term: number }>;
@@ -148,8 +148,8 @@ export interface Node {
   /** The snapshots that the node has started to take, and that have neither finished nor failed. */
   readonly requestedSnapshots: SnapshotView[];
   /** Snapshots that were reported as failed. They may be on disk nevertheless. */
-  readonly notTaken: SnapshotView[];
-  readonly window: Window;
+  readonly failedSnapshots: SnapshotView[];
+  readonly window: DrainWindow;
   /** The cursor of the incremental check that verifies one older log entry per step. */
   scanCursor: number;
 }
@@ -174,14 +174,14 @@ export function createNode(
     memberships,
     commit: covered,
     applied: covered,
-    verified: 0,
-    announced: 0,
-    roundHeard: -1,
+    verifiedIndex: 0,
+    leaderCommit: 0,
+    lastReceivedRound: -1,
     preVotes: new Set(),
     firstPreVoteRound: 0,
     lastPreVoteRound: -1,
     votes: new Set(),
-    leading: null,
+    leaderState: null,
     reads: new Map(),
     proposals: new Map(),
     disk,
@@ -189,14 +189,14 @@ export function createNode(
     pending: [],
     lastToken: 0,
     requestedSnapshots: [],
-    notTaken: [],
+    failedSnapshots: [],
     window: {
-      leftTerms: [],
-      led: null,
+      pastTerms: [],
+      recentLeaderState: null,
       campaigns: [],
       preCampaigns: [],
       preVotes: [],
-      parts: [],
+      snapshotRequests: [],
       chunks: [],
       keptUpTo: Number.POSITIVE_INFINITY,
       lastIndexBefore: log.lastIndex,
@@ -208,15 +208,15 @@ export function createNode(
 /**
  * Resets the record of a node's recent activity after its effects are drained. Keeps an ongoing election or leadership.
  */
-export function beginWindow({ window, leading, role, log }: Node): void {
-  const { leftTerms, campaigns, preCampaigns, preVotes, parts, chunks } = window;
-  keepLast(leftTerms, 0);
+export function beginWindow({ window, leaderState, role, log }: Node): void {
+  const { pastTerms, campaigns, preCampaigns, preVotes, snapshotRequests, chunks } = window;
+  keepLast(pastTerms, 0);
   keepLast(preVotes, 0);
-  keepLast(parts, 0);
+  keepLast(snapshotRequests, 0);
   keepLast(chunks, 0);
   keepLast(campaigns, role === 'candidate' ? 1 : 0);
   keepLast(preCampaigns, role === 'preCandidate' ? 1 : 0);
-  window.led = leading;
+  window.recentLeaderState = leaderState;
   window.keptUpTo = Number.POSITIVE_INFINITY;
   window.lastIndexBefore = log.lastIndex;
 }
@@ -235,7 +235,7 @@ const emptyMembership: MembershipView = { voters: [], outgoing: [], learners: []
 /** Removes everything after `index` from the log in memory. */
 export function truncate(node: Node, index: number): void {
   const { log, memberships, disk, written, window } = node;
-  log.keepUpTo(index);
+  log.truncateAfter(index);
   while (memberships.length > 1 && (memberships.at(-1)?.index ?? 0) > index) memberships.pop();
   disk.invalidateAfter(index);
   written.invalidateAfter(index);
@@ -243,25 +243,25 @@ export function truncate(node: Node, index: number): void {
 }
 
 /** Returns the index up to which the log on `disk` matches the node's in-memory log. */
-export function durableUpTo(world: ClusterState, node: Node, disk: Disk): number {
-  return disk.agreesUpTo(node.log, world.history);
+export function durableUpTo(cluster: ClusterState, node: Node, disk: Disk): number {
+  return disk.agreesUpTo(node.log, cluster.history);
 }
 
 /** The maximum number of ReadIndex requests tracked per follower. */
 const maxRequests = 1 << 17;
 
 /** A bounded map from recent ReadIndex requests, by sender and sequence number, to values. */
-export class ReadIndexRequests<Fact> {
-  readonly #bySender = new Map<string, Map<number, Fact>>();
+export class ReadIndexRequests<Value> {
+  readonly #bySender = new Map<string, Map<number, Value>>();
 
-  get(requester: string, sequence: number): Fact | undefined {
+  get(requester: string, sequence: number): Value | undefined {
     return this.#bySender.get(requester)?.get(sequence);
   }
 
-  set(requester: string, sequence: number, fact: Fact): void {
-    const facts = this.#bySender.get(requester) ?? new Map<number, Fact>();
-    if (facts.size === 0) this.#bySender.set(requester, facts);
-    facts.set(sequence, fact);
-    if (facts.size > maxRequests) facts.delete(facts.keys().next().value as number);
+  set(requester: string, sequence: number, value: Value): void {
+    const values = this.#bySender.get(requester) ?? new Map<number, Value>();
+    if (values.size === 0) this.#bySender.set(requester, values);
+    values.set(sequence, value);
+    if (values.size > maxRequests) values.delete(values.keys().next().value as number);
   }
 }

@@ -6,7 +6,7 @@
  * depend on it.
  */
 
-import { isAmong } from './commitment.ts';
+import { includesChunk } from './commitment.ts';
 import type { Disk } from './disk.ts';
 import type {
   AppendRequestView,
@@ -31,7 +31,7 @@ import {
   type Node,
   type PastTerm,
 } from './node.ts';
-import { checkReadIndexResponse, noteReadIndexRequestSent, noteRoundSent } from './reads.ts';
+import { checkReadIndexResponse, recordReadIndexRequestSent, recordRoundSent } from './reads.ts';
 import { checkSnapshot } from './snapshots.ts';
 import { assertRule } from './violation.ts';
 
@@ -47,7 +47,7 @@ type LeaderMessage =
 
 /** Checks a message that a node sends. `disk` is the state that is durable by the time the message leaves. */
 export function checkMessage(
-  world: ClusterState,
+  cluster: ClusterState,
   node: Node,
   message: MessageView,
   disk: Disk,
@@ -58,10 +58,10 @@ export function checkMessage(
     case 'preVoteRequest':
       return checkPreVoteRequest(node, message);
     case 'preVoteResponse':
-      termOf(node, message);
+      requireTermState(node, message);
       return checkPreVote(node, message);
     case 'newerTerm':
-      termOf(node, message);
+      requireTermState(node, message);
       return;
     case 'voteRequest':
       return checkVoteRequest(node, message, disk);
@@ -70,12 +70,12 @@ export function checkMessage(
     case 'appendResponse':
     case 'heartbeatResponse':
     case 'snapshotResponse':
-      return checkFollowerResponse(world, node, message, disk);
+      return checkFollowerResponse(cluster, node, message, disk);
     case 'readIndexRequest':
-      termOf(node, message);
-      return noteReadIndexRequestSent(world, node, message);
+      requireTermState(node, message);
+      return recordReadIndexRequestSent(cluster, node, message);
     default:
-      return checkLeaderMessage(world, node, message);
+      return checkLeaderMessage(cluster, node, message);
   }
 }
 
@@ -83,11 +83,11 @@ export function checkMessage(
  * Returns the node's state in the message's term. That must be its current term, or a term that it left after its
  * effects were last drained.
  */
-function termOf(node: Node, { term, kind }: MessageView): PastTerm {
+function requireTermState(node: Node, { term, kind }: MessageView): PastTerm {
   if (term === node.term) return node;
-  const left = node.window.leftTerms.find((it) => it.term === term);
-  assertRule(left !== undefined, node.id, 'a message carries the current term', kind, term);
-  return left;
+  const pastTerm = node.window.pastTerms.find((it) => it.term === term);
+  assertRule(pastTerm !== undefined, node.id, 'a message carries the current term', kind, term);
+  return pastTerm;
 }
 
 function assertDurableTerm(node: Node, disk: Disk, { term, kind }: MessageView): void {
@@ -96,14 +96,14 @@ function assertDurableTerm(node: Node, disk: Disk, { term, kind }: MessageView):
 }
 
 function checkPreVoteRequest(node: Node, message: PreVoteRequestView): void {
-  const isTrue = node.window.preCampaigns.some(
+  const isValid = node.window.preCampaigns.some(
     ({ term, lastLogIndex, lastLogTerm }) =>
       term === message.term &&
       lastLogIndex === message.lastLogIndex &&
       lastLogTerm === message.lastLogTerm,
   );
   assertRule(
-    isTrue,
+    isValid,
     node.id,
     'a pre-vote request has the next term and the log of its sender',
     message.term,
@@ -112,10 +112,10 @@ function checkPreVoteRequest(node: Node, message: PreVoteRequestView): void {
 }
 
 function checkPreVote(node: Node, { to, round, granted }: PreVoteResponseView): void {
-  const isTrue = node.window.preVotes.some(
+  const isValid = node.window.preVotes.some(
     (request) => request.from === to && request.round === round && (request.mayGrant || !granted),
   );
-  assertRule(isTrue, node.id, 'a pre-vote is granted only if a vote would be', to, round);
+  assertRule(isValid, node.id, 'a pre-vote is granted only if a vote would be', to, round);
 }
 
 /**
@@ -124,7 +124,7 @@ function checkPreVote(node: Node, { to, round, granted }: PreVoteResponseView): 
  */
 function checkVoteRequest(node: Node, message: VoteRequestView, disk: Disk): void {
   const { id } = node;
-  const isTrue = node.window.campaigns.some(
+  const isValid = node.window.campaigns.some(
     ({ term, lastLogIndex, lastLogTerm, isTransfer }) =>
       term === message.term &&
       lastLogIndex === message.lastLogIndex &&
@@ -132,7 +132,7 @@ function checkVoteRequest(node: Node, message: VoteRequestView, disk: Disk): voi
       isTransfer === message.isTransfer,
   );
   assertRule(
-    isTrue,
+    isValid,
     id,
     'a vote request has the term and last log position of its sender',
     message.term,
@@ -150,7 +150,7 @@ function checkVoteRequest(node: Node, message: VoteRequestView, disk: Disk): voi
 function checkVote(node: Node, message: VoteResponseView, disk: Disk): void {
   const { id } = node;
   const { to, term, granted } = message;
-  termOf(node, message);
+  requireTermState(node, message);
   assertDurableTerm(node, disk, message);
   checkLogPosition(node, message.lastLogIndex, message.lastLogTerm);
   if (!granted) return;
@@ -164,9 +164,9 @@ function checkVote(node: Node, message: VoteResponseView, disk: Disk): void {
 }
 
 /** Records a granted vote when it is sent. From then on it is binding, even across a crash. */
-export function noteSent({ history }: ClusterState, message: MessageView): void {
+export function recordSent({ history }: ClusterState, message: MessageView): void {
   if (message.kind !== 'voteResponse' || !message.granted) return;
-  history.noteVote(message.from, message.term, message.to);
+  history.recordVote(message.from, message.term, message.to);
 }
 
 /**
@@ -174,45 +174,45 @@ export function noteSent({ history }: ClusterState, message: MessageView): void 
  * may echo only a heartbeat round that it has received, because the leader uses these echoes to confirm reads.
  */
 function checkFollowerResponse(
-  world: ClusterState,
+  cluster: ClusterState,
   node: Node,
   message: FollowerResponse,
   disk: Disk,
 ): void {
   const { id } = node;
-  const { verified, roundHeard } = termOf(node, message);
+  const { verifiedIndex, lastReceivedRound } = requireTermState(node, message);
   const { to, term, round } = message;
   assertDurableTerm(node, disk, message);
   assertRule(
-    to === world.history.leaderOf(term),
+    to === cluster.history.leaderOf(term),
     id,
     'a follower responds only to the leader of the term',
     to,
   );
   assertRule(
-    round <= roundHeard,
+    round <= lastReceivedRound,
     id,
     'a response echoes only a round that was received',
     round,
-    roundHeard,
+    lastReceivedRound,
   );
   if (message.kind === 'appendResponse' && message.result.kind === 'inconsistent') {
     return checkConflictHint(node, message.result);
   }
-  const index = acknowledged(message);
+  const index = acknowledgedIndex(message);
   assertRule(
-    index <= verified,
+    index <= verifiedIndex,
     id,
     'a follower acknowledges only entries known to match the leader',
     index,
-    verified,
+    verifiedIndex,
   );
   // If the follower has since entered a later term, a new leader may have truncated the acknowledged entries. Those
   // need not be durable: the new leader won without them, so the old leader cannot get a quorum to commit them.
-  const kept = term === node.term ? index : Math.min(index, node.window.keptUpTo);
-  const durable = durableUpTo(world, node, disk);
+  const survivingIndex = term === node.term ? index : Math.min(index, node.window.keptUpTo);
+  const durable = durableUpTo(cluster, node, disk);
   assertRule(
-    kept <= durable,
+    survivingIndex <= durable,
     id,
     'a follower acknowledges only entries on its disk',
     index,
@@ -220,7 +220,7 @@ function checkFollowerResponse(
   );
 }
 
-function acknowledged(message: FollowerResponse): number {
+function acknowledgedIndex(message: FollowerResponse): number {
   switch (message.kind) {
     case 'appendResponse':
       return message.result.kind === 'accepted' ? message.result.matchIndex : 0;
@@ -253,16 +253,16 @@ function checkConflictHint(
 
 /** Checks that the index and term reported in a conflict hint or vote response match the sender's log. */
 function checkLogPosition({ id, log, window }: Node, index: number, term: number): void {
-  const isForgotten = index < log.baseIndex || index > window.keptUpTo;
-  const isTrue = isForgotten || log.termAt(index) === term;
-  assertRule(isTrue, id, 'a conflict hint is a position in the log', index, term);
+  const isUnverifiable = index < log.baseIndex || index > window.keptUpTo;
+  const isValid = isUnverifiable || log.termAt(index) === term;
+  assertRule(isValid, id, 'a conflict hint is a position in the log', index, term);
 }
 
 /** Checks the messages that only a leader may send. */
-function checkLeaderMessage(world: ClusterState, node: Node, message: LeaderMessage): void {
+function checkLeaderMessage(cluster: ClusterState, node: Node, message: LeaderMessage): void {
   const { id } = node;
-  const leading = node.window.led;
-  const isLeader = leading?.term === message.term;
+  const leaderState = node.window.recentLeaderState;
+  const isLeader = leaderState?.term === message.term;
   assertRule(
     isLeader,
     id,
@@ -273,26 +273,26 @@ function checkLeaderMessage(world: ClusterState, node: Node, message: LeaderMess
   switch (message.kind) {
     case 'appendRequest':
       checkAppend(node, message);
-      noteRoundSent(world, node, leading, message.round);
+      recordRoundSent(cluster, node, leaderState, message.round);
       return;
     case 'heartbeatRequest':
-      noteRoundSent(world, node, leading, message.round);
+      recordRoundSent(cluster, node, leaderState, message.round);
       return assertCommitted(node, message.commitIndex);
     case 'commitHint':
       return assertCommitted(node, message.commitIndex);
     case 'snapshotRequest':
-      noteRoundSent(world, node, leading, message.round);
-      checkSnapshot(world, node, message.snapshot);
+      recordRoundSent(cluster, node, leaderState, message.round);
+      checkSnapshot(cluster, node, message.snapshot);
       return assertRule(
-        isAmong(message.data, node.window.chunks),
+        includesChunk(message.data, node.window.chunks),
         id,
         'a leader sends only snapshot chunks that it has read',
         message.offset,
       );
     case 'readIndexResponse':
-      return checkReadIndexResponse(node, leading, message);
+      return checkReadIndexResponse(node, leaderState, message);
     case 'timeoutNow':
-      return checkLeadershipTransfer(node, leading, message.to);
+      return checkLeadershipTransfer(node, leaderState, message.to);
   }
 }
 
@@ -324,8 +324,8 @@ function checkAppend(node: Node, message: AppendRequestView): void {
   let index = prevIndex;
   for (const entry of entries) {
     index++;
-    const isTrue = entry.index === index && entry === log.entryAt(index);
-    assertRule(isTrue, id, 'the entries of an append match the log', index, entry.index);
+    const isValid = entry.index === index && entry === log.entryAt(index);
+    assertRule(isValid, id, 'the entries of an append match the log', index, entry.index);
   }
 }
 
@@ -333,9 +333,9 @@ function checkAppend(node: Node, message: AppendRequestView): void {
  * Checks that a leadership transfer's target has the leader's whole log, which it needs to win the election.
  * (Dissertation 3.10)
  */
-function checkLeadershipTransfer({ id, window }: Node, leading: LeaderState, to: string): void {
-  const match = leading.match.get(to) ?? 0;
-  const hasAll = leading.transferTargets.has(to) || match >= window.lastIndexBefore;
+function checkLeadershipTransfer({ id, window }: Node, leaderState: LeaderState, to: string): void {
+  const match = leaderState.match.get(to) ?? 0;
+  const hasAll = leaderState.transferTargets.has(to) || match >= window.lastIndexBefore;
   assertRule(
     hasAll,
     id,
@@ -343,5 +343,5 @@ function checkLeadershipTransfer({ id, window }: Node, leading: LeaderState, to:
     to,
     match,
   );
-  leading.transferTargets.add(to);
+  leaderState.transferTargets.add(to);
 }

@@ -37,8 +37,8 @@ export function checkRejection(
   const { index, term } = proposed;
   const { committedIndex } = history;
   // Terms never decrease along the log, so the entry cannot be committed after one from a later term.
-  const isPassed = (history.committedTerm(committedIndex) ?? 0) > term;
-  const isLost = index <= committedIndex ? history.committedTerm(index) !== term : isPassed;
+  const isSuperseded = (history.committedTerm(committedIndex) ?? 0) > term;
+  const isLost = index <= committedIndex ? history.committedTerm(index) !== term : isSuperseded;
   assertRule(
     isLost || !definite,
     id,

@@ -21,32 +21,32 @@ import type { InputView } from './step-view.ts';
 import { assertRule } from './violation.ts';
 
 function createRead(
-  leading: LeaderState | null,
+  leaderState: LeaderState | null,
   minIndex: number,
   { requester = null, isByLease = false }: Partial<Pick<Read, 'requester' | 'isByLease'>>,
 ): Read {
   const read: Read = {
     minIndex,
     requester,
-    roundBefore: leading?.sentRound ?? null,
+    roundBefore: leaderState?.sentRound ?? null,
     isByLease,
     isConfirmed: false,
     sequence: null,
-    answers: [],
+    readIndexes: [],
   };
-  leading?.unconfirmed.push(read);
+  leaderState?.unconfirmed.push(read);
   return read;
 }
 
 /** Records a read requested by a client of this node. */
-export function noteRead(
-  world: ClusterState,
+export function recordRead(
+  cluster: ClusterState,
   node: Node,
   { requestId, consistency }: Extract<InputView, { kind: 'read' }>,
 ): void {
-  const isByLease = consistency === 'linearizableByLease' && hasLease(world, node);
-  const { committedIndex } = world.history;
-  node.reads.set(requestId, createRead(node.leading, committedIndex, { isByLease }));
+  const isByLease = consistency === 'linearizableByLease' && hasLease(cluster, node);
+  const { committedIndex } = cluster.history;
+  node.reads.set(requestId, createRead(node.leaderState, committedIndex, { isByLease }));
 }
 
 /**
@@ -56,12 +56,12 @@ export function noteRead(
  */
 function hasLease(
   { leaseTicks }: ClusterState,
-  { id, ticks, leading, memberships }: Node,
+  { id, ticks, leaderState, memberships }: Node,
 ): boolean {
   const membership = memberships.at(-1)?.membership;
-  if (leading === null || leading.transferTargets.size > 0 || membership === undefined)
+  if (leaderState === null || leaderState.transferTargets.size > 0 || membership === undefined)
     return false;
-  const { acked, roundStarts } = leading;
+  const { acked, roundStarts } = leaderState;
   const isFresh = (voter: string) => {
     const start = roundStarts.findLast(({ round }) => round <= (acked.get(voter) ?? -1));
     return start !== undefined && ticks - start.ticks < leaseTicks;
@@ -73,15 +73,15 @@ function hasLease(
 const maxRoundStarts = 4096;
 
 /** Records when the leader first sent a message with this heartbeat round number. */
-export function noteRoundSent(
+export function recordRoundSent(
   { leaseTicks }: ClusterState,
   node: Node,
-  leading: LeaderState,
+  leaderState: LeaderState,
   round: number,
 ): void {
-  if (round <= leading.sentRound) return;
-  leading.sentRound = round;
-  const { roundStarts } = leading;
+  if (round <= leaderState.sentRound) return;
+  leaderState.sentRound = round;
+  const { roundStarts } = leaderState;
   roundStarts.push({ round, ticks: node.ticks });
   // Drop heartbeat rounds that started too long ago to support a lease.
   const isOld = () => node.ticks - (roundStarts[0]?.ticks ?? node.ticks) >= leaseTicks;
@@ -89,22 +89,22 @@ export function noteRoundSent(
 }
 
 /** Updates the node's pending reads when it receives a ReadIndex message or a follower's acknowledgement. */
-export function noteReadMessage(world: ClusterState, node: Node, message: MessageView): void {
+export function recordReadMessage(cluster: ClusterState, node: Node, message: MessageView): void {
   if (message.term !== node.term) return;
   switch (message.kind) {
     case 'readIndexRequest':
-      return noteReadIndexRequest(world, node, message);
+      return recordReadIndexRequest(cluster, node, message);
     case 'readIndexResponse':
-      return noteReadIndexResponse(node, message);
+      return recordReadIndexResponse(node, message);
     case 'appendResponse':
     case 'heartbeatResponse':
     case 'snapshotResponse': {
       // Any of these replies proves that the follower still recognized this leader after the echoed heartbeat round
       // started. (Divergence: dissertation 6.4 uses only heartbeat replies.)
-      const { leading } = node;
-      if (leading === null) return;
+      const { leaderState } = node;
+      if (leaderState === null) return;
       const { from, round } = message;
-      leading.acked.set(from, Math.max(leading.acked.get(from) ?? 0, round));
+      leaderState.acked.set(from, Math.max(leaderState.acked.get(from) ?? 0, round));
       return confirmReads(node);
     }
     default:
@@ -112,25 +112,25 @@ export function noteReadMessage(world: ClusterState, node: Node, message: Messag
   }
 }
 
-function noteReadIndexRequest(
-  world: ClusterState,
-  { leading }: Node,
+function recordReadIndexRequest(
+  cluster: ClusterState,
+  { leaderState }: Node,
   { from, sequence }: ReadIndexRequestView,
 ): void {
-  if (leading === null) return;
-  const { readIndexRequests } = leading;
+  if (leaderState === null) return;
+  const { readIndexRequests } = leaderState;
   // Treat a retransmitted ReadIndex request as the original. A quorum confirmation obtained for the original is also
   // valid for the retransmission, because both cover the same reads.
   if (readIndexRequests.get(from, sequence) !== undefined) return;
-  const minIndex = world.readIndexRequests.get(from, sequence) ?? 0;
-  readIndexRequests.set(from, sequence, createRead(leading, minIndex, { requester: from }));
+  const minIndex = cluster.readIndexRequests.get(from, sequence) ?? 0;
+  readIndexRequests.set(from, sequence, createRead(leaderState, minIndex, { requester: from }));
 }
 
 /** A ReadIndex response is valid for all reads that arrived before its request was sent. */
-function noteReadIndexResponse(node: Node, { sequence, index }: ReadIndexResponseView): void {
+function recordReadIndexResponse(node: Node, { sequence, index }: ReadIndexResponseView): void {
   if (index === null) return;
   for (const read of node.reads.values()) {
-    if (read.sequence !== null && read.sequence <= sequence) read.answers.push(index);
+    if (read.sequence !== null && read.sequence <= sequence) read.readIndexes.push(index);
   }
 }
 
@@ -141,25 +141,25 @@ function noteReadIndexResponse(node: Node, { sequence, index }: ReadIndexRespons
 export function confirmReads(node: Node): void {
   const { id, term, window } = node;
   // A node that stepped down since the last drain may have answered these reads while it was still leader.
-  const leading = node.leading ?? window.led;
-  if (leading?.term !== term) return;
-  const { unconfirmed, acked } = leading;
+  const leaderState = node.leaderState ?? window.recentLeaderState;
+  if (leaderState?.term !== term) return;
+  const { unconfirmed, acked } = leaderState;
   if (unconfirmed.length === 0) return;
   for (const read of unconfirmed) {
     const before = read.roundBefore ?? 0;
-    const isHeard = (voter: string) =>
+    const hasAcknowledged = (voter: string) =>
       voter === id || voter === read.requester || (acked.get(voter) ?? 0) > before;
-    read.isConfirmed = isQuorum(membershipOf(node), isHeard);
+    read.isConfirmed = isQuorum(membershipOf(node), hasAcknowledged);
   }
   if (!unconfirmed.some((read) => read.isConfirmed)) return;
-  leading.unconfirmed = unconfirmed.filter((read) => !read.isConfirmed);
+  leaderState.unconfirmed = unconfirmed.filter((read) => !read.isConfirmed);
 }
 
 /**
  * Records that a follower has sent a ReadIndex request, which covers all reads that arrived earlier. A request from an
  * earlier term does not cover reads that arrived after the term change.
  */
-export function noteReadIndexRequestSent(
+export function recordReadIndexRequestSent(
   { history, readIndexRequests }: ClusterState,
   node: Node,
   { from, sequence, term }: ReadIndexRequestView,
@@ -172,7 +172,7 @@ export function noteReadIndexRequestSent(
 }
 
 export function checkReadReady(
-  world: ClusterState,
+  cluster: ClusterState,
   node: Node,
   requestId: number,
   index: number,
@@ -183,10 +183,15 @@ export function checkReadReady(
   node.reads.delete(requestId);
   assertRule(index <= node.applied, id, 'a read waits until its index is applied', index);
   if (read.roundBefore === null) {
-    const isGiven = read.answers.includes(index);
-    assertRule(isGiven, id, 'a follower reads at an index that the leader has confirmed', index);
+    const isFromLeader = read.readIndexes.includes(index);
+    assertRule(
+      isFromLeader,
+      id,
+      'a follower reads at an index that the leader has confirmed',
+      index,
+    );
   } else if (read.isByLease && !read.isConfirmed) {
-    if (world.doClocksAgree) checkIndex(id, read, index);
+    if (cluster.doClocksAgree) checkIndex(id, read, index);
     return;
   } else {
     assertRule(read.isConfirmed, id, 'a read waits for a quorum', requestId);
@@ -205,21 +210,21 @@ function checkIndex(id: string, read: Read, index: number): void {
  * index may be stale.
  */
 function checkTermStart(node: Node, index: number): void {
-  const leading = node.leading ?? node.window.led;
+  const leaderState = node.leaderState ?? node.window.recentLeaderState;
   const rule = 'a leader reads only when an entry of its own term is committed';
-  if (leading !== null) assertRule(index >= leading.termStart, node.id, rule, index);
+  if (leaderState !== null) assertRule(index >= leaderState.termStart, node.id, rule, index);
 }
 
 /** Checks a leader's response to a ReadIndex request. */
 export function checkReadIndexResponse(
   node: Node,
-  leading: LeaderState,
+  leaderState: LeaderState,
   message: ReadIndexResponseView,
 ): void {
   const { id } = node;
   const { to, sequence, index } = message;
   if (index === null) return;
-  const read = leading.readIndexRequests.get(to, sequence);
+  const read = leaderState.readIndexRequests.get(to, sequence);
   assertRule(read !== undefined, id, 'a read index response matches a request', to, sequence);
   assertRule(read.isConfirmed, id, 'a read index waits for a quorum', to, sequence);
   assertRule(index <= node.commit, id, 'a read index is committed', index, node.commit);

@@ -9,9 +9,9 @@ import { assertRule } from './violation.ts';
  * Checks that a snapshot covers only committed entries, and holds the membership as of its last entry. (Paper, Figure
  * 12)
  */
-export function checkSnapshot(world: ClusterState, node: Node, snapshot: SnapshotView): void {
+export function checkSnapshot(cluster: ClusterState, node: Node, snapshot: SnapshotView): void {
   const { id } = node;
-  const { history } = world;
+  const { history } = cluster;
   const { index, term, membership } = snapshot;
   assertRule(
     index <= node.commit,
@@ -37,21 +37,21 @@ export function checkSnapshot(world: ClusterState, node: Node, snapshot: Snapsho
 }
 
 /** Checks that a node takes a snapshot exactly at its applied index, and records the snapshot as in progress. */
-export function checkTakeSnapshot(world: ClusterState, node: Node, snapshot: SnapshotView): void {
-  const isNow = snapshot.index === node.applied;
+export function checkTakeSnapshot(cluster: ClusterState, node: Node, snapshot: SnapshotView): void {
+  const isAtAppliedIndex = snapshot.index === node.applied;
   assertRule(
-    isNow,
+    isAtAppliedIndex,
     node.id,
     'a snapshot is taken exactly at the applied index',
     snapshot.index,
     node.applied,
   );
-  checkSnapshot(world, node, snapshot);
+  checkSnapshot(cluster, node, snapshot);
   node.requestedSnapshots.push(snapshot);
 }
 
 /** Records that a snapshot has become durable. */
-export function noteTaken(node: Node, index: number): void {
+export function recordSnapshotTaken(node: Node, index: number): void {
   const at = node.requestedSnapshots.findIndex((snapshot) => snapshot.index === index);
   const [snapshot] = at === -1 ? [] : node.requestedSnapshots.splice(at, 1);
   assertRule(
@@ -65,9 +65,9 @@ export function noteTaken(node: Node, index: number): void {
   }
 }
 
-export function noteNotTaken(node: Node, index: number): void {
+export function recordSnapshotFailed(node: Node, index: number): void {
   const at = node.requestedSnapshots.findIndex((snapshot) => snapshot.index === index);
-  if (at !== -1) node.notTaken.push(...node.requestedSnapshots.splice(at, 1));
+  if (at !== -1) node.failedSnapshots.push(...node.requestedSnapshots.splice(at, 1));
 }
 
 /**
@@ -77,7 +77,7 @@ export function noteNotTaken(node: Node, index: number): void {
 export function checkChunk(node: Node, chunk: ChunkView): void {
   const { id, window, written } = node;
   const { snapshot, offset, isLast } = chunk;
-  const source = window.parts.find(
+  const source = window.snapshotRequests.find(
     (part) =>
       part.snapshot.index === snapshot.index &&
       part.offset === offset &&
@@ -85,16 +85,16 @@ export function checkChunk(node: Node, chunk: ChunkView): void {
       part.data.length === chunk.data.length,
   );
   assertRule(source !== undefined, id, 'only received snapshot chunks are written', offset);
-  const { parts } = written;
+  const { partialSnapshot } = written;
   const isFirst = offset === 0;
   const follows =
-    parts !== null &&
-    parts.nextOffset === offset &&
-    parts.snapshot.index === snapshot.index &&
-    parts.snapshot.term === snapshot.term &&
-    parts.source === source.term;
+    partialSnapshot !== null &&
+    partialSnapshot.nextOffset === offset &&
+    partialSnapshot.snapshot.index === snapshot.index &&
+    partialSnapshot.snapshot.term === snapshot.term &&
+    partialSnapshot.sourceTerm === source.term;
   assertRule(isFirst || follows, id, 'snapshot chunks are contiguous and from one leader', offset);
-  written.source = source.term;
+  written.sourceTerm = source.term;
 }
 
 /** Checks that compaction deletes log entries from disk only if a durable snapshot covers them. */
@@ -107,6 +107,6 @@ export function checkCompaction({ id, disk, written }: Node, index: number): voi
     index,
     covered,
   );
-  disk.log.forgetUpTo(index);
-  written.log.forgetUpTo(index);
+  disk.log.compactUpTo(index);
+  written.log.compactUpTo(index);
 }

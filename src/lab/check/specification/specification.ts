@@ -34,11 +34,11 @@ import {
   checkCommit,
   checkMatch,
   checkRestore,
-  noteAnnounced,
-  noteMatch,
+  recordLeaderCommit,
+  recordMatchIndex,
 } from './commitment.ts';
 import { Disk } from './disk.ts';
-import { checkTermAndRole, noteVotes } from './elections.ts';
+import { checkTermAndRole, recordVotes } from './elections.ts';
 import { History } from './history.ts';
 import { Log } from './log.ts';
 import { assertSameLog, checkLog, isRemoved } from './logs.ts';
@@ -51,16 +51,21 @@ import {
   type Node,
   ReadIndexRequests,
 } from './node.ts';
-import { checkMessage, noteSent } from './outgoing-messages.ts';
+import { checkMessage, recordSent } from './outgoing-messages.ts';
 import { checkCompletedProposals, checkRejection } from './proposals.ts';
 import { isSameMembership } from './quorums.ts';
-import { checkReadReady, confirmReads, noteRead, noteReadMessage } from './reads.ts';
+import { checkReadReady, confirmReads, recordRead, recordReadMessage } from './reads.ts';
 import { SentMessages } from './sent-messages.ts';
-import { checkCompaction, checkTakeSnapshot, noteNotTaken, noteTaken } from './snapshots.ts';
+import {
+  checkCompaction,
+  checkTakeSnapshot,
+  recordSnapshotFailed,
+  recordSnapshotTaken,
+} from './snapshots.ts';
 import type { EffectView, InputView } from './step-view.ts';
 import type { MembershipAtView, NodeView } from './view.ts';
 import { assertRule, SpecificationViolation } from './violation.ts';
-import { checkRestart, checkWrite, noteDurable } from './writes.ts';
+import { checkRestart, checkWrite, recordDurable } from './writes.ts';
 
 export type { EffectView, InputView, NodeView };
 export { SpecificationViolation };
@@ -83,8 +88,8 @@ export interface SpecificationOptions {
  * each of the last million messages.
  */
 export class Specification {
-  readonly #world: ClusterState;
-  readonly #first: MembershipAtView;
+  readonly #cluster: ClusterState;
+  readonly #initialMembership: MembershipAtView;
   readonly #names: ReadonlySet<string>;
   readonly #nodes = new Map<string, Node>();
 
@@ -92,10 +97,10 @@ export class Specification {
     const { nodes, voters, learners = [], doClocksAgree = false } = options;
     const { leaseTicks = Number.MAX_SAFE_INTEGER } = options;
     this.#names = new Set(nodes);
-    this.#first = { index: 0, membership: { voters, outgoing: [], learners } };
-    const history = new History(this.#first);
+    this.#initialMembership = { index: 0, membership: { voters, outgoing: [], learners } };
+    const history = new History(this.#initialMembership);
     const readIndexRequests = new ReadIndexRequests<number>();
-    this.#world = {
+    this.#cluster = {
       history,
       network: new SentMessages(),
       readIndexRequests,
@@ -111,7 +116,7 @@ export class Specification {
     const disk =
       known === undefined
         ? this.#adoptInitialState(name, view)
-        : checkRestart(this.#world, known, view);
+        : checkRestart(this.#cluster, known, view);
     const node = createNode(name, disk, Log.of(view.log), this.#membershipsOf(name, disk, view));
     this.#nodes.set(name, node);
     const covered = disk.snapshot?.index ?? 0;
@@ -124,13 +129,13 @@ export class Specification {
       covered,
     );
     // A sole voter campaigns immediately, so it may already be a candidate when it is first observed.
-    checkTermAndRole(this.#world, node, { kind: 'tick' }, view);
+    checkTermAndRole(this.#cluster, node, { kind: 'tick' }, view);
     assertSameLog(node, view);
   }
 
   /** Accepts the state of a node that is seen for the first time. */
   #adoptInitialState(name: string, view: NodeView): Disk {
-    const { history } = this.#world;
+    const { history } = this.#cluster;
     const { latest } = view.snapshots;
     if (latest !== null) history.adoptCommitted(latest.index, latest.term, latest.membership);
     const log = Log.of(view.log);
@@ -145,7 +150,7 @@ export class Specification {
    * log.
    */
   #membershipsOf(name: string, disk: Disk, view: NodeView): MembershipAtView[] {
-    const first = disk.snapshot?.membership ?? this.#firstOf(name, view);
+    const first = disk.snapshot?.membership ?? this.#initialMembershipOf(name, view);
     const inLog = view.log.entries.filter((entry) => entry.kind === 'membership');
     return [first, ...inLog.filter(({ index }) => index > first.index)];
   }
@@ -154,10 +159,10 @@ export class Specification {
    * Returns the initial membership for a node without a snapshot. The original voters must all start with the same
    * membership, but a node that joins later may start with a different one.
    */
-  #firstOf(name: string, { memberships: [first] }: NodeView): MembershipAtView {
-    const { membership } = this.#first;
-    const isOwn = first !== undefined && isSameMembership(first.membership, membership);
-    if (isOwn || first?.index !== 0) return this.#first;
+  #initialMembershipOf(name: string, { memberships: [first] }: NodeView): MembershipAtView {
+    const { membership } = this.#initialMembership;
+    const isInitial = first !== undefined && isSameMembership(first.membership, membership);
+    if (isInitial || first?.index !== 0) return this.#initialMembership;
     const isNew = !membership.voters.includes(name);
     assertRule(isNew, name, 'the initial voters start with the initial membership');
     return first;
@@ -165,46 +170,46 @@ export class Specification {
 
   /** Checks the transition caused by an input. `view` is the node's state afterwards. */
   stepped(name: string, input: InputView, view: NodeView): void {
-    const node = this.#running(name);
+    const node = this.#runningNode(name);
     const message = input.kind === 'receive' ? input.message : null;
-    if (message !== null) this.#world.network.receive(name, message);
+    if (message !== null) this.#cluster.network.receive(name, message);
     if (node.hasFailedStore) return;
-    if (message !== null) this.#noteMessage(node, message);
-    else this.#noteInput(node, input);
+    if (message !== null) this.#recordMessage(node, message);
+    else this.#recordInput(node, input);
     const membership = membershipOf(node);
-    checkTermAndRole(this.#world, node, input, view);
+    checkTermAndRole(this.#cluster, node, input, view);
     if (message !== null) {
-      noteRound(node, message);
-      noteAnnounced(node, message);
+      recordRound(node, message);
+      recordLeaderCommit(node, message);
       checkMatch(node, message, view);
-    } else if (input.kind === 'read') noteRead(this.#world, node, input);
-    checkLog(this.#world, node, input, view);
-    checkCommit(this.#world, node, membership, input, view);
+    } else if (input.kind === 'read') recordRead(this.#cluster, node, input);
+    checkLog(this.#cluster, node, input, view);
+    checkCommit(this.#cluster, node, membership, input, view);
     const rule = 'the applied index covers only entries from apply or restore effects';
     assertRule(view.appliedIndex <= node.applied, name, rule, view.appliedIndex, node.applied);
   }
 
-  #noteMessage(node: Node, message: MessageView): void {
-    noteVotes(node, message);
-    noteMatch(node, message);
-    noteReadMessage(this.#world, node, message);
-    if (message.kind === 'snapshotRequest') node.window.parts.push(message);
+  #recordMessage(node: Node, message: MessageView): void {
+    recordVotes(node, message);
+    recordMatchIndex(node, message);
+    recordReadMessage(this.#cluster, node, message);
+    if (message.kind === 'snapshotRequest') node.window.snapshotRequests.push(message);
   }
 
-  #noteInput(node: Node, input: InputView): void {
+  #recordInput(node: Node, input: InputView): void {
     switch (input.kind) {
       case 'tick':
         node.ticks++;
         return;
       case 'persisted':
-        return noteDurable(this.#world, node, input.token);
+        return recordDurable(this.#cluster, node, input.token);
       case 'storageFailed':
         node.hasFailedStore = true;
         return;
       case 'snapshotTaken':
-        return noteTaken(node, input.index);
+        return recordSnapshotTaken(node, input.index);
       case 'snapshotFailed':
-        return noteNotTaken(node, input.index);
+        return recordSnapshotFailed(node, input.index);
       case 'snapshotRead':
         node.window.chunks.push(input.chunk.data);
         return;
@@ -218,19 +223,19 @@ export class Specification {
    * messages that must wait for the write.
    */
   drained(name: string, effects: readonly EffectView[], view: NodeView): void {
-    const node = this.#running(name);
+    const node = this.#runningNode(name);
     const role = view.role.kind;
-    const hasMoved =
+    const hasChanged =
       view.currentTerm !== node.term ||
       view.votedFor !== node.votedFor ||
       view.commitIndex !== node.commit ||
       (role !== node.role && role !== 'follower');
     assertRule(
-      !hasMoved,
+      !hasChanged,
       name,
       'draining effects changes no state, except that a node may step down',
     );
-    checkTermAndRole(this.#world, node, { kind: 'tick' }, view);
+    checkTermAndRole(this.#cluster, node, { kind: 'tick' }, view);
     assertSameLog(node, view);
     confirmReads(node);
     for (const effect of effects) this.#checkEffect(node, effect);
@@ -241,7 +246,7 @@ export class Specification {
   }
 
   #checkEffect(node: Node, effect: EffectView): void {
-    const world = this.#world;
+    const cluster = this.#cluster;
     const { kind } = effect;
     if (node.hasFailedStore) {
       const isSilent = kind === 'halt' || kind === 'refuse';
@@ -249,29 +254,29 @@ export class Specification {
     }
     switch (effect.kind) {
       case 'send':
-        checkMessage(world, node, effect.message, node.disk);
-        noteSent(world, effect.message);
-        return world.network.send(effect.message);
+        checkMessage(cluster, node, effect.message, node.disk);
+        recordSent(cluster, effect.message);
+        return cluster.network.send(effect.message);
       case 'persist':
-        checkWrite(world, node, effect);
+        checkWrite(cluster, node, effect);
         for (const message of effect.messages) {
-          checkMessage(world, node, message, node.written);
-          world.network.send(message);
+          checkMessage(cluster, node, message, node.written);
+          cluster.network.send(message);
         }
         return;
       case 'apply':
-        checkApply(world, node, effect.entries);
+        checkApply(cluster, node, effect.entries);
         return checkCompletedProposals(node, effect.entries, effect.requestIds);
       case 'restore':
         return checkRestore(node, effect.snapshot);
       case 'takeSnapshot':
-        return checkTakeSnapshot(world, node, effect.snapshot);
+        return checkTakeSnapshot(cluster, node, effect.snapshot);
       case 'compact':
         return checkCompaction(node, effect.index);
       case 'readReady':
-        return checkReadReady(world, node, effect.requestId, effect.index);
+        return checkReadReady(cluster, node, effect.requestId, effect.index);
       case 'refuse':
-        return checkRejection(world, node, effect.requestId, effect.refusal);
+        return checkRejection(cluster, node, effect.requestId, effect.refusal);
       default:
         return;
     }
@@ -279,10 +284,10 @@ export class Specification {
 
   /** The node has crashed, and has lost its memory and all writes that were not durable. */
   crashed(name: string): void {
-    this.#running(name).isUp = false;
+    this.#runningNode(name).isUp = false;
   }
 
-  #running(name: string): Node {
+  #runningNode(name: string): Node {
     const node = this.#nodes.get(name);
     assertRule(node?.isUp === true, name, 'only a running node takes steps');
     return node;
@@ -290,12 +295,12 @@ export class Specification {
 }
 
 /** Records the latest heartbeat round number received from the current leader. */
-function noteRound(node: Node, message: MessageView): void {
+function recordRound(node: Node, message: MessageView): void {
   if (message.term !== node.term) return;
   switch (message.kind) {
     case 'appendRequest':
     case 'heartbeatRequest':
     case 'snapshotRequest':
-      node.roundHeard = Math.max(node.roundHeard, message.round);
+      node.lastReceivedRound = Math.max(node.lastReceivedRound, message.round);
   }
 }

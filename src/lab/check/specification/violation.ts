@@ -1,7 +1,7 @@
 /** The error for a transition that Raft does not allow. */
 
 /** An observed or expected value that a violation's message includes. */
-export type Fact = string | number | boolean | null | undefined;
+export type DetailValue = string | number | boolean | null | undefined;
 
 /** Thrown when a node, its disk or the network violates the published algorithm. */
 export class SpecificationViolation extends Error {
@@ -11,8 +11,8 @@ export class SpecificationViolation extends Error {
   /** The node that violated the rule. */
   readonly node: string;
 
-  constructor(node: string, rule: string, facts: readonly Fact[] = []) {
-    const known = facts.filter((fact) => fact !== undefined);
+  constructor(node: string, rule: string, details: readonly DetailValue[] = []) {
+    const known = details.filter((fact) => fact !== undefined);
     const detail = known.length === 0 ? '' : ` (${known.join(', ')})`;
     super(`${node}: ${rule}${detail}`);
     this.node = node;
@@ -30,8 +30,8 @@ export function assertRule(
   condition: boolean,
   node: string,
   rule: string,
-  fact?: Fact,
-  other?: Fact,
+  observed?: DetailValue,
+  expected?: DetailValue,
 ): asserts condition {
-  if (!condition) throw new SpecificationViolation(node, rule, [fact, other]);
+  if (!condition) throw new SpecificationViolation(node, rule, [observed, expected]);
 }

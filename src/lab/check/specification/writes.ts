@@ -6,28 +6,34 @@
 
 import { type Disk, partsOf } from './disk.ts';
 import { type ClusterState, durableUpTo, type Node } from './node.ts';
-import { noteSent } from './outgoing-messages.ts';
+import { recordSent } from './outgoing-messages.ts';
 import { checkChunk } from './snapshots.ts';
 import type { WriteView } from './step-view.ts';
 import type { NodeView } from './view.ts';
 import { assertRule } from './violation.ts';
 
 /** Checks that a write makes the disk match the node's in-memory state. */
-export function checkWrite(world: ClusterState, node: Node, write: WriteView): void {
+export function checkWrite(cluster: ClusterState, node: Node, write: WriteView): void {
   const { id, log, written } = node;
   const { token, hardState, snapshotChunk, truncateFrom, entries } = write;
   assertRule(token > node.lastToken, id, 'write tokens increase', token, node.lastToken);
   node.lastToken = token;
   if (hardState !== null) {
     const { currentTerm, votedFor } = hardState;
-    const isTrue = currentTerm === node.term && votedFor === node.votedFor;
-    assertRule(isTrue, id, 'the term and vote on disk are those in memory', currentTerm, votedFor);
+    const matchesMemory = currentTerm === node.term && votedFor === node.votedFor;
+    assertRule(
+      matchesMemory,
+      id,
+      'the term and vote on disk are those in memory',
+      currentTerm,
+      votedFor,
+    );
   }
   if (snapshotChunk !== null) checkChunk(node, snapshotChunk);
   if (truncateFrom !== null) {
     // A write may truncate entries that match the in-memory log only if that log was itself truncated and then received
     // the same entries again.
-    const agreed = Math.min(durableUpTo(world, node, written), node.window.keptUpTo);
+    const agreed = Math.min(durableUpTo(cluster, node, written), node.window.keptUpTo);
     assertRule(
       truncateFrom > agreed,
       id,
@@ -39,13 +45,13 @@ export function checkWrite(world: ClusterState, node: Node, write: WriteView): v
   let next = nextIndexAfter(written, write);
   for (const entry of entries) {
     assertRule(entry.index === next, id, 'entries are written without a gap', entry.index, next);
-    const isTrue = entry === log.entryAt(next) || entry.term === log.termAt(next);
-    assertRule(isTrue, id, 'the entries on disk are those in memory', next);
-    if (entry !== log.entryAt(next)) world.history.checkEntry(id, entry);
+    const matchesMemory = entry === log.entryAt(next) || entry.term === log.termAt(next);
+    assertRule(matchesMemory, id, 'the entries on disk are those in memory', next);
+    if (entry !== log.entryAt(next)) cluster.history.checkEntry(id, entry);
     next++;
   }
   written.write(write);
-  node.disk.source = written.source;
+  node.disk.sourceTerm = written.sourceTerm;
   node.pending.push(write);
 }
 
@@ -56,12 +62,12 @@ function nextIndexAfter({ log }: Disk, { snapshotChunk, truncateFrom }: WriteVie
 }
 
 /** Records that the write with this token is durable, and so are all earlier ones. */
-export function noteDurable(world: ClusterState, node: Node, token: number): void {
+export function recordDurable(cluster: ClusterState, node: Node, token: number): void {
   const count = node.pending.findIndex((write) => write.token === token) + 1;
   assertRule(count > 0, node.id, 'only a pending write is reported as durable', token);
   for (const write of node.pending.splice(0, count)) {
     node.disk.write(write);
-    for (const message of write.messages) noteSent(world, message);
+    for (const message of write.messages) recordSent(cluster, message);
   }
 }
 
@@ -69,17 +75,17 @@ export function noteDurable(world: ClusterState, node: Node, token: number): voi
  * Checks that a restarted node's state matches a possible state of its disk. The disk has all writes that were reported
  * as durable. It may also have a prefix of the pending writes, the last of which may be incomplete.
  */
-export function checkRestart(world: ClusterState, node: Node, view: NodeView): Disk {
+export function checkRestart(cluster: ClusterState, node: Node, view: NodeView): Disk {
   const { disk } = node;
   const parts = node.pending.flatMap(partsOf);
-  disk.parts = null;
-  while (!isMemoryOf(world, node, view)) {
+  disk.partialSnapshot = null;
+  while (!matchesDisk(cluster, node, view)) {
     const part = parts.shift();
     const rule = 'a node restarts with the state on its disk';
     assertRule(part !== undefined, node.id, rule, view.currentTerm, lastIndexOf(view));
     part(disk);
   }
-  disk.parts = null;
+  disk.partialSnapshot = null;
   const { snapshot, log } = disk;
   if (snapshot !== null && snapshot.index > log.lastIndex) {
     log.replace(snapshot.index, snapshot.term);
@@ -90,17 +96,17 @@ export function checkRestart(world: ClusterState, node: Node, view: NodeView): D
 const lastIndexOf = ({ log }: NodeView): number => log.baseIndex + log.entries.length;
 
 /** Whether loading the node's modelled disk would produce the in-memory state `view`. */
-function isMemoryOf(
-  world: ClusterState,
-  { disk, requestedSnapshots, notTaken }: Node,
+function matchesDisk(
+  cluster: ClusterState,
+  { disk, requestedSnapshots, failedSnapshots }: Node,
   view: NodeView,
 ): boolean {
   // A sole voter campaigns immediately, so it may already be a candidate in the next term when it is first observed.
-  const hasBegun = view.role.kind === 'candidate' && view.currentTerm === disk.term + 1;
+  const hasCampaigned = view.role.kind === 'candidate' && view.currentTerm === disk.term + 1;
   const isHardState = view.currentTerm === disk.term && view.votedFor === disk.votedFor;
-  if (!hasBegun && !isHardState) return false;
+  if (!hasCampaigned && !isHardState) return false;
   const { latest } = view.snapshots;
-  const isTaken = [...requestedSnapshots, ...notTaken].some(
+  const isTaken = [...requestedSnapshots, ...failedSnapshots].some(
     ({ index }) => index === latest?.index && index > (disk.snapshot?.index ?? 0),
   );
   if (!isTaken && latest?.index !== disk.snapshot?.index) return false;
@@ -112,7 +118,7 @@ function isMemoryOf(
     const term = entry?.term ?? view.log.baseTerm;
     const known =
       index <= disk.log.baseIndex || index > disk.log.lastIndex
-        ? world.history.committedTerm(index)
+        ? cluster.history.committedTerm(index)
         : disk.log.termAt(index);
     if (term !== known) return false;
   }

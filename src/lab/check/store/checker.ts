@@ -6,11 +6,11 @@
 
 import type { TxnRequest, TxnResponse } from '../../../store/api/kv.ts';
 import { filterTypes, type WatchCreateRequest } from '../../../store/api/watch.ts';
-import { transact, within } from './model.ts';
+import { filterByRange, transact } from './model.ts';
 import { mayBeStale } from './random-transactions.ts';
 import { showOperations } from './ranges.ts';
 import {
-  firstFrom,
+  firstIndexFromRevision,
   type Pair,
   type StoreEvent,
   showPair,
@@ -18,7 +18,7 @@ import {
   type Write,
 } from './timeline.ts';
 
-export type Answer =
+export type CallResult =
   | {
       readonly kind: 'ok';
       readonly revision: number;
@@ -28,7 +28,7 @@ export type Answer =
       readonly values: readonly (string | null)[];
       /** How many keys were deleted. Default: 0 */
       readonly deleted?: number;
-      /** The full response, for a transaction from `drawTransaction`. */
+      /** The full response, for a transaction from `randomTransaction`. */
       readonly response?: TxnResponse;
     }
   /** The request was definitely rejected, and must never take effect. */
@@ -54,13 +54,13 @@ export interface Call {
    * transaction.
    */
   readonly writes: readonly Write[];
-  readonly answer: Answer;
+  readonly answer: CallResult;
   /** A raw transaction, used instead of `condition`, `reads` and `writes`. See random-transactions.ts. */
   readonly drawn?: TxnRequest;
 }
 
 /** The events that one watch received, starting at revision `from`. */
-export interface Watched {
+export interface WatchRecord {
   readonly name: string;
   readonly from: number;
   /** The revision of the progress notification, up to which the watch must have all events. */
@@ -71,55 +71,57 @@ export interface Watched {
 }
 
 /** Returns the ID of the request that wrote a value. Every written value starts with that ID. */
-export const callOf = (value: string): number => Number.parseInt(value, 10);
+export const callIdOf = (value: string): number => Number.parseInt(value, 10);
 
 /** Checks the clients' requests and responses against the store's event history. Returns one message per violation. */
 export function checkCalls(calls: readonly Call[], events: readonly StoreEvent[]): string[] {
   const timeline = new Timeline(events);
   const byId = new Map(calls.map((call) => [call.id, call]));
-  const { effects, faults } = attribute(timeline, byId);
-  for (const call of calls) faults.push(...checkCall(call, timeline, effects.get(call.id)));
-  faults.push(...checkRealTime(calls, effects));
-  return faults;
+  const { effects, violations } = attributeRevisions(timeline, byId);
+  for (const call of calls) violations.push(...checkCall(call, timeline, effects.get(call.id)));
+  violations.push(...checkRealTime(calls, effects));
+  return violations;
 }
 
 /** Finds the revision in which each client request took effect, by matching written values to request IDs. */
-function attribute(
+function attributeRevisions(
   timeline: Timeline,
   calls: ReadonlyMap<number, Call>,
-): { readonly effects: ReadonlyMap<number, number>; readonly faults: string[] } {
+): { readonly effects: ReadonlyMap<number, number>; readonly violations: string[] } {
   const effects = new Map<number, number>();
-  const faults: string[] = [];
+  const violations: string[] = [];
   for (const [revision, events] of timeline.revisions) {
     const puts = events.filter(({ value }) => value !== null);
     // A put with `ignoreValue` keeps an earlier request's value, so identify the request by a put that changed the
     // value.
     const isNew = ({ key, value }: Write): boolean => timeline.valueAt(key, revision - 1) !== value;
     const { value } = puts.find(isNew) ?? puts[0] ?? { value: null };
-    const call = value === null ? undefined : calls.get(callOf(value));
+    const call = value === null ? undefined : calls.get(callIdOf(value));
     if (call === undefined) {
-      faults.push(
+      violations.push(
         `revision ${revision} contains changes that no client requested: ${showWrites(events)}`,
       );
       continue;
     }
     const earlier = effects.get(call.id);
     if (earlier !== undefined) {
-      faults.push(`${showCall(call)} took effect twice: in revisions ${earlier} and ${revision}`);
+      violations.push(
+        `${showCall(call)} took effect twice: in revisions ${earlier} and ${revision}`,
+      );
     }
     effects.set(call.id, revision);
-    const wanted = call.drawn
+    const expectedWrites = call.drawn
       ? transact(call.drawn, timeline, revision).writes
       : call.writes.filter(
           ({ key, value }) => value !== null || timeline.valueAt(key, revision - 1) !== null,
         );
-    if (showWrites(wanted) !== showWrites(events)) {
-      faults.push(
+    if (showWrites(expectedWrites) !== showWrites(events)) {
+      violations.push(
         `${showCall(call)} made the wrong changes in revision ${revision}: ${showWrites(events)}`,
       );
     }
   }
-  return { effects, faults };
+  return { effects, violations };
 }
 
 function checkCall(call: Call, timeline: Timeline, effect: number | undefined): string[] {
@@ -141,30 +143,35 @@ function checkCall(call: Call, timeline: Timeline, effect: number | undefined): 
   if (!hasWritten && effect !== undefined) {
     return [`${label} reported a failed comparison, but took effect in revision ${effect}`];
   }
-  const seen = hasWritten ? revision - 1 : revision;
+  const readRevision = hasWritten ? revision - 1 : revision;
   const reported = hasWritten ? [...reads, ...writes.map(({ key }) => key)] : reads;
-  const faults = reported.flatMap((key, at) => {
-    const expected = timeline.valueAt(key, seen);
+  const violations = reported.flatMap((key, at) => {
+    const expected = timeline.valueAt(key, readRevision);
     return values[at] === expected
       ? []
-      : [`${label} read ${key} = ${values[at]} at revision ${seen}, expected ${expected}`];
+      : [`${label} read ${key} = ${values[at]} at revision ${readRevision}, expected ${expected}`];
   });
-  const gone = writes.filter(({ key, value }) => value === null && timeline.valueAt(key, seen));
-  if (hasWritten && gone.length !== deleted) {
-    faults.push(`${label} reported ${deleted} deleted keys, expected ${gone.length}`);
+  const deletions = writes.filter(
+    ({ key, value }) => value === null && timeline.valueAt(key, readRevision),
+  );
+  if (hasWritten && deletions.length !== deleted) {
+    violations.push(`${label} reported ${deleted} deleted keys, expected ${deletions.length}`);
   }
-  const holds = condition === null || timeline.valueAt(condition.key, seen) === condition.value;
+  const holds =
+    condition === null || timeline.valueAt(condition.key, readRevision) === condition.value;
   if (holds !== succeeded) {
-    faults.push(`${label} returned succeeded=${succeeded} at revision ${seen}, expected ${holds}`);
+    violations.push(
+      `${label} returned succeeded=${succeeded} at revision ${readRevision}, expected ${holds}`,
+    );
   }
-  return faults;
+  return violations;
 }
 
 /** Compares the full response with that of the reference model. */
 function checkAgainstModel(
   request: TxnRequest,
   label: string,
-  { revision, response }: Extract<Answer, { kind: 'ok' }>,
+  { revision, response }: Extract<CallResult, { kind: 'ok' }>,
   timeline: Timeline,
   effect: number | undefined,
 ): string[] {
@@ -186,7 +193,7 @@ function checkRealTime(calls: readonly Call[], effects: ReadonlyMap<number, numb
   const ended = calls
     .filter(({ answer }) => answer.kind === 'ok')
     .sort((a, b) => a.endMs - b.endMs);
-  const faults: string[] = [];
+  const violations: string[] = [];
   let next = 0;
   let last: { readonly call: Call; readonly revision: number } | null = null;
   for (const call of [...calls].sort((a, b) => a.startMs - b.startMs)) {
@@ -202,12 +209,12 @@ function checkRealTime(calls: readonly Call[], effects: ReadonlyMap<number, numb
     if (effect === undefined && call.drawn && mayBeStale(call.drawn)) continue;
     const isLate = effect === undefined ? revision < last.revision : revision <= last.revision;
     if (!isLate) continue;
-    faults.push(
+    violations.push(
       `${showCall(call)} has revision ${revision}, although it began after ` +
         `${showCall(last.call)} had ended with revision ${last.revision}`,
     );
   }
-  return faults;
+  return violations;
 }
 
 /** Checks that some watch received an event for every revision. */
@@ -220,31 +227,35 @@ export function checkRevisions(events: readonly StoreEvent[], last: number): str
 }
 
 /** Checks that each watch received every event from its start revision once, in order, with the previous value. */
-export function checkWatches(watches: readonly Watched[], events: readonly StoreEvent[]): string[] {
+export function checkWatches(
+  watches: readonly WatchRecord[],
+  events: readonly StoreEvent[],
+): string[] {
   const timeline = new Timeline(events);
   return watches.flatMap((watched) => checkWatchEvents(watched, events, timeline) ?? []);
 }
 
 /** Returns a watch's first violation, or null. `timeline` must be built from `events`. */
 export function checkWatchEvents(
-  { name, from, until, seen, request }: Watched,
+  { name, from, until, seen, request }: WatchRecord,
   events: readonly StoreEvent[],
   timeline: Timeline,
 ): string | null {
   const where = `the watch ${name} from revision ${from}`;
-  const end = until === undefined ? events.length : firstFrom(events, until + 1);
-  const all = events.slice(firstFrom(events, from), end);
-  const wanted = request === undefined ? all : all.filter((event) => isWanted(event, request));
-  const count = until === undefined ? seen.length : wanted.length;
+  const end = until === undefined ? events.length : firstIndexFromRevision(events, until + 1);
+  const all = events.slice(firstIndexFromRevision(events, from), end);
+  const expectedEvents =
+    request === undefined ? all : all.filter((event) => matchesWatch(event, request));
+  const count = until === undefined ? seen.length : expectedEvents.length;
   for (let at = 0; at < Math.max(count, seen.length); at++) {
-    const [event, expected] = [seen[at], wanted[at]];
+    const [event, expected] = [seen[at], expectedEvents[at]];
     if (event === undefined || expected === undefined || showEvent(event) !== showEvent(expected)) {
       const known =
         until === undefined ? '' : `, despite a progress notification for revision ${until}`;
       return `${where} got ${showEvent(event)}, expected ${showEvent(expected)}${known}`;
     }
-    const fault = checkEventPairs(event, expected, timeline);
-    if (fault !== null) return `${where} ${fault}`;
+    const violation = checkEventPairs(event, expected, timeline);
+    if (violation !== null) return `${where} ${violation}`;
   }
   return null;
 }
@@ -264,17 +275,17 @@ function checkEventPairs(
   }
   // A put that creates its key has no previous key-value, even if its transaction has just deleted one.
   const earlier = event.pair?.version === 1 ? null : timeline.pairAt(key, revision - 1);
-  const [reported, was] =
+  const [reported, expectedPrevious] =
     previous === undefined
       ? [before, earlier?.value ?? null]
       : [previous && showPair(previous), earlier && showPair(earlier)];
-  if (reported === undefined || reported === was) return null;
-  return `got the previous value ${reported} for ${key} at revision ${revision}, expected ${was}`;
+  if (reported === undefined || reported === expectedPrevious) return null;
+  return `got the previous value ${reported} for ${key} at revision ${revision}, expected ${expectedPrevious}`;
 }
 
-function isWanted(event: Write, request: WatchCreateRequest): boolean {
+function matchesWatch(event: Write, request: WatchCreateRequest): boolean {
   const filter = event.value === null ? filterTypes.noDelete : filterTypes.noPut;
-  return within([event], request).length > 0 && !request.filters.includes(filter);
+  return filterByRange([event], request).length > 0 && !request.filters.includes(filter);
 }
 
 /** The state in a backup, as of its revision. */

@@ -19,7 +19,7 @@ import {
 } from '../../../store/api/kv.ts';
 import type { Pair, Timeline, Write } from './timeline.ts';
 
-export type Found = Pick<RangeResponse, 'more' | 'count'> & { readonly kvs: readonly Pair[] };
+export type RangeResult = Pick<RangeResponse, 'more' | 'count'> & { readonly kvs: readonly Pair[] };
 
 /** Accessors for the fields that a request can sort or compare by, in the order of etcd's `SortTarget` enum. */
 const sortValues: readonly ((pair: Pair) => string | number)[] = [
@@ -32,7 +32,7 @@ const sortValues: readonly ((pair: Pair) => string | number)[] = [
 
 export const sortTargetCount: number = sortValues.length;
 
-export const within = <Some extends { readonly key: string }>(
+export const filterByRange = <Some extends { readonly key: string }>(
   state: readonly Some[],
   { key, rangeEnd }: { readonly key: string; readonly rangeEnd: string },
 ): Some[] => {
@@ -42,18 +42,18 @@ export const within = <Some extends { readonly key: string }>(
 };
 
 /** Returns the expected result of a Range request. `state` must be sorted by key. */
-export function readRange(state: readonly Pair[], request: RangeRequest): Found {
+export function readRange(state: readonly Pair[], request: RangeRequest): RangeResult {
   const { limit, sortOrder, sortTarget, keysOnly, countOnly } = request;
   const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
   const isWithin = (revision: number, min: number, max: number): boolean =>
     revision >= min && (max === 0 || revision <= max);
-  const found = within(state, request);
+  const found = filterByRange(state, request);
   const hasFilter = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
     Boolean,
   );
   // Without an explicit sort order or a revision filter, etcd fetches only `limit + 1` keys before it sorts them.
-  const isCut = limit > 0 && sortOrder === 0 && !hasFilter;
-  const wanted = (isCut ? found.slice(0, limit + 1) : found).filter(
+  const isTruncated = limit > 0 && sortOrder === 0 && !hasFilter;
+  const matching = (isTruncated ? found.slice(0, limit + 1) : found).filter(
     ({ modRevision, createRevision }) =>
       !countOnly &&
       isWithin(modRevision, minModRevision, maxModRevision) &&
@@ -62,30 +62,30 @@ export function readRange(state: readonly Pair[], request: RangeRequest): Found 
   const sortValue = sortValues[sortTarget] as (pair: Pair) => string | number;
   const sign = sortOrder === 2 ? -1 : 1;
   // The sort is stable, so ties remain in key order.
-  wanted.sort((a, b) => {
+  matching.sort((a, b) => {
     const [first, second] = [sortValue(a), sortValue(b)];
     if (first === second) return 0;
     return first < second ? -sign : sign;
   });
-  const kvs = limit <= 0 ? wanted : wanted.slice(0, limit);
+  const kvs = limit <= 0 ? matching : matching.slice(0, limit);
   return {
     kvs: keysOnly ? kvs.map((pair) => ({ ...pair, value: '' })) : kvs,
-    more: kvs.length < wanted.length,
+    more: kvs.length < matching.length,
     count: found.length,
   };
 }
 
-const none: Pair = { key: '', value: '', createRevision: 0, modRevision: 0, version: 0 };
+const missingPair: Pair = { key: '', value: '', createRevision: 0, modRevision: 0, version: 0 };
 
 /** Evaluates a comparison. For a missing key, value comparisons fail, and all numeric fields are 0. */
-function holds(state: readonly Pair[], comparison: Compare): boolean {
+function evaluateComparison(state: readonly Pair[], comparison: Compare): boolean {
   const { target, result, version, createRevision, modRevision, value, lease = 0n } = comparison;
-  const wanted = [version, createRevision, modRevision, value, lease][target] ?? 0;
-  const found = within(state, comparison);
+  const operand = [version, createRevision, modRevision, value, lease][target] ?? 0;
+  const found = filterByRange(state, comparison);
   if (found.length === 0 && value !== undefined) return false;
-  return (found.length === 0 ? [none] : found).every((pair) => {
+  return (found.length === 0 ? [missingPair] : found).every((pair) => {
     const actual = sortValues[target + 1]?.(pair) ?? pair.lease ?? 0n;
-    return [actual === wanted, actual > wanted, actual < wanted, actual !== wanted][result];
+    return [actual === operand, actual > operand, actual < operand, actual !== operand][result];
   });
 }
 
@@ -93,7 +93,7 @@ export interface Outcome {
   readonly response: TxnResponse;
   readonly writes: readonly Write[];
   /** The operations of the chosen branches, with nested transactions flattened. */
-  readonly taken: readonly RequestOp[];
+  readonly executedOperations: readonly RequestOp[];
 }
 
 /** Returns a transaction's expected response and writes. `revision` is the revision that it creates if it writes. */
@@ -101,7 +101,7 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
   const before = timeline.stateAt(revision - 1);
   const pairs = new Map(before.map((pair) => [pair.key, pair]));
   const writes: Write[] = [];
-  const taken: RequestOp[] = [];
+  const executedOperations: RequestOp[] = [];
   /** A response has the new revision once the transaction has written something. */
   const header = () => responseHeader.create({ revision: revision - (writes.length > 0 ? 0 : 1) });
   /** Returns the current key-value pairs in key order, including the transaction's earlier writes. */
@@ -123,10 +123,10 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
   };
   const execute = ({ compare, success, failure }: TxnRequest): TxnResponse => {
     // All comparisons are made before the first operation.
-    const succeeded = compare.every((comparison) => holds(before, comparison));
+    const succeeded = compare.every((comparison) => evaluateComparison(before, comparison));
     const responses = (succeeded ? success : failure).map((operation): ResponseOp => {
       const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
-      if (requestTxn === undefined) taken.push(operation);
+      if (requestTxn === undefined) executedOperations.push(operation);
       if (requestRange !== undefined) {
         const { revision: earlier } = requestRange;
         const found = readRange(earlier > 0 ? timeline.stateAt(earlier) : state(), requestRange);
@@ -145,7 +145,7 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
         });
       }
       if (requestDeleteRange !== undefined) {
-        const deletedPairs = within(state(), requestDeleteRange);
+        const deletedPairs = filterByRange(state(), requestDeleteRange);
         for (const { key } of deletedPairs) {
           pairs.delete(key);
           writes.push({ key, value: null });
@@ -165,5 +165,5 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
     });
     return txnResponse.create({ succeeded, responses });
   };
-  return { response: execute(request), writes, taken };
+  return { response: execute(request), writes, executedOperations };
 }

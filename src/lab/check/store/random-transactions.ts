@@ -15,20 +15,20 @@ import {
   txnRequest,
 } from '../../../store/api/kv.ts';
 import { defaultThresholds } from '../../../store/tuning/thresholds.ts';
-import { drawRange, type RevisionBounds } from './ranges.ts';
+import { type RevisionBounds, randomRangeRequest } from './ranges.ts';
 
 const keyCount = 256;
 /** How many of the keys most transactions use. */
 const usedKeys = 12;
 /** The maximum number of puts and the maximum value size in a large transaction. */
-const largest = { puts: 100, valueBytes: 300 };
+const largeTransactionLimits = { puts: 100, valueBytes: 300 };
 
 /** Returns a key from the range reserved for random transactions. No other part of the workload writes these keys. */
-export const drawnKey = (prefix: string, at: number): string =>
+export const reservedKey = (prefix: string, at: number): string =>
   `${prefix}many/${String(at).padStart(3, '0')}`;
 
-export const anyDrawnKey = (random: Random, prefix: string): string =>
-  drawnKey(prefix, nextInteger(random, 0, keyCount));
+export const randomReservedKey = (random: Random, prefix: string): string =>
+  reservedKey(prefix, nextInteger(random, 0, keyCount));
 
 /** Whether a transaction consists only of serializable reads, whose results may be stale. */
 export const mayBeStale = ({ success, failure }: TxnRequest): boolean =>
@@ -39,85 +39,97 @@ export const mayBeStale = ({ success, failure }: TxnRequest): boolean =>
  *
  * @param id the request ID, which lets the checker attribute the writes to this transaction
  */
-export function drawTransaction(
+export function randomTransaction(
   random: Random,
   id: number,
   prefix: string,
   known: RevisionBounds,
 ): TxnRequest {
-  const draw = (count: number): number => nextInteger(random, 0, count);
-  const isLarge = draw(12) === 0;
-  const from = isLarge || draw(4) > 0 ? 0 : draw(keyCount - usedKeys);
+  const randomBelow = (count: number): number => nextInteger(random, 0, count);
+  const isLarge = randomBelow(12) === 0;
+  const from = isLarge || randomBelow(4) > 0 ? 0 : randomBelow(keyCount - usedKeys);
   const to = isLarge ? keyCount : from + usedKeys;
   // A transaction may write a key only once, so split the keys into a range for puts and one for deletions.
-  const border = from + 4 + draw(to - from - 7);
-  const isFirstPut = draw(2) === 0;
+  const border = from + 4 + randomBelow(to - from - 7);
+  const isFirstPut = randomBelow(2) === 0;
   const [putFrom, putTo] = isFirstPut ? [from, border] : [border, to];
   const [deleteFrom, deleteTo] = isFirstPut ? [border, to] : [from, border];
-  const left = Array.from({ length: putTo - putFrom }, (_, at) => putFrom + at);
-  const key = (): string => drawnKey(prefix, from + draw(to - from));
+  const unusedKeys = Array.from({ length: putTo - putFrom }, (_, at) => putFrom + at);
+  const key = (): string => reservedKey(prefix, from + randomBelow(to - from));
   let values = 0;
 
   const put = (ignoreValue = false): RequestOp => {
-    const [at = 0] = left.splice(draw(left.length), 1);
-    const isApart = !isLarge && draw(8) === 0;
+    const [at = 0] = unusedKeys.splice(randomBelow(unusedKeys.length), 1);
+    const isSeparateValue = !isLarge && randomBelow(8) === 0;
     const padding = '.'.repeat(
-      isApart ? defaultThresholds.apartBytes : isLarge ? draw(largest.valueBytes) : 0,
+      isSeparateValue
+        ? defaultThresholds.apartBytes
+        : isLarge
+          ? randomBelow(largeTransactionLimits.valueBytes)
+          : 0,
     );
     const value = ignoreValue ? '' : `${id}.${values++}${padding}`;
-    const request = { key: drawnKey(prefix, at), value, ignoreValue, prevKv: draw(2) === 0 };
+    const request = {
+      key: reservedKey(prefix, at),
+      value,
+      ignoreValue,
+      prevKv: randomBelow(2) === 0,
+    };
     return requestOp.create({ requestPut: putRequest.create(request) });
   };
   const deletion = (): RequestOp => {
-    const first = deleteFrom + draw(deleteTo - deleteFrom);
-    const end = first + draw(deleteTo - first + 1);
-    const rangeEnd = end === first ? '' : drawnKey(prefix, end);
-    const request = { key: drawnKey(prefix, first), rangeEnd, prevKv: draw(2) === 0 };
+    const first = deleteFrom + randomBelow(deleteTo - deleteFrom);
+    const end = first + randomBelow(deleteTo - first + 1);
+    const rangeEnd = end === first ? '' : reservedKey(prefix, end);
+    const request = { key: reservedKey(prefix, first), rangeEnd, prevKv: randomBelow(2) === 0 };
     return requestOp.create({ requestDeleteRange: deleteRangeRequest.create(request) });
   };
   const comparison = (): Compare => {
-    const [target, revision] = [draw(4), known.newest - draw(30)];
-    const wanted = [
-      { version: draw(4) },
+    const [target, revision] = [randomBelow(4), known.newest - randomBelow(30)];
+    const operand = [
+      { version: randomBelow(4) },
       { createRevision: revision },
       { modRevision: revision },
-      { value: `${id - draw(60)}.0` },
+      { value: `${id - randomBelow(60)}.0` },
     ][target];
     const [first = '', last = ''] = [key(), key()].sort();
-    const rangeEnd = draw(3) > 0 || first === last ? '' : last;
-    return compare.create({ key: first, rangeEnd, target, result: draw(4), ...wanted });
+    const rangeEnd = randomBelow(3) > 0 || first === last ? '' : last;
+    return compare.create({ key: first, rangeEnd, target, result: randomBelow(4), ...operand });
   };
   const operation = (isWriting: boolean, depth: number): RequestOp => {
-    const kind = draw(8);
+    const kind = randomBelow(8);
     // Reserve two keys for the put that each branch must have.
-    if (isWriting && kind < 3 && left.length > 2) return put(draw(10) === 0);
+    if (isWriting && kind < 3 && unusedKeys.length > 2) return put(randomBelow(10) === 0);
     if (isWriting && kind < 5) return deletion();
     if (kind < 7 || depth === 2) {
-      const requestRange = drawRange(random, [key(), key()], known);
+      const requestRange = randomRangeRequest(random, [key(), key()], known);
       return requestOp.create({ requestRange: { ...requestRange, revision: 0 } });
     }
     return requestOp.create({ requestTxn: transaction(isWriting, depth + 1) });
   };
   const operations = (isWriting: boolean, depth: number): RequestOp[] =>
-    Array.from({ length: draw(4) }, () => operation(isWriting, depth));
+    Array.from({ length: randomBelow(4) }, () => operation(isWriting, depth));
   const transaction = (isWriting: boolean, depth: number): TxnRequest =>
     txnRequest.create({
-      compare: Array.from({ length: draw(3) }, comparison),
+      compare: Array.from({ length: randomBelow(3) }, comparison),
       success: operations(isWriting, depth),
       failure: operations(isWriting, depth),
     });
   /** Inserts a put at a random position. The checker uses its value to identify which request created a revision. */
   const withPut = (some: readonly RequestOp[]): readonly RequestOp[] => {
-    const at = draw(some.length + 1);
+    const at = randomBelow(some.length + 1);
     return [...some.slice(0, at), put(), ...some.slice(at)];
   };
 
   if (isLarge) {
-    const puts = Array.from({ length: Math.min(largest.puts, left.length) }, () => put());
+    const puts = Array.from(
+      { length: Math.min(largeTransactionLimits.puts, unusedKeys.length) },
+      () => put(),
+    );
     return txnRequest.create({ success: [...puts, deletion()] });
   }
-  const isWriting = draw(4) > 0;
-  const drawn = transaction(isWriting, 0);
-  if (!isWriting) return drawn;
-  return { ...drawn, success: withPut(drawn.success), failure: withPut(drawn.failure) };
+  const isWriting = randomBelow(4) > 0;
+  const request = transaction(isWriting, 0);
+  if (!isWriting) return request;
+  return { ...request, success: withPut(request.success), failure: withPut(request.failure) };
 }

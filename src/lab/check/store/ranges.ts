@@ -11,7 +11,7 @@ import {
 } from '../../../store/api/kv.ts';
 import type { Channel } from '../../../store/client/channel.ts';
 import { StoreError } from '../../../store/client/index.ts';
-import { type Found, readRange as readPlain, sortTargetCount } from './model.ts';
+import { type RangeResult, readRange as readPlain, sortTargetCount } from './model.ts';
 import { type Pair, type StoreEvent, showPair, Timeline } from './timeline.ts';
 
 export interface RangeRead {
@@ -41,28 +41,31 @@ const timeoutMs = 2000;
  * @param keys the two ends of the key range
  * @param isLong whether the range may have many keys. It is then sorted only by key, because etcd's sort is unstable
  */
-export function drawRange(
+export function randomRangeRequest(
   random: Random,
   keys: readonly [string, string],
   { compacted, newest }: RevisionBounds,
   isLong = false,
 ): RangeRequest {
-  const draw = (count: number): number => nextInteger(random, 0, count);
+  const randomBelow = (count: number): number => nextInteger(random, 0, count);
   // Sometimes choose a compacted revision. The store may reject such a read, but must not return wrong data.
   const revision = (): number => nextInteger(random, Math.max(1, compacted - 3), newest + 1);
   const [key = '', last] = [...keys].sort();
-  const isSorted = draw(3) === 0;
-  const filter = filters[draw(12)];
+  const isSorted = randomBelow(3) === 0;
+  const filter = filters[randomBelow(12)];
   return rangeRequest.create({
     key,
     rangeEnd: key === last ? '' : `${last}\0`,
     // The compacted revision itself can still be read.
-    revision: [0, 0, 0, compacted, revision()][draw(5)] ?? 0,
-    limit: draw(6),
-    ...(isSorted && { sortOrder: 1 + draw(2), sortTarget: isLong ? 0 : draw(sortTargetCount) }),
-    serializable: draw(3) === 0,
-    keysOnly: draw(6) === 0,
-    countOnly: draw(6) === 0,
+    revision: [0, 0, 0, compacted, revision()][randomBelow(5)] ?? 0,
+    limit: randomBelow(6),
+    ...(isSorted && {
+      sortOrder: 1 + randomBelow(2),
+      sortTarget: isLong ? 0 : randomBelow(sortTargetCount),
+    }),
+    serializable: randomBelow(3) === 0,
+    keysOnly: randomBelow(6) === 0,
+    countOnly: randomBelow(6) === 0,
     ...(filter && { [filter]: revision() }),
   });
 }
@@ -103,11 +106,11 @@ export function checkRanges(reads: readonly RangeRead[], events: readonly StoreE
   return reads.flatMap(({ request, response }) => {
     const revision = request.revision || (response.header?.revision ?? 0);
     const [actual, expected] = [response, readPlain(timeline.stateAt(revision), request)].map(
-      showFound,
+      showRangeResult,
     );
     if (actual === expected) return [];
-    const asked = `a range (${showRequest(request)}) of revision ${revision}`;
-    return [`${asked} returned ${actual}, expected ${expected}`];
+    const label = `a range (${showRequest(request)}) of revision ${revision}`;
+    return [`${label} returned ${actual}, expected ${expected}`];
   });
 }
 
@@ -117,7 +120,7 @@ const showRequest = (request: RangeRequest): string =>
     .map(([name, value]) => `${name} ${value}`.replace('\0', '\\0'))
     .join(', ');
 
-export function showFound({ kvs, more, count }: Found): string {
+export function showRangeResult({ kvs, more, count }: RangeResult): string {
   return `[${kvs.map(showPair).join(', ')}${more ? ', and more' : ''}] of ${count}`;
 }
 
@@ -129,12 +132,12 @@ export const showOperations = (response: TxnResponse | undefined): readonly stri
         `that its condition is ${response.succeeded}`,
         ...response.responses.flatMap((operation): readonly string[] => {
           const { responseRange, responsePut, responseDeleteRange, responseTxn } = operation;
-          const gone = responseDeleteRange?.prevKvs.map(showPair).join(', ');
+          const deletedPairs = responseDeleteRange?.prevKvs.map(showPair).join(', ');
           return [
-            ...(responseRange ? [showFound(responseRange)] : []),
+            ...(responseRange ? [showRangeResult(responseRange)] : []),
             ...(responsePut ? [`that it replaced ${showPairs(responsePut.prevKv)}`] : []),
             ...(responseDeleteRange
-              ? [`that it deleted ${responseDeleteRange.deleted} keys: ${gone}`]
+              ? [`that it deleted ${responseDeleteRange.deleted} keys: ${deletedPairs}`]
               : []),
             ...showOperations(responseTxn),
           ];

@@ -78,7 +78,7 @@ export class Timeline {
 
   pairAt(key: string, revision: number): Pair | null {
     const states = this.#keys.get(key) ?? [];
-    return states[firstFrom(states, revision + 1) - 1]?.pair ?? null;
+    return states[firstIndexFromRevision(states, revision + 1) - 1]?.pair ?? null;
   }
 
   /** The value of a key as of a revision; null if there is none. */
@@ -94,7 +94,7 @@ export class Timeline {
 }
 
 /** Returns the index of the first element whose revision is at least `revision`. */
-export function firstFrom(
+export function firstIndexFromRevision(
   sorted: readonly { readonly revision: number }[],
   revision: number,
 ): number {

@@ -6,13 +6,13 @@ import { excerpt } from './wire-line.ts';
 
 const maxEntries = 12;
 
-export function describe(
+export function describeEvent(
   event: TraceEvent,
-  mistake: RuleViolation,
+  violation: RuleViolation,
 ): [time: string, route: string, what: string] {
   const route = ({ src, dest }: Message): string => escapeControls(`${src} → ${dest}`);
   const who = event.kind === 'message' ? route(event.message) : '';
-  return [`${Math.round(event.atMs)} ms`, who, formatEvent(event, indexesIn(mistake))];
+  return [`${Math.round(event.atMs)} ms`, who, formatEvent(event, indexesIn(violation))];
 }
 
 /** The log indexes that a violation mentions. Their entries are always printed, even if the request is truncated. */
@@ -22,10 +22,13 @@ function indexesIn({ expected, actual }: RuleViolation): number[] {
   );
 }
 
-function formatEvent(event: TraceEvent, named: readonly number[]): string {
+function formatEvent(event: TraceEvent, mentionedIndexes: readonly number[]): string {
   switch (event.kind) {
     case 'message':
-      return formatBody(event.message.body, named) + formatDelivery(event.atMs, event.arrivesMs);
+      return (
+        formatBody(event.message.body, mentionedIndexes) +
+        formatDelivery(event.atMs, event.arrivesMs)
+      );
     case 'crash':
       return `the grader crashes ${event.node}`;
     case 'restart':
@@ -42,21 +45,21 @@ function formatDelivery(sentMs: number, arrivesMs: number | null): string {
 }
 
 /** Formats a message body, such as `RequestVote #4 term=2 …` or its response `RequestVoteResult re #4 term=2 …`. */
-function formatBody(body: Message['body'], named: readonly number[]): string {
+function formatBody(body: Message['body'], mentionedIndexes: readonly number[]): string {
   const { type, msg_id, in_reply_to, ...fields } = body;
-  const isAnswer = /(Result|_ok|^error)$/.test(type);
-  const id = isAnswer ? in_reply_to : msg_id;
+  const isResponse = /(Result|_ok|^error)$/.test(type);
+  const id = isResponse ? in_reply_to : msg_id;
   // Omit the sender's ID, which is already printed in the `src → dest` column.
-  const words = Object.entries(fields)
+  const fieldTexts = Object.entries(fields)
     .filter(([name]) => name !== 'candidateId' && name !== 'leaderId')
     .map(
       ([name, value]) =>
-        `${name}=${name === 'entries' ? formatEntries(body, named) : formatValue(value)}`,
+        `${name}=${name === 'entries' ? formatEntries(body, mentionedIndexes) : formatValue(value)}`,
     );
   // Abbreviate long IDs, because the course's starter programs begin `msg_id` at a large random number.
   const digits = `${id}`.replace(/^\d{4,}(\d{3})$/, '…$1');
-  const number = typeof id === 'number' ? [`${isAnswer ? 're ' : ''}#${digits}`] : [];
-  return escapeControls(excerpt([type, ...number, ...words].join(' '), 1500));
+  const number = typeof id === 'number' ? [`${isResponse ? 're ' : ''}#${digits}`] : [];
+  return escapeControls(excerpt([type, ...number, ...fieldTexts].join(' '), 1500));
 }
 
 const formatValue = (value: unknown): string => excerpt(JSON.stringify(value ?? null), 160);
@@ -68,23 +71,23 @@ interface Entry {
 
 function formatEntries(
   { entries, prevLogIndex }: Message['body'],
-  named: readonly number[],
+  mentionedIndexes: readonly number[],
 ): string {
   if (!Array.isArray(entries)) return formatValue(entries);
   const texts: string[] = [];
-  let leftOut = 0;
+  let omitted = 0;
   for (const [offset, { term, command }] of (entries as Entry[]).entries()) {
     const index = Number(prevLogIndex) + 1 + offset;
-    const isNamed = named.includes(index);
+    const isNamed = mentionedIndexes.includes(index);
     if (offset >= maxEntries && !isNamed) {
-      leftOut += 1;
+      omitted += 1;
       continue;
     }
-    if (leftOut > 0) texts.push(`${leftOut} more`);
-    leftOut = 0;
+    if (omitted > 0) texts.push(`${omitted} more`);
+    omitted = 0;
     texts.push(`term ${term}${isNamed ? ` at index ${index}` : ''}: ${formatCommand(command)}`);
   }
-  if (leftOut > 0) texts.push(`and ${leftOut} more`);
+  if (omitted > 0) texts.push(`and ${omitted} more`);
   return `[${texts.join(', ')}]`;
 }
 

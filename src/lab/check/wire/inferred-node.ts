@@ -57,14 +57,14 @@ export class InferredNode {
     return this.#persistence === 'unverified' || this.#persistence === 'lost';
   }
 
-  arrived(line: RecordedMessage): void {
-    if (!isOfType(line, 'AppendEntries') && !isOfType(line, 'InstallSnapshot')) return;
-    if (this.#pending.push(line) > maxPendingRequests) this.#pending.shift();
+  arrived(recorded: RecordedMessage): void {
+    if (!isOfType(recorded, 'AppendEntries') && !isOfType(recorded, 'InstallSnapshot')) return;
+    if (this.#pending.push(recorded) > maxPendingRequests) this.#pending.shift();
   }
 
-  sent(line: RecordedMessage): Overwrite | null {
-    const { src, body } = line.message;
-    const term = termOf(line);
+  sent(recorded: RecordedMessage): Overwrite | null {
+    const { src, body } = recorded.message;
+    const term = termOf(recorded);
     if (this.#persistence === 'crashed') this.#persistence = 'unverified';
     switch (body.type) {
       case 'PreVote':
@@ -72,26 +72,26 @@ export class InferredNode {
         if (body.type === 'PreVote') this.#become('preCandidate', this.#term, null);
         else this.#become('candidate', term, null);
         this.#last = { index: Number(body['lastLogIndex']), term: Number(body['lastLogTerm']) };
-        this.#noteFirstLog(this.#last.index);
+        this.#verifyPersistence(this.#last.index);
         break;
       case 'AppendEntries':
       case 'InstallSnapshot':
         this.#become('leader', term, src);
-        this.#lastActiveMs = Math.max(this.#lastActiveMs, line.atMs);
-        if (body.type === 'AppendEntries') this.#replicated(line);
+        this.#lastActiveMs = Math.max(this.#lastActiveMs, recorded.atMs);
+        if (body.type === 'AppendEntries') this.#replicated(recorded);
         break;
       case 'PreVoteResult':
       case 'RequestVoteResult':
         // A granted pre-vote may carry the candidate's future term.
-        if (body.type === 'RequestVoteResult' || !body['voteGranted']) this.#revealTerm(term);
+        if (body.type === 'RequestVoteResult' || !body['voteGranted']) this.#observeTerm(term);
         break;
       case 'AppendEntriesResult':
       case 'InstallSnapshotResult':
-        return this.#responded(line);
+        return this.#responded(recorded);
       default:
         return null;
     }
-    this.#record(line.atMs);
+    this.#record(recorded.atMs);
     return null;
   }
 
@@ -127,7 +127,7 @@ export class InferredNode {
     this.#leader = leader;
   }
 
-  #revealTerm(term: number): void {
+  #observeTerm(term: number): void {
     if (term > this.#term) this.#become('follower', term, null);
   }
 
@@ -135,16 +135,16 @@ export class InferredNode {
    * Decides whether the log survived a restart, from the first log index that the node reveals afterwards. Zero counts
    * as lost.
    */
-  #noteFirstLog(lastIndex: number): void {
+  #verifyPersistence(lastIndex: number): void {
     if (this.#persistence === 'unverified') this.#persistence = lastIndex > 0 ? 'intact' : 'lost';
   }
 
-  #replicated(line: RecordedMessage): void {
-    const request = requestOf(line);
+  #replicated(recorded: RecordedMessage): void {
+    const request = requestOf(recorded);
     this.#tree.add(request);
     const end = endOf(request, Number.POSITIVE_INFINITY);
     if (this.#last === null || end.index > this.#last.index) this.#last = end;
-    this.#commit(Math.min(request.leaderCommit, this.#last.index), line);
+    this.#commit(Math.min(request.leaderCommit, this.#last.index), recorded);
   }
 
   #commit(index: number, request: RecordedMessage): void {
@@ -157,10 +157,10 @@ export class InferredNode {
     const { dest, body } = response.message;
     const request = this.#takeRequest(response);
     const term = termOf(response);
-    this.#revealTerm(term);
+    this.#observeTerm(term);
     if (request !== null && termOf(request) === term) this.#become('follower', term, dest);
     // An InstallSnapshot response does not reveal the node's log. Only the next accepted AppendEntries request does.
-    if (body.type === 'InstallSnapshotResult') this.#noteFirstLog(0);
+    if (body.type === 'InstallSnapshotResult') this.#verifyPersistence(0);
     else if (request !== null && body['success'] === true) return this.#accepted(request, response);
     this.#record(response.atMs);
     return null;
@@ -187,8 +187,8 @@ export class InferredNode {
    * Updates the inferred log and commit index after the node accepted an `AppendEntries` request. (Paper, Figure 2,
    * receiver steps 3 to 5)
    */
-  #accepted(line: RecordedMessage, response: RecordedMessage): Overwrite | null {
-    const request = requestOf(line);
+  #accepted(recorded: RecordedMessage, response: RecordedMessage): Overwrite | null {
+    const request = requestOf(recorded);
     const end = endOf(
       request,
       Number(response.message.body['matchIndex'] ?? Number.POSITIVE_INFINITY),
@@ -196,18 +196,21 @@ export class InferredNode {
     const last = this.#last ?? root;
     const common = this.#tree.commonIndex(last, end);
     const hasAll = common === null ? last.term > end.term : common >= end.index;
-    this.#noteFirstLog(request.prevLogIndex);
+    this.#verifyPersistence(request.prevLogIndex);
     this.#last = hasAll ? last : end;
     let replaced: TermRun | undefined;
     let overwrite: Overwrite | null = null;
     if (!hasAll && common !== null && common < last.index) {
       replaced = [last.term, common + 1, last.index];
       if (common < this.#commitIndex) {
-        overwrite = { index: common + 1, evidence: [this.#committedBy ?? line, line, response] };
+        overwrite = {
+          index: common + 1,
+          evidence: [this.#committedBy ?? recorded, recorded, response],
+        };
         this.#commitIndex = common;
       }
     }
-    this.#commit(Math.min(request.leaderCommit, end.index), line);
+    this.#commit(Math.min(request.leaderCommit, end.index), recorded);
     this.#record(response.atMs, replaced);
     return overwrite;
   }

@@ -13,13 +13,13 @@ export interface RecordedMessage {
 
 /** A rule violation with the events that prove it. Throwing it ends the run. */
 export class ViolationWithEvidence extends Error {
-  readonly mistake: RuleViolation;
+  readonly violation: RuleViolation;
   /** The events that prove the violation, most important first, because the printed trace may truncate this list. */
   readonly evidence: readonly TraceEvent[];
 
-  constructor(mistake: RuleViolation, evidence: readonly TraceEvent[]) {
-    super(mistake.message);
-    this.mistake = mistake;
+  constructor(violation: RuleViolation, evidence: readonly TraceEvent[]) {
+    super(violation.message);
+    this.violation = violation;
     this.evidence = evidence;
   }
 }
@@ -35,10 +35,10 @@ export class Journal {
   readonly #background: TraceEvent[] = [];
   readonly #elections = new Set<TraceEvent>();
 
-  line(atMs: number, message: Message): RecordedMessage {
-    const line: RecordedMessage = { kind: 'message', atMs, message, arrivesMs: null };
-    this.#events.push(line);
-    return line;
+  recordMessage(atMs: number, message: Message): RecordedMessage {
+    const recordMessage: RecordedMessage = { kind: 'message', atMs, message, arrivesMs: null };
+    this.#events.push(recordMessage);
+    return recordMessage;
   }
 
   /** Drops the oldest `count` events once there are more than `2 * count`, to bound memory use in a long run. */
@@ -47,11 +47,11 @@ export class Journal {
   }
 
   /** Records a delivery. A duplicate delivery becomes a separate event, so that the failure trace can show it. */
-  arrive(line: RecordedMessage, atMs: number): void {
-    if (line.arrivesMs === null) line.arrivesMs = atMs;
+  arrive(recordMessage: RecordedMessage, atMs: number): void {
+    if (recordMessage.arrivesMs === null) recordMessage.arrivesMs = atMs;
     else
-      this.#events.splice(this.#events.lastIndexOf(line) + 1, 0, {
-        ...line,
+      this.#events.splice(this.#events.lastIndexOf(recordMessage) + 1, 0, {
+        ...recordMessage,
         arrivesMs: atMs,
       });
   }
@@ -59,9 +59,9 @@ export class Journal {
   /** The matching messages that were delivered to a node, in arrival order. */
   arrivals(
     node: string,
-    matches: (line: RecordedMessage) => boolean = () => true,
+    matches: (recordMessage: RecordedMessage) => boolean = () => true,
   ): RecordedMessage[] {
-    return this.lines(
+    return this.messages(
       (it) => it.message.dest === node && it.arrivesMs !== null && matches(it),
     ).sort((a, b) => Number(a.arrivesMs) - Number(b.arrivesMs));
   }
@@ -78,7 +78,7 @@ export class Journal {
   }
 
   /** The matching messages, in the order they were sent. */
-  lines(matches: (line: RecordedMessage) => boolean): RecordedMessage[] {
+  messages(matches: (recordMessage: RecordedMessage) => boolean): RecordedMessage[] {
     return this.#events.filter((it): it is RecordedMessage => it.kind === 'message' && matches(it));
   }
 
@@ -99,8 +99,8 @@ export class Journal {
     const latest = new Set([...faults, ...this.#background.slice(-maxBackground).reverse()]);
     const included = new Set([...proof, ...[...latest].slice(0, maxBackground)]);
     const failureTrace = this.#events.filter((it) => included.has(it));
-    const leftOut = this.#background.filter((it) => !included.has(it));
-    const last = leftOut.at(-1);
+    const omitted = this.#background.filter((it) => !included.has(it));
+    const last = omitted.at(-1);
     if (last === undefined) return failureTrace;
     const text = `some faults and elections up to ${last.atMs} ms are omitted`;
     return [{ kind: 'remark', atMs: 0, text }, ...failureTrace];

@@ -10,16 +10,16 @@ export interface AppendEntries {
   readonly leaderCommit: number;
 }
 
-export function isOfType(line: RecordedMessage, type: string): boolean {
-  return line.message.body.type === type;
+export function isOfType(recorded: RecordedMessage, type: string): boolean {
+  return recorded.message.body.type === type;
 }
 
-export function requestOf(line: RecordedMessage): AppendEntries {
-  return line.message.body as unknown as AppendEntries;
+export function requestOf(recorded: RecordedMessage): AppendEntries {
+  return recorded.message.body as unknown as AppendEntries;
 }
 
-export function termOf(line: RecordedMessage): number {
-  return Number(line.message.body['term']);
+export function termOf(recorded: RecordedMessage): number {
+  return Number(recorded.message.body['term']);
 }
 
 /** Serializes a command's standard fields, ignoring any that the program has added. */

@@ -12,7 +12,7 @@ import { type Rule, RuleViolation, type TraceEvent } from './violation.ts';
 /** The term of one entry in a leader's log, and the first message that revealed it. */
 interface Slot {
   readonly term: number;
-  readonly line: RecordedMessage;
+  readonly recorded: RecordedMessage;
 }
 
 /** One node's leadership of one term, as inferred from its requests. */
@@ -27,7 +27,7 @@ interface Leadership {
 
 interface Entry extends LogPosition {
   readonly command: string;
-  readonly line: RecordedMessage;
+  readonly recorded: RecordedMessage;
   /** The nodes that have sent or received this entry, each with the first message that shows it. */
   readonly holders: Map<string, RecordedMessage>;
 }
@@ -35,7 +35,7 @@ interface Entry extends LogPosition {
 interface Commitment {
   readonly slot: Slot;
   readonly by: Leadership;
-  readonly line: RecordedMessage;
+  readonly recorded: RecordedMessage;
 }
 
 export class SafetyChecker {
@@ -50,9 +50,9 @@ export class SafetyChecker {
   /** The votes that each candidate has received in each term, keyed by voter. */
   readonly #voters = new Map<string, Map<string, RecordedMessage>>();
   /** Each node's highest-term response that granted a vote or accepted entries. */
-  readonly #promises = new Map<string, RecordedMessage>();
+  readonly #acknowledgements = new Map<string, RecordedMessage>();
   /** For each node, the highest-term vote or append acknowledgement that it sent before its last crash. */
-  readonly #promisesBeforeCrash = new Map<string, RecordedMessage>();
+  readonly #acknowledgementsBeforeCrash = new Map<string, RecordedMessage>();
   /** All entries seen so far, keyed by index and term. */
   readonly #entries = new Map<string, Entry>();
   readonly #committed = new Map<number, Commitment>();
@@ -77,36 +77,36 @@ export class SafetyChecker {
   }
 
   /** The first entry with this command that a leader has sent. */
-  entryOf(command: unknown): (LogPosition & { readonly line: RecordedMessage }) | undefined {
+  entryOf(command: unknown): (LogPosition & { readonly recorded: RecordedMessage }) | undefined {
     const text = formatCommand(command);
     return [...this.#entries.values()].find((it) => it.command === text);
   }
 
-  sent(line: RecordedMessage): void {
-    const { src, dest, body } = line.message;
+  sent(recorded: RecordedMessage): void {
+    const { src, dest, body } = recorded.message;
     if (!/^(RequestVote|PreVote|AppendEntries|InstallSnapshot)/.test(body.type)) return;
-    this.#checkTerm(line);
-    if (body.type === 'RequestVote') this.#checkVote(line, src);
-    if (body.type === 'RequestVoteResult' && body['voteGranted']) this.#checkVote(line, dest);
-    if (body.type === 'AppendEntries') this.#checkEntries(line);
-    if (body.type === 'InstallSnapshot') this.#checkSnapshot(line);
+    this.#checkTerm(recorded);
+    if (body.type === 'RequestVote') this.#checkVote(recorded, src);
+    if (body.type === 'RequestVoteResult' && body['voteGranted']) this.#checkVote(recorded, dest);
+    if (body.type === 'AppendEntries') this.#checkEntries(recorded);
+    if (body.type === 'InstallSnapshot') this.#checkSnapshot(recorded);
   }
 
-  arrived(line: RecordedMessage): void {
-    const { src, dest, body } = line.message;
+  arrived(recorded: RecordedMessage): void {
+    const { src, dest, body } = recorded.message;
     if (body.type === 'RequestVoteResult' && body['voteGranted']) {
-      getOrInsert(this.#voters, `${dest} ${termOf(line)}`, new Map()).set(src, line);
+      getOrInsert(this.#voters, `${dest} ${termOf(recorded)}`, new Map()).set(src, recorded);
     }
     if (body.type !== 'AppendEntries') return;
-    const { prevLogIndex, entries } = requestOf(line);
+    const { prevLogIndex, entries } = requestOf(recorded);
     for (const [offset, { term }] of entries.entries()) {
-      getOrInsert(this.#holdersOf(prevLogIndex + 1 + offset, term), dest, line);
+      getOrInsert(this.#holdersOf(prevLogIndex + 1 + offset, term), dest, recorded);
     }
   }
 
   crashed(node: string): void {
-    const promise = this.#promises.get(node);
-    if (promise !== undefined) this.#promisesBeforeCrash.set(node, promise);
+    const acknowledgement = this.#acknowledgements.get(node);
+    if (acknowledgement !== undefined) this.#acknowledgementsBeforeCrash.set(node, acknowledgement);
     // Figure 2 requires persistence only before responding to an RPC, so a node may forget its own candidacy.
     for (const [key, { message }] of this.#votes) {
       if (message.src === node && message.body.type === 'RequestVote') this.#votes.delete(key);
@@ -123,38 +123,40 @@ export class SafetyChecker {
     this.#onViolation(describe());
   }
 
-  #checkTerm(line: RecordedMessage): void {
-    const { src, body } = line.message;
-    const term = termOf(line);
-    const before = this.#promisesBeforeCrash.get(src);
+  #checkTerm(recorded: RecordedMessage): void {
+    const { src, body } = recorded.message;
+    const term = termOf(recorded);
+    const before = this.#acknowledgementsBeforeCrash.get(src);
     if (before !== undefined && term < termOf(before)) {
       const expected = `term ${termOf(before)} or higher from ${src}, which had accepted a request of that term`;
-      const evidence = [before, line, ...this.#journal.lastCrashOf(src)];
+      const evidence = [before, recorded, ...this.#journal.lastCrashOf(src)];
       const actual = `after its restart it sent term ${term}`;
       this.#report('term', () => createViolation(rules.term, expected, actual, evidence));
     }
-    const latest = this.#promises.get(src);
+    const latest = this.#acknowledgements.get(src);
     const isVote = body.type === 'RequestVoteResult' && body['voteGranted'] === true;
-    const isPromise = isVote || (body.type === 'AppendEntriesResult' && body['success'] === true);
-    if (isPromise && (latest === undefined || term > termOf(latest))) this.#promises.set(src, line);
+    const isAcknowledgement =
+      isVote || (body.type === 'AppendEntriesResult' && body['success'] === true);
+    if (isAcknowledgement && (latest === undefined || term > termOf(latest)))
+      this.#acknowledgements.set(src, recorded);
   }
 
-  #checkVote(line: RecordedMessage, candidate: string): void {
-    const { src } = line.message;
-    const first = getOrInsert(this.#votes, `${src} ${termOf(line)}`, line);
+  #checkVote(recorded: RecordedMessage, candidate: string): void {
+    const { src } = recorded.message;
+    const first = getOrInsert(this.#votes, `${src} ${termOf(recorded)}`, recorded);
     const chosen = first.message.body.type === 'RequestVote' ? src : first.message.dest;
     if (chosen === candidate) return;
-    const expected = `at most one vote from ${src} in term ${termOf(line)}`;
+    const expected = `at most one vote from ${src} in term ${termOf(recorded)}`;
     const actual = `it voted for ${chosen}, and then for ${candidate}`;
-    this.#report('vote', () => createViolation(rules.vote, expected, actual, [first, line]));
+    this.#report('vote', () => createViolation(rules.vote, expected, actual, [first, recorded]));
   }
 
   /**
    * Returns the record for the leader and term of a request. On a leader's first request, also checks that it was
    * validly elected.
    */
-  #leadershipOf(line: RecordedMessage): Leadership {
-    const [node, term] = [line.message.src, termOf(line)];
+  #leadershipOf(recorded: RecordedMessage): Leadership {
+    const [node, term] = [recorded.message.src, termOf(recorded)];
     const leaders = getOrInsert(this.#leaderships, term, []);
     const known = leaders.find((it) => it.node === node);
     if (known !== undefined) return known;
@@ -162,12 +164,12 @@ export class SafetyChecker {
     if (rival !== undefined) {
       const expected = `at most one leader in term ${term}`;
       const actual = `both ${rival.node} and ${node} acted as its leader`;
-      const evidence = [rival.first, line, ...this.#votesIn(term)];
+      const evidence = [rival.first, recorded, ...this.#votesIn(term)];
       this.#report('two leaders', () => createViolation(rules.leader, expected, actual, evidence));
     }
-    const leader = { node, term, first: line, log: new Map(), uncommitted: new Map() };
+    const leader = { node, term, first: recorded, log: new Map(), uncommitted: new Map() };
     leaders.push(leader);
-    this.#journal.election(line.atMs, node, term);
+    this.#journal.election(recorded.atMs, node, term);
     this.#checkElection(leader);
     return leader;
   }
@@ -176,61 +178,61 @@ export class SafetyChecker {
    * Checks that an InstallSnapshot request ends at a committed entry. Only AppendEntries counts towards that entry's
    * majority, because the entry must be committed before the snapshot is taken.
    */
-  #checkSnapshot(line: RecordedMessage): void {
-    const leader = this.#leadershipOf(line);
-    const index = Number(line.message.body['lastIncludedIndex']);
-    const slot = { term: Number(line.message.body['lastIncludedTerm']), line };
+  #checkSnapshot(recorded: RecordedMessage): void {
+    const leader = this.#leadershipOf(recorded);
+    const index = Number(recorded.message.body['lastIncludedIndex']);
+    const slot = { term: Number(recorded.message.body['lastIncludedTerm']), recorded };
     if (index === 0) return;
     const known = this.#committed.get(index)?.slot ?? leader.log.get(index) ?? slot;
     const holders = this.#holdersOf(index, slot.term);
     if (known.term !== slot.term || !this.#isMajority(holders.size)) {
       const expected = `that the snapshot of ${leader.node} ends with the index and term of a committed entry`;
-      const fact =
+      const reason =
         known.term === slot.term
           ? 'no majority has such an entry'
           : `the entry there has term ${known.term}`;
-      const actual = `it ends at index ${index} with term ${slot.term}, but ${fact}`;
-      const evidence = [line, known.line, ...holders.values()];
+      const actual = `it ends at index ${index} with term ${slot.term}, but ${reason}`;
+      const evidence = [recorded, known.recorded, ...holders.values()];
       return this.#report('snapshot', () =>
         createViolation(snapshotRule, expected, actual, evidence),
       );
     }
     rememberSlot(leader, index, slot);
-    this.#checkCommitments(leader, index, line);
+    this.#checkCommitments(leader, index, recorded);
   }
 
-  #checkEntries(line: RecordedMessage): void {
-    const { prevLogIndex, prevLogTerm, entries, leaderCommit } = requestOf(line);
-    const leader = this.#leadershipOf(line);
-    if (prevLogIndex > 0) this.#checkSlot(leader, prevLogIndex, { term: prevLogTerm, line });
+  #checkEntries(recorded: RecordedMessage): void {
+    const { prevLogIndex, prevLogTerm, entries, leaderCommit } = requestOf(recorded);
+    const leader = this.#leadershipOf(recorded);
+    if (prevLogIndex > 0) this.#checkSlot(leader, prevLogIndex, { term: prevLogTerm, recorded });
     for (const [offset, entry] of entries.entries()) {
       const index = prevLogIndex + 1 + offset;
-      this.#checkSlot(leader, index, { term: entry.term, line });
-      this.#checkCommand(index, entry, line);
+      this.#checkSlot(leader, index, { term: entry.term, recorded });
+      this.#checkCommand(index, entry, recorded);
     }
-    this.#checkCommitments(leader, leaderCommit, line);
+    this.#checkCommitments(leader, leaderCommit, recorded);
   }
 
-  #checkCommitments(leader: Leadership, lastIndex: number, line: RecordedMessage): void {
+  #checkCommitments(leader: Leadership, lastIndex: number, recorded: RecordedMessage): void {
     for (const [index, slot] of leader.uncommitted) {
       if (index > lastIndex) continue;
       leader.uncommitted.delete(index);
-      this.#checkCommitment(index, { slot, by: leader, line });
+      this.#checkCommitment(index, { slot, by: leader, recorded });
     }
   }
 
   #checkElection(leader: Leadership): void {
-    const { node, term, first: line } = leader;
+    const { node, term, first: recorded } = leader;
     const votes = this.#voters.get(`${node} ${term}`) ?? new Map<string, RecordedMessage>();
     const voters = new Set([node, ...votes.keys()]);
     const candidacy = this.#votes.get(`${node} ${term}`);
     if (!this.#isMajority(voters.size)) {
       const expected = `that ${node} leads term ${term} only with the votes of a majority in this term`;
-      const actual = `it sent ${line.message.body.type} with only the votes of ${[...voters].join(' and ')}`;
+      const actual = `it sent ${recorded.message.body.type} with only the votes of ${[...voters].join(' and ')}`;
       const results = ['RequestVoteResult', 'PreVoteResult'].flatMap((type) =>
         this.#resultsFor(node, type),
       );
-      const evidence = [line, candidacy ?? line, ...votes.values(), ...results];
+      const evidence = [recorded, candidacy ?? recorded, ...votes.values(), ...results];
       this.#report('quorum of votes', () =>
         createViolation(rules.leader, expected, actual, evidence),
       );
@@ -239,7 +241,7 @@ export class SafetyChecker {
     for (const [index, commitment] of this.#committed) {
       if (index <= lastIndex || commitment.by.term > term) continue;
       const actual = `its log ended at index ${lastIndex}`;
-      const proof = [line, candidacy ?? line];
+      const proof = [recorded, candidacy ?? recorded];
       return this.#report('missing entry', () =>
         this.#lostEntryViolation(index, commitment, leader, actual, proof),
       );
@@ -252,7 +254,7 @@ export class SafetyChecker {
       const expected = `that ${leader.node} keeps its entries while it leads term ${leader.term}`;
       const actual = `its entry at index ${index} had term ${known.term}, and then term ${slot.term}`;
       this.#report('append only', () =>
-        createViolation(rules.matching, expected, actual, [known.line, slot.line]),
+        createViolation(rules.matching, expected, actual, [known.recorded, slot.recorded]),
       );
     }
     const commitment = this.#committed.get(index);
@@ -261,47 +263,47 @@ export class SafetyChecker {
     if (commitment.by.term > leader.term) return;
     const actual = `it has an entry of term ${slot.term} there`;
     this.#report('other entry', () =>
-      this.#lostEntryViolation(index, commitment, leader, actual, [slot.line]),
+      this.#lostEntryViolation(index, commitment, leader, actual, [slot.recorded]),
     );
   }
 
   #checkCommand(
     index: number,
     entry: AppendEntries['entries'][number],
-    line: RecordedMessage,
+    recorded: RecordedMessage,
   ): void {
     const command = formatCommand(entry.command);
-    const fresh = { index, term: entry.term, command, line, holders: new Map() };
+    const fresh = { index, term: entry.term, command, recorded, holders: new Map() };
     const known = getOrInsert(this.#entries, `${index} ${entry.term}`, fresh);
-    getOrInsert(known.holders, line.message.src, line);
+    getOrInsert(known.holders, recorded.message.src, recorded);
     if (known.command === command) return;
     const expected = `the same command in every entry with index ${index} and term ${entry.term}`;
     const actual = `one holds ${known.command}, and another ${command}`;
     this.#report('command', () =>
-      createViolation(rules.matching, expected, actual, [known.line, line]),
+      createViolation(rules.matching, expected, actual, [known.recorded, recorded]),
     );
   }
 
   #checkCommitment(index: number, commitment: Commitment): void {
-    const { slot, by, line } = commitment;
+    const { slot, by, recorded } = commitment;
     const known = getOrInsert(this.#committed, index, commitment);
     if (known.slot.term !== slot.term) {
       const actual = `it has committed an entry of term ${slot.term} there`;
       this.#report('other entry', () =>
-        this.#lostEntryViolation(index, known, by, actual, [line, slot.line]),
+        this.#lostEntryViolation(index, known, by, actual, [recorded, slot.recorded]),
       );
     }
     const holders = this.#holdersOf(index, slot.term);
     const nodes = new Set([by.node, ...holders.keys()]);
     if (this.#isMajority(nodes.size)) return;
     const expected = `that ${by.node} commits index ${index} only when a majority has its entry`;
-    const commitSignal = isOfType(line, 'AppendEntries')
-      ? `leaderCommit ${requestOf(line).leaderCommit}`
+    const commitSignal = isOfType(recorded, 'AppendEntries')
+      ? `leaderCommit ${requestOf(recorded).leaderCommit}`
       : 'a snapshot';
     const actual = `it sent ${commitSignal} when the entry had reached only ${[...nodes].join(' and ')}`;
     this.#report('quorum of copies', () => {
       const results = this.#resultsFor(by.node, 'AppendEntriesResult');
-      const evidence = [line, slot.line, ...holders.values(), ...results];
+      const evidence = [recorded, slot.recorded, ...holders.values(), ...results];
       return createViolation(rules.majority, expected, actual, evidence);
     });
   }
@@ -340,12 +342,12 @@ export class SafetyChecker {
       const first = this.#holdersOf(index, known.slot.term).get(message.src);
       return first === undefined ? [] : [first, ...got.slice(-1)];
     });
-    const evidence = [...proof, known.slot.line, known.line, ...votes, ...logs];
+    const evidence = [...proof, known.slot.recorded, known.recorded, ...votes, ...logs];
     return createViolation(rules.committed, expected, actual, evidence);
   }
 
   #votesIn(term: number): RecordedMessage[] {
-    return [...this.#votes.values()].filter((line) => termOf(line) === term);
+    return [...this.#votes.values()].filter((recorded) => termOf(recorded) === term);
   }
 }
 

@@ -14,7 +14,7 @@ import { WireValidator } from './wire.ts';
 
 export interface Violation {
   readonly atMs: number;
-  readonly mistake: RuleViolation;
+  readonly violation: RuleViolation;
   /** The events that prove the violation, most important first. */
   readonly evidence: readonly TraceEvent[];
 }
@@ -49,14 +49,16 @@ export class WireMonitor {
   /** When and why the checks ended. Null while they run. */
   end: { readonly atMs: number; readonly reason: string } | null = null;
   readonly #journal = new Journal();
-  readonly #formats = new Map<string, WireValidator>();
-  readonly #watch: SafetyChecker;
+  readonly #validators = new Map<string, WireValidator>();
+  readonly #safetyChecker: SafetyChecker;
   #nowMs = 0;
 
   constructor(names: readonly string[]) {
     const tree = new LogTree();
     this.nodes = new Map(names.map((name) => [name, new InferredNode(tree)]));
-    this.#watch = new SafetyChecker(names.length, this.#journal, (breach) => this.#report(breach));
+    this.#safetyChecker = new SafetyChecker(names.length, this.#journal, (violation) =>
+      this.#report(violation),
+    );
     for (const name of names) {
       const check = new WireValidator();
       check.recordInput({
@@ -64,7 +66,7 @@ export class WireMonitor {
         dest: name,
         body: { type: 'init', node_id: name, node_ids: names },
       });
-      this.#formats.set(name, check);
+      this.#validators.set(name, check);
     }
   }
 
@@ -80,24 +82,24 @@ export class WireMonitor {
       this.#endChecks(`${message.src} started with entries in its log`);
     }
     this.#journal.trim(journalLength);
-    const line = this.#journal.line(atMs, message);
-    const overwrite = this.nodes.get(message.src)?.sent(line) ?? null;
-    if (this.end === null) this.#watch.sent(line);
+    const recorded = this.#journal.recordMessage(atMs, message);
+    const overwrite = this.nodes.get(message.src)?.sent(recorded) ?? null;
+    if (this.end === null) this.#safetyChecker.sent(recorded);
     if (overwrite !== null) this.#reportOverwrite(message.src, overwrite);
-    return line;
+    return recorded;
   }
 
-  arrived(atMs: number, line: RecordedMessage): void {
-    const { dest } = line.message;
-    line.arrivesMs = atMs;
-    this.#formats.get(dest)?.recordInput(line.message);
-    this.nodes.get(dest)?.arrived(line);
-    if (this.end === null) this.#watch.arrived(line);
+  arrived(atMs: number, recorded: RecordedMessage): void {
+    const { dest } = recorded.message;
+    recorded.arrivesMs = atMs;
+    this.#validators.get(dest)?.recordInput(recorded.message);
+    this.nodes.get(dest)?.arrived(recorded);
+    if (this.end === null) this.#safetyChecker.arrived(recorded);
   }
 
   crashed(atMs: number, node: string): void {
     this.nodes.get(node)?.crashed(atMs);
-    this.#watch.crashed(node);
+    this.#safetyChecker.crashed(node);
   }
 
   /** The nodes that restarted, and have not shown that their state survived. */
@@ -107,7 +109,7 @@ export class WireMonitor {
 
   #isValid(message: Message): boolean {
     try {
-      this.#formats.get(message.src)?.read(JSON.stringify(message));
+      this.#validators.get(message.src)?.read(JSON.stringify(message));
       return true;
     } catch (error) {
       if (!(error instanceof RuleViolation)) throw error;
@@ -121,19 +123,19 @@ export class WireMonitor {
   }
 
   #reportOverwrite(node: string, { index, evidence }: Overwrite): void {
-    if (this.violations.some(({ mistake }) => mistake.rule === keepCommitted)) return;
+    if (this.violations.some(({ violation }) => violation.rule === keepCommitted)) return;
     const expected = `that ${node} keeps its committed entry at index ${index}`;
-    const came = 'it accepted a request that overwrites this entry';
-    this.#report({ mistake: new RuleViolation(keepCommitted, expected, came), evidence });
+    const actual = 'it accepted a request that overwrites this entry';
+    this.#report({ violation: new RuleViolation(keepCommitted, expected, actual), evidence });
   }
 
-  #report({ mistake, evidence }: Pick<ViolationWithEvidence, 'mistake' | 'evidence'>): void {
+  #report({ violation, evidence }: Pick<ViolationWithEvidence, 'violation' | 'evidence'>): void {
     const [node] = this.nodesWithLostState;
     if (node !== undefined) this.#endChecks(`${node} may have lost its state in a restart`);
     // One message can fail several checks of the same rule. Report the rule only once.
     const last = this.violations.at(-1);
-    if (last?.atMs === this.#nowMs && last.mistake.rule === mistake.rule) return;
-    if (this.end === null) this.violations.push({ atMs: this.#nowMs, mistake, evidence });
+    if (last?.atMs === this.#nowMs && last.violation.rule === violation.rule) return;
+    if (this.end === null) this.violations.push({ atMs: this.#nowMs, violation, evidence });
   }
 
   #endChecks(reason: string): void {

@@ -62,7 +62,7 @@ export const jsonLines: Rule = rule('one-message-a-line', 'lines', {
   ],
 });
 
-export const messageForm: Rule = rule('form-of-a-message', 'messages', {
+export const messageFormat: Rule = rule('form-of-a-message', 'messages', {
   text: 'A message has the fields of its type, with exactly their names and JSON types.',
   harm: 'The receiver cannot understand the message, so the request from a client makes no progress.',
   hints: [

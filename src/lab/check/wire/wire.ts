@@ -1,10 +1,10 @@
 /** Validates a node's output against the wire format in docs/learn/course/wire.md. */
 
-import { nearest } from '../../../common/options.ts';
+import { closestName } from '../../../common/options.ts';
 import { isJsonObject, type Json } from '../../../machine/json.ts';
 import type { Message, Rule } from './violation.ts';
 import { excerpt, type JsonObject, parseLine, violationInLine } from './wire-line.ts';
-import { addresses, indexFromOne, inReplyTo, messageForm } from './wire-rules.ts';
+import { addresses, indexFromOne, inReplyTo, messageFormat } from './wire-rules.ts';
 
 /** The JSON types of fields. An `index` is not negative, and `self` is the name of the sender. */
 const kinds = {
@@ -27,7 +27,7 @@ interface MessageSchema {
   /** Fields that may be missing or null. */
   readonly optional?: Fields;
   /** Set for responses, which need `in_reply_to`. `closed` means that Maelstrom rejects additional fields. */
-  readonly answer?: 'open' | 'closed';
+  readonly response?: 'open' | 'closed';
 }
 
 const commands: ReadonlyMap<string, Fields> = new Map<string, Fields>([
@@ -44,13 +44,13 @@ const voteRequest: MessageSchema = {
 const voteResult: MessageSchema = {
   to: 'node',
   fields: { term: 'index', voteGranted: 'boolean' },
-  answer: 'open',
+  response: 'open',
 };
 
 /** The schema of each message type that a node may send. */
 export const schemas: ReadonlyMap<string, MessageSchema> = new Map<string, MessageSchema>([
-  ['init_ok', { to: 'client', fields: {}, answer: 'closed' }],
-  ['sync_ok', { to: 'grader', fields: {}, answer: 'open' }],
+  ['init_ok', { to: 'client', fields: {}, response: 'closed' }],
+  ['sync_ok', { to: 'grader', fields: {}, response: 'open' }],
   ['save', { to: 'disk', fields: { state: 'object' } }],
   ['RequestVote', voteRequest],
   ['RequestVoteResult', voteResult],
@@ -74,14 +74,14 @@ export const schemas: ReadonlyMap<string, MessageSchema> = new Map<string, Messa
       to: 'node',
       fields: { term: 'index', success: 'boolean' },
       optional: { matchIndex: 'integer', conflictTerm: 'integer', conflictIndex: 'integer' },
-      answer: 'open',
+      response: 'open',
     },
   ],
   ...[...commands].map(([type, fields]) => [type, { to: 'node', fields }] as const),
-  ['read_ok', { to: 'node or client', fields: { value: 'any' }, answer: 'closed' }],
-  ['write_ok', { to: 'node or client', fields: {}, answer: 'closed' }],
-  ['cas_ok', { to: 'node or client', fields: {}, answer: 'closed' }],
-  ['error', { to: 'node or client', fields: { code: 'integer' }, answer: 'open' }],
+  ['read_ok', { to: 'node or client', fields: { value: 'any' }, response: 'closed' }],
+  ['write_ok', { to: 'node or client', fields: {}, response: 'closed' }],
+  ['cas_ok', { to: 'node or client', fields: {}, response: 'closed' }],
+  ['error', { to: 'node or client', fields: { code: 'integer' }, response: 'open' }],
   ['PreVote', voteRequest],
   ['PreVoteResult', voteResult],
   [
@@ -99,7 +99,7 @@ export const schemas: ReadonlyMap<string, MessageSchema> = new Map<string, Messa
       },
     },
   ],
-  ['InstallSnapshotResult', { to: 'node', fields: { term: 'index' }, answer: 'open' }],
+  ['InstallSnapshotResult', { to: 'node', fields: { term: 'index' }, response: 'open' }],
 ]);
 
 const envelope: Fields = { src: 'string', dest: 'string', body: 'object' };
@@ -131,7 +131,7 @@ export class WireValidator {
       this.#nodes = Array.isArray(body['node_ids']) ? body['node_ids'] : [];
       this.#isAlone = this.#nodes.length === 1 && Object.keys(body['saved'] ?? {}).length === 0;
     }
-    if (schemas.get(body.type)?.answer !== undefined) return;
+    if (schemas.get(body.type)?.response !== undefined) return;
     this.#requestIds.set(src, (this.#requestIds.get(src) ?? new Set()).add(body['msg_id'] ?? null));
   }
 
@@ -144,7 +144,7 @@ export class WireValidator {
     this.#line = line;
     const value = parseLine(line);
     this.#checkFields('the message', value, envelope);
-    this.#checkClosed('the message', value, ['id', ...Object.keys(envelope)]);
+    this.#checkNoExtraFields('the message', value, ['id', ...Object.keys(envelope)]);
     const body = value['body'] as JsonObject;
     this.#checkFields('the body', body, { type: 'string' });
     const message = value as unknown as Message;
@@ -153,7 +153,7 @@ export class WireValidator {
     this.#checkAddresses(message, schema);
     this.#checkFields(type, body, schema.fields);
     this.#checkFields(type, body, { msg_id: 'integer', ...schema.optional }, true);
-    if (schema.answer !== undefined) this.#checkAnswer(message, body, schema);
+    if (schema.response !== undefined) this.#checkResponse(message, body, schema);
     return message;
   }
 
@@ -164,10 +164,10 @@ export class WireValidator {
   #failType(type: string): never {
     const types = [...schemas.keys()];
     const plain = type.slice(0, 100).replace(/_?(res|resp|response|reply|ok)$/i, 'Result');
-    const meant = nearest(type.slice(0, 100), types) ?? nearest(plain, types);
+    const suggestion = closestName(type.slice(0, 100), types) ?? closestName(plain, types);
     const expected =
-      meant === null ? `one of the types ${types.join(', ')}` : `the type "${meant}"`;
-    return this.#fail(messageForm, expected, `the type ${show(type)}`);
+      suggestion === null ? `one of the types ${types.join(', ')}` : `the type "${suggestion}"`;
+    return this.#fail(messageFormat, expected, `the type ${show(type)}`);
   }
 
   #checkAddresses({ src, dest, body: { type } }: Message, { to }: MessageSchema): void {
@@ -177,26 +177,27 @@ export class WireValidator {
     }
     const kind = this.#nodes.includes(dest) ? 'node' : isClient(dest) ? 'client' : null;
     if (kind === null ? dest === to && !/node|client/.test(to) : to.includes(kind)) return;
-    const wanted = to
+    const expectedDest = to
       .replace(/grader|disk/, '"$&"')
       .replace('node', `one of ${this.#nodes.join(', ')}`)
       .replace('client', 'the client that sent the request');
     const why = dest === 'clock' ? '; a tick gets no answer' : '';
-    this.#fail(addresses, `${type} goes to ${wanted}`, `"dest": ${show(dest)}${why}`);
+    this.#fail(addresses, `${type} goes to ${expectedDest}`, `"dest": ${show(dest)}${why}`);
   }
 
-  #checkAnswer({ dest, body: { type } }: Message, body: JsonObject, schema: MessageSchema): void {
-    const asked = this.#requestIds.get(dest);
+  #checkResponse({ dest, body: { type } }: Message, body: JsonObject, schema: MessageSchema): void {
+    const requestIds = this.#requestIds.get(dest);
     const isToNode = this.#nodes.includes(dest);
-    if (isToNode && asked?.has(null) === true) return;
+    if (isToNode && requestIds?.has(null) === true) return;
     if ((body['in_reply_to'] ?? null) === null) {
       const expected = `"in_reply_to" in ${type}, with the msg_id of the request`;
       this.#fail(inReplyTo, expected, describeMissing(body, 'in_reply_to'));
     }
     this.#checkFields(type, body, { in_reply_to: 'integer' });
     // A node may reply to a client request that it knows only from the log, for example after a restart.
-    const mustBeAsked = schema.to !== 'grader' && (schema.to !== 'node or client' || this.#isAlone);
-    if (mustBeAsked && asked?.has(body['in_reply_to']) !== true) {
+    const mustMatchRequest =
+      schema.to !== 'grader' && (schema.to !== 'node or client' || this.#isAlone);
+    if (mustMatchRequest && requestIds?.has(body['in_reply_to']) !== true) {
       const actual = `${excerpt(dest)} has sent no request with the msg_id ${body['in_reply_to']}`;
       this.#fail(
         inReplyTo,
@@ -204,16 +205,21 @@ export class WireValidator {
         actual,
       );
     }
-    if (isToNode || schema.answer !== 'closed') return;
-    this.#checkClosed(type, body, ['type', 'in_reply_to', 'msg_id', ...Object.keys(schema.fields)]);
+    if (isToNode || schema.response !== 'closed') return;
+    this.#checkNoExtraFields(type, body, [
+      'type',
+      'in_reply_to',
+      'msg_id',
+      ...Object.keys(schema.fields),
+    ]);
     if (body['msg_id'] === null) this.#checkFields(type, body, { msg_id: 'integer' });
   }
 
-  #checkClosed(owner: string, object: JsonObject, names: readonly string[]): void {
-    const further = Object.keys(object).find((name) => !names.includes(name));
-    if (further === undefined) return;
+  #checkNoExtraFields(owner: string, object: JsonObject, names: readonly string[]): void {
+    const extraField = Object.keys(object).find((name) => !names.includes(name));
+    if (extraField === undefined) return;
     const expected = `only ${names.join(', ')} in ${owner}, because Maelstrom refuses other fields there`;
-    this.#fail(messageForm, expected, `the field ${show(further)}`);
+    this.#fail(messageFormat, expected, `the field ${show(extraField)}`);
   }
 
   #checkFields(owner: string, object: JsonObject, fields: Fields, isOptional = false): void {
@@ -222,14 +228,14 @@ export class WireValidator {
       if (isOptional && (value ?? null) === null) continue;
       if (value === undefined) {
         this.#fail(
-          messageForm,
+          messageFormat,
           `"${name}" in ${owner}: ${kinds[kind]}`,
           describeMissing(object, name),
         );
       }
       if (!isOfKind(value, kind)) {
         this.#fail(
-          messageForm,
+          messageFormat,
           `"${name}" of ${owner} is ${kinds[kind]}`,
           describeWrongType(value, kind),
         );
@@ -246,7 +252,7 @@ export class WireValidator {
 
   #checkEntry(entry: Json): void {
     if (!isJsonObject(entry)) {
-      this.#fail(messageForm, 'each entry is an object with term and command', show(entry));
+      this.#fail(messageFormat, 'each entry is an object with term and command', show(entry));
     }
     this.#checkFields('an entry', entry, { term: 'index', command: 'command' });
     const command = entry['command'] ?? null;
@@ -254,7 +260,7 @@ export class WireValidator {
     const fields = commands.get(command['type'] as string);
     if (fields === undefined) {
       const expected = 'a command with the "type" read, write or cas, or null for a no-op';
-      this.#fail(messageForm, expected, `the command ${show(command)}`);
+      this.#fail(messageFormat, expected, `the command ${show(command)}`);
     }
     this.#checkFields(`the command ${command['type']}`, command, fields);
   }
@@ -299,7 +305,7 @@ function describeMissing(object: JsonObject, name: string): string {
   const instead = Object.keys(object).find((other) => {
     if (other.length > 100 || other === name || known.includes(other)) return false;
     const plain = other.toLowerCase().replaceAll('_', '');
-    return nearest(other, [name]) !== null || synonyms[name]?.test(plain) === true;
+    return closestName(other, [name]) !== null || synonyms[name]?.test(plain) === true;
   });
   if (instead !== undefined) return `${show(instead)}; rename it to "${name}"`;
   if (name in envelope || name === 'type' || name === 'in_reply_to') return `no "${name}"`;

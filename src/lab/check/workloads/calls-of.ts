@@ -9,12 +9,12 @@ export interface TracedCall extends Call {
   readonly f: string;
   /** The operation's key, or null if the workload has no keys. */
   readonly key: Json;
-  readonly asked: Json;
+  readonly input: Json;
   /** The result; null unless the outcome is `ok`. */
   readonly result: Json;
 }
 
-export interface TracedAnswer extends TracedCall {
+export interface SuccessfulCall extends TracedCall {
   readonly completed: NonNullable<Call['completed']>;
 }
 
@@ -33,21 +33,22 @@ export function callsOf(
   events.forEach((event, rank) => {
     const { process, type, f, key, value } = event;
     const moment = { rank, line: lineOf(event), index: undefined, timeNs: event.time };
-    const place = open.get(process);
-    const asked = place === undefined ? undefined : calls[place];
+    const index = open.get(process);
+    const openCall = index === undefined ? undefined : calls[index];
     if (type === 'invoke') {
-      if (asked !== undefined) throw misplaced(moment.line, event, 'already has an open operation');
+      if (openCall !== undefined)
+        throw unpairedEventError(moment.line, event, 'already has an open operation');
       const isFinal = event.final === true;
-      const call = { process, f, key, isFinal, asked: value, result: null, invoked: moment };
+      const call = { process, f, key, isFinal, input: value, result: null, invoked: moment };
       open.set(process, calls.push({ outcome: 'open', completed: undefined, ...call }) - 1);
       return;
     }
-    if (place === undefined || asked?.f !== f) {
-      throw misplaced(moment.line, event, 'has not invoked it');
+    if (index === undefined || openCall?.f !== f) {
+      throw unpairedEventError(moment.line, event, 'has not invoked it');
     }
     open.delete(process);
-    calls[place] = {
-      ...asked,
+    calls[index] = {
+      ...openCall,
       outcome: type,
       result: type === 'ok' ? value : null,
       completed: moment,
@@ -56,14 +57,21 @@ export function callsOf(
   return calls;
 }
 
-function misplaced(line: number, { process, type, f }: ClientEvent, why: string): MalformedHistory {
+function unpairedEventError(
+  line: number,
+  { process, type, f }: ClientEvent,
+  why: string,
+): MalformedHistory {
   return new MalformedHistory(line, `${type} of a ${f} by process ${process}, which ${why}`);
 }
 
 /** Returns the successful operations of type `f`. */
-export function answered(calls: readonly TracedCall[], f: string): readonly TracedAnswer[] {
+export function successfulCalls(
+  calls: readonly TracedCall[],
+  f: string,
+): readonly SuccessfulCall[] {
   return calls.filter(
-    (call): call is TracedAnswer =>
+    (call): call is SuccessfulCall =>
       call.f === f && call.outcome === 'ok' && call.completed !== undefined,
   );
 }

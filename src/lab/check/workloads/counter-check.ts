@@ -13,14 +13,14 @@ import {
   type Moment,
   type Range,
 } from '../checker/index.ts';
-import { answered, callsOf } from './calls-of.ts';
+import { callsOf, successfulCalls } from './calls-of.ts';
 import {
   describeClient,
   describeFindings,
   maxDescribed,
   nodesOf,
-  silentNodes,
   truncate,
+  unresponsiveNodes,
 } from './describe-calls.ts';
 import { textOf } from './value-text.ts';
 import type { CheckContext, ClientEvent, WorkloadResult } from './workload-definition.ts';
@@ -32,24 +32,24 @@ export function checkCounterWorkload(
   const calls = callsOf(events, context.lineOf);
   const adds: readonly CounterAdd[] = calls
     .filter(({ f }) => f === 'add')
-    .map((call) => ({ ...call, delta: numberIn(call.asked, call.invoked) }));
-  const reads: readonly CounterRead[] = answered(calls, 'read').map((call) => ({
+    .map((call) => ({ ...call, delta: numberIn(call.input, call.invoked) }));
+  const reads: readonly CounterRead[] = successfulCalls(calls, 'read').map((call) => ({
     ...call,
     value: numberIn(call.result, call.completed),
   }));
   const findings = checkCounter({ adds, reads });
   const isLinearizable = context.consistencyModels.includes('linearizable');
-  const disorder = isLinearizable ? findCounterDisorder({ adds, reads }) : null;
+  const violation = isLinearizable ? findCounterDisorder({ adds, reads }) : null;
   const wrong = [
     ...describeAnomalies(findings, context),
-    ...(disorder === null ? [] : [describeDisorder(disorder, context)]),
+    ...(violation === null ? [] : [describeViolation(violation, context)]),
   ];
-  const open =
+  const inconclusive =
     adds.length === 0
       ? []
-      : undecided(findings, silentNodes(calls, context), context, isLinearizable);
-  const verdict = wrong.length > 0 ? 'invalid' : open.length > 0 ? 'unknown' : 'valid';
-  return { verdict, reasons: [...wrong, ...open], figures: statisticsOf(findings) };
+      : inconclusiveReasons(findings, unresponsiveNodes(calls, context), context, isLinearizable);
+  const verdict = wrong.length > 0 ? 'invalid' : inconclusive.length > 0 ? 'unknown' : 'valid';
+  return { verdict, reasons: [...wrong, ...inconclusive], figures: statisticsOf(findings) };
 }
 
 /** Parses a counter value. Null counts as 0, because a node may return null for a counter that does not exist yet. */
@@ -93,18 +93,18 @@ function describeAnomalies(findings: CounterFindings, context: CheckContext): st
   ];
 }
 
-function describeDisorder(disorder: CounterDisorder, context: CheckContext): string {
-  switch (disorder.kind) {
+function describeViolation(violation: CounterDisorder, context: CheckContext): string {
+  switch (violation.kind) {
     case 'stale': {
-      const { read, acknowledged, possible } = disorder;
+      const { read, acknowledged, possible } = violation;
       return `Not linearizable: ${read.value} in the read of ${describeClient(read, context)}. Adds that were acknowledged before it began sum to ${acknowledged}; including concurrent and indeterminate adds, it must be ${showRange(possible)}.`;
     }
     case 'no-sum': {
-      const { read, possible } = disorder;
+      const { read, possible } = violation;
       return `Not linearizable: ${read.value} in the read of ${describeClient(read, context)} is within ${showRange(possible)}, but no combination of the possible adds has this sum.`;
     }
     case 'back': {
-      const { reads, possible } = disorder;
+      const { reads, possible } = violation;
       const [first, second] = reads;
       return `Not linearizable: ${describeClient(first, context)} read ${first.value} before ${describeClient(second, context)} began to read, and that read returned ${second.value}. Between the two it can only have changed by ${showRange(possible)}.`;
     }
@@ -114,7 +114,7 @@ function describeDisorder(disorder: CounterDisorder, context: CheckContext): str
 /**
  * Returns the reasons, if any, why the verdict must be `unknown` even without anomalies, such as missing final reads.
  */
-function undecided(
+function inconclusiveReasons(
   { finalReads, isDisputed }: CounterFindings,
   silent: readonly string[],
   context: CheckContext,

@@ -32,14 +32,14 @@ export function nodesOf(calls: readonly Call[], context: CheckContext): string {
 }
 
 /** Nodes that answered none of the final operations. */
-export function silentNodes(calls: readonly TracedCall[], context: CheckContext): string[] {
+export function unresponsiveNodes(calls: readonly TracedCall[], context: CheckContext): string[] {
   const final = calls.filter(({ isFinal }) => isFinal);
   const responded = new Set(
     final.filter(({ outcome }) => outcome === 'ok').map((call) => nodeOf(call, context)),
   );
-  const asked = new Set(final.map((call) => nodeOf(call, context)));
+  const queried = new Set(final.map((call) => nodeOf(call, context)));
   return context.nodes.filter(
-    (node) => asked.has(node) && !responded.has(node) && !context.silenced?.has(node),
+    (node) => queried.has(node) && !responded.has(node) && !context.silenced?.has(node),
   );
 }
 

@@ -1,7 +1,7 @@
 /** The echo workload as in Maelstrom: a node must return each string unchanged. */
 
 import { nextInteger } from '../../../raft/index.ts';
-import { answered, callsOf } from './calls-of.ts';
+import { callsOf, successfulCalls } from './calls-of.ts';
 import { describeClient, describeFindings, truncate } from './describe-calls.ts';
 import { strictProtocol } from './strict-protocol.ts';
 import { textOf } from './value-text.ts';
@@ -13,12 +13,12 @@ import type {
 } from './workload-definition.ts';
 
 function check(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
-  const echoes = answered(callsOf(events, context.lineOf), 'echo');
-  const wrong = echoes.filter(({ asked, result }) => textOf(asked) !== textOf(result));
+  const echoes = successfulCalls(callsOf(events, context.lineOf), 'echo');
+  const wrong = echoes.filter(({ input, result }) => textOf(input) !== textOf(result));
   const reasons = describeFindings(
     wrong,
     (call) =>
-      `Mismatch: ${truncate(textOf(call.asked))} came back to ${describeClient(call, context)} as ${truncate(textOf(call.result))}.`,
+      `Mismatch: ${truncate(textOf(call.input))} came back to ${describeClient(call, context)} as ${truncate(textOf(call.result))}.`,
     'mismatched echoes',
   );
   return {

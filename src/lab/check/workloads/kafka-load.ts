@@ -27,7 +27,7 @@ const maxAssigned = 8;
  * Limits for the final polls: keys per poll, and consecutive failures. The key count is large enough to hit a node's
  * response size limit, where it may drop messages.
  */
-const finalKeys = 128;
+const maxKeysPerFinalPoll = 128;
 const maxFailures = 5;
 
 /**
@@ -64,12 +64,12 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
     }
     const chance = positions.size === 0 ? firstAssignChance : assignChance;
     if (nextFraction(this.#random) < chance) {
-      return { f: 'list_committed_offsets', key: null, value: this.#drawKeys() };
+      return { f: 'list_committed_offsets', key: null, value: this.#randomKeys() };
     }
     if (nextFraction(this.#random) < 0.5) {
       return { f: 'poll', key: null, value: Object.fromEntries(positions) };
     }
-    const { key, value } = this.#pool.drawWrite();
+    const { key, value } = this.#pool.pickWrite();
     this.#keys.add(String(key));
     return { f: 'send', key: String(key), value };
   }
@@ -81,7 +81,8 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
 
   completed(client: number, operation: ClientOperation, completion: Completion): void {
     if (operation.final === true) this.#lastFinal.set(client, completion);
-    else if (completion.type === 'ok') this.#note(client, operation, completion.value ?? null);
+    else if (completion.type === 'ok')
+      this.#recordResult(client, operation, completion.value ?? null);
   }
 
   /**
@@ -90,8 +91,8 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
    */
   *finalOperations(client: number): Generator<ClientOperation> {
     const keys = [...this.#keys];
-    for (let first = 0; first < keys.length; first += finalKeys) {
-      const some = keys.slice(first, first + finalKeys);
+    for (let first = 0; first < keys.length; first += maxKeysPerFinalPoll) {
+      const some = keys.slice(first, first + maxKeysPerFinalPoll);
       yield { f: 'list_committed_offsets', key: null, value: some };
       const positions = new Map(some.map((key) => [key, 0]));
       let failures = 0;
@@ -115,7 +116,7 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
     }
   }
 
-  #note(client: number, { f, key, value: asked }: ClientOperation, value: Json): void {
+  #recordResult(client: number, { f, key, value: input }: ClientOperation, value: Json): void {
     const consumer = this.#consumerOf(client);
     if (f === 'send') raise(this.#sent, key as string, value as number);
     if (f === 'poll') {
@@ -127,13 +128,13 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
     }
     if (f === 'list_committed_offsets') {
       const { positions } = consumer;
-      const keys = asked as readonly string[];
+      const keys = input as readonly string[];
       consumer.positions = new Map(keys.map((it) => [it, positions.get(it) ?? 0]));
     }
   }
 
   /** Picks random keys to assign to a client. Sometimes includes keys with messages that no client has polled yet. */
-  #drawKeys(): readonly string[] {
+  #randomKeys(): readonly string[] {
     const keys = new Set<string>();
     if (nextInteger(this.#random, 0, 3) === 0) {
       for (const [key, offset] of this.#sent) {
@@ -141,7 +142,7 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
       }
     }
     const count = nextInteger(this.#random, 1, maxAssigned / 2 + 1);
-    for (let draws = 0; draws < count; draws++) keys.add(String(this.#pool.draw()));
+    for (let draws = 0; draws < count; draws++) keys.add(String(this.#pool.pickReadKey()));
     return [...keys];
   }
 

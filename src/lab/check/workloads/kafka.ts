@@ -108,13 +108,13 @@ function check(
 }
 
 function operationOf(call: TracedCall): KafkaOperation {
-  const { process, f, key, asked: value, result, isFinal, invoked, completed } = call;
+  const { process, f, key, input: value, result, isFinal, invoked, completed } = call;
   // An operation that never completed has an unknown outcome, like one that timed out.
   const outcome = call.outcome === 'open' ? 'info' : call.outcome;
   const isOk = outcome === 'ok';
   const base = { process, outcome, invoked, completed, isFinal };
-  const throwIfInvalid = (fault: string | null, line: number | undefined): void => {
-    if (fault !== null) throw new MalformedHistory(line, `the value of a ${f} ${fault}`);
+  const throwIfInvalid = (problem: string | null, line: number | undefined): void => {
+    if (problem !== null) throw new MalformedHistory(line, `the value of a ${f} ${problem}`);
   };
   switch (f) {
     case 'send': {

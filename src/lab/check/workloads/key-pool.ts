@@ -29,12 +29,12 @@ export class KeyPool {
   }
 
   /** Picks a random key to read. */
-  draw(): number {
+  pickReadKey(): number {
     return this.#active[this.#pickSlot()]?.key ?? 0;
   }
 
   /** Picks a random key to write, and returns it with its next unused value (1, 2 and so on). */
-  drawWrite(): { readonly key: number; readonly value: number } {
+  pickWrite(): { readonly key: number; readonly value: number } {
     const slot = this.#pickSlot();
     const active = this.#active[slot];
     if (active === undefined)

@@ -59,11 +59,11 @@ export class LinKvWorkload implements Workload<Operation> {
     const { key } = this.#groupOf(client);
     const isReader = client % this.#groupSize < this.#groupSize / 2;
     if (isReader) return { f: 'read', key, value: null };
-    const draw = (): number => nextInteger(this.#random, 0, valueCount);
+    const randomValue = (): number => nextInteger(this.#random, 0, valueCount);
     // Two compare-and-sets for each write.
     return nextInteger(this.#random, 0, 3) === 0
-      ? { f: 'write', key, value: draw() }
-      : { f: 'cas', key, value: [draw(), draw()] };
+      ? { f: 'write', key, value: randomValue() }
+      : { f: 'cas', key, value: [randomValue(), randomValue()] };
   }
 
   /**

@@ -10,14 +10,14 @@ import {
   type SetFindings,
   type SetRead,
 } from '../checker/index.ts';
-import { answered, callsOf, type TracedAnswer } from './calls-of.ts';
+import { callsOf, type SuccessfulCall, successfulCalls } from './calls-of.ts';
 import {
   describeClient,
   describeFindings,
   nodesOf,
   showMs,
-  silentNodes,
   truncate,
+  unresponsiveNodes,
 } from './describe-calls.ts';
 import { textOf } from './value-text.ts';
 import type { CheckContext, ClientEvent, WorkloadResult } from './workload-definition.ts';
@@ -37,33 +37,37 @@ interface Reason {
 export function checkSetWorkload(
   events: readonly ClientEvent[],
   context: CheckContext,
-  words: SetTerms,
+  terms: SetTerms,
 ): WorkloadResult {
   const calls = callsOf(events, context.lineOf);
   const adds: readonly SetAdd[] = calls
-    .filter(({ f }) => f === words.add)
-    .map((call) => ({ ...call, element: textOf(call.asked) }));
-  const reads: readonly SetRead[] = answered(calls, 'read').map((call) => ({
+    .filter(({ f }) => f === terms.add)
+    .map((call) => ({ ...call, element: textOf(call.input) }));
+  const reads: readonly SetRead[] = successfulCalls(calls, 'read').map((call) => ({
     ...call,
     elements: elementsIn(call).map(textOf),
   }));
   const findings = checkGrowOnlySet({ adds, reads });
   const isLinearizable = context.consistencyModels.includes('linearizable');
-  const disorder = isLinearizable ? findSetDisorder({ adds, reads }) : null;
+  const violation = isLinearizable ? findSetDisorder({ adds, reads }) : null;
   const reasons: readonly Reason[] = [
-    ...describeAnomalies(findings, context, words).map(
+    ...describeAnomalies(findings, context, terms).map(
       (text) => ({ verdict: 'invalid', text }) as const,
     ),
-    ...(disorder === null
+    ...(violation === null
       ? []
-      : [{ verdict: 'invalid', text: describeDisorder(disorder, context, words) } as const]),
-    ...undecided(findings, silentNodes(calls, context), { context, words, isLinearizable }),
+      : [{ verdict: 'invalid', text: describeViolation(violation, context, terms) } as const]),
+    ...inconclusiveReasons(findings, unresponsiveNodes(calls, context), {
+      context,
+      terms,
+      isLinearizable,
+    }),
   ];
   const verdicts = reasons.map(({ verdict }) => verdict);
   return {
     verdict: verdicts.includes('invalid') ? 'invalid' : (verdicts[0] ?? 'valid'),
     reasons: reasons.map(({ text }) => text),
-    figures: statisticsOf(findings, words),
+    figures: statisticsOf(findings, terms),
   };
 }
 
@@ -79,7 +83,7 @@ export function setClaim(
 }
 
 /** Returns the elements in a read result. Null counts as empty, because Go encodes nil slices as null. */
-function elementsIn({ result, completed }: TracedAnswer): readonly Json[] {
+function elementsIn({ result, completed }: SuccessfulCall): readonly Json[] {
   if (Array.isArray(result)) return result;
   if (result === null) return [];
   throw new MalformedHistory(
@@ -91,12 +95,12 @@ function elementsIn({ result, completed }: TracedAnswer): readonly Json[] {
 function describeAnomalies(
   findings: SetFindings,
   context: CheckContext,
-  words: SetTerms,
+  terms: SetTerms,
 ): string[] {
   const { lost, unexpected, duplicated } = findings;
-  const { noun } = words;
-  const asked = (adds: readonly SetAdd[]): string =>
-    adds.map((add) => `${endings[add.outcome]} ${describeClient(add, context)}`).join(', ');
+  const { noun } = terms;
+  const describeAdds = (adds: readonly SetAdd[]): string =>
+    adds.map((add) => `${outcomePhrases[add.outcome]} ${describeClient(add, context)}`).join(', ');
   return [
     ...describeFindings(
       lost,
@@ -110,7 +114,7 @@ function describeAnomalies(
           isKnownByReads && firstSeen !== null
             ? `; read by ${describeClient(firstSeen, context)}`
             : '';
-        return `Lost: ${noun} ${truncate(element)}, ${asked(adds)}${seen}. It is missing in the final reads of ${nodesOf(missingIn, context)}; ${had}.`;
+        return `Lost: ${noun} ${truncate(element)}, ${describeAdds(adds)}${seen}. It is missing in the final reads of ${nodesOf(missingIn, context)}; ${had}.`;
       },
       `${noun}s lost`,
     ),
@@ -121,8 +125,8 @@ function describeAnomalies(
           why === 'never-added'
             ? 'it was never added'
             : why === 'failed'
-              ? `it was definitely ${asked(adds)}`
-              : `it was added only later, ${asked(adds)}`
+              ? `it was definitely ${describeAdds(adds)}`
+              : `it was added only later, ${describeAdds(adds)}`
         }.`,
       `unexpected ${noun}s`,
     ),
@@ -135,56 +139,56 @@ function describeAnomalies(
   ];
 }
 
-const endings: { readonly [O in SetAdd['outcome']]: string } = {
+const outcomePhrases: { readonly [O in SetAdd['outcome']]: string } = {
   ok: 'acknowledged to',
   fail: 'rejected for',
   info: 'with an unknown outcome for',
   open: 'still pending for',
 };
 
-function describeDisorder(
-  disorder: SetDisorder,
+function describeViolation(
+  violation: SetDisorder,
   context: CheckContext,
   { noun }: SetTerms,
 ): string {
   const clientOf = (call: SetAdd | SetRead): string => describeClient(call, context);
-  switch (disorder.kind) {
+  switch (violation.kind) {
     case 'stale': {
-      const { add, read } = disorder;
+      const { add, read } = violation;
       return `Not linearizable: ${noun} ${truncate(add.element)} was acknowledged to ${clientOf(add)} before ${clientOf(read)} began to read, and that read did not find it.`;
     }
     case 'back': {
-      const { reads, element } = disorder;
+      const { reads, element } = violation;
       return `Not linearizable: ${clientOf(reads[0])} read ${noun} ${truncate(element)} before ${clientOf(reads[1])} began to read, and that read did not find it.`;
     }
     case 'apart': {
-      const { reads, elements } = disorder;
+      const { reads, elements } = violation;
       return `Not linearizable: ${clientOf(reads[0])} read ${noun} ${truncate(elements[0])} and not ${truncate(elements[1])}, ${clientOf(reads[1])} ${truncate(elements[1])} and not ${truncate(elements[0])}.`;
     }
     case 'overtaken': {
-      const { adds, read } = disorder;
+      const { adds, read } = violation;
       return `Not linearizable: ${noun} ${truncate(adds[0].element)} was acknowledged to ${clientOf(adds[0])} before ${clientOf(adds[1])} began to add ${truncate(adds[1].element)}; and ${clientOf(read)} read the second without the first.`;
     }
     case 'early': {
-      const { add, read } = disorder;
+      const { add, read } = violation;
       return `Not linearizable: ${clientOf(read)} read ${noun} ${truncate(add.element)} before ${clientOf(add)} began to add it.`;
     }
   }
 }
 
-interface Setting {
+interface ReasonContext {
   readonly context: CheckContext;
-  readonly words: SetTerms;
+  readonly terms: SetTerms;
   readonly isLinearizable: boolean;
 }
 
 /**
  * Returns the reasons, if any, why the verdict must be `unknown` even without anomalies, such as missing final reads.
  */
-function undecided(
+function inconclusiveReasons(
   { finalReads, disputed, attempted }: SetFindings,
   silent: readonly string[],
-  { context, words: { noun }, isLinearizable }: Setting,
+  { context, terms: { noun }, isLinearizable }: ReasonContext,
 ): Reason[] {
   const texts: string[] = [];
   // A linearizable set needs no final read, because each read must include all earlier adds.

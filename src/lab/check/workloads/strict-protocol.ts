@@ -39,8 +39,8 @@ export function strictProtocol(exchanges: {
       validateReplyFields(reply, type, name === undefined ? [] : [name]);
       if (name === undefined) return { type: 'ok' };
       const value = reply[name] as Json;
-      const fault = validate?.(value, operation) ?? null;
-      if (fault !== null) throw new MalformedReply(`"${name}" of ${type} ${fault}`);
+      const problem = validate?.(value, operation) ?? null;
+      if (problem !== null) throw new MalformedReply(`"${name}" of ${type} ${problem}`);
       return { type: 'ok', value };
     },
     unanswered: (operation, why) => ({

@@ -56,8 +56,8 @@ export class TransactionWorkload implements Workload<ClientOperation> {
   replaceProcess(): void {}
 
   #step(): Step {
-    if (nextFraction(this.#random) < 0.5) return ['r', this.#pool.draw(), null];
-    const { key, value } = this.#pool.drawWrite();
+    if (nextFraction(this.#random) < 0.5) return ['r', this.#pool.pickReadKey(), null];
+    const { key, value } = this.#pool.pickWrite();
     return [this.#writeVerb, key, value];
   }
 }
@@ -104,8 +104,8 @@ export function transactionWorkload<Read>(kind: TransactionKind<Read>): Workload
 
 /** Returns the consistency models to check. Defaults to strict serializability, as Maelstrom does. */
 function modelsOf({ consistencyModels }: Pick<CheckContext, 'consistencyModels'>): ModelName[] {
-  const asked = consistencyModels.flatMap((name) => modelNamed(name) ?? []);
-  return asked.length > 0 ? [...new Set(asked)] : ['strict-serializable'];
+  const requested = consistencyModels.flatMap((name) => modelNamed(name) ?? []);
+  return requested.length > 0 ? [...new Set(requested)] : ['strict-serializable'];
 }
 
 /**
@@ -129,10 +129,10 @@ function mayAnswerAlone(
  */
 function validateReply<Read>(
   kind: TransactionKind<Read>,
-  asked: Json,
+  requested: Json,
   result: Json,
 ): string | null {
-  const steps = asked as readonly Step[];
+  const steps = requested as readonly Step[];
   if (!Array.isArray(result)) return 'is not an array';
   if (result.length !== steps.length) {
     return `has ${result.length} steps, but the request had ${steps.length}`;
@@ -175,15 +175,18 @@ const shortVerbs: ReadonlyMap<Json, string> = new Map([
 ]);
 
 /** Whether a reply has the steps of the request, apart from the values that were read. */
-function matchesRequest(value: Json, asked: Json): boolean {
+function matchesRequest(value: Json, requested: Json): boolean {
   // Some tools record a null invocation value, and list the transaction's operations only in the completion event.
-  if (!Array.isArray(asked) || !Array.isArray(value)) return asked === null;
+  if (!Array.isArray(requested) || !Array.isArray(value)) return requested === null;
   const stepOf = (step: Json): string => {
     const [verb = null, key = null, operand = null] = Array.isArray(step) ? step : [];
     const isRead = verb === 'r' || verb === 'read';
     return canonicalJson([verb, key, isRead ? null : operand]);
   };
-  return asked.length === value.length && asked.every((it, at) => stepOf(it) === stepOf(value[at]));
+  return (
+    requested.length === value.length &&
+    requested.every((it, at) => stepOf(it) === stepOf(value[at]))
+  );
 }
 
 function transactionOf<Read>(kind: TransactionKind<Read>, call: TracedCall): Transaction<Read> {
@@ -191,26 +194,25 @@ function transactionOf<Read>(kind: TransactionKind<Read>, call: TracedCall): Tra
   // A transaction that never completed has an unknown outcome, like one that timed out.
   const outcome = call.outcome === 'open' ? 'info' : call.outcome;
   const isOk = outcome === 'ok';
-  const value = isOk ? call.result : call.asked;
-  const fault = (problem: string): never => {
+  const value = isOk ? call.result : call.input;
+  const fail = (problem: string): never => {
     throw new MalformedHistory((isOk ? completed : invoked)?.line, problem);
   };
-  if (!Array.isArray(value)) return fault('a transaction must be an array of steps');
+  if (!Array.isArray(value)) return fail('a transaction must be an array of steps');
   const operations = value.map((step: Json): Transaction<Read>['operations'][number] => {
     if (!Array.isArray(step) || step.length !== 3)
-      return fault('a step must be a three-element array');
+      return fail('a step must be a three-element array');
     const [rawVerb, key, operand] = step as unknown as Step;
     const verb = shortVerbs.get(rawVerb) ?? rawVerb;
     if (verb === kind.writeVerb) return { kind: 'write', key: textOf(key), value: textOf(operand) };
-    if (verb !== 'r')
-      return fault(`a step must be "r" or "${kind.writeVerb}", not ${textOf(verb)}`);
+    if (verb !== 'r') return fail(`a step must be "r" or "${kind.writeVerb}", not ${textOf(verb)}`);
     if (!isOk) return { kind: 'read', key: textOf(key), value: undefined };
     const read = kind.readOf(operand);
-    if (read === undefined) return fault(`a read must be ${kind.expected}, not ${textOf(operand)}`);
+    if (read === undefined) return fail(`a read must be ${kind.expected}, not ${textOf(operand)}`);
     return { kind: 'read', key: textOf(key), value: read };
   });
-  if (isOk && !matchesRequest(value, call.asked)) {
-    return fault(`the steps of the response do not match the request in line ${invoked.line}`);
+  if (isOk && !matchesRequest(value, call.input)) {
+    return fail(`the steps of the response do not match the request in line ${invoked.line}`);
   }
   return { process, outcome, invoked, completed, operations };
 }

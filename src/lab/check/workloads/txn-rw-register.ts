@@ -10,7 +10,7 @@ export const txnRwRegister: WorkloadDefinition = transactionWorkload<string | nu
   writeVerb: 'w',
   readOf: (value) => (value === null ? null : textOf(value)),
   expected: 'a value',
-  check: (transactions, models) => checkRwRegister(withoutFirstZeros(transactions), models),
+  check: (transactions, models) => checkRwRegister(treatDefaultZerosAsNull(transactions), models),
   // Register reads reveal only part of the version order, so passing the check does not prove that the models hold.
   claimOf: (models) => `nothing in the history contradicts that it is ${models}`,
 });
@@ -21,7 +21,9 @@ export const txnRwRegister: WorkloadDefinition = transactionWorkload<string | nu
  *
  * @throws MalformedHistory when null is written, because a read of null means that the key was never written
  */
-function withoutFirstZeros(transactions: readonly RegisterTransaction[]): RegisterTransaction[] {
+function treatDefaultZerosAsNull(
+  transactions: readonly RegisterTransaction[],
+): RegisterTransaction[] {
   const written = new Set<string>();
   for (const { operations, invoked } of transactions) {
     for (const { kind, key, value } of operations) {

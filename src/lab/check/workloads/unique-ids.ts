@@ -1,7 +1,7 @@
 /** The unique-ids workload: nodes generate ids, and no id may occur twice. */
 
 import { findRepeatedIds } from '../checker/index.ts';
-import { answered, callsOf } from './calls-of.ts';
+import { callsOf, successfulCalls } from './calls-of.ts';
 import { describeClient, describeFindings, maxDescribed, truncate } from './describe-calls.ts';
 import { strictProtocol } from './strict-protocol.ts';
 import { textOf } from './value-text.ts';
@@ -13,11 +13,11 @@ import type {
 } from './workload-definition.ts';
 
 function check(events: readonly ClientEvent[], context: CheckContext): WorkloadResult {
-  const given = answered(callsOf(events, context.lineOf), 'generate').map((call) => ({
+  const generated = successfulCalls(callsOf(events, context.lineOf), 'generate').map((call) => ({
     ...call,
     id: textOf(call.result),
   }));
-  const repeated = findRepeatedIds(given);
+  const repeated = findRepeatedIds(generated);
   const reasons = describeFindings(
     repeated,
     ({ id, calls }) => {
@@ -31,7 +31,7 @@ function check(events: readonly ClientEvent[], context: CheckContext): WorkloadR
   return {
     verdict: repeated.length > 0 ? 'invalid' : 'valid',
     reasons,
-    figures: { 'ids given out': given.length, 'given out more than once': repeated.length },
+    figures: { 'ids given out': generated.length, 'given out more than once': repeated.length },
   };
 }
 

@@ -3,18 +3,18 @@
  * bracketed groups are elided instead: `{:valid? false, :error-types (:lost-write), :lost-write {…}}`.
  */
 
-const closingOf: { readonly [opening: string]: string } = { '{': '}', '[': ']', '(': ')' };
+const closingBrackets: { readonly [opening: string]: string } = { '{': '}', '[': ']', '(': ')' };
 
 /** Length limits for nested bracketed groups, tried in order until the message fits. -1 elides every group. */
-const partLengths = [200, 100, 50, 25, 0, -1];
+const groupLengthLimits = [200, 100, 50, 25, 0, -1];
 
 /** Shortens `text` to at most `maxLength` characters. */
 export function abbreviate(text: string, maxLength: number): string {
   if (text.length <= maxLength) return text;
   const ends = groupEnds(text);
   let shown = '';
-  for (const length of partLengths) {
-    shown = withoutLongParts(text, ends, length, maxLength);
+  for (const length of groupLengthLimits) {
+    shown = elideLongGroups(text, ends, length, maxLength);
     if (shown.length <= maxLength) return shown;
   }
   // The text is too long even without its data, so truncate it.
@@ -33,18 +33,19 @@ function groupEnds(text: string): ReadonlyMap<number, number> {
     if (character === '"' && open.length > 0) isQuoted = !isQuoted;
     if (isQuoted) {
       if (character === '\\') at++;
-    } else if (character in closingOf) open.push(at);
-    else if (character === closingOf[text[open.at(-1) ?? at] ?? '']) ends.set(open.pop() ?? at, at);
+    } else if (character in closingBrackets) open.push(at);
+    else if (character === closingBrackets[text[open.at(-1) ?? at] ?? ''])
+      ends.set(open.pop() ?? at, at);
   }
   for (const begin of open) ends.set(begin, text.length - 1);
   return ends;
 }
 
 /** Replaces long bracketed groups with an ellipsis. Stops once the result exceeds `maxLength` characters. */
-function withoutLongParts(
+function elideLongGroups(
   text: string,
   ends: ReadonlyMap<number, number>,
-  partLength: number,
+  groupLengthLimit: number,
   maxLength: number,
 ): string {
   let shown = '';
@@ -52,13 +53,13 @@ function withoutLongParts(
   for (let at = 0; at < text.length && shown.length <= maxLength; at++) {
     const character = text[at] ?? '';
     const end = ends.get(at);
-    const isPart = at < outerEnd || partLength < 0;
-    if (end !== undefined && isPart && end - at >= partLength) {
-      shown += `${character}…${closingOf[character]}`;
+    const canElide = at < outerEnd || groupLengthLimit < 0;
+    if (end !== undefined && canElide && end - at >= groupLengthLimit) {
+      shown += `${character}…${closingBrackets[character]}`;
       at = end;
       continue;
     }
-    if (end !== undefined && !isPart) outerEnd = end;
+    if (end !== undefined && !canElide) outerEnd = end;
     shown += character;
   }
   return shown;

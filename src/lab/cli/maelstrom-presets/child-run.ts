@@ -20,21 +20,21 @@ export interface ChildResult {
  * Forwards Ctrl-C to the current run; a second Ctrl-C kills it. The child has its own process group, so that it does
  * not also receive the signal from the terminal.
  */
-export class Interrupt {
+export class InterruptForwarder {
   #child: ChildProcess | null = null;
-  #times = 0;
+  #signalCount = 0;
 
   get isRaised(): boolean {
-    return this.#times > 0;
+    return this.#signalCount > 0;
   }
 
   raise(): void {
-    this.#times++;
+    this.#signalCount++;
     const pid = this.#child?.pid;
     if (pid === undefined) return;
     try {
       // First signal only the child, so that it can stop its nodes. The second time, kill its process group.
-      if (this.#times === 1) process.kill(pid, 'SIGINT');
+      if (this.#signalCount === 1) process.kill(pid, 'SIGINT');
       else process.kill(-pid, 'SIGKILL');
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
@@ -48,7 +48,7 @@ export class Interrupt {
 
 export function runChild(
   command: Command,
-  interrupt: Interrupt,
+  interrupt: InterruptForwarder,
   onLine: (line: string) => void,
 ): Promise<ChildResult> {
   const child = spawn(command.file, command.args, {
@@ -79,7 +79,7 @@ export function runChild(
         tail,
         findings: {
           nodeWarnings: [...out.nodeWarnings, ...err.nodeWarnings],
-          others: [...out.others, ...err.others],
+          otherWarnings: [...out.otherWarnings, ...err.otherWarnings],
         },
       });
     };

@@ -20,8 +20,8 @@ export interface Command {
 }
 
 /** Returns a preset's flags, followed by the user's overrides. */
-export function flagsOf(preset: Preset, { moreFlags }: Selection): readonly string[] {
-  return [...preset.flags, ...moreFlags];
+export function flagsOf(preset: Preset, { extraFlags }: Selection): readonly string[] {
+  return [...preset.flags, ...extraFlags];
 }
 
 /**

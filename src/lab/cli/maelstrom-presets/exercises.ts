@@ -6,15 +6,15 @@ function exercise(
   number: string,
   workload: string,
   flags: string,
-  about: string,
-  more: Pick<Preset, 'goals' | 'isBeyondRaft'> = {},
+  description: string,
+  more: Pick<Preset, 'goals' | 'needsTotalAvailability'> = {},
 ): Preset {
-  return { name: `glomers-${number}`, about, workload, flags: flags.split(' '), ...more };
+  return { name: `glomers-${number}`, description, workload, flags: flags.split(' '), ...more };
 }
 
 const smallBroadcast = '--time-limit 20 --rate 10';
 const largeBroadcast = '--node-count 25 --time-limit 20 --rate 100 --latency 100';
-const busy = '--concurrency 2n --time-limit 20 --rate 1000';
+const highLoad = '--concurrency 2n --time-limit 20 --rate 1000';
 const totallyAvailable = '--availability total --nemesis partition';
 
 export const exercises: readonly Preset[] = [
@@ -24,7 +24,7 @@ export const exercises: readonly Preset[] = [
     'unique-ids',
     `--node-count 3 --time-limit 30 --rate 1000 ${totallyAvailable}`,
     'unique ids, totally available',
-    { isBeyondRaft: true },
+    { needsTotalAvailability: true },
   ),
   exercise('3a', 'broadcast', `--node-count 1 ${smallBroadcast}`, 'broadcast on one node'),
   exercise('3b', 'broadcast', `--node-count 5 ${smallBroadcast}`, 'broadcast on five nodes'),
@@ -52,33 +52,38 @@ export const exercises: readonly Preset[] = [
     '--node-count 3 --rate 100 --time-limit 20 --nemesis partition',
     'a grow-only counter with partitions',
   ),
-  exercise('5a', 'kafka', `--node-count 1 ${busy}`, 'a Kafka-style log on one node'),
-  exercise('5b', 'kafka', `--node-count 2 ${busy}`, 'a Kafka-style log on two nodes'),
-  exercise('5c', 'kafka', `--node-count 2 ${busy}`, 'an efficient Kafka-style log on two nodes'),
+  exercise('5a', 'kafka', `--node-count 1 ${highLoad}`, 'a Kafka-style log on one node'),
+  exercise('5b', 'kafka', `--node-count 2 ${highLoad}`, 'a Kafka-style log on two nodes'),
+  exercise(
+    '5c',
+    'kafka',
+    `--node-count 2 ${highLoad}`,
+    'an efficient Kafka-style log on two nodes',
+  ),
   exercise(
     '6a',
     'txn-rw-register',
-    `--node-count 1 ${busy} --consistency-models read-uncommitted --availability total`,
+    `--node-count 1 ${highLoad} --consistency-models read-uncommitted --availability total`,
     'transactions on one node, totally available',
   ),
   exercise(
     '6b',
     'txn-rw-register',
-    `--node-count 2 ${busy} --consistency-models read-uncommitted`,
+    `--node-count 2 ${highLoad} --consistency-models read-uncommitted`,
     'transactions on two nodes, read uncommitted',
   ),
   exercise(
     '6b-partition',
     'txn-rw-register',
-    `--node-count 2 ${busy} --consistency-models read-uncommitted ${totallyAvailable}`,
+    `--node-count 2 ${highLoad} --consistency-models read-uncommitted ${totallyAvailable}`,
     'transactions with partitions, read uncommitted and totally available',
-    { isBeyondRaft: true },
+    { needsTotalAvailability: true },
   ),
   exercise(
     '6c',
     'txn-rw-register',
-    `--node-count 2 ${busy} --consistency-models read-committed ${totallyAvailable}`,
+    `--node-count 2 ${highLoad} --consistency-models read-committed ${totallyAvailable}`,
     'transactions with partitions, read committed and totally available',
-    { isBeyondRaft: true },
+    { needsTotalAvailability: true },
   ),
 ];

@@ -9,7 +9,7 @@ interface Fields {
   readonly [name: string]: unknown;
 }
 
-const verdicts: { readonly [said: string]: Verdict } = {
+const verdicts: { readonly [harnessVerdict: string]: Verdict } = {
   valid: 'valid',
   invalid: 'invalid',
   unknown: 'unknown',
@@ -42,7 +42,7 @@ export function readHarnessOutcome(files: RunFiles): Results {
       typeof invoked === 'number' && typeof ok === 'number'
         ? { count: invoked, ok, fail: Number(fail ?? 0), info: Number(info ?? 0) }
         : null,
-    okShare: numberOrNull(statistics['availability']),
+    okFraction: numberOrNull(statistics['availability']),
     latencyMs: typeof median === 'number' && typeof p99 === 'number' ? { median, p99 } : null,
     messagesPerOperation: numberOrNull(
       fieldsOf(statistics['messages'])['serverMessagesPerOperation'],

@@ -26,15 +26,15 @@ maelstrom/run --bench … needs none of these: it runs the same presets under th
  * @throws UsageError with installation instructions, if Maelstrom is not found
  */
 export function findMaelstrom(env: Environment): string {
-  const given = env['MAELSTROM'] ?? '';
-  if (given !== '') {
-    const path = isDirectory(given) ? join(given, 'maelstrom') : given;
+  const configured = env['MAELSTROM'] ?? '';
+  if (configured !== '') {
+    const path = isDirectory(configured) ? join(configured, 'maelstrom') : configured;
     if (isExecutable(path)) return resolve(path);
     throw new UsageError(
-      `MAELSTROM=${given}: ${path} is not an executable file.\n${installInstructions}`,
+      `MAELSTROM=${configured}: ${path} is not an executable file.\n${installInstructions}`,
     );
   }
-  const found = onPath('maelstrom', env);
+  const found = findOnPath('maelstrom', env);
   if (found !== null) return found;
   throw new UsageError(
     `Maelstrom was not found: MAELSTROM is not set, and there is no maelstrom on PATH.\n${installInstructions}`,
@@ -49,31 +49,31 @@ export function findMaelstrom(env: Environment): string {
 export function checkDependencies(env: Environment): readonly string[] {
   const missing = [javaProblem(env), gnuplotProblem(env)].filter((problem) => problem !== null);
   if (missing.length > 0) throw new UsageError(missing.join('\n'));
-  if (onPath('dot', env) !== null) return [];
+  if (findOnPath('dot', env) !== null) return [];
   return [
     'dot is missing, which Maelstrom needs to draw transaction anomalies; on Debian: apt install graphviz',
   ];
 }
 
 function javaProblem(env: Environment): string | null {
-  const wanted = `Maelstrom needs a JDK, ${minJavaVersion} or newer; on Debian: apt install openjdk-17-jdk-headless`;
-  if (onPath('java', env) === null) return `java is missing. ${wanted}`;
+  const requirement = `Maelstrom needs a JDK, ${minJavaVersion} or newer; on Debian: apt install openjdk-17-jdk-headless`;
+  if (findOnPath('java', env) === null) return `java is missing. ${requirement}`;
   const { stdout, stderr, status } = spawnSync('java', ['-version'], { encoding: 'utf8', env });
   const text = `${stderr ?? ''}${stdout ?? ''}`;
   const version = /version "(?:1\.)?(\d+)/.exec(text)?.[1];
   if (status !== 0 || version === undefined) {
-    return `cannot parse the output of java -version: ${text.trim().slice(0, 200)}. ${wanted}`;
+    return `cannot parse the output of java -version: ${text.trim().slice(0, 200)}. ${requirement}`;
   }
-  return Number(version) < minJavaVersion ? `java is version ${version}. ${wanted}` : null;
+  return Number(version) < minJavaVersion ? `java is version ${version}. ${requirement}` : null;
 }
 
 /** Returns an error message if gnuplot is missing. Without plots, Jepsen reports every run as "unknown". */
 function gnuplotProblem(env: Environment): string | null {
-  if (onPath('gnuplot', env) !== null) return null;
+  if (findOnPath('gnuplot', env) !== null) return null;
   return 'gnuplot is missing, and without it the verdict of every run is unknown; on Debian: apt install gnuplot';
 }
 
-function onPath(program: string, env: Environment): string | null {
+function findOnPath(program: string, env: Environment): string | null {
   for (const directory of (env['PATH'] ?? '').split(delimiter)) {
     const path = join(directory === '' ? '.' : directory, program);
     if (isExecutable(path)) return resolve(path);

@@ -8,7 +8,7 @@
 import { abbreviate } from './abbreviate.ts';
 
 /** The maximum number of distinct warnings whose text is kept. Further warnings are only counted. */
-const maxDistinct = 20;
+const maxDistinctWarnings = 20;
 /** The maximum number of lines kept per log entry. The error message precedes the stack trace. */
 const maxEntryLines = 60;
 const maxLineLength = 2000;
@@ -24,7 +24,7 @@ export interface LogFindings {
   /** Warnings that indicate a bug in a node. */
   readonly nodeWarnings: readonly Warning[];
   /** All other warnings, such as failed plots, client timeouts and JVM warnings. */
-  readonly others: readonly Warning[];
+  readonly otherWarnings: readonly Warning[];
 }
 
 interface Entry {
@@ -52,19 +52,19 @@ const nodeLoggers = ['maelstrom.process', 'maelstrom.net', 'maelstrom.db', 'mael
 const nodeErrorPattern =
   /not well-formed JSON|Malformed (?:network message|RPC response)|Invalid (?:dest|source) for message|No (?:source|destination) for message|No such node in network|Node \S+ crashed with exit status|:node-crashed|:init-failed|Expected (?:an init_ok|node \S+ to respond)/;
 
-const receiverGone = /Invalid dest for message|No such node in network/;
+const missingRecipientPattern = /Invalid dest for message|No such node in network/;
 
 /** Parses Maelstrom's log line by line, in console or file format. */
 export class LogReader {
   #entry: Entry | null = null;
   /** Whether the test is shutting down. During shutdown, messages to a stopped client or node are expected. */
-  #isOver = false;
+  #isShuttingDown = false;
   /** Warnings about missing recipients since the last operation. They are harmless if the run has ended. */
-  readonly #undecided: Entry[] = [];
+  readonly #unclassified: Entry[] = [];
   /** Nodes that the nemesis has killed. Their last output line may be truncated. */
   readonly #killed = new Set<string>();
   readonly #nodeWarnings = new Map<string, number>();
-  readonly #others = new Map<string, number>();
+  readonly #otherWarnings = new Map<string, number>();
 
   push(line: string): void {
     const [, level, thread, logger, text] = consoleEntry.exec(line) ?? fileEntry.exec(line) ?? [];
@@ -73,57 +73,60 @@ export class LogReader {
       if (lines.length < maxEntryLines) lines.push(line.slice(0, maxLineLength));
       return;
     }
-    this.#close();
+    this.#finishEntry();
     this.#entry = { level, thread, logger, lines: [(text ?? '').slice(0, maxLineLength)] };
     if (logger === 'maelstrom.db') this.#trackLifecycle(text ?? '');
-    if (thread.startsWith('jepsen worker')) this.#decide(this.#nodeWarnings);
+    if (thread.startsWith('jepsen worker')) this.#classifyPending(this.#nodeWarnings);
     if (logger === 'jepsen.core' && text?.startsWith('Run complete')) {
       // Jepsen closes its clients before it logs "Run complete", so the pending missing-recipient warnings are
       // harmless.
-      this.#decide(this.#others);
-      this.#isOver = true;
+      this.#classifyPending(this.#otherWarnings);
+      this.#isShuttingDown = true;
     }
   }
 
   #trackLifecycle(text: string): void {
     const [, what, node = ''] = /^(Setting up|Killing|Tearing down) (\S+)/.exec(text) ?? [];
     if (what === 'Killing') this.#killed.add(node);
-    if (what === 'Tearing down') this.#isOver = true;
+    if (what === 'Tearing down') this.#isShuttingDown = true;
     if (what === 'Setting up') {
       this.#killed.delete(node);
-      this.#isOver = false;
+      this.#isShuttingDown = false;
     }
   }
 
   /** Returns the collected warnings. Call this once, after the last line. */
   findings(): LogFindings {
-    this.#close();
-    this.#decide(this.#nodeWarnings);
-    return { nodeWarnings: warningsIn(this.#nodeWarnings), others: warningsIn(this.#others) };
+    this.#finishEntry();
+    this.#classifyPending(this.#nodeWarnings);
+    return {
+      nodeWarnings: warningsIn(this.#nodeWarnings),
+      otherWarnings: warningsIn(this.#otherWarnings),
+    };
   }
 
-  #close(): void {
+  #finishEntry(): void {
     const entry = this.#entry;
     this.#entry = null;
     if (entry === null || !['WARN', 'ERROR', 'FATAL'].includes(entry.level)) return;
     const text = entry.lines.join('\n');
     const node = /^(\S+) stdout$/.exec(entry.thread)?.[1] ?? '';
-    const isRecipientMissing = receiverGone.test(text);
-    const isCutOff = /not well-formed JSON/.test(text) && this.#killed.has(node);
-    if (!isNodeWarning(entry) || isCutOff || (isRecipientMissing && this.#isOver))
-      count(entry, this.#others);
-    else if (isRecipientMissing) this.#undecided.push(entry);
+    const isRecipientMissing = missingRecipientPattern.test(text);
+    const isTruncated = /not well-formed JSON/.test(text) && this.#killed.has(node);
+    if (!isNodeWarning(entry) || isTruncated || (isRecipientMissing && this.#isShuttingDown))
+      count(entry, this.#otherWarnings);
+    else if (isRecipientMissing) this.#unclassified.push(entry);
     else count(entry, this.#nodeWarnings);
   }
 
-  #decide(counts: Map<string, number>): void {
-    for (const entry of this.#undecided.splice(0)) count(entry, counts);
+  #classifyPending(counts: Map<string, number>): void {
+    for (const entry of this.#unclassified.splice(0)) count(entry, counts);
   }
 }
 
 function count(entry: Entry, counts: Map<string, number>): void {
   const text = summary(entry);
-  const isKept = counts.has(text) || counts.size < maxDistinct;
+  const isKept = counts.has(text) || counts.size < maxDistinctWarnings;
   const key = isKept ? text : 'further distinct warnings';
   counts.set(key, (counts.get(key) ?? 0) + 1);
 }
@@ -140,10 +143,10 @@ function isNodeWarning({ thread, logger, lines }: Entry): boolean {
 function summary({ thread, logger, lines }: Entry): string {
   const trace = lines.findIndex((line) => stackFrame.test(line));
   const message = lines.slice(0, trace < 0 ? lines.length : trace).join(' ');
-  return `${thread} (${logger}): ${inOneLine(message)}`;
+  return `${thread} (${logger}): ${toOneLine(message)}`;
 }
 
-function inOneLine(text: string): string {
+function toOneLine(text: string): string {
   return abbreviate(text.replace(/\s+/g, ' ').trim(), maxSummaryLength);
 }
 
@@ -154,7 +157,7 @@ function warningsIn(counts: ReadonlyMap<string, number>): Warning[] {
 /** Extracts the node error from an exception message. Returns null if there is none. */
 export function extractNodeError(text: string): string | null {
   const at = text.search(nodeErrorPattern);
-  return at < 0 ? null : inOneLine(text.slice(at));
+  return at < 0 ? null : toOneLine(text.slice(at));
 }
 
 /** Returns the warnings in a complete log. */
@@ -171,5 +174,8 @@ export function mergeFindings(a: LogFindings, b: LogFindings): LogFindings {
     for (const { text, times } of more) counts.set(text, Math.max(times, counts.get(text) ?? 0));
     return warningsIn(counts);
   };
-  return { nodeWarnings: merge(a.nodeWarnings, b.nodeWarnings), others: merge(a.others, b.others) };
+  return {
+    nodeWarnings: merge(a.nodeWarnings, b.nodeWarnings),
+    otherWarnings: merge(a.otherWarnings, b.otherWarnings),
+  };
 }

@@ -5,7 +5,7 @@ import { checkHistory, MalformedHistory, readJepsenHistory } from '../../check/c
 import { linKv } from '../../check/workloads/lin-kv.ts';
 import { countByName } from '../../ground/collections.ts';
 import { detectWorkload } from '../../run/recorded/detect-workload.ts';
-import { at, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.ts';
+import { formAt, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
 import { RunFileError } from '../../run/recorded/run-file-error.ts';
 import { abbreviate } from './abbreviate.ts';
@@ -28,7 +28,7 @@ export function readMaelstromOutcome(files: RunFiles): {
     const [form] = readEdn(text);
     if (form === undefined) return { results: abortedResults('results.edn is empty'), findings };
     return {
-      results: withStrictCheck({ ...readParts(form), ...readHistory(files) }, files),
+      results: withStrictCheck({ ...parseResults(form), ...readHistory(files) }, files),
       findings: withExceptions(findings, form),
     };
   } catch (error) {
@@ -61,7 +61,7 @@ function readLog(files: RunFiles): LogFindings {
     return findingsIn(files.text('jepsen.log') ?? '');
   } catch (error) {
     if (!(error instanceof RunFileError)) throw error;
-    return { nodeWarnings: [], others: [{ text: error.message, times: 1 }] };
+    return { nodeWarnings: [], otherWarnings: [{ text: error.message, times: 1 }] };
   }
 }
 
@@ -70,11 +70,11 @@ function readLog(files: RunFiles): LogFindings {
  * can record exceptions, and its log may be missing.
  */
 function withExceptions(findings: LogFindings, results: Edn): LogFindings {
-  const exceptions = at(results, 'exceptions', 'exceptions');
+  const exceptions = formAt(results, 'exceptions', 'exceptions');
   if (exceptions === undefined || findings.nodeWarnings.length > 0) return findings;
   for (const text of stringsIn(exceptions)) {
-    const fault = extractNodeError(text);
-    if (fault !== null) return { ...findings, nodeWarnings: [{ text: fault, times: 1 }] };
+    const nodeError = extractNodeError(text);
+    if (nodeError !== null) return { ...findings, nodeWarnings: [{ text: nodeError, times: 1 }] };
   }
   return findings;
 }
@@ -96,32 +96,32 @@ function stringsIn(form: Edn): string[] {
   }
 }
 
-function readParts(results: Edn): Omit<Results, keyof FromHistory> {
-  const stats = at(results, 'stats');
-  const count = numberIn(at(stats, 'count'));
-  const ok = numberIn(at(stats, 'ok-count'));
-  const fraction = numberIn(at(results, 'availability', 'ok-fraction'));
-  const net = at(results, 'net');
-  const servers = at(net, 'servers') ?? at(net, 'stats', 'servers');
+function parseResults(results: Edn): Omit<Results, keyof HistoryStats> {
+  const stats = formAt(results, 'stats');
+  const count = numberIn(formAt(stats, 'count'));
+  const ok = numberIn(formAt(stats, 'ok-count'));
+  const fraction = numberIn(formAt(results, 'availability', 'ok-fraction'));
+  const net = formAt(results, 'net');
+  const servers = formAt(net, 'servers') ?? formAt(net, 'stats', 'servers');
   const reasons = reasonsIn(results);
   return {
-    verdict: verdictOf(at(results, 'valid?')) ?? 'unknown',
+    verdict: verdictOf(formAt(results, 'valid?')) ?? 'unknown',
     reasons,
     lacksOnlyAvailability:
-      reasons.length === 1 && verdictOf(at(results, 'availability', 'valid?')) === 'invalid',
-    stableLatencyMs: medianAndMax(at(results, 'workload', 'stable-latencies')),
+      reasons.length === 1 && verdictOf(formAt(results, 'availability', 'valid?')) === 'invalid',
+    stableLatencyMs: medianAndMax(formAt(results, 'workload', 'stable-latencies')),
     operations:
       count === undefined || ok === undefined
         ? null
         : {
             count,
             ok,
-            fail: numberIn(at(stats, 'fail-count')) ?? 0,
-            info: numberIn(at(stats, 'info-count')) ?? 0,
+            fail: numberIn(formAt(stats, 'fail-count')) ?? 0,
+            info: numberIn(formAt(stats, 'info-count')) ?? 0,
           },
-    okShare:
+    okFraction:
       fraction ?? (count === undefined || ok === undefined || count === 0 ? null : ok / count),
-    messagesPerOperation: numberIn(at(servers, 'msgs-per-op')) ?? null,
+    messagesPerOperation: numberIn(formAt(servers, 'msgs-per-op')) ?? null,
   };
 }
 
@@ -144,7 +144,7 @@ function reasonsIn(results: Edn): string[] {
   if (results.kind !== 'map') return [];
   return results.entries.flatMap(([key, part]) => {
     const name = textIn(key) ?? canonicalEdn(key);
-    const verdict = verdictOf(at(part, 'valid?'));
+    const verdict = verdictOf(formAt(part, 'valid?'));
     if (verdict === null || verdict === 'valid') return [];
     const detail = errorIn(part) ?? (name === 'perf' ? '' : canonicalEdn(part));
     return [
@@ -158,12 +158,12 @@ function reasonsIn(results: Edn): string[] {
 
 /** Finds an error in a checker's result, recursively. Returns its first line, or an exception's type and message. */
 function errorIn(part: Edn): string | null {
-  const error = at(part, 'error');
-  const via = at(error, 'via');
+  const error = formAt(part, 'error');
+  const via = formAt(error, 'via');
   const cause = via?.kind === 'sequence' ? via.items.at(-1) : undefined;
   if (cause !== undefined) {
-    const message = textIn(at(cause, 'message'));
-    const type = canonicalEdn(at(cause, 'type') ?? cause);
+    const message = textIn(formAt(cause, 'message'));
+    const type = canonicalEdn(formAt(cause, 'type') ?? cause);
     return message === undefined ? type : `${type}: ${message}`;
   }
   const text = textIn(error);
@@ -176,9 +176,9 @@ function errorIn(part: Edn): string | null {
   return null;
 }
 
-type FromHistory = Pick<Results, 'latencyMs' | 'partitions'>;
+type HistoryStats = Pick<Results, 'latencyMs' | 'partitions'>;
 
-function readHistory(files: RunFiles): FromHistory {
+function readHistory(files: RunFiles): HistoryStats {
   let forms: readonly Edn[] = [];
   try {
     const text = files.text('history.edn') ?? '';
@@ -193,15 +193,15 @@ function readHistory(files: RunFiles): FromHistory {
 
 /** Median and 99th percentile of the clients' operations that ended ok. */
 function latencies(operations: readonly Edn[]): Results['latencyMs'] {
-  const began = new Map<number, number>();
+  const invokeTimes = new Map<number, number>();
   const durationsMs: number[] = [];
   for (const operation of operations) {
-    const process = numberIn(at(operation, 'process'));
-    const time = numberIn(at(operation, 'time'));
+    const process = numberIn(formAt(operation, 'process'));
+    const time = numberIn(formAt(operation, 'time'));
     if (process === undefined || time === undefined) continue;
-    const type = at(operation, 'type');
-    if (isKeyword(type, 'invoke')) began.set(process, time);
-    const begin = began.get(process);
+    const type = formAt(operation, 'type');
+    if (isKeyword(type, 'invoke')) invokeTimes.set(process, time);
+    const begin = invokeTimes.get(process);
     if (isKeyword(type, 'ok') && begin !== undefined) durationsMs.push((time - begin) / 1e6);
   }
   durationsMs.sort((a, b) => a - b);
@@ -216,8 +216,8 @@ function latencies(operations: readonly Edn[]): Results['latencyMs'] {
  */
 function partitionShapes(operations: readonly Edn[]): string[] {
   return operations.flatMap((operation) => {
-    if (!isKeyword(at(operation, 'f'), 'start-partition')) return [];
-    const value = at(operation, 'value');
+    if (!isKeyword(formAt(operation, 'f'), 'start-partition')) return [];
+    const value = formAt(operation, 'value');
     return value?.kind === 'keyword' ? [value.name] : [];
   });
 }

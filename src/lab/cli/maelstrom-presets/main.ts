@@ -2,10 +2,10 @@
 
 import { exitStatus, UsageError } from '../../../cli/exit-status.ts';
 import { print } from '../../../cli/print.ts';
-import { Interrupt } from './child-run.ts';
+import { InterruptForwarder } from './child-run.ts';
 import { commandOf } from './command.ts';
 import { checkDependencies, type Environment, findMaelstrom } from './installation.ts';
-import { isExpectedFailure, isGood, type Outcome } from './outcome.ts';
+import { hasPassed, isExpectedFailure, type Outcome } from './outcome.ts';
 import { totalAvailabilityNote } from './preset.ts';
 import { runPreset } from './preset-run.ts';
 import { parseSelection, type Selection } from './selection.ts';
@@ -35,14 +35,14 @@ export async function main(args: readonly string[], env: Environment): Promise<n
 }
 
 async function runSelection(selection: Selection, env: Environment): Promise<number> {
-  const maelstrom = selection.isBench ? null : findMaelstrom(env);
+  const maelstrom = selection.useHarness ? null : findMaelstrom(env);
   if (maelstrom !== null) {
     print(`Maelstrom: ${maelstrom}`);
     for (const warning of checkDependencies(env)) print(`warning: ${warning}`);
   }
   // Report missing programs before the first run.
   for (const { preset } of selection.chosen) commandOf(preset, selection, maelstrom, env);
-  const interrupt = new Interrupt();
+  const interrupt = new InterruptForwarder();
   const onSignal = (): void => interrupt.raise();
   process.on('SIGINT', onSignal).on('SIGTERM', onSignal).on('SIGHUP', onSignal);
   const outcomes: Outcome[] = [];
@@ -69,6 +69,6 @@ async function runSelection(selection: Selection, env: Environment): Promise<num
   if (ran.some(isExpectedFailure)) print(`\nLIMIT: invalid, because ${totalAvailabilityNote}.`);
   const named = selection.chosen.filter(({ isNamed }) => isNamed).map(({ preset }) => preset.name);
   const isAccepted = (outcome: Outcome): boolean =>
-    isGood(outcome) || (isExpectedFailure(outcome) && !named.includes(outcome.preset));
+    hasPassed(outcome) || (isExpectedFailure(outcome) && !named.includes(outcome.preset));
   return ran.every(isAccepted) ? exitStatus.valid : exitStatus.invalid;
 }

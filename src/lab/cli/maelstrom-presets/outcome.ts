@@ -27,7 +27,7 @@ export interface Results {
     readonly info: number;
   } | null;
   /** The fraction of operations that ended ok, from 0 to 1. */
-  readonly okShare: number | null;
+  readonly okFraction: number | null;
   /** The latency of operations that ended ok. */
   readonly latencyMs: { readonly median: number; readonly p99: number } | null;
   /** For set workloads: the time from acknowledging an added element until the last read that still misses it. */
@@ -43,7 +43,7 @@ export const noResults: Results = {
   reasons: [],
   lacksOnlyAvailability: false,
   operations: null,
-  okShare: null,
+  okFraction: null,
   latencyMs: null,
   stableLatencyMs: null,
   messagesPerOperation: null,
@@ -56,7 +56,7 @@ export interface Outcome extends Results {
   readonly nodes: string;
   readonly faults: string;
   readonly goals: Goals | null;
-  readonly isBeyondRaft: boolean;
+  readonly needsTotalAvailability: boolean;
   readonly nodeWarnings: readonly Warning[];
   readonly otherWarnings: readonly Warning[];
   /** The preset was selected through a group, and this version of Maelstrom does not support it. */
@@ -69,13 +69,16 @@ export interface Outcome extends Results {
 
 /** Whether the run failed only because it requires total availability, which Raft cannot provide. */
 export function isExpectedFailure(outcome: Outcome): boolean {
-  const { isBeyondRaft, verdict, lacksOnlyAvailability, nodeWarnings } = outcome;
+  const { needsTotalAvailability, verdict, lacksOnlyAvailability, nodeWarnings } = outcome;
   return (
-    isBeyondRaft && verdict === 'invalid' && lacksOnlyAvailability && nodeWarnings.length === 0
+    needsTotalAvailability &&
+    verdict === 'invalid' &&
+    lacksOnlyAvailability &&
+    nodeWarnings.length === 0
   );
 }
 
 /** Whether the run passed: its verdict is valid, and Maelstrom logged no warnings about nodes. */
-export function isGood({ verdict, nodeWarnings }: Outcome): boolean {
+export function hasPassed({ verdict, nodeWarnings }: Outcome): boolean {
   return verdict === 'valid' && nodeWarnings.length === 0;
 }

@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { RunFiles } from '../../run/recorded/files.ts';
-import { type ChildResult, type Interrupt, runChild } from './child-run.ts';
+import { type ChildResult, type InterruptForwarder, runChild } from './child-run.ts';
 import { commandOf, flagsOf } from './command.ts';
 import { readHarnessOutcome } from './harness-outcome.ts';
 import type { Environment } from './installation.ts';
@@ -19,12 +19,12 @@ export interface RunSetup {
   /** The path of Maelstrom's script, or null to run the test harness. */
   readonly maelstrom: string | null;
   readonly env: Environment;
-  readonly interrupt: Interrupt;
+  readonly interrupt: InterruptForwarder;
   readonly print: (line: string) => void;
 }
 
 /** Matches the errors of Maelstrom and the test harness for an unsupported workload or fault. */
-const refusal =
+const unsupportedPattern =
   /Failed to validate "(?:-w|--workload|--nemesis)\b.*|--(?:workload|nemesis) must be one of .*/;
 
 /** Runs a preset, and returns one outcome per run. There are several runs with --test-count. */
@@ -34,11 +34,11 @@ export async function runPreset(chosen: SelectedPreset, setup: RunSetup): Promis
   const command = commandOf(preset, selection, maelstrom, env);
   const flags = flagsOf(preset, selection);
   const runs = new RunDirectories(
-    join((selection.isBench ? flagValue(flags, '--store') : null) ?? 'store', preset.workload),
+    join((selection.useHarness ? flagValue(flags, '--store') : null) ?? 'store', preset.workload),
   );
-  print(`${preset.name}: ${preset.about}`);
+  print(`${preset.name}: ${preset.description}`);
   print(`  -w ${preset.workload} ${flags.join(' ')}`);
-  if (preset.isBeyondRaft) print(`  expected to be invalid: ${totalAvailabilityNote}`);
+  if (preset.needsTotalAvailability) print(`  expected to be invalid: ${totalAvailabilityNote}`);
   const result = await runChild(command, interrupt, selection.isVerbose ? print : () => {});
   const base = {
     preset: preset.name,
@@ -46,11 +46,15 @@ export async function runPreset(chosen: SelectedPreset, setup: RunSetup): Promis
     nodes: flagValue(flags, '--node-count') ?? '5',
     faults: flagValue(flags, '--nemesis') ?? 'none',
     goals: preset.goals ?? null,
-    isBeyondRaft: preset.isBeyondRaft ?? false,
+    needsTotalAvailability: preset.needsTotalAvailability ?? false,
   };
   const outcomes = runs
-    .fresh()
-    .map((directory) => ({ ...base, ...readRun(directory, selection.isBench), isSkipped: false }));
+    .listNew()
+    .map((directory) => ({
+      ...base,
+      ...readRun(directory, selection.useHarness),
+      isSkipped: false,
+    }));
   const last = outcomes.pop() ?? {
     ...base,
     ...noResults,
@@ -60,31 +64,34 @@ export async function runPreset(chosen: SelectedPreset, setup: RunSetup): Promis
     directory: null,
     historyName: null,
   };
-  const whole = withOutput(last, result.findings, outcomes);
-  const ended = withExitStatus(whole, result, { ...selection, isInterrupted: interrupt.isRaised });
-  if (ended.verdict === 'aborted' && !selection.isVerbose) {
+  const merged = withConsoleWarnings(last, result.findings, outcomes);
+  const finalOutcome = withExitStatus(merged, result, {
+    ...selection,
+    isInterrupted: interrupt.isRaised,
+  });
+  if (finalOutcome.verdict === 'aborted' && !selection.isVerbose) {
     for (const line of result.tail) print(`  | ${line}`);
   }
-  const isSkipped = ended.verdict === 'not supported' && !chosen.isNamed;
-  return [...outcomes, { ...ended, isSkipped }];
+  const isSkipped = finalOutcome.verdict === 'not supported' && !chosen.isNamed;
+  return [...outcomes, { ...finalOutcome, isSkipped }];
 }
 
 /** Finds the run directories of a workload that appeared after this object was created. */
 class RunDirectories {
   readonly #path: string;
-  readonly #before: ReadonlySet<string>;
+  readonly #existing: ReadonlySet<string>;
 
   constructor(path: string) {
     this.#path = resolve(path);
-    this.#before = new Set(this.#all());
+    this.#existing = new Set(this.#listAll());
   }
 
-  fresh(): string[] {
-    return this.#all().filter((path) => !this.#before.has(path));
+  listNew(): string[] {
+    return this.#listAll().filter((path) => !this.#existing.has(path));
   }
 
   /** Lists the run directories, oldest first. Skips `latest`, which is a symlink. */
-  #all(): string[] {
+  #listAll(): string[] {
     try {
       return readdirSync(this.#path, { withFileTypes: true })
         .filter((entry) => entry.isDirectory())
@@ -99,46 +106,55 @@ class RunDirectories {
 
 function readRun(
   directory: string,
-  isBench: boolean,
+  useHarness: boolean,
 ): Results & Pick<Outcome, 'nodeWarnings' | 'otherWarnings' | 'directory' | 'historyName'> {
   const files = new RunFiles(directory);
-  const name = isBench ? 'history.jsonl' : 'history.edn';
-  const place = { directory, historyName: files.has(name) ? name : null };
-  if (isBench)
-    return { ...readHarnessOutcome(files), nodeWarnings: [], otherWarnings: [], ...place };
+  const name = useHarness ? 'history.jsonl' : 'history.edn';
+  const location = { directory, historyName: files.has(name) ? name : null };
+  if (useHarness)
+    return { ...readHarnessOutcome(files), nodeWarnings: [], otherWarnings: [], ...location };
   const { results, findings } = readMaelstromOutcome(files);
-  const { nodeWarnings: ofNodes, others } = findings;
-  return { ...results, nodeWarnings: ofNodes, otherWarnings: others, ...place };
+  const { nodeWarnings, otherWarnings } = findings;
+  return { ...results, nodeWarnings, otherWarnings, ...location };
 }
 
 /**
  * Merges the warnings from the console output into the last run's outcome, because that run may have no log file. Skips
  * warnings that earlier runs already report.
  */
-function withOutput(last: Outcome, output: LogFindings, earlier: readonly Outcome[]): Outcome {
+function withConsoleWarnings(
+  last: Outcome,
+  output: LogFindings,
+  earlier: readonly Outcome[],
+): Outcome {
   const isNew =
     (kind: 'nodeWarnings' | 'otherWarnings') =>
     ({ text }: Warning): boolean =>
       !earlier.some((run) => run[kind].some((warning) => warning.text === text));
-  const { nodeWarnings: ofNodes, others } = mergeFindings(
-    { nodeWarnings: last.nodeWarnings, others: last.otherWarnings },
+  const { nodeWarnings, otherWarnings } = mergeFindings(
+    { nodeWarnings: last.nodeWarnings, otherWarnings: last.otherWarnings },
     {
       nodeWarnings: output.nodeWarnings.filter(isNew('nodeWarnings')),
-      others: output.others.filter(isNew('otherWarnings')),
+      otherWarnings: output.otherWarnings.filter(isNew('otherWarnings')),
     },
   );
-  return { ...last, nodeWarnings: ofNodes, otherWarnings: others };
+  return { ...last, nodeWarnings, otherWarnings };
 }
 
 function withExitStatus(
   last: Outcome,
   { status, tail }: ChildResult,
-  { isBench, isInterrupted }: { readonly isBench: boolean; readonly isInterrupted: boolean },
+  { useHarness, isInterrupted }: { readonly useHarness: boolean; readonly isInterrupted: boolean },
 ): Outcome {
   if (isInterrupted) return { ...last, verdict: 'interrupted' };
-  const refused = status === 254 ? tail.find((line) => refusal.test(line)) : undefined;
-  if (refused !== undefined) {
-    return { ...last, verdict: 'not supported', reasons: [refusedReason(refused, isBench)] };
+  const unsupportedLine =
+    status === 254 ? tail.find((line) => unsupportedPattern.test(line)) : undefined;
+  if (unsupportedLine !== undefined) {
+    return {
+      ...last,
+      verdict: 'not supported',
+      reasons: [unsupportedReason(unsupportedLine, useHarness)],
+    };
   }
   if (last.verdict === 'valid' && status !== 0) {
     const how = status === null ? 'by a signal' : `with status ${status}`;
@@ -148,8 +164,8 @@ function withExitStatus(
   return last;
 }
 
-function refusedReason(line: string, isBench: boolean): string {
-  const isNemesisError = !isBench && line.includes('--nemesis');
+function unsupportedReason(line: string, useHarness: boolean): string {
+  const isNemesisError = !useHarness && line.includes('--nemesis');
   const why = isNemesisError
     ? '; kill and pause were added to Maelstrom in July 2026, after its release 0.2.4'
     : '';

@@ -3,7 +3,7 @@
 export interface Preset {
   readonly name: string;
   /** The preset's purpose, in one line. */
-  readonly about: string;
+  readonly description: string;
   readonly workload: string;
   /** Flags for `maelstrom test`, except the workload and the node program. Elements contain no spaces. */
   readonly flags: readonly string[];
@@ -11,7 +11,7 @@ export interface Preset {
   readonly program?: string;
   readonly goals?: Goals;
   /** The preset requires total availability during partitions. */
-  readonly isBeyondRaft?: boolean;
+  readonly needsTotalAvailability?: boolean;
 }
 
 /** Performance targets that a run should stay below. Maelstrom does not check them. */

@@ -3,8 +3,8 @@
 import { exercises } from './exercises.ts';
 import type { Preset } from './preset.ts';
 
-function preset(name: string, workload: string, flags: string, about: string): Preset {
-  return { name, about, workload, flags: flags.split(' ') };
+function preset(name: string, workload: string, flags: string, description: string): Preset {
+  return { name, description, workload, flags: flags.split(' ') };
 }
 
 const linKv = (name: string, flags: string, about: string): Preset =>
@@ -165,7 +165,7 @@ const restarts: readonly Preset[] = [
   ),
 ];
 
-const restartsOfOthers: readonly Preset[] = [
+const otherWorkloadRestarts: readonly Preset[] = [
   preset(
     'kafka-kill',
     'kafka',
@@ -185,7 +185,7 @@ export const presets: readonly Preset[] = [
   ...workloads,
   ...steady,
   ...restarts,
-  ...restartsOfOthers,
+  ...otherWorkloadRestarts,
   ...exercises,
 ];
 
@@ -217,8 +217,8 @@ export function flagValue(flags: readonly string[], name: string): string | null
 const overheadSeconds = 15;
 
 /** Estimates a preset's running time. */
-export function secondsOf({ flags }: Preset): number {
-  const number = (name: string, otherwise: number): number =>
-    Number(flagValue(flags, name) ?? otherwise);
+export function estimateSeconds({ flags }: Preset): number {
+  const number = (name: string, fallback: number): number =>
+    Number(flagValue(flags, name) ?? fallback);
   return number('--test-count', 1) * (number('--time-limit', 60) + overheadSeconds);
 }

@@ -2,7 +2,7 @@
 
 import { UsageError } from '../../../cli/exit-status.ts';
 import type { Preset } from './preset.ts';
-import { flagValue, groups, presets, secondsOf } from './presets.ts';
+import { estimateSeconds, flagValue, groups, presets } from './presets.ts';
 
 export const help = `Usage: maelstrom/run PRESET … [flags] [-- MAELSTROM FLAGS [-- NODE ARGUMENTS]]
 
@@ -25,10 +25,10 @@ only for this reason is marked LIMIT, and causes status 1 only if you name its p
 export interface Selection {
   readonly kind: 'run';
   readonly chosen: readonly SelectedPreset[];
-  readonly isBench: boolean;
+  readonly useHarness: boolean;
   readonly isVerbose: boolean;
   /** Extra Maelstrom flags from the user. They are appended to the preset's flags and override them. */
-  readonly moreFlags: readonly string[];
+  readonly extraFlags: readonly string[];
   readonly nodeArguments: readonly string[];
 }
 
@@ -44,10 +44,10 @@ export interface SelectedPreset {
  * @throws UsageError
  */
 export function parseSelection(args: readonly string[]): Selection | string {
-  const [own, ...rest] = splitAt(args, '--');
-  const [moreFlags = [], ...nodeArguments] = rest;
-  const flags = own?.filter((word) => word.startsWith('-')) ?? [];
-  const names = own?.filter((word) => !word.startsWith('-')) ?? [];
+  const [ownArgs, ...rest] = splitAt(args, '--');
+  const [extraFlags = [], ...nodeArguments] = rest;
+  const flags = ownArgs?.filter((word) => word.startsWith('-')) ?? [];
+  const names = ownArgs?.filter((word) => !word.startsWith('-')) ?? [];
   for (const flag of flags) {
     if (['--help', '-h'].includes(flag)) return help;
     if (flag === '--list') return describePresets();
@@ -58,7 +58,7 @@ export function parseSelection(args: readonly string[]): Selection | string {
     }
   }
   for (const flag of ['-w', '--workload', '--bin']) {
-    if (flagValue(moreFlags, flag) !== null) {
+    if (flagValue(extraFlags, flag) !== null) {
       throw new UsageError(
         `${flag} is set by the preset; to change it, call maelstrom test directly`,
       );
@@ -67,10 +67,10 @@ export function parseSelection(args: readonly string[]): Selection | string {
   if (names.length === 0) throw new UsageError('a preset is required; see maelstrom/run --list');
   return {
     kind: 'run',
-    chosen: choose(names),
-    isBench: flags.includes('--bench'),
+    chosen: expandPresetNames(names),
+    useHarness: flags.includes('--bench'),
     isVerbose: flags.includes('--verbose'),
-    moreFlags,
+    extraFlags,
     // Any `--` after the first two is passed to the node.
     nodeArguments: nodeArguments.flatMap((part, at) => (at === 0 ? part : ['--', ...part])),
   };
@@ -86,7 +86,7 @@ function splitAt(words: readonly string[], separator: string): string[][] {
 }
 
 /** Expands names to presets, in command-line order and without duplicates. */
-function choose(names: readonly string[]): SelectedPreset[] {
+function expandPresetNames(names: readonly string[]): SelectedPreset[] {
   const chosen = new Map<string, SelectedPreset>();
   for (const name of names) {
     const group = groups.find((candidate) => candidate.name === name);
@@ -104,15 +104,15 @@ function choose(names: readonly string[]): SelectedPreset[] {
 
 function describePresets(): string {
   const lines = presets.map(
-    ({ name, about, workload, flags, isBeyondRaft }) =>
-      `${name.padEnd(20)} ${about}${isBeyondRaft ? '; expected to fail with Raft' : ''}\n${' '.repeat(21)}-w ${workload} ${flags.join(' ')}`,
+    ({ name, description, workload, flags, needsTotalAvailability }) =>
+      `${name.padEnd(20)} ${description}${needsTotalAvailability ? '; expected to fail with Raft' : ''}\n${' '.repeat(21)}-w ${workload} ${flags.join(' ')}`,
   );
-  const sums = groups.map(({ name, presets: members }) => {
+  const groupLines = groups.map(({ name, presets: members }) => {
     const seconds = members
       .flatMap((member) => presets.filter((candidate) => candidate.name === member))
-      .reduce((sum, member) => sum + secondsOf(member), 0);
+      .reduce((sum, member) => sum + estimateSeconds(member), 0);
     const which = name === 'all' ? 'every preset' : members.join(' ');
     return `${name.padEnd(20)} about ${Math.ceil(seconds / 60)} minutes: ${which}`;
   });
-  return `${lines.join('\n')}\n\nGroups:\n\n${sums.join('\n')}\n`;
+  return `${lines.join('\n')}\n\nGroups:\n\n${groupLines.join('\n')}\n`;
 }

@@ -2,10 +2,10 @@
 
 import { join, relative } from 'node:path';
 import { table } from '../../../cli/table.ts';
-import { shellWord } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-word.ts';
 import { plural } from '../../ground/counts.ts';
 import { raftwright } from './command.ts';
-import { isExpectedFailure, isGood, type Outcome } from './outcome.ts';
+import { hasPassed, isExpectedFailure, type Outcome } from './outcome.ts';
 import { totalAvailabilityNote } from './preset.ts';
 
 const maxWarningsShown = 5;
@@ -20,17 +20,19 @@ export function describeOutcome(outcome: Outcome): string[] {
   ];
   if (isExpectedFailure(outcome))
     lines.push(`  as expected, and nothing else is wrong: ${totalAvailabilityNote}`);
-  if (outcome.isBeyondRaft && isGood(outcome)) {
+  if (outcome.needsTotalAvailability && hasPassed(outcome)) {
     lines.push('  passed only because no partition isolated a node for long');
   }
   if (operations !== null) {
     const { count, ok, fail, info } = operations;
-    lines.push(`  ${count} operations: ${ok} ok (${share(outcome)}), ${fail} fail, ${info} info`);
+    lines.push(
+      `  ${count} operations: ${ok} ok (${formatSuccessRate(outcome)}), ${fail} fail, ${info} info`,
+    );
   }
   if (latencyMs !== null)
-    lines.push(`  latency of ok operations, median/p99: ${latency(outcome)} ms`);
+    lines.push(`  latency of ok operations, median/p99: ${formatLatency(outcome)} ms`);
   if (messagesPerOperation !== null) {
-    lines.push(`  ${messages(outcome)} messages between servers per operation`);
+    lines.push(`  ${formatMessageRate(outcome)} messages between servers per operation`);
   }
   lines.push(...describeGoals(outcome));
   if (outcome.partitions.size > 0) {
@@ -66,25 +68,25 @@ function describeGoals({ goals, messagesPerOperation, stableLatencyMs }: Outcome
 function describeResultFiles({ directory, historyName, workload }: Outcome): string[] {
   if (directory === null) return [];
   if (historyName === null) return [`  ${displayPath(directory)}`];
-  const program = shellWord(displayPath(raftwright));
-  const run = shellWord(displayPath(directory));
+  const program = shellQuote(displayPath(raftwright));
+  const run = shellQuote(displayPath(directory));
   return [
     `  ${displayPath(directory)}`,
-    `  check it again: ${program} check -w ${workload} ${shellWord(displayPath(join(directory, historyName)))}`,
+    `  check it again: ${program} check -w ${workload} ${shellQuote(displayPath(join(directory, historyName)))}`,
     `  make a report:  ${program} report ${run}`,
   ];
 }
 
 const columns: readonly (readonly [title: string, cell: (outcome: Outcome) => string])[] = [
-  ['', mark],
+  ['', statusLabel],
   ['preset', ({ preset }) => preset],
   ['workload', ({ workload }) => workload],
   ['nodes', ({ nodes }) => nodes],
   ['faults', ({ faults }) => faults],
   ['verdict', ({ verdict }) => verdict],
-  ['ok', share],
-  ['median/p99 ms', latency],
-  ['msgs/op', messages],
+  ['ok', formatSuccessRate],
+  ['median/p99 ms', formatLatency],
+  ['msgs/op', formatMessageRate],
   ['node warnings', ({ nodeWarnings }) => String(sum(nodeWarnings.map(({ times }) => times)))],
   ['results', ({ directory }) => (directory === null ? '-' : displayPath(directory))],
 ];
@@ -97,22 +99,22 @@ export function renderTable(outcomes: readonly Outcome[]): string {
   return `${table(rows).join('\n')}\n`;
 }
 
-function mark(outcome: Outcome): string {
-  if (isGood(outcome)) return 'good';
+function statusLabel(outcome: Outcome): string {
+  if (hasPassed(outcome)) return 'good';
   if (isExpectedFailure(outcome)) return 'LIMIT';
   return outcome.isSkipped ? '-' : 'BAD';
 }
 
 /** Formats the success rate. Rounds down, so that only complete success prints as 100 %. */
-function share({ okShare }: Outcome): string {
-  return okShare === null ? '-' : `${(Math.floor(1000 * okShare) / 10).toFixed(1)} %`;
+function formatSuccessRate({ okFraction }: Outcome): string {
+  return okFraction === null ? '-' : `${(Math.floor(1000 * okFraction) / 10).toFixed(1)} %`;
 }
 
-function latency({ latencyMs }: Outcome): string {
+function formatLatency({ latencyMs }: Outcome): string {
   return latencyMs === null ? '-' : `${latencyMs.median.toFixed(1)}/${latencyMs.p99.toFixed(1)}`;
 }
 
-function messages({ messagesPerOperation }: Outcome): string {
+function formatMessageRate({ messagesPerOperation }: Outcome): string {
   return messagesPerOperation === null ? '-' : messagesPerOperation.toFixed(1);
 }
 

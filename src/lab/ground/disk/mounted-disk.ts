@@ -37,11 +37,11 @@ class MountedDisk implements Disk {
   }
 
   acquire(): Promise<void> {
-    return this.#run(() => this.#disk.take());
+    return this.#run(() => this.#disk.lock());
   }
 
   release(): Promise<void> {
-    return this.#run(() => this.#disk.giveUp());
+    return this.#run(() => this.#disk.unlock());
   }
 
   list(): Promise<readonly string[]> {
@@ -76,12 +76,12 @@ class MountedDisk implements Disk {
   syncNames(): Promise<void> {
     const disk = this.#disk;
     const changes = disk.nameChanges;
-    return promise(this.#mount, (settle) => {
+    return diskPromise(this.#mount, (settle) => {
       if (!this.#mount.survivesStep()) return;
       disk.afterSync(() => {
         const failure = disk.syncFailure();
         if (failure === null) disk.syncNames(changes);
-        else disk.failNames(changes);
+        else disk.failDirectorySync(changes);
         settle(failure);
       });
     });
@@ -94,7 +94,7 @@ class MountedDisk implements Disk {
   /** Runs the action immediately. If the process has crashed, the promise never settles. */
   #run<Result>(action: () => Result): Promise<Result> {
     if (!this.#mount.isAlive()) return new Promise(() => {});
-    this.#disk.turn();
+    this.#disk.notifyOperationDone();
     return new Promise((resolve) => resolve(action()));
   }
 }
@@ -116,9 +116,9 @@ class OpenFile implements DiskFile {
     this.#expectOpen();
     if (this.#isPersisting) throw new Error('persist must not be called concurrently');
     const file = this.#file;
-    const { bytes, failure } = disk.admit(file, data.length, position);
+    const { bytes, failure } = disk.decideWrite(file, data.length, position);
     const end = (failed: Error | null): void => {
-      disk.turn();
+      disk.notifyOperationDone();
       this.#isPersisting = false;
       done(failed);
     };
@@ -133,23 +133,23 @@ class OpenFile implements DiskFile {
 
   write(data: Uint8Array, position: number): Promise<void> {
     const { disk, survivesStep } = this.#mount;
-    return promise(this.#mount, (settle) => {
+    return diskPromise(this.#mount, (settle) => {
       this.#expectOpen();
-      const { bytes, failure } = disk.admit(this.#file, data.length, position);
+      const { bytes, failure } = disk.decideWrite(this.#file, data.length, position);
       this.#file.write(copyOf(data, bytes), position);
       if (survivesStep()) settle(failure);
     });
   }
 
   sync(): Promise<void> {
-    return promise(this.#mount, (settle) => {
+    return diskPromise(this.#mount, (settle) => {
       this.#expectOpen();
       if (this.#mount.survivesStep()) this.#sync(settle);
     });
   }
 
   close(): Promise<void> {
-    return promise(this.#mount, (settle) => {
+    return diskPromise(this.#mount, (settle) => {
       this.#expectOpen();
       this.#isClosed = true;
       settle(null);
@@ -163,7 +163,7 @@ class OpenFile implements DiskFile {
     disk.afterSync(() => {
       const failure = disk.syncFailure();
       if (failure === null) file.sync(writes);
-      else disk.failFile(file, writes);
+      else disk.failFileSync(file, writes);
       done(failure);
     });
   }
@@ -174,11 +174,11 @@ class OpenFile implements DiskFile {
 }
 
 /** Wraps a disk operation in a promise. The promise never settles if the process crashes first. */
-function promise({ disk, isAlive }: Mount, act: (settle: Done) => void): Promise<void> {
+function diskPromise({ disk, isAlive }: Mount, act: (settle: Done) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     if (!isAlive()) return;
     act((failure) => {
-      disk.turn();
+      disk.notifyOperationDone();
       if (failure === null) resolve();
       else reject(failure);
     });

@@ -6,7 +6,7 @@
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { SimulatedFile } from './simulated-file.ts';
-import { drawSurvival, type Survival, type SurvivalChances } from './survival.ts';
+import { randomSurvival, type Survival, type SurvivalChances } from './survival.ts';
 
 /** The disk's latency and faults. Times are in simulated milliseconds, and probabilities from 0 to 1. */
 export interface SimulatedDiskFaults extends SurvivalChances {
@@ -23,18 +23,18 @@ export interface SimulatedDiskOptions {
   readonly random: Random;
   readonly faults: SimulatedDiskFaults;
   /** Returns the free space in bytes, if this disk shares its capacity with other simulated disks. */
-  readonly roomBytes?: () => number;
+  readonly freeBytes?: () => number;
   /** Called when a write or a sync fails. */
   readonly onFailure?: (code: 'EIO' | 'ENOSPC', isInjected: boolean) => void;
   /** Called whenever a disk operation completes, so that the simulator can let promise callbacks run. */
-  readonly onTurn?: () => void;
+  readonly onOperationDone?: () => void;
 }
 
 /** An atomic directory change: each name is linked to a file, or unlinked (null). A rename does both. */
 type NameChange = readonly (readonly [name: string, file: SimulatedFile | null])[];
 
 /** The outcome of a write: the number of bytes written, and the error if the write was incomplete. */
-interface Admission {
+interface WriteOutcome {
   readonly bytes: number;
   readonly failure: Error | null;
 }
@@ -70,7 +70,7 @@ export class SimulatedDisk {
   }
 
   /** Sets the disk's capacity so that a random amount of space, up to the given number of bytes, remains free. */
-  makeRoom(maxBytes: number): void {
+  limitFreeSpace(maxBytes: number): void {
     this.capacityBytes = this.usedBytes + nextInteger(this.#options.random, 0, maxBytes + 1);
   }
 
@@ -109,7 +109,7 @@ export class SimulatedDisk {
    * Simulates a power failure. Pending operations never complete. `survival` decides which unsynced data survives, and
    * is random by default.
    */
-  crash(survival: Survival = drawSurvival(this.#options.random, this.faults)): void {
+  crash(survival: Survival = randomSurvival(this.#options.random, this.faults)): void {
     this.#failedChanges.length = 0;
     this.kill();
     const files = new Set([...this.#names.values(), ...this.#durableNames.values()]);
@@ -119,12 +119,12 @@ export class SimulatedDisk {
   }
 
   /**
-   * Flips one bit in one of the files whose names `mayRot` accepts.
+   * Flips one bit in one of the files whose names `mayCorrupt` accepts.
    *
    * @returns the name of the file, or null when these files have no durable data
    */
-  rot(mayRot: (name: string) => boolean): string | null {
-    const files = [...this.#names].filter(([name]) => mayRot(name));
+  flipRandomBit(mayCorrupt: (name: string) => boolean): string | null {
+    const files = [...this.#names].filter(([name]) => mayCorrupt(name));
     const bits = 8 * sumOf(files, ([, file]) => file.durableLength);
     if (bits === 0) return null;
     let bit = nextInteger(this.#options.random, 0, bits);
@@ -157,14 +157,14 @@ export class SimulatedDisk {
 
   // The methods below are used by mounted-disk.ts.
 
-  take(): void {
+  lock(): void {
     if (this.#isLocked) throw new Error('the simulated disk is used by another process');
     this.#isLocked = true;
     // Reopening the directory counts as starting a new process, so failed directory changes are retried, as in `kill`.
     this.#changes.unshift(...this.#failedChanges.splice(0));
   }
 
-  giveUp(): void {
+  unlock(): void {
     this.#isLocked = false;
   }
 
@@ -193,10 +193,10 @@ export class SimulatedDisk {
   }
 
   /** Fails the sync of the first `changes` directory changes. Some may be durable anyway; none is retried. */
-  failNames(changes: number): void {
+  failDirectorySync(changes: number): void {
     const failed = this.#takeChanges(changes);
     this.#failedChanges.push(...failed);
-    this.#keepNames(failed, this.#drawSurvival());
+    this.#keepNames(failed, this.#randomSurvival());
   }
 
   #takeChanges(upTo: number): NameChange[] {
@@ -211,16 +211,16 @@ export class SimulatedDisk {
     for (const change of kept) applyChange(change, this.#durableNames);
   }
 
-  failFile(file: SimulatedFile, writes: number): void {
-    file.failSync(writes, this.#drawSurvival());
+  failFileSync(file: SimulatedFile, writes: number): void {
+    file.failSync(writes, this.#randomSurvival());
   }
 
-  #drawSurvival(): Survival {
-    return drawSurvival(this.#options.random, this.faults);
+  #randomSurvival(): Survival {
+    return randomSurvival(this.#options.random, this.faults);
   }
 
   /** Decides the outcome of a write, which an injected failure or a full disk may cut short. */
-  admit(file: SimulatedFile, bytes: number, position: number): Admission {
+  decideWrite(file: SimulatedFile, bytes: number, position: number): WriteOutcome {
     const { random } = this.#options;
     if (this.#occurs(this.faults.diskFailure)) {
       return { bytes: nextInteger(random, 0, bytes), failure: this.#inject('write') };
@@ -237,7 +237,7 @@ export class SimulatedDisk {
   get #freeBytes(): number {
     if (Number.isFinite(this.capacityBytes))
       return Math.max(0, this.capacityBytes - this.usedBytes);
-    return this.#options.roomBytes?.() ?? Number.POSITIVE_INFINITY;
+    return this.#options.freeBytes?.() ?? Number.POSITIVE_INFINITY;
   }
 
   /** Decides at random whether an fsync fails. Returns the injected error, or null for success. */
@@ -274,8 +274,8 @@ export class SimulatedDisk {
     });
   }
 
-  turn(): void {
-    this.#options.onTurn?.();
+  notifyOperationDone(): void {
+    this.#options.onOperationDone?.();
   }
 }
 

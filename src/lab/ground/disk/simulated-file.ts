@@ -21,8 +21,8 @@ interface Fragment {
 
 export class SimulatedFile {
   /** The durable data, with spare capacity. */
-  #medium: Uint8Array = new Uint8Array(0);
-  #mediumLength = 0;
+  #durable: Uint8Array = new Uint8Array(0);
+  #durableLength = 0;
   /** The writes in the page cache, oldest first. */
   #cached: CachedWrite[] = [];
   #writes = 0;
@@ -34,7 +34,7 @@ export class SimulatedFile {
   }
 
   get durableLength(): number {
-    return this.#mediumLength;
+    return this.#durableLength;
   }
 
   /** The number of all writes so far. */
@@ -45,7 +45,7 @@ export class SimulatedFile {
   read(offset: number, length: number): Uint8Array {
     const end = Math.min(this.#length, offset + length);
     const result = new Uint8Array(Math.max(0, end - offset));
-    result.set(this.#medium.subarray(offset, Math.min(end, this.#mediumLength)));
+    result.set(this.#durable.subarray(offset, Math.min(end, this.#durableLength)));
     for (const { position, data } of this.#cached) {
       const from = Math.max(position, offset);
       const to = Math.min(position + data.length, end);
@@ -66,11 +66,11 @@ export class SimulatedFile {
     const [first] = this.#cached;
     if (first !== undefined && this.#cached.length === 1 && !this.#hasFailedSync) {
       // Fast path for the common case of a single cached write.
-      if (first.order < writes) this.#put(this.#cached.pop() ?? first);
+      if (first.order < writes) this.#writeDurable(this.#cached.pop() ?? first);
       return;
     }
     for (const write of this.#dirty(writes)) {
-      this.#put(write);
+      this.#writeDurable(write);
       write.isClean = true;
       if (this.#hasFailedSync) write.data = copyOf(write.data);
     }
@@ -104,29 +104,29 @@ export class SimulatedFile {
     this.#cached = [];
     this.#hasFailedSync = false;
     if (dirty.length > 0) this.#keep(dirty, survival);
-    this.#length = this.#mediumLength;
+    this.#length = this.#durableLength;
   }
 
   /** Flips one bit of the durable data. */
   flip(bit: number): void {
     const at = bit >> 3;
-    this.#medium[at] = (this.#medium[at] ?? 0) ^ (1 << (bit & 7));
+    this.#durable[at] = (this.#durable[at] ?? 0) ^ (1 << (bit & 7));
   }
 
   /** Truncates the durable data and the cached writes to `length`. */
-  cut(length: number): void {
+  truncate(length: number): void {
     for (const write of this.#cached)
       write.data = write.data.subarray(0, Math.max(0, length - write.position));
     this.#cached = this.#cached.filter(({ data }) => data.length > 0);
-    this.#mediumLength = Math.min(length, this.#mediumLength);
-    this.#length = this.#mediumLength;
-    this.#medium.fill(0, length);
+    this.#durableLength = Math.min(length, this.#durableLength);
+    this.#length = this.#durableLength;
+    this.#durable.fill(0, length);
   }
 
   copy(): SimulatedFile {
     const copy = new SimulatedFile();
-    copy.#medium = copyOf(this.#medium, this.#mediumLength);
-    copy.#mediumLength = this.#mediumLength;
+    copy.#durable = copyOf(this.#durable, this.#durableLength);
+    copy.#durableLength = this.#durableLength;
     copy.#cached = this.#cached.map((write) => ({ ...write, data: copyOf(write.data) }));
     copy.#writes = this.#writes;
     copy.#length = this.#length;
@@ -140,12 +140,12 @@ export class SimulatedFile {
 
   #keep(writes: readonly CachedWrite[], survival: Survival): void {
     const written = writes.reduce((sum, { data }) => sum + data.length, 0);
-    let left = survival.bytes(written);
-    if (left === null) return this.#keepSectors(writes, survival);
+    let remaining = survival.bytes(written);
+    if (remaining === null) return this.#keepSectors(writes, survival);
     for (const { position, data } of writes) {
-      if (left <= 0) return;
-      this.#put({ position, data: data.subarray(0, left) });
-      left -= data.length;
+      if (remaining <= 0) return;
+      this.#writeDurable({ position, data: data.subarray(0, remaining) });
+      remaining -= data.length;
     }
   }
 
@@ -164,20 +164,20 @@ export class SimulatedFile {
     }
     for (const fragments of sectors.values()) {
       for (const fragment of fragments.slice(0, survival.sector(fragments.length))) {
-        this.#put(fragment);
+        this.#writeDurable(fragment);
       }
     }
   }
 
-  #put({ position, data }: Fragment): void {
+  #writeDurable({ position, data }: Fragment): void {
     const end = position + data.length;
-    if (end > this.#medium.length) {
-      const grown = new Uint8Array(Math.max(end, 2 * this.#medium.length));
-      grown.set(this.#medium);
-      this.#medium = grown;
+    if (end > this.#durable.length) {
+      const grown = new Uint8Array(Math.max(end, 2 * this.#durable.length));
+      grown.set(this.#durable);
+      this.#durable = grown;
     }
-    this.#medium.set(data, position);
-    this.#mediumLength = Math.max(this.#mediumLength, end);
+    this.#durable.set(data, position);
+    this.#durableLength = Math.max(this.#durableLength, end);
   }
 }
 

@@ -28,7 +28,7 @@ export interface SurvivalChances {
   readonly looseSectors: number;
 }
 
-export function drawSurvival(random: Random, chances: SurvivalChances): Survival {
+export function randomSurvival(random: Random, chances: SurvivalChances): Survival {
   const upTo = (count: number): number => nextInteger(random, 0, count + 1);
   const { lostWrites, looseSectors } = chances;
   if (nextFraction(random) < lostWrites) return nothingSurvives;

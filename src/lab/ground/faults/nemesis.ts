@@ -6,8 +6,8 @@
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Grudge, MaelstromNetwork } from '../network/maelstrom-network.ts';
-import { drawPartition, type PartitionShape, partitionShapes } from './partitions.ts';
-import { drawTarget, type Target } from './targets.ts';
+import { type PartitionShape, partitionShapes, randomPartition } from './partitions.ts';
+import { randomTarget, type Target } from './targets.ts';
 
 export const faultKinds = ['partition', 'kill', 'pause'] as const;
 export type FaultKind = (typeof faultKinds)[number];
@@ -92,10 +92,10 @@ interface Fault {
 function alternate(options: NemesisOptions, kind: FaultKind, fault: Fault): Cancel {
   const { clock, intervalMs } = options;
   const random = options.randomOf(kind);
-  let isOver = false;
+  let isStopped = false;
   let cancel: Cancel = () => {};
   const wait = (action: () => void): void => {
-    if (!isOver) cancel = clock.after(2 * intervalMs * nextFraction(random), action);
+    if (!isStopped) cancel = clock.after(2 * intervalMs * nextFraction(random), action);
   };
   const begin = (): void => {
     fault.begin(random);
@@ -109,7 +109,7 @@ function alternate(options: NemesisOptions, kind: FaultKind, fault: Fault): Canc
   if (kind === 'partition') begin();
   else wait(begin);
   return () => {
-    isOver = true;
+    isStopped = true;
     cancel();
   };
 }
@@ -118,7 +118,7 @@ const faults: { readonly [Kind in FaultKind]: (options: NemesisOptions) => Fault
   partition: ({ network, nodes, onEvent }) => ({
     begin(random) {
       const shape = partitionShapes[nextInteger(random, 0, partitionShapes.length)] ?? 'one';
-      const grudge = drawPartition(shape, nodes, random);
+      const grudge = randomPartition(shape, nodes, random);
       network.partition(grudge);
       onEvent({ f: 'start-partition', shape, grudge });
     },
@@ -129,8 +129,8 @@ const faults: { readonly [Kind in FaultKind]: (options: NemesisOptions) => Fault
   }),
   kill: ({ processes, nodes, onEvent }) => ({
     begin(random) {
-      const drawn = drawTarget(nodes, random);
-      onEvent({ f: 'kill', target: drawn.target, nodes: processes.kill(drawn.nodes) });
+      const chosen = randomTarget(nodes, random);
+      onEvent({ f: 'kill', target: chosen.target, nodes: processes.kill(chosen.nodes) });
     },
     end() {
       onEvent({ f: 'start', nodes: processes.startAll() });
@@ -141,11 +141,11 @@ const faults: { readonly [Kind in FaultKind]: (options: NemesisOptions) => Fault
     let isOn = false;
     return {
       begin(random) {
-        const drawn = drawTarget(nodes, random);
-        const paused = processes.pause(drawn.nodes);
+        const chosen = randomTarget(nodes, random);
+        const paused = processes.pause(chosen.nodes);
         // All chosen nodes may have been killed already.
         isOn = paused.length > 0;
-        if (isOn) onEvent({ f: 'pause', target: drawn.target, nodes: paused });
+        if (isOn) onEvent({ f: 'pause', target: chosen.target, nodes: paused });
       },
       end() {
         const resumed = processes.resumeAll();
@@ -183,13 +183,15 @@ const maxListedNodes = 9;
  * links, or the peers that each node can receive from. For a large cluster, only the number of peers is given.
  */
 export function describeGrudge(grudge: Grudge, nodes: readonly string[]): string {
-  const heardBy = (node: string): readonly string[] =>
+  const sendersOf = (node: string): readonly string[] =>
     nodes.filter((other) => !grudge.get(node)?.has(other));
-  const views = new Set(nodes.map((node) => heardBy(node).join(' ')));
+  const views = new Set(nodes.map((node) => sendersOf(node).join(' ')));
   if (views.size === 1) return 'nobody is cut off';
   const isSplit = [...views].join(' ').split(' ').length === nodes.length;
   if (isSplit) return [...views].sort((a, b) => a.length - b.length).join(' | ');
-  const oneWay = nodes.some((node) => heardBy(node).some((other) => grudge.get(other)?.has(node)));
+  const oneWay = nodes.some((node) =>
+    sendersOf(node).some((other) => grudge.get(other)?.has(node)),
+  );
   const cuts = nodes.flatMap((node, position) =>
     nodes
       .slice(position + 1)
@@ -198,11 +200,11 @@ export function describeGrudge(grudge: Grudge, nodes: readonly string[]): string
   );
   if (!oneWay && cuts.length < nodes.length - 1) return `${cuts.join(', ')} cut`;
   if (nodes.length > maxListedNodes) {
-    const counts = nodes.map((node) => heardBy(node).length - 1);
+    const counts = nodes.map((node) => sendersOf(node).length - 1);
     const range = new Set([Math.min(...counts), Math.max(...counts)]);
     return `each node hears ${[...range].join(' to ')} of the ${nodes.length - 1} others`;
   }
   return nodes
-    .map((node) => [node, 'hears', ...heardBy(node).filter((other) => other !== node)].join(' '))
+    .map((node) => [node, 'hears', ...sendersOf(node).filter((other) => other !== node)].join(' '))
     .join(', ');
 }

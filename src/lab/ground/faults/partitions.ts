@@ -22,7 +22,7 @@ export const allPartitionShapes: readonly AnyPartitionShape[] = [
 ];
 
 /** Chooses a partition at random. */
-export function drawPartition(
+export function randomPartition(
   shape: AnyPartitionShape,
   nodes: readonly string[],
   random: Random,
@@ -81,11 +81,11 @@ function smallRing(nodes: readonly string[]): Grudge {
   const middle = Math.floor(majority / 2);
   return new Map(
     nodes.map((node, position) => {
-      const heard = new Set<string>();
+      const senders = new Set<string>();
       for (let offset = -middle; offset < majority - middle; offset++) {
-        heard.add(nodes[(position + offset + nodes.length) % nodes.length] ?? node);
+        senders.add(nodes[(position + offset + nodes.length) % nodes.length] ?? node);
       }
-      return [node, new Set(nodes.filter((other) => !heard.has(other)))];
+      return [node, new Set(nodes.filter((other) => !senders.has(other)))];
     }),
   );
 }

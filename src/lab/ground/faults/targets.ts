@@ -11,13 +11,13 @@ export type Target = (typeof targets)[number];
 /**
  * Chooses at least one node, even in the smallest cluster. The result is in the order of `nodes`.
  */
-export function drawTarget(
+export function randomTarget(
   nodes: readonly string[],
   random: Random,
 ): { readonly target: Target; readonly nodes: readonly string[] } {
   const target = targets[nextInteger(random, 0, targets.length)] ?? 'one';
-  const drawn = new Set(shuffle(nodes, random).slice(0, sizeOf(target, nodes.length)));
-  return { target, nodes: nodes.filter((node) => drawn.has(node)) };
+  const chosen = new Set(shuffle(nodes, random).slice(0, sizeOf(target, nodes.length)));
+  return { target, nodes: nodes.filter((node) => chosen.has(node)) };
 }
 
 function sizeOf(target: Target, nodeCount: number): number {

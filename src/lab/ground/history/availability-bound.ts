@@ -104,14 +104,15 @@ export function classifyOperations(
       const node = nodes[(process % concurrency) % nodes.length] ?? '';
       while ((periods[first]?.toMs ?? 0) <= startMs) first++;
       const byItself = alone.get(node) ?? amongAll;
-      const needed = answersAlone === true ? byItself : amongAll;
-      const least = answersAlone === false ? amongAll : byItself;
-      const request = { node, first, startMs };
+      const strictRoundTrips = answersAlone === true ? byItself : amongAll;
+      const lenientRoundTrips = answersAlone === false ? amongAll : byItself;
+      const request = { node, firstPeriod: first, startMs };
       const deadlineMs = startMs + clientTimeoutMs;
       const endMs = operation.isAnswered ? startMs + durationMs : deadlineMs;
       let attainability: Attainability = 'uncertain';
-      if (needed.isAttainable({ ...request, deadlineMs }, delayMs)) attainability = 'attainable';
-      else if (!least.isConceivable({ ...request, deadlineMs: endMs })) {
+      if (strictRoundTrips.isAttainable({ ...request, deadlineMs }, delayMs))
+        attainability = 'attainable';
+      else if (!lenientRoundTrips.isPossibleWithoutLatency({ ...request, deadlineMs: endMs })) {
         attainability = 'unattainable';
       }
       return { ...operation, node, attainability };

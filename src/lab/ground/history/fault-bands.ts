@@ -48,7 +48,9 @@ export function faultBands(events: readonly HistoryEvent[], durationMs: number):
 function describeTargets(event: NemesisEvent): string {
   if (event.f === 'start-partition') {
     const { shape, grudge } = event.value;
-    const pairs = Object.entries(grudge).map(([node, heard]) => [node, new Set(heard)] as const);
+    const pairs = Object.entries(grudge).map(
+      ([node, blocked]) => [node, new Set(blocked)] as const,
+    );
     const nodes = pairs.map(([node]) => node).sort((a, b) => (isBefore(a, b) ? -1 : 1));
     return `${describeGrudge(new Map(pairs), nodes)} (${shape})`;
   }

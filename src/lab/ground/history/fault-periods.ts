@@ -4,13 +4,13 @@ import type { Grudge } from '../network/maelstrom-network.ts';
 import type { HistoryEvent, NemesisEvent } from './history.ts';
 
 /** A node is `starting` from its restart until it has answered `init`. */
-export type Condition = 'up' | 'paused' | 'down' | 'starting';
+export type NodeStatus = 'up' | 'paused' | 'down' | 'starting';
 
 /** A period in which no node or link changes state. The last period is unbounded. */
 export interface FaultPeriod {
   readonly fromMs: number;
   readonly toMs: number;
-  readonly conditions: ReadonlyMap<string, Condition>;
+  readonly conditions: ReadonlyMap<string, NodeStatus>;
   readonly grudge: Grudge;
 }
 
@@ -20,7 +20,7 @@ export function faultPeriodsIn(
   nodes: readonly string[],
 ): FaultPeriod[] {
   const periods: FaultPeriod[] = [];
-  let conditions: ReadonlyMap<string, Condition> = new Map(nodes.map((node) => [node, 'up']));
+  let conditions: ReadonlyMap<string, NodeStatus> = new Map(nodes.map((node) => [node, 'up']));
   let grudge: Grudge = new Map();
   let fromMs = 0;
   for (const event of events) {
@@ -43,9 +43,11 @@ function grudgeAfter(grudge: Grudge, event: NemesisEvent): Grudge {
 }
 
 /** The nodes whose condition an event changes, with the new condition. */
-function conditionsAfter(event: NemesisEvent): (readonly [string, Condition])[] {
-  const all = (nodes: readonly string[], condition: Condition): (readonly [string, Condition])[] =>
-    nodes.map((node) => [node, condition]);
+function conditionsAfter(event: NemesisEvent): (readonly [string, NodeStatus])[] {
+  const all = (
+    nodes: readonly string[],
+    condition: NodeStatus,
+  ): (readonly [string, NodeStatus])[] => nodes.map((node) => [node, condition]);
   switch (event.f) {
     case 'kill':
       return all(event.value.nodes, 'down');

@@ -1,14 +1,14 @@
 /** Computes which round trips were possible in a cluster during its faults. */
 
 import { distances } from '../network/reach.ts';
-import type { Condition, FaultPeriod } from './fault-periods.ts';
+import type { FaultPeriod, NodeStatus } from './fault-periods.ts';
 
 export interface Request {
   readonly node: string;
   readonly startMs: number;
   readonly deadlineMs: number;
   /** The index of the fault period in which the request was invoked. */
-  readonly first: number;
+  readonly firstPeriod: number;
 }
 
 /** Computes whether a node could reach a majority during a request. Results are cached and shared between requests. */
@@ -28,8 +28,8 @@ export class RoundTrips {
    * nodes that worked throughout both round trips. The request itself takes `delayMs` to reach the node, and is lost if
    * the node is killed.
    */
-  isAttainable({ node, startMs, deadlineMs, first }: Request, delayMs: number): boolean {
-    for (let from = first; this.#fromMs(from) < deadlineMs; from++) {
+  isAttainable({ node, startMs, deadlineMs, firstPeriod }: Request, delayMs: number): boolean {
+    for (let from = firstPeriod; this.#fromMs(from) < deadlineMs; from++) {
       if (!['up', 'paused'].includes(this.#condition(from, node))) return false;
       const startableMs = Math.max(startMs + delayMs, this.#fromMs(from));
       for (let to = from; this.#fromMs(to) < deadlineMs; to++) {
@@ -46,11 +46,11 @@ export class RoundTrips {
    * Whether the node could have reached a majority and received their replies before the request's deadline, assuming
    * zero network latency.
    */
-  isConceivable({ node, deadlineMs, first }: Request): boolean {
-    let last = first;
+  isPossibleWithoutLatency({ node, deadlineMs, firstPeriod }: Request): boolean {
+    let last = firstPeriod;
     while (this.#fromMs(last + 1) <= deadlineMs) last++;
-    return memoize(this.#conceivable, `${node} ${first} ${last}`, () => {
-      const reached = this.#reachableFrom(node, first, last);
+    return memoize(this.#conceivable, `${node} ${firstPeriod} ${last}`, () => {
+      const reached = this.#reachableFrom(node, firstPeriod, last);
       const answering = this.#nodes.filter((other) => {
         const at = reached.get(other);
         return at !== undefined && this.#reachableFrom(other, at, last).has(node);
@@ -67,7 +67,7 @@ export class RoundTrips {
     return this.#periods[position]?.fromMs ?? Number.POSITIVE_INFINITY;
   }
 
-  #condition(position: number, node: string): Condition {
+  #condition(position: number, node: string): NodeStatus {
     return this.#periods[position]?.conditions.get(node) ?? 'down';
   }
 

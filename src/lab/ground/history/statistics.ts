@@ -1,7 +1,7 @@
 /** Computes the statistics of a run from its history and its network traffic. */
 
 import type { Json } from '../../../machine/json.ts';
-import { isAnswerOfRegister } from '../workload/observation.ts';
+import { isNegativeReply } from '../workload/observation.ts';
 import type { ClientEvent, HistoryEvent } from './history.ts';
 
 export interface Counts {
@@ -113,13 +113,13 @@ function withoutFinalPhase(events: readonly HistoryEvent[]): readonly HistoryEve
 
 function longestWithoutOk(events: readonly HistoryEvent[]): number {
   const times = events.filter(({ type }) => type === 'ok').map(({ time }) => time / 1e6);
-  let longest = 0;
+  let maxGapMs = 0;
   let before = 0;
   for (const time of [...times, (events.at(-1)?.time ?? 0) / 1e6]) {
-    longest = Math.max(longest, time - before);
+    maxGapMs = Math.max(maxGapMs, time - before);
     before = time;
   }
-  return round(longest);
+  return round(maxGapMs);
 }
 
 function countFaults(events: readonly HistoryEvent[]): FaultStatistics {
@@ -162,7 +162,7 @@ export function completedOperations(events: readonly HistoryEvent[]): CompletedO
       value,
       error,
       type,
-      isAnswered: type === 'ok' || isAnswerOfRegister(event.error),
+      isAnswered: type === 'ok' || isNegativeReply(event.error),
       startMs: startNs / 1e6,
       durationMs: (event.time - startNs) / 1e6,
       isFinal: event.final === true,

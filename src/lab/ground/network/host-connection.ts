@@ -6,7 +6,7 @@
 import { messageOf } from '../../../common/message-of.ts';
 import type { Cancel } from '../../../replica/index.ts';
 import type { Checkpoint } from '../../../transport/gate.ts';
-import type { ConnectionFault, NetworkPlace, TcpNetworkOptions } from '../../../transport/index.ts';
+import type { ConnectionError, NetworkPlace, TcpNetworkOptions } from '../../../transport/index.ts';
 import { type Pong, ReceivingMeter, type SendingMeter } from '../../../transport/lane-meter.ts';
 import type { LinkMeter } from '../../../transport/link-meter.ts';
 import type { Lane } from '../../../transport/network.ts';
@@ -33,13 +33,13 @@ export interface Host {
 }
 
 export interface ConnectionOptions {
-  readonly caller: Host;
+  readonly dialer: Host;
   readonly to: string;
   /** The address that was dialled. */
   readonly address: string;
   readonly meter: LinkMeter;
   /** Schedules another connection attempt after this connection has closed. */
-  readonly again: (retryMs: number) => void;
+  readonly reconnect: (retryMs: number) => void;
 }
 
 /**
@@ -66,53 +66,53 @@ interface Socket {
 }
 
 export class Connection {
-  readonly caller: Host;
+  readonly dialer: Host;
   readonly address: string;
   readonly #options: ConnectionOptions;
   readonly #local: End;
   #remote: End | null = null;
   readonly #sockets = new Map<Lane, Socket>();
   #stopPings: Cancel = () => {};
-  #bulkHeardAtMs = 0;
+  #lastBulkPongMs = 0;
   #isEstablished = false;
   /** Why the connection attempt failed. */
-  fault: ConnectionFault | null = null;
+  error: ConnectionError | null = null;
   #isBroken = false;
 
   constructor(options: ConnectionOptions) {
-    const { caller, to, address } = options;
+    const { dialer, to, address } = options;
     this.#options = options;
-    this.caller = caller;
+    this.dialer = dialer;
     this.address = address;
-    this.#local = endAt(caller);
-    caller.connections.add(this);
-    this.#local.checkpoint = caller.place.gate?.watch(to, {
+    this.#local = endAt(dialer);
+    dialer.connections.add(this);
+    this.#local.checkpoint = dialer.place.gate?.watch(to, {
       isOutgoing: true,
       tell: (handshake) => this.#sendHandshake(this.#remote, handshake),
       refuse: () => this.#reject(this.#local),
-      onOpen: () => caller.place.lost(to),
+      onOpen: () => dialer.place.lost(to),
     });
   }
 
-  get callee(): Host | null {
+  get acceptor(): Host | null {
     return this.#remote?.host ?? null;
   }
 
   /** Connects to the accepting host and starts the handshake. `out` and `back` are the two directions of the link. */
-  reach(callee: Host, out: Wire, back: Wire): void {
-    const { caller, meter } = this.#options;
-    const { clock } = caller.place;
+  connect(acceptor: Host, out: Wire, back: Wire): void {
+    const { dialer, meter } = this.#options;
+    const { clock } = dialer.place;
     const { roundTripMs } = out.link;
-    const remote = endAt(callee);
+    const remote = endAt(acceptor);
     this.#remote = remote;
-    callee.connections.add(this);
+    acceptor.connections.add(this);
     // TCP's own handshake takes a round trip.
     const open = (lane: Lane): void =>
       void this.#sockets.set(lane, {
-        out: out.open(callee.place.clock, roundTripMs),
+        out: out.open(acceptor.place.clock, roundTripMs),
         back: back.open(clock),
         sending: meter.lanes[lane],
-        receiving: new ReceivingMeter(callee.place.clock.now() + roundTripMs),
+        receiving: new ReceivingMeter(acceptor.place.clock.now() + roundTripMs),
       });
     open('main');
     const helloAtMs = clock.now() + roundTripMs;
@@ -120,7 +120,7 @@ export class Connection {
     this.#sendFrame(remote, handshake?.length ?? 0, () => {
       this.#accept(remote, handshake);
       this.#sendFrame(this.#local, 0, () => {
-        meter.noteRoundTrip(clock.now() - helloAtMs);
+        meter.recordRoundTrip(clock.now() - helloAtMs);
         open('bulk');
         this.#begin(remote);
       });
@@ -130,8 +130,8 @@ export class Connection {
   /** @throws Error with the reason if the inbound connection is rejected */
   #accept(remote: End, handshake: string | null): void {
     const { place, options, addresses } = remote.host;
-    const { id, cluster } = this.caller.place;
-    const { about } = this.caller.options;
+    const { id, cluster } = this.dialer.place;
+    const { about } = this.dialer.options;
     try {
       if (place.cluster !== cluster) throw new Error('this is another cluster');
       if (place.id !== this.#options.to) throw new Error('this is another node');
@@ -153,14 +153,14 @@ export class Connection {
 
   /** Runs when the dialling host receives the handshake response. */
   #begin(remote: End): void {
-    const { caller, to, meter } = this.#options;
-    const { place, options } = caller;
+    const { dialer, to, meter } = this.#options;
+    const { place, options } = dialer;
     this.#isEstablished = true;
-    this.#bulkHeardAtMs = place.clock.now();
+    this.#lastBulkPongMs = place.clock.now();
     this.#ping('main');
     this.#stopPings = place.clock.every(pingIntervalMs, () => {
       this.#ping('main');
-      if (meter.needsBulkPing(place.clock.now() - this.#bulkHeardAtMs)) this.#ping('bulk');
+      if (meter.needsBulkPing(place.clock.now() - this.#lastBulkPongMs)) this.#ping('bulk');
       place.measured?.(to);
     });
     options.observer?.onConnected?.(to);
@@ -180,7 +180,7 @@ export class Connection {
       return false;
     this.#write(lane, message.length, () => {
       if (remote.checkpoint?.isOpen !== false)
-        remote.host.place.receive(this.caller.place.id, message);
+        remote.host.place.receive(this.dialer.place.id, message);
     });
     return !this.#isBroken;
   }
@@ -213,35 +213,35 @@ export class Connection {
 
   #ping(lane: Lane): void {
     this.#write(lane, 0, null);
-    this.#sockets.get(lane)?.sending.notePing(this.caller.place.clock.now());
+    this.#sockets.get(lane)?.sending.recordPing(this.dialer.place.clock.now());
   }
 
   /** Sends a frame to the accepting host. `onDelivered` is null for a ping. */
   #write(lane: Lane, bodyBytes: number, onDelivered: (() => void) | null): void {
     const [socket, remote] = [this.#sockets.get(lane), this.#remote];
     if (socket === undefined || remote === null) return;
-    socket.sending.noteWritten(headerBytes + bodyBytes);
+    socket.sending.recordWritten(headerBytes + bodyBytes);
     if (this.#isBroken) return;
     socket.out.write(headerBytes + bodyBytes, (bytes, hasEnd) =>
       this.#arrive(remote, () => {
         if (hasEnd) onDelivered?.();
         const arrival = { bytes, hasPing: onDelivered === null, hasEnd, isUnfinished: !hasEnd };
-        const pong = socket.receiving.noteArrival(arrival, remote.host.place.clock.now());
+        const pong = socket.receiving.recordArrival(arrival, remote.host.place.clock.now());
         if (pong !== null) this.#sendPong(lane, remote, pong);
       }),
     );
   }
 
   #sendPong(lane: Lane, remote: End, pong: Pong): void {
-    const { caller, to, meter } = this.#options;
+    const { dialer, to, meter } = this.#options;
     this.#writeBack(lane, pongFrame(pong).length, () => {
-      if (lane === 'bulk') this.#bulkHeardAtMs = caller.place.clock.now();
-      if (meter.notePong(lane, pong)) caller.place.alive?.(to);
-      else caller.place.measured?.(to);
+      if (lane === 'bulk') this.#lastBulkPongMs = dialer.place.clock.now();
+      if (meter.recordPong(lane, pong)) dialer.place.alive?.(to);
+      else dialer.place.measured?.(to);
     });
     if (!pong.isSlow || remote.checkpoint?.isOpen === false) return;
-    remote.host.meters.get(caller.place.id)?.noteSlow();
-    remote.host.place.alive?.(caller.place.id);
+    remote.host.meters.get(dialer.place.id)?.recordSlowTransfer();
+    remote.host.place.alive?.(dialer.place.id);
   }
 
   #writeBack(lane: Lane, bytes: number, onDelivered: () => void): void {
@@ -275,13 +275,13 @@ export class Connection {
     end.checkpoint?.close();
     end.host.connections.delete(this);
     if (end !== this.#local) return;
-    const { to, meter, again } = this.#options;
+    const { to, meter, reconnect } = this.#options;
     this.#stopPings();
     this.#sockets.get('bulk')?.out.close();
     meter.restart();
     const { observer } = end.host.options;
     if (this.#isEstablished) observer?.onDisconnected?.(to, 'closed');
-    else if (this.fault !== null) observer?.onDisconnected?.(to, this.fault.message, this.fault);
-    again(retryMs);
+    else if (this.error !== null) observer?.onDisconnected?.(to, this.error.message, this.error);
+    reconnect(retryMs);
   }
 }

@@ -6,9 +6,9 @@
 import { nextFraction, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Network, TcpNetwork } from '../../../transport/index.ts';
-import { ConnectionFault } from '../../../transport/index.ts';
+import { ConnectionError } from '../../../transport/index.ts';
 import { LinkMeter } from '../../../transport/link-meter.ts';
-import type { Reply } from '../../../transport/tcp/discovery.ts';
+import type { DiscoveryReply } from '../../../transport/tcp/discovery.ts';
 import { maxClosedPortRetryMs, maxRetryMs } from '../../../transport/tcp/options.ts';
 import {
   Connection,
@@ -35,8 +35,8 @@ export interface LinkOptions {
   readonly onPacketLost?: () => void;
 }
 
-const portClosed = new ConnectionFault('portClosed', 'the connection was refused');
-const timedOut = new ConnectionFault('unreachable', 'the attempt to connect timed out');
+const portClosed = new ConnectionError('portClosed', 'the connection was refused');
+const timedOut = new ConnectionError('unreachable', 'the attempt to connect timed out');
 
 export class Hosts {
   readonly #clock: Clock;
@@ -70,14 +70,14 @@ export class Hosts {
     let host: Host | null = null;
     const dial = (peer: string): void => afterLookup(peer, () => connect(peer));
     const connect = (peer: string): void => {
-      const [caller, at] = [host, addresses.get(peer)];
-      if (caller === null || at === undefined) return;
-      const { clock } = caller.place;
-      const again = (retryMs: number): void =>
+      const [dialer, at] = [host, addresses.get(peer)];
+      if (dialer === null || at === undefined) return;
+      const { clock } = dialer.place;
+      const reconnect = (retryMs: number): void =>
         void clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => dial(peer));
       const meter = meters.get(peer) ?? new LinkMeter(clock);
       meters.set(peer, meter);
-      outgoing.set(peer, this.#connect({ caller, to: peer, address: at, meter, again }));
+      outgoing.set(peer, this.#connect({ dialer, to: peer, address: at, meter, reconnect }));
     };
     const open: Network['open'] = async (place) => {
       const peers = (): string[] => [...addresses.keys()].filter((peer) => peer !== place.id);
@@ -96,7 +96,7 @@ export class Hosts {
         },
         measures: (peer) => meters.get(peer)?.measures ?? null,
         close: async () => {
-          if (this.#hosts.get(address) === host) this.leave(address, false);
+          if (this.#hosts.get(address) === host) this.removeHost(address, false);
           host = null;
         },
       };
@@ -120,16 +120,16 @@ export class Hosts {
   }
 
   /** Simulates `askNode`: requests the self-description (`introduction`) of the node at an address. */
-  ask(from: string, address: string, clock: Clock, timeoutMs: number): Promise<Reply> {
+  ask(from: string, address: string, clock: Clock, timeoutMs: number): Promise<DiscoveryReply> {
     return new Promise((resolve) => {
-      const callee = this.#hosts.get(address);
+      const acceptor = this.#hosts.get(address);
       // One round trip to connect, and one for the request.
       const roundTripMs = this.#latencyMs + this.#wire(from, address).link.roundTripMs;
       const unreachable = (): void => resolve({ kind: 'unreachable', reason: 'no answer' });
-      clock.after(callee === undefined ? roundTripMs : timeoutMs, unreachable);
-      if (callee === undefined || this.#isCut({ address: from }, callee)) return;
-      callee.place.clock.after(roundTripMs, async () => {
-        const text = await callee.options.introduction?.();
+      clock.after(acceptor === undefined ? roundTripMs : timeoutMs, unreachable);
+      if (acceptor === undefined || this.#isCut({ address: from }, acceptor)) return;
+      acceptor.place.clock.after(roundTripMs, async () => {
+        const text = await acceptor.options.introduction?.();
         if (text) clock.after(roundTripMs, () => resolve({ kind: 'answer', text }));
       });
     });
@@ -152,18 +152,18 @@ export class Hosts {
   }
 
   #connect(options: ConnectionOptions): Connection {
-    const from = options.caller.address;
+    const from = options.dialer.address;
     const to = this.#redirects.get(options.address) ?? options.address;
-    const [callee, out] = [this.#hosts.get(to), this.#wire(from, to)];
+    const [acceptor, out] = [this.#hosts.get(to), this.#wire(from, to)];
     const connection = new Connection(options);
-    if (callee === undefined) {
+    if (acceptor === undefined) {
       const jitterMs = 2 * this.#latencyMs * nextFraction(this.#random);
-      connection.fault = portClosed;
+      connection.error = portClosed;
       connection.break(out.link.roundTripMs + jitterMs, maxClosedPortRetryMs);
-    } else if (this.#isCut(options.caller, callee)) {
-      connection.fault = timedOut;
+    } else if (this.#isCut(options.dialer, acceptor)) {
+      connection.error = timedOut;
       connection.silence(maxRetryMs);
-    } else connection.reach(callee, out, this.#wire(to, from));
+    } else connection.connect(acceptor, out, this.#wire(to, from));
     return connection;
   }
 
@@ -172,9 +172,9 @@ export class Hosts {
   }
 
   /** Removes a host whose process has exited. With `isSilent`, as in a power failure, peers notice only by timeout. */
-  leave(address: string, isSilent: boolean): void {
+  removeHost(address: string, isSilent: boolean): void {
     for (const connection of this.#hosts.get(address)?.connections ?? []) {
-      const { link } = this.#wire(connection.caller.address, connection.address);
+      const { link } = this.#wire(connection.dialer.address, connection.address);
       if (isSilent) connection.silence();
       else connection.break(link.roundTripMs / 2);
     }
@@ -184,7 +184,7 @@ export class Hosts {
   /** Isolates the given hosts from all others, replacing any previous partition. */
   partition(addresses: readonly string[]): void {
     this.#isolated = new Set(addresses);
-    this.#silenceAll(({ caller, callee }) => callee !== null && this.#isCut(caller, callee));
+    this.#silenceAll(({ dialer, acceptor }) => acceptor !== null && this.#isCut(dialer, acceptor));
   }
 
   /** Redirects an address to another host. A null target removes the redirect. */

@@ -10,7 +10,7 @@ export interface Latency {
 }
 
 /** One message's delay, in milliseconds. */
-export function drawLatencyMs({ meanMs, distribution }: Latency, random: Random): number {
+export function randomLatencyMs({ meanMs, distribution }: Latency, random: Random): number {
   switch (distribution) {
     case 'constant':
       return meanMs;

@@ -17,7 +17,7 @@
 import type { Body } from '../../../maelstrom/message.ts';
 import { nextFraction, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import { drawLatencyMs, type Latency } from './latency.ts';
+import { type Latency, randomLatencyMs } from './latency.ts';
 
 /** The fields that every message body has in Maelstrom. */
 export interface AnyBody {
@@ -36,7 +36,7 @@ export interface NetworkMessage<B extends AnyBody> {
  * Network faults for messages between servers: loss, duplication, reordering and latency spikes. Probabilities range
  * from 0 to 1.
  */
-export interface Disturbance {
+export interface NetworkFaults {
   readonly loss: number;
   readonly duplication: number;
   /** Each message is delivered independently; none waits for an earlier one. */
@@ -80,15 +80,15 @@ interface Endpoint<B extends AnyBody> {
   readonly kind: EndpointKind;
   readonly deliver: (envelope: Envelope<B>) => void;
   /** Whether the receiver can take another message. */
-  canTake: () => boolean;
-  readonly queue: Queued<B>[];
+  canReceive: () => boolean;
+  readonly queue: QueuedMessage<B>[];
   /** Messages kept while the receiver is down; null while it is up. */
   backlog: Envelope<B>[] | null;
   /** Whether the receiver has dequeued a message and is waiting for its delivery time. */
   isWaiting: boolean;
 }
 
-interface Queued<B extends AnyBody> {
+interface QueuedMessage<B extends AnyBody> {
   readonly dueMs: number;
   readonly envelope: Envelope<B>;
 }
@@ -100,9 +100,9 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   readonly #options: NetworkOptions<B>;
   readonly #endpoints = new Map<string, Endpoint<B>>();
   /** For each closed client, a function that builds the error text for a message that is still sent to it. */
-  readonly #gone = new Map<string, (message: NetworkMessage<B>) => string>();
+  readonly #closedClients = new Map<string, (message: NetworkMessage<B>) => string>();
   #latency: Latency;
-  #disturbance: Disturbance | null = null;
+  #faults: NetworkFaults | null = null;
   #grudge: Grudge = new Map();
   #nextId = 0;
   /** The maximum number of messages per second between servers. */
@@ -118,17 +118,24 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   /**
-   * Registers an endpoint. Messages that arrive while `canTake` returns false are dropped.
+   * Registers an endpoint. Messages that arrive while `canReceive` returns false are dropped.
    */
   add(
     name: string,
     kind: EndpointKind,
     deliver: (envelope: Envelope<B>) => void,
-    canTake: () => boolean = () => true,
+    canReceive: () => boolean = () => true,
   ): void {
-    const queue: Queued<B>[] = [];
-    this.#gone.delete(name);
-    this.#endpoints.set(name, { kind, deliver, canTake, queue, backlog: null, isWaiting: false });
+    const queue: QueuedMessage<B>[] = [];
+    this.#closedClients.delete(name);
+    this.#endpoints.set(name, {
+      kind,
+      deliver,
+      canReceive,
+      queue,
+      backlog: null,
+      isWaiting: false,
+    });
   }
 
   /**
@@ -138,7 +145,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
    */
   remove(name: string, explain: (message: NetworkMessage<B>) => string): void {
     this.#endpoints.delete(name);
-    this.#gone.set(name, explain);
+    this.#closedClients.set(name, explain);
   }
 
   /**
@@ -151,20 +158,20 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
 
   /** Marks a node as up again, with an empty queue. Returns the messages that were buffered while it was down. */
   bringUp(name: string): readonly Envelope<B>[] {
-    const gone = this.#endpoint(name);
-    this.add(name, gone.kind, gone.deliver, gone.canTake);
-    const queued = gone.queue.splice(0).map(({ envelope }) => envelope);
-    const waiting = [...(gone.backlog ?? []), ...queued];
+    const previous = this.#endpoint(name);
+    this.add(name, previous.kind, previous.deliver, previous.canReceive);
+    const queued = previous.queue.splice(0).map(({ envelope }) => envelope);
+    const waiting = [...(previous.backlog ?? []), ...queued];
     // Disable the old endpoint, so that a message that it has dequeued but not yet delivered is lost.
-    gone.backlog = null;
-    gone.canTake = () => false;
+    previous.backlog = null;
+    previous.canReceive = () => false;
     for (const envelope of waiting.slice(maxBacklog)) this.#options.onEvent('lose', envelope);
     return waiting.slice(0, maxBacklog);
   }
 
   /** Delivers the messages that were buffered while their receiver was down, unless a partition now blocks them. */
-  redeliver(kept: readonly Envelope<B>[]): void {
-    for (const envelope of kept)
+  redeliver(buffered: readonly Envelope<B>[]): void {
+    for (const envelope of buffered)
       this.#deliverUnlessCut(this.#endpoint(envelope.message.dest), envelope);
   }
 
@@ -184,10 +191,10 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
     this.#grudge = new Map();
   }
 
-  /** Sets the latency and the faults of messages between servers. A null `disturbance` disables the faults. */
-  disturb(latency: Latency, disturbance: Disturbance | null): void {
+  /** Sets the latency and the faults of messages between servers. A null `faults` disables the faults. */
+  setFaults(latency: Latency, faults: NetworkFaults | null): void {
     this.#latency = latency;
-    this.#disturbance = disturbance;
+    this.#faults = faults;
   }
 
   /** Limits traffic between servers to `capacity` messages per second. 0 stalls it. */
@@ -214,7 +221,8 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
    */
   send(message: NetworkMessage<B>, text = ''): void {
     const sender = this.#endpoint(message.src);
-    const explain = this.#gone.size === 0 ? undefined : this.#gone.get(message.dest);
+    const explain =
+      this.#closedClients.size === 0 ? undefined : this.#closedClients.get(message.dest);
     if (explain !== undefined) throw new ReceiverGone(explain(message));
     const receiver = this.#endpoint(message.dest);
     const envelope = { id: this.#nextId++, message, text };
@@ -239,19 +247,19 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   #sendAmongServers(envelope: Envelope<B>, receiver: Endpoint<B>): void {
-    if (this.#disturbance !== null) this.#sendDisturbed(envelope, receiver, this.#disturbance);
-    else this.#enqueue(envelope, receiver, this.#drawLatencyMs());
+    if (this.#faults !== null) this.#sendWithFaults(envelope, receiver, this.#faults);
+    else this.#enqueue(envelope, receiver, this.#randomLatencyMs());
   }
 
-  #sendDisturbed(envelope: Envelope<B>, receiver: Endpoint<B>, disturbance: Disturbance): void {
+  #sendWithFaults(envelope: Envelope<B>, receiver: Endpoint<B>, faults: NetworkFaults): void {
     const { random, mayDuplicate, onEvent } = this.#options;
-    const { loss, duplication, isReordering, spikeChance, spikeMs } = disturbance;
+    const { loss, duplication, isReordering, spikeChance, spikeMs } = faults;
     if (loss > 0 && nextFraction(random) < loss) return onEvent('lose', envelope);
     const isDoubled = duplication > 0 && nextFraction(random) < duplication;
     const copies = isDoubled && (mayDuplicate?.(envelope.message.body) ?? true) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       const isHeldUp = spikeChance > 0 && nextFraction(random) < spikeChance;
-      const delayMs = this.#drawLatencyMs() + (isHeldUp ? spikeMs : 0);
+      const delayMs = this.#randomLatencyMs() + (isHeldUp ? spikeMs : 0);
       if (isReordering) {
         this.#options.clock.after(delayMs, () => this.#deliverUnlessCut(receiver, envelope));
       } else {
@@ -274,8 +282,8 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
     return endpoint;
   }
 
-  #drawLatencyMs(): number {
-    return drawLatencyMs(this.#latency, this.#options.random);
+  #randomLatencyMs(): number {
+    return randomLatencyMs(this.#latency, this.#options.random);
   }
 
   /** Delivers the messages that are due, and sets a timer for the next. */
@@ -318,14 +326,14 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
       backlog.push(envelope);
       return;
     }
-    const isLost = backlog !== null || !receiver.canTake();
+    const isLost = backlog !== null || !receiver.canReceive();
     this.#options.onEvent(isLost ? 'lose' : 'receive', envelope);
     if (!isLost) receiver.deliver(envelope);
   }
 }
 
 /** Inserts a message into a queue sorted by delivery time. Messages with equal times stay in send order. */
-function insertByDue<B extends AnyBody>(queue: Queued<B>[], item: Queued<B>): void {
+function insertByDue<B extends AnyBody>(queue: QueuedMessage<B>[], item: QueuedMessage<B>): void {
   let at = queue.length;
   while (at > 0 && (queue[at - 1]?.dueMs ?? 0) > item.dueMs) at--;
   if (at === queue.length) queue.push(item);

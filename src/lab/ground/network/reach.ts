@@ -16,7 +16,7 @@ export function distances(
 }
 
 /** Nodes that cannot exchange messages with a majority, not even through other nodes. */
-export function isolatedBy(
+export function isolatedNodes(
   grudge: ReadonlyMap<string, ReadonlySet<string>>,
   nodes: readonly string[],
 ): string[] {

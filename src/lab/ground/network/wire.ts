@@ -36,7 +36,7 @@ export const retransmissionMs = ({ roundTripMs }: Link): number => roundTripMs +
  * TCP's fast retransmit threshold: if this many packets follow a lost packet, duplicate ACKs reveal the loss within one
  * round trip. (RFC 5681, 3.2)
  */
-const reportingPackets = 3;
+const fastRetransmitPackets = 3;
 
 export interface WireOptions {
   readonly clock: Clock;
@@ -48,18 +48,18 @@ export interface WireOptions {
 }
 
 /** Called each time a packet arrives. `isLast` marks the final packet of a write. */
-export type Arrive = (bytes: number, isLast: boolean) => void;
+export type OnArrival = (bytes: number, isLast: boolean) => void;
 
 /** One direction of a connection. */
 export interface Stream {
-  write(bytes: number, arrive: Arrive): void;
+  write(bytes: number, arrive: OnArrival): void;
   /** Drops the bytes that were not sent yet. */
   close(): void;
 }
 
 interface Queue {
   readonly receiver: Clock;
-  writes: { leftBytes: number; readonly arrive: Arrive }[];
+  writes: { remainingBytes: number; readonly arrive: OnArrival }[];
   /** When the last packet that was sent arrives. */
   arrivalMs: number;
 }
@@ -68,7 +68,7 @@ export class Wire {
   readonly link: Link;
   readonly #options: WireOptions;
   /** The streams that have bytes to send, in round-robin order. */
-  readonly #turns = new Set<Queue>();
+  readonly #readyQueues = new Set<Queue>();
   #isBusy = false;
 
   constructor(options: WireOptions) {
@@ -85,7 +85,7 @@ export class Wire {
     let isConnected = connectMs === 0;
     const offer = (): void => {
       if (!isConnected || queue.writes.length === 0) return;
-      this.#turns.add(queue);
+      this.#readyQueues.add(queue);
       if (!this.#isBusy) this.#sendNext();
     };
     if (!isConnected) {
@@ -96,32 +96,32 @@ export class Wire {
     }
     return {
       write: (bytes, arrive) => {
-        queue.writes.push({ leftBytes: bytes, arrive });
+        queue.writes.push({ remainingBytes: bytes, arrive });
         offer();
       },
       close: () => {
         queue.writes = [];
-        this.#turns.delete(queue);
+        this.#readyQueues.delete(queue);
       },
     };
   }
 
   #sendNext(): void {
     const { clock, link } = this.#options;
-    const [queue] = this.#turns;
+    const [queue] = this.#readyQueues;
     const write = queue?.writes[0];
     this.#isBusy = false;
     if (queue === undefined || write === undefined) return;
     // With unlimited bandwidth, splitting a write into packets would only slow the simulation.
     const isLimited = Number.isFinite(link.bitsPerSecond);
-    const bytes = isLimited ? Math.min(write.leftBytes, packetBytes) : write.leftBytes;
-    write.leftBytes -= bytes;
-    const isLast = write.leftBytes === 0;
+    const bytes = isLimited ? Math.min(write.remainingBytes, packetBytes) : write.remainingBytes;
+    write.remainingBytes -= bytes;
+    const isLast = write.remainingBytes === 0;
     if (isLast) queue.writes.shift();
-    this.#turns.delete(queue);
-    if (queue.writes.length > 0) this.#turns.add(queue);
+    this.#readyQueues.delete(queue);
+    if (queue.writes.length > 0) this.#readyQueues.add(queue);
     const busyMs = sendingMs(link, bytes);
-    const delayMs = busyMs + this.#travelMs(write.leftBytes);
+    const delayMs = busyMs + this.#travelMs(write.remainingBytes);
     queue.arrivalMs = Math.max(queue.arrivalMs, clock.now() + delayMs) + 0.001;
     queue.receiver.after(queue.arrivalMs - clock.now(), () => write.arrive(bytes, isLast));
     this.#isBusy = isLimited;
@@ -134,7 +134,7 @@ export class Wire {
     const usualMs = link.roundTripMs / 2 + jitterMs * nextFraction(random);
     if (link.loss === 0 || nextFraction(random) >= link.loss) return usualMs;
     onLost?.();
-    const isReported = followingBytes >= reportingPackets * packetBytes;
-    return usualMs + (isReported ? link.roundTripMs : retransmissionMs(link));
+    const isFastRetransmit = followingBytes >= fastRetransmitPackets * packetBytes;
+    return usualMs + (isFastRetransmit ? link.roundTripMs : retransmissionMs(link));
   }
 }

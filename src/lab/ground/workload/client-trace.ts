@@ -2,8 +2,8 @@
 
 import type { Happening } from '../../../observe/trace/format.ts';
 import type { Recorder } from './load.ts';
-import type { NumberedOperation, OperationEnding } from './numbered-operation.ts';
-import type { Ending } from './workload.ts';
+import type { NumberedOperation, OperationCompletion } from './numbered-operation.ts';
+import type { CompletionBase } from './workload.ts';
 
 /** An operation as recorded in a trace. */
 export interface TracedOperation {
@@ -19,7 +19,7 @@ export interface ClientTraceOptions {
   readonly emit: (event: Happening) => void;
 }
 
-export class ClientTrace<Operation, Completion extends Ending>
+export class ClientTrace<Operation, Completion extends CompletionBase>
   implements Recorder<Operation, Completion>
 {
   readonly #options: ClientTraceOptions;
@@ -66,7 +66,7 @@ function describeOperation(request: unknown): TracedOperation {
 export function outcomeOf(request: unknown, completion: object): unknown {
   if ('value' in completion) return completion.value;
   if ('outcome' in completion) {
-    const { outcome } = completion as OperationEnding<unknown>;
+    const { outcome } = completion as OperationCompletion<unknown>;
     if (outcome?.kind === 'done') return outcome.result;
   }
   return describeOperation(request).value;

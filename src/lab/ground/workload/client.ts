@@ -12,7 +12,7 @@ export class Client<B extends AnyBody = Body> {
   #waitingFor: { readonly msgId: number; readonly resolve: (reply: B | null) => void } | null =
     null;
   /** The time at which each request was abandoned, by `msg_id`. */
-  readonly #givenUpMs = new Map<number, number>();
+  readonly #abandonedAtMs = new Map<number, number>();
 
   constructor(network: MaelstromNetwork<B>, clock: Clock, name: string) {
     this.#network = network;
@@ -33,7 +33,7 @@ export class Client<B extends AnyBody = Body> {
       const end = (reply: B | null): void => {
         cancel();
         this.#waitingFor = null;
-        if (reply === null) this.#givenUpMs.set(msgId, this.#clock.now());
+        if (reply === null) this.#abandonedAtMs.set(msgId, this.#clock.now());
         resolve(reply);
       };
       const cancel = this.#clock.after(timeoutMs, () => end(null));
@@ -60,11 +60,11 @@ export class Client<B extends AnyBody = Body> {
   }
 
   #describeLate({ src, dest, body }: NetworkMessage<B>): string {
-    const givenUpMs = this.#givenUpMs.get(body.in_reply_to ?? 0);
-    if (givenUpMs === undefined) {
+    const abandonedAtMs = this.#abandonedAtMs.get(body.in_reply_to ?? 0);
+    if (abandonedAtMs === undefined) {
       return `${src} sent ${body.type} to ${dest}, which had already received its reply and left`;
     }
-    const lateMs = Math.round(this.#clock.now() - givenUpMs);
+    const lateMs = Math.round(this.#clock.now() - abandonedAtMs);
     return `${src} answered ${dest} ${lateMs} ms after the client had given up`;
   }
 }

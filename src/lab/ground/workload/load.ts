@@ -8,8 +8,8 @@ import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { AnyBody, MaelstromNetwork } from '../network/maelstrom-network.ts';
 import { Client } from './client.ts';
-import { isAnswerOfRegister } from './observation.ts';
-import { type Ending, MalformedReply, type Protocol, type Workload } from './workload.ts';
+import { isNegativeReply } from './observation.ts';
+import { type CompletionBase, MalformedReply, type Protocol, type Workload } from './workload.ts';
 
 /** Records the invocation and completion of each client operation. */
 export interface Recorder<Operation, Completion> {
@@ -18,7 +18,7 @@ export interface Recorder<Operation, Completion> {
   complete(timeMs: number, process: number, operation: Operation, completion: Completion): void;
 }
 
-export interface LoadOptions<Operation, Completion extends Ending, B extends AnyBody> {
+export interface LoadOptions<Operation, Completion extends CompletionBase, B extends AnyBody> {
   readonly clock: Clock;
   readonly network: MaelstromNetwork<B>;
   readonly random: Random;
@@ -41,7 +41,7 @@ export interface LoadOptions<Operation, Completion extends Ending, B extends Any
    */
   readonly beforeStart?: ((done: () => void) => void) | undefined;
   /** A node's reply violated the protocol. */
-  readonly onMalformedReply: (node: string, fault: string) => void;
+  readonly onMalformedReply: (node: string, problem: string) => void;
 }
 
 export interface LoadCounts {
@@ -69,7 +69,7 @@ export function isManualClient(name: string): boolean {
   return Number(name.slice(1)) >= firstManualProcess;
 }
 
-export class Load<Operation, Completion extends Ending, B extends AnyBody> {
+export class Load<Operation, Completion extends CompletionBase, B extends AnyBody> {
   readonly counts: LoadCounts = { invoked: 0, ok: 0, fail: 0, no: 0, info: 0 };
   readonly #options: LoadOptions<Operation, Completion, B>;
   readonly #free: Worker<B>[];
@@ -79,7 +79,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   #isDue = false;
   /** Whether `beforeStart` is delaying the next operation. */
   #isStarting = false;
-  #isOver = false;
+  #isFinished = false;
   #manualCount = 0;
   #cancelNext: Cancel = () => {};
   #onAllFree: () => void = () => {};
@@ -112,7 +112,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
 
   /** Stops starting operations, and resolves when all pending operations have completed. */
   async finish(): Promise<void> {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#cancelNext();
     if (this.#free.length === this.#options.concurrency) return;
     await new Promise<void>((resolve) => {
@@ -124,7 +124,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
    * Makes every client run the given operations sequentially, ignoring the rate limit, and resolves when all have
    * completed. Must be called after `finish` has resolved.
    */
-  async askAll(operationsOf: (client: number) => Iterable<Operation>): Promise<void> {
+  async runOnAllClients(operationsOf: (client: number) => Iterable<Operation>): Promise<void> {
     const workers = this.#free.toSorted((a, b) => a.number - b.number);
     await Promise.all(
       workers.map(async (worker) => {
@@ -134,7 +134,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   }
 
   /** Sends one operation to a node from a new client, in addition to the load. `finish` does not wait for it. */
-  async askManually(node: string, operation: Operation): Promise<void> {
+  async sendManual(node: string, operation: Operation): Promise<void> {
     const { nodes, concurrency } = this.#options;
     const number = nodes.indexOf(node);
     // Choose a process number that maps to this node, because a history records the process but not the node.
@@ -162,7 +162,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
    */
   #startDue(): void {
     const { clock, random, rate } = this.#options;
-    while (!this.#isOver && !this.#isStarting && this.#free.length > 0) {
+    while (!this.#isFinished && !this.#isStarting && this.#free.length > 0) {
       const position = nextInteger(random, 0, this.#free.length);
       const [worker] = this.#free.splice(position, 1);
       if (worker !== undefined) this.#start(worker);
@@ -187,7 +187,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
   #release(worker: Worker<B>): void {
     const wasNoneFree = this.#free.length === 0;
     this.#free.push(worker);
-    if (this.#isOver && this.#free.length === this.#options.concurrency) this.#onAllFree();
+    if (this.#isFinished && this.#free.length === this.#options.concurrency) this.#onAllFree();
     const nowMs = this.#options.clock.now();
     if (!wasNoneFree || !(this.#isDue || nowMs > this.#dueMs)) return;
     this.#dueMs = nowMs;
@@ -213,7 +213,7 @@ export class Load<Operation, Completion extends Ending, B extends AnyBody> {
         : this.#parseReply(worker.node, operation, reply);
     history.complete(this.elapsedMs, worker.process, operation, completion);
     this.counts[completion.type]++;
-    if (completion.type === 'fail' && isAnswerOfRegister(completion.error)) this.counts.no++;
+    if (completion.type === 'fail' && isNegativeReply(completion.error)) this.counts.no++;
     workload.completed?.(worker.number, operation, completion);
     if (completion.type === 'info') {
       worker.process += concurrency;

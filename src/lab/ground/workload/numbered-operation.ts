@@ -1,7 +1,7 @@
 /** Operations of a state machine's clients, numbered so that they can be found in the log. */
 
 import type { Operation, Outcome } from '../../../replica/index.ts';
-import type { Ending } from './workload.ts';
+import type { CompletionBase } from './workload.ts';
 
 /** A state machine command, tagged with the number of the client operation that submitted it. */
 export interface NumberedCommand<Command> {
@@ -15,7 +15,7 @@ export interface NumberedOperation<Command, Query> {
   readonly operation: Operation<Command, Query>;
 }
 
-export interface OperationEnding<Result> extends Ending {
+export interface OperationCompletion<Result> extends CompletionBase {
   /** Null when there was no reply. */
   readonly outcome: Outcome<Result> | null;
 }

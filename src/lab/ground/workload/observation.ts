@@ -31,6 +31,6 @@ export function observationIn(error: unknown): Observation | undefined {
 }
 
 /** Whether an error is a valid answer about the register's state: a compare-and-set mismatch or a missing key. */
-export function isAnswerOfRegister(error: unknown): boolean {
+export function isNegativeReply(error: unknown): boolean {
   return observationIn(error) !== undefined;
 }

@@ -3,7 +3,7 @@
 import type { AnyBody } from '../network/maelstrom-network.ts';
 
 /** Chooses operations. */
-export interface Workload<Operation, Completion extends Ending = Ending> {
+export interface Workload<Operation, Completion extends CompletionBase = CompletionBase> {
   /** The next operation of one of the clients, numbered from 0. */
   next(client: number): Operation;
   /** Called when a client gets a new process number, as in Jepsen, after an operation with an unknown outcome. */
@@ -16,13 +16,13 @@ export interface Workload<Operation, Completion extends Ending = Ending> {
  * How an operation ended: `ok`, it took effect; `fail`, it did not and never will; `info`, its
  * client does not know.
  */
-export interface Ending {
+export interface CompletionBase {
   readonly type: 'ok' | 'fail' | 'info';
   readonly error?: unknown;
 }
 
 /** Converts operations to requests, and replies to completions. */
-export interface Protocol<Operation, Completion extends Ending, B extends AnyBody> {
+export interface Protocol<Operation, Completion extends CompletionBase, B extends AnyBody> {
   toRequest(operation: Operation): B;
   /** @throws MalformedReply when the protocol does not allow this reply to this request */
   toCompletion(operation: Operation, reply: B): Completion;

@@ -23,7 +23,7 @@ export class ActiveFaults {
     this.#nodes = nodes;
   }
 
-  note(event: FaultEvent): void {
+  record(event: FaultEvent): void {
     const transition = transitionOf(event.f);
     if (transition === null) return;
     for (const fault of this.#faults) fault.isOver ||= fault.kind === transition.kind;

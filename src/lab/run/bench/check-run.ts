@@ -29,7 +29,7 @@ export interface FinishedRun {
   readonly events: readonly HistoryEvent[];
   readonly messages: MessageCounts;
   /** Descriptions of the nodes' Maelstrom protocol violations. */
-  readonly protocolFaults: readonly string[];
+  readonly protocolViolations: readonly string[];
 }
 
 export interface CheckedRun {
@@ -43,11 +43,11 @@ export interface CheckedRun {
 }
 
 /** The maximum number of protocol violations listed in the verdict. */
-const maxProtocolFaults = 5;
+const maxProtocolViolations = 5;
 
 export function checkRun(options: HarnessOptions, run: FinishedRun): CheckedRun {
   const { workload, nodes, concurrency, latency, consistencyModels } = options;
-  const { events, messages, protocolFaults } = run;
+  const { events, messages, protocolViolations } = run;
   const statistics = computeStatistics(events, messages, workload.functions);
   const operations = classifyOperations(events, {
     nodes,
@@ -59,7 +59,7 @@ export function checkRun(options: HarnessOptions, run: FinishedRun): CheckedRun 
   const context = { nodes, concurrency, strict: isStrict(options), consistencyModels };
   const judgement = checkWorkloadHistory(workload, events, context);
   const findings: Finding[] = [
-    ...protocolFaults.slice(0, maxProtocolFaults).map(invalid),
+    ...protocolViolations.slice(0, maxProtocolViolations).map(invalid),
     ...judgement.reasons.map((reason) => ({ verdict: judgement.verdict, reason })),
     ...checkSuccesses(statistics),
     ...checkAvailability(statistics, options.availability),
@@ -85,43 +85,43 @@ export function checkWorkloadHistory(
   workload: WorkloadDefinition,
   events: readonly HistoryEvent[],
   context: Omit<CheckContext, 'lineOf' | 'silenced'>,
-  places: readonly number[] = [],
+  lineNumbers: readonly number[] = [],
 ): WorkloadResult {
   const lines = new Map<HistoryEvent, number>();
   const clientEvents: ClientEvent[] = [];
   events.forEach((event, position) => {
-    lines.set(event, places[position] ?? position + 1);
+    lines.set(event, lineNumbers[position] ?? position + 1);
     if (event.process !== 'nemesis') clientEvents.push(event);
   });
-  const whole = {
+  const fullContext = {
     ...context,
     lineOf: (event: ClientEvent) => lines.get(event) ?? 0,
     silenced: new Set(silencedIn(events).map(({ node }) => node)),
   };
-  const judgement = workload.check(clientEvents, whole);
+  const checkResult = workload.check(clientEvents, fullContext);
   const { advisoryModels: extraModels = [] } = workload;
-  const wantsAdvisory = judgement.verdict === 'valid' && context.consistencyModels.length === 0;
-  if (!wantsAdvisory || extraModels.length === 0 || clientEvents.length === 0) return judgement;
-  const advisory = workload.check(clientEvents, { ...whole, consistencyModels: extraModels });
+  const wantsAdvisory = checkResult.verdict === 'valid' && context.consistencyModels.length === 0;
+  if (!wantsAdvisory || extraModels.length === 0 || clientEvents.length === 0) return checkResult;
+  const advisory = workload.check(clientEvents, { ...fullContext, consistencyModels: extraModels });
   const [reason = ''] = advisory.reasons[0]?.split('\n') ?? [];
   const advisoryText = advisory.verdict === 'valid' ? 'valid' : `${advisory.verdict}: ${reason}`;
   return {
-    ...judgement,
-    figures: { ...judgement.figures, [`if held to ${extraModels.join(', ')}`]: advisoryText },
+    ...checkResult,
+    figures: { ...checkResult.figures, [`if held to ${extraModels.join(', ')}`]: advisoryText },
   };
 }
 
 /** Checks a standalone history. Like `checkWorkloadHistory`, but the verdict is `unknown` if no operation succeeded. */
 export function checkRecordedHistory(
-  ...asked: Parameters<typeof checkWorkloadHistory>
+  ...args: Parameters<typeof checkWorkloadHistory>
 ): WorkloadResult {
-  const judgement = checkWorkloadHistory(...asked);
-  const [, events] = asked;
+  const checkResult = checkWorkloadHistory(...args);
+  const [, events] = args;
   const count = (type: HistoryEvent['type']): number =>
     events.filter((event) => event.process !== 'nemesis' && event.type === type).length;
   const reason = noSuccessReason(count('invoke'), count('ok'));
-  if (reason === null || judgement.verdict === 'invalid') return judgement;
-  return { ...judgement, verdict: 'unknown', reasons: [reason] };
+  if (reason === null || checkResult.verdict === 'invalid') return checkResult;
+  return { ...checkResult, verdict: 'unknown', reasons: [reason] };
 }
 
 /** If no operation succeeded, returns a message that the history is inconclusive. Otherwise returns null. */
@@ -156,14 +156,17 @@ function checkSuccesses({ byFunction }: Statistics): Finding[] {
     }));
 }
 
-function checkAvailability({ all }: Statistics, wanted: Availability | null): Finding[] {
-  if (wanted === null || all.invoked === 0) return [];
-  const minShare = wanted === 'total' ? 1 : wanted;
-  if (all.ok >= minShare * all.invoked) return [];
+function checkAvailability({ all }: Statistics, required: Availability | null): Finding[] {
+  if (required === null || all.invoked === 0) return [];
+  const minFraction = required === 'total' ? 1 : required;
+  if (all.ok >= minFraction * all.invoked) return [];
   // Round down, so that an availability just below the requirement is not printed as meeting it.
   const percent = Math.floor((1000 * all.ok) / all.invoked) / 10;
-  const asked = wanted === 'total' ? 'all of them (--availability total)' : `${100 * wanted} %`;
+  const requiredText =
+    required === 'total' ? 'all of them (--availability total)' : `${100 * required} %`;
   return [
-    invalid(`${all.ok} of ${all.invoked} operations succeeded, ${percent} %; asked for: ${asked}`),
+    invalid(
+      `${all.ok} of ${all.invoked} operations succeeded, ${percent} %; asked for: ${requiredText}`,
+    ),
   ];
 }

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Processes } from '../../ground/faults/nemesis.ts';
-import type { Condition } from '../../ground/history/fault-periods.ts';
+import type { NodeStatus } from '../../ground/history/fault-periods.ts';
 import type { MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
 import { Client } from '../../ground/workload/client.ts';
 import { NodeProcess, type NodeProcessOptions } from './node-process.ts';
-import { startFaultOf } from './start-fault.ts';
+import { diagnoseExecutable } from './start-fault.ts';
 import {
   describeStderr,
   describeStdout,
@@ -24,7 +24,7 @@ export class ClusterFailure extends Error {
 /** An invalid line on a node's stdout. The harness ignores the node's further output until it restarts. */
 export interface BadLine {
   readonly node: string;
-  readonly fault: string;
+  readonly problem: string;
   /** Whether the line is a well-formed message that is addressed to a client that has already been replaced. */
   readonly isLate: boolean;
   /** The first 200 characters of the offending line. */
@@ -42,7 +42,7 @@ export interface ClusterOptions {
   readonly clock: Clock;
   readonly onBadLine: (badLine: BadLine) => void;
   /** Called when a stdout line has extra text after its first message. The extra text is ignored. */
-  readonly onSurplus?: (node: string, text: string) => void;
+  readonly onTrailingText?: (node: string, text: string) => void;
   readonly onStderrLine: (node: string, line: string) => void;
   /** Called when a restarted node has answered `init`, with the time that the restart took. */
   readonly onRestarted: (node: string, tookMs: number) => void;
@@ -60,7 +60,7 @@ interface Member {
   /** The client that sends `init`. Each restart of the node gets a new one. */
   client: Client;
   process: NodeProcess;
-  state: Condition;
+  state: NodeStatus;
   /** The number of times that the node was killed. A restart in progress uses it to detect another kill. */
   kills: number;
 }
@@ -98,7 +98,7 @@ export class Cluster implements Processes {
     return this.#members.map(({ process }) => process.pid);
   }
 
-  conditionOf(node: string): Condition {
+  conditionOf(node: string): NodeStatus {
     return this.#members.find(({ name }) => name === node)?.state ?? 'down';
   }
 
@@ -196,9 +196,9 @@ export class Cluster implements Processes {
     const member: Member = { name, client, process, state: 'starting', kills: 0 };
     this.#members.push(member);
     const canTake = (): boolean => {
-      const { canTake } = member.process;
-      if (!canTake) onOverflow(name);
-      return canTake;
+      const { canAccept } = member.process;
+      if (!canAccept) onOverflow(name);
+      return canAccept;
     };
     network.add(name, 'server', (envelope) => member.process.deliver(envelope), canTake);
   }
@@ -216,13 +216,13 @@ export class Cluster implements Processes {
     if (this.#isStopped || member.kills !== kills) return;
     member.process = this.#spawn(name);
     member.client = new Client(network, clock, `c${this.#nextRestartClient++}`);
-    const kept = network.bringUp(name);
+    const heldMessages = network.bringUp(name);
     await this.#initialize(member);
     if (this.#isStopped) return;
     if (member.kills === kills) onRestarted(name, clock.now() - startedMs);
     // Deliver the messages that were held while the node was down. If it has been killed again, the network holds them
     // again.
-    network.redeliver(kept);
+    network.redeliver(heldMessages);
   }
 
   #spawn(name: string): NodeProcess {
@@ -234,21 +234,21 @@ export class Cluster implements Processes {
       env,
       logFile: join(logDirectory, `${name}.log`),
       onMessage: (message, text) => network.send(message, text),
-      onBadLine: (fault, line, isLate) =>
-        this.#silenced({ node: name, fault, isLate, line: line.slice(0, 200) }),
-      onSurplus: (text) => this.#options.onSurplus?.(name, text),
-      onCrash: (how) => this.#crashed(name, how),
+      onBadLine: (problem, line, isLate) =>
+        this.#handleBadLine({ node: name, problem, isLate, line: line.slice(0, 200) }),
+      onTrailingText: (text) => this.#options.onTrailingText?.(name, text),
+      onCrash: (exitReason) => this.#handleCrash(name, exitReason),
       onStderrLine: (line) => onStderrLine(name, line),
       onRead,
     });
   }
 
-  #silenced(badLine: BadLine): void {
-    const { node, fault, line } = badLine;
+  #handleBadLine(badLine: BadLine): void {
+    const { node, problem, line } = badLine;
     const member = this.#members.find(({ name }) => name === node);
     if (member?.client.isWaiting !== true) return this.#options.onBadLine(badLine);
     // The node's output is now ignored, so its reply to `init` can never arrive. Fail the run immediately.
-    const what = `printed a line to stdout that is not a valid message (${fault}): ${line}`;
+    const what = `printed a line to stdout that is not a valid message (${problem}): ${line}`;
     const output = describeStderr(member.process.recentOutput);
     this.#fail(
       new ClusterFailure(`before it answered init, node ${node} ${what}
@@ -257,22 +257,22 @@ ${output}`),
     );
   }
 
-  #crashed(name: string, how: string): void {
+  #handleCrash(name: string, exitReason: string): void {
     const member = this.#members.find((it) => it.name === name);
     if (member === undefined || this.#options.interrupt?.aborted) return;
     const { process, client } = member;
     const what = process.pid === undefined ? 'could not be started' : 'exited unexpectedly';
-    const fault = client.isWaiting ? startFaultOf(this.#options.bin) : null;
-    const why = fault === null ? '' : `${fault}\n`;
+    const startProblem = client.isWaiting ? diagnoseExecutable(this.#options.bin) : null;
+    const why = startProblem === null ? '' : `${startProblem}\n`;
     const output = describeStdout(process.recentOutput) + describeStderr(process.recentOutput);
     const shownOutput = process.pid === undefined ? '' : output;
-    this.#fail(new ClusterFailure(`node ${name} ${what}: ${how}\n${why}${shownOutput}`));
+    this.#fail(new ClusterFailure(`node ${name} ${what}: ${exitReason}\n${why}${shownOutput}`));
   }
 
   /** Explains to the user why a node has not answered a request. */
-  explainSilence(node: string, asked: SentRequest): string {
+  explainMissingReply(node: string, sentRequest: SentRequest): string {
     const member = this.#members.find(({ name }) => name === node);
-    return member === undefined ? '' : describeUnanswered(asked, member.process.recentOutput);
+    return member === undefined ? '' : describeUnanswered(sentRequest, member.process.recentOutput);
   }
 
   /** Resolves when the node has answered `init`, or has been killed meanwhile. */
@@ -283,9 +283,9 @@ ${output}`),
     if (member.kills !== kills) return;
     client.close();
     if (reply === null) {
-      const asked = { client: client.name, type: request.type, msgId: 1 };
+      const sentRequest = { client: client.name, type: request.type, msgId: 1 };
       throw new ClusterFailure(
-        `node ${name} did not answer init within ${initTimeoutMs} ms\n${this.explainSilence(name, asked)}`,
+        `node ${name} did not answer init within ${initTimeoutMs} ms\n${this.explainMissingReply(name, sentRequest)}`,
       );
     }
     if (reply.type !== 'init_ok') {

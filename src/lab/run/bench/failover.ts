@@ -2,8 +2,8 @@
 
 import {
   mergeTraces,
-  readPlacedTrace,
-  TraceFault,
+  readLocatedTrace,
+  TraceError,
   tracesAt,
 } from '../../../observe/trace/index.ts';
 import { type Leader, successorOf } from '../../ground/faults/leader-isolation.ts';
@@ -25,10 +25,10 @@ export interface TimedLeader extends Leader {
 export function readLeaders(directory: string): readonly TimedLeader[] | null {
   const spans = new RoleSpans();
   try {
-    const { events } = mergeTraces(tracesAt(directory).map(readPlacedTrace));
-    for (const { event } of events) spans.note(event);
+    const { events } = mergeTraces(tracesAt(directory).map(readLocatedTrace));
+    for (const { event } of events) spans.record(event);
   } catch (error) {
-    if (!(error instanceof TraceFault)) throw error;
+    if (!(error instanceof TraceError)) throw error;
     return null;
   }
   const roles = spans.finish(Number.POSITIVE_INFINITY);

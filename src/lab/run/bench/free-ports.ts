@@ -9,12 +9,12 @@ import { createServer } from 'node:net';
  */
 const blockSize = 44;
 const firstPort = 10_000 + (process.pid % 500) * blockSize;
-let given = 0;
+let nextOffset = 0;
 
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
-    const port = firstPort + (given++ % blockSize);
+    const port = firstPort + (nextOffset++ % blockSize);
     if (await isFree(port)) ports.push(port);
   }
   return ports;

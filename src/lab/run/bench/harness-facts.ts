@@ -3,7 +3,7 @@
 import type { Latency } from '../../ground/network/latency.ts';
 
 /** The harness options that the report shows. */
-export interface HarnessFactsSource {
+export interface ReportedOptions {
   readonly bin: string;
   readonly args: readonly string[];
   readonly nodes: readonly string[];
@@ -18,7 +18,7 @@ export interface HarnessFactsSource {
   readonly seed: number;
 }
 
-export function harnessFacts(options: HarnessFactsSource): (readonly [string, string])[] {
+export function harnessSettings(options: ReportedOptions): (readonly [string, string])[] {
   const { bin, args, nodes, latency, seed, rate, concurrency } = options;
   const { faults: kinds, nemesisIntervalSeconds, timeLimitSeconds } = options;
   const faults = `${kinds.join(', ')}; each kind every ${nemesisIntervalSeconds} s on average`;

@@ -6,7 +6,7 @@
 import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import { quoteName } from '../../../maelstrom/quoted-names.ts';
-import { exchangeQuotes } from '../../../maelstrom/transport/peer-packets.ts';
+import { swapQuotes } from '../../../maelstrom/transport/peer-packets.ts';
 import { encodeHeader, jsonOf, roundMs } from '../../../observe/trace/encode.ts';
 import {
   type Happening,
@@ -18,9 +18,9 @@ import {
 import { describeGrudge, type FaultEvent } from '../../ground/faults/nemesis.ts';
 import type { MessageCounts } from '../../ground/history/statistics.ts';
 import type { Envelope, NetworkEvent } from '../../ground/network/maelstrom-network.ts';
-import { isolatedBy } from '../../ground/network/reach.ts';
+import { isolatedNodes } from '../../ground/network/reach.ts';
 import { ClientTrace } from '../../ground/workload/client-trace.ts';
-import type { Ending } from '../../ground/workload/workload.ts';
+import type { CompletionBase } from '../../ground/workload/workload.ts';
 import { textOf } from './envelope-text.ts';
 import type { JsonLinesFile } from './run-directory.ts';
 
@@ -45,7 +45,7 @@ interface BufferedEvent {
 export class HarnessTrace {
   readonly #options: HarnessTraceOptions;
   readonly #counts = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
-  #early: BufferedEvent[] = [];
+  #buffered: BufferedEvent[] = [];
   #originMs: number | null = null;
 
   constructor(options: HarnessTraceOptions) {
@@ -64,8 +64,8 @@ export class HarnessTrace {
     const format = { format: traceFormat, version: traceVersion } as const;
     const what = { source: 'bench', level: 'roles', nodes, startedAtMs, about } as const;
     file.push(encodeHeader({ ...format, ...what }));
-    for (const early of this.#early) this.#write(early.nowMs - nowMs, early.members);
-    this.#early = [];
+    for (const early of this.#buffered) this.#write(early.nowMs - nowMs, early.members);
+    this.#buffered = [];
   }
 
   /** Resolves when all events so far have been written to the file. */
@@ -76,7 +76,7 @@ export class HarnessTrace {
 
   message(event: NetworkEvent, envelope: Envelope<Body>): void {
     this.#count(event, envelope);
-    this.#put(membersOfMessage(event, envelope));
+    this.#put(serializeNetworkEvent(event, envelope));
   }
 
   #count(event: NetworkEvent, { message: { src, dest } }: Envelope<Body>): void {
@@ -86,11 +86,11 @@ export class HarnessTrace {
   }
 
   /** Counts a message that is dropped because a paused node's queue is full. */
-  noteOverflow(): void {
+  countOverflow(): void {
     this.#counts.overflowed++;
   }
 
-  clients<Operation, Completion extends Ending>(
+  clients<Operation, Completion extends CompletionBase>(
     concurrency: number,
   ): ClientTrace<Operation, Completion> {
     const { nodes } = this.#options;
@@ -113,13 +113,13 @@ export class HarnessTrace {
   }
 
   #emit(event: Happening): void {
-    this.#put(membersOf(event));
+    this.#put(serializeEvent(event));
   }
 
   /** Timestamps and writes an event. `members` is the event's JSON without the opening brace and the time field. */
   #put(members: string): void {
     const nowMs = this.#options.nowMs();
-    if (this.#originMs === null) this.#early.push({ nowMs, members });
+    if (this.#originMs === null) this.#buffered.push({ nowMs, members });
     else this.#write(nowMs - this.#originMs, members);
   }
 
@@ -133,7 +133,7 @@ export class HarnessTrace {
 /**
  * Serializes an event to JSON, without the opening brace. The frequent `invoke` and `complete` events have a fast path.
  */
-function membersOf(event: Happening): string {
+function serializeEvent(event: Happening): string {
   switch (event.kind) {
     case 'invoke': {
       const { operation, f, key, value } = event;
@@ -160,12 +160,12 @@ function shortJson(value: unknown): string {
 }
 
 /** Serializes a network event, reusing the already serialized message body. */
-function membersOfMessage(kind: NetworkEvent, envelope: Envelope<Body>): string {
+function serializeNetworkEvent(kind: NetworkEvent, envelope: Envelope<Body>): string {
   const { id, message } = envelope;
   if (kind !== 'send') return `"kind":"${kind}","id":${id}}`;
   const text = textOf(envelope);
   // Quotes inside node names are escaped, so the first `"body":` in the message is the real body field.
-  const body = withPlainParts(text.slice(text.indexOf('"body":')));
+  const body = decodeBundleParts(text.slice(text.indexOf('"body":')));
   const names = `"from":${quoteName(message.src)},"to":${quoteName(message.dest)}`;
   return `"kind":"send","id":${id},${names},${body}`;
 }
@@ -174,12 +174,12 @@ function membersOfMessage(kind: NetworkEvent, envelope: Envelope<Body>): string 
  * A `bundle` message holds several messages encoded in one string. Decodes that string, so that the trace contains
  * plain JSON.
  */
-function withPlainParts(body: string): string {
+function decodeBundleParts(body: string): string {
   const start = '"body":{"type":"bundle","parts":';
   const end = '}}';
   if (!body.startsWith(`${start}"`)) return body;
   try {
-    const parts = exchangeQuotes(JSON.parse(body.slice(start.length, -end.length)));
+    const parts = swapQuotes(JSON.parse(body.slice(start.length, -end.length)));
     JSON.parse(parts);
     return start + parts + end;
   } catch {
@@ -196,7 +196,7 @@ function tracedFault(
     case 'start-partition': {
       const nodes = all.filter((node) => (event.grudge.get(node)?.size ?? 0) > 0);
       const text = `${describeGrudge(event.grudge, all)} (${event.shape})`;
-      const isolated = isolatedBy(event.grudge, all);
+      const isolated = isolatedNodes(event.grudge, all);
       return { kind: 'fault', fault: 'partition', phase: 'begin', nodes, isolated, text };
     }
     case 'stop-partition':

@@ -16,11 +16,11 @@ import {
   harnessTraceName,
   mergeTraces,
   nodeTracesName,
-  readPlacedTrace,
+  readLocatedTrace,
   type TraceEvent,
   type TraceHeader,
   tracesAt,
-  withoutPlaces,
+  withoutLocations,
   writeTrace,
 } from '../../../observe/trace/index.ts';
 import { createRandom } from '../../../raft/index.ts';
@@ -81,9 +81,9 @@ class Harness {
   readonly #messageCost: MessageCost | null;
   readonly #history = new History();
   /** Descriptions of the nodes' Maelstrom protocol violations. */
-  readonly #protocolFaults: string[] = [];
+  readonly #protocolViolations: string[] = [];
   /** Services and nodes for which a warning was printed. */
-  readonly #warnedOf = new Set<string>();
+  readonly #warnedAbout = new Set<string>();
   readonly #trace: HarnessTrace;
   /** The start of the run; times are relative to it. */
   #originMs: number;
@@ -102,18 +102,18 @@ class Harness {
     this.#directory = new RunDirectory(options.store, options.workload.name, new Date());
     this.#traced = new TracedCluster(options.nodes);
     const onEvent = (event: TraceEvent): void => {
-      this.#traced.note(event);
-      this.#play?.note(event);
+      this.#traced.record(event);
+      this.#play?.record(event);
     };
-    const isFollowed =
+    const infersStatesLive =
       (options.play || options.isolateLeader) && options.nodes.length <= maxDrawnNodes;
     this.#trace = new HarnessTrace({
       file: this.#directory.openJsonLines(harnessTraceName),
       nodes: options.nodes,
-      about: aboutRun(options),
+      about: traceSettingsOf(options),
       nowMs: () => this.#clock.now(),
       isClient: (name) => this.#network.kindOf(name) === 'client',
-      onEvent: isFollowed ? onEvent : undefined,
+      onEvent: infersStatesLive ? onEvent : undefined,
     });
     const { messageCostMs, nodes } = options;
     this.#messageCost =
@@ -122,7 +122,7 @@ class Harness {
       clock: this.#clock,
       random: createRandom(options.seed),
       latency: options.latency,
-      onEvent: (event, envelope) => this.#noteMessage(event, envelope),
+      onEvent: (event, envelope) => this.#recordMessage(event, envelope),
     });
     this.#cluster = new Cluster({
       ...options,
@@ -135,13 +135,13 @@ class Harness {
       logDirectory: this.#directory.nodeLogs,
       network: this.#network,
       clock: this.#clock,
-      onBadLine: (badLine) => this.#noteBadLine(badLine),
-      onSurplus: (node, text) => this.#noteSurplus(node, text),
+      onBadLine: (badLine) => this.#handleBadLine(badLine),
+      onTrailingText: (node, text) => this.#warnOfTrailingText(node, text),
       onStderrLine: (node, line) => {
         if (options.logStderr) options.print(`${node}: ${line}`);
       },
-      onRestarted: (node, tookMs) => this.#noteFaultEvent({ f: 'restarted', node, tookMs }),
-      onOverflow: () => this.#trace.noteOverflow(),
+      onRestarted: (node, tookMs) => this.#recordFaultEvent({ f: 'restarted', node, tookMs }),
+      onOverflow: () => this.#trace.countOverflow(),
       onRead: this.#messageCost?.onRead,
     });
   }
@@ -162,7 +162,7 @@ class Harness {
 
   async #runAndCheck(): Promise<HarnessResult> {
     addServices(this.#network, createRandom(this.#options.seed + 1), (service, client, type) =>
-      this.#noteUnknownType(service, client, type),
+      this.#warnOfUnknownType(service, client, type),
     );
     try {
       await this.#cluster.start();
@@ -202,8 +202,8 @@ class Harness {
     stopProgress();
     if (workload.final === undefined || this.#options.interrupt?.aborted === true) return;
     await this.#recover();
-    const ask = workload.final(this.#setupWith(8), generator);
-    await load.askAll((client) => asFinal(ask(client)));
+    const finalOperations = workload.final(this.#setupWith(8), generator);
+    await load.runOnAllClients((client) => asFinal(finalOperations(client)));
   }
 
   #finishLoad(load: HarnessLoad): Promise<void> {
@@ -224,9 +224,9 @@ class Harness {
       cluster: this.#cluster,
       traced: this.#traced,
       events: this.#history.events,
-      protocolFaults: this.#protocolFaults,
-      ask: (node, operation) => load.askManually(node, operation),
-      onFault: (event) => this.#noteFaultEvent(event),
+      protocolViolations: this.#protocolViolations,
+      sendRequest: (node, operation) => load.sendManual(node, operation),
+      onFault: (event) => this.#recordFaultEvent(event),
       onLatency: (meanMs) => this.#trace.latency(meanMs),
     });
     return this.#play;
@@ -240,7 +240,7 @@ class Harness {
       clock: this.#clock,
       nodes,
       requestFor: workload.setUp(this.#setupWith(7)),
-      explainSilence: (node, asked) => this.#cluster.explainSilence(node, asked),
+      explainMissingReply: (node, asked) => this.#cluster.explainMissingReply(node, asked),
     });
   }
 
@@ -255,7 +255,7 @@ class Harness {
 
   #createLoad(generator: Workload<ClientOperation, Completion>): HarnessLoad {
     const { workload, concurrency, seed } = this.#options;
-    const asked = this.#trace.clients<ClientOperation, Completion>(concurrency);
+    const clientTrace = this.#trace.clients<ClientOperation, Completion>(concurrency);
     return new Load({
       ...this.#options,
       clock: this.#clock,
@@ -270,16 +270,16 @@ class Harness {
       // traces.
       history: {
         invoke: (_loadMs, process, operation, client) => {
-          asked.invoke(this.#elapsedMs, process, operation, client);
+          clientTrace.invoke(this.#elapsedMs, process, operation, client);
           this.#history.invoke(this.#elapsedMs, process, operation);
         },
         complete: (_loadMs, ...event) => {
-          asked.complete(this.#elapsedMs, ...event);
+          clientTrace.complete(this.#elapsedMs, ...event);
           this.#history.complete(this.#elapsedMs, ...event);
         },
       },
-      onMalformedReply: (node, fault) =>
-        this.#noteProtocolViolation(`node ${node} sent an invalid reply: ${fault}`),
+      onMalformedReply: (node, problem) =>
+        this.#recordProtocolViolation(`node ${node} sent an invalid reply: ${problem}`),
     });
   }
 
@@ -291,7 +291,7 @@ class Harness {
       nodes: this.#options.nodes,
       leaders: () =>
         readLeaders(this.#directory.file(nodeTracesName)) ?? inferLeaders(this.#traced),
-      onEvent: (event) => this.#noteFaultEvent(event),
+      onEvent: (event) => this.#recordFaultEvent(event),
       onIsolated: ({ node, term }) => {
         this.#isolatedLeader = { node, term, fromMs: this.#elapsedMs };
       },
@@ -309,7 +309,7 @@ class Harness {
       processes: this.#cluster,
       nodes,
       intervalMs: nemesisIntervalSeconds * 1000,
-      onEvent: (event) => this.#noteFaultEvent(event),
+      onEvent: (event) => this.#recordFaultEvent(event),
     });
   }
 
@@ -318,19 +318,19 @@ class Harness {
     const { quietSeconds, print } = this.#options;
     if (this.#network.isPartitioned) {
       this.#network.heal();
-      this.#noteFaultEvent({ f: 'stop-partition' });
+      this.#recordFaultEvent({ f: 'stop-partition' });
     }
     const nodes = this.#cluster.startAll();
-    if (nodes.length > 0) this.#noteFaultEvent({ f: 'start', nodes });
+    if (nodes.length > 0) this.#recordFaultEvent({ f: 'start', nodes });
     await this.#cluster.whenRestarted();
     print(`all faults healed; waiting ${quietSeconds} s before the final reads`);
     await this.#wait(quietSeconds * 1000);
   }
 
-  #noteFaultEvent(event: FaultEvent): void {
+  #recordFaultEvent(event: FaultEvent): void {
     this.#history.fault(this.#elapsedMs, event);
     this.#trace.fault(event);
-    this.#activeFaults.note(event);
+    this.#activeFaults.record(event);
   }
 
   /** Resolves after a time, or when the run is interrupted. */
@@ -350,7 +350,7 @@ class Harness {
     return this.#clock.now() - this.#originMs;
   }
 
-  #noteMessage(event: NetworkEvent, envelope: Envelope): void {
+  #recordMessage(event: NetworkEvent, envelope: Envelope): void {
     const { print, logNetSend, logNetRecv } = this.#options;
     this.#trace.message(event, envelope);
     if (event === 'send' && logNetSend) print(`send {${textOf(envelope)}`);
@@ -362,30 +362,30 @@ class Harness {
     const { trace, print } = this.#options;
     if (trace === null) return;
     try {
-      const traces = tracesAt(this.#directory.path).map(readPlacedTrace);
-      writeTrace(withoutPlaces(mergeTraces(traces)), trace);
+      const traces = tracesAt(this.#directory.path).map(readLocatedTrace);
+      writeTrace(withoutLocations(mergeTraces(traces)), trace);
     } catch (error) {
       // A missing trace does not change the verdict.
       print(`cannot write the trace: ${(error as Error).message}`);
     }
   }
 
-  #noteBadLine({ node, fault, line, isLate }: BadLine): void {
+  #handleBadLine({ node, problem, line, isLate }: BadLine): void {
     if (isLate) {
-      const why = `${fault}. As in Maelstrom, all further output from ${node} is ignored.`;
+      const why = `${problem}. As in Maelstrom, all further output from ${node} is ignored.`;
       this.#options.print(`WARNING: ${why}`);
-      return this.#noteFaultEvent({ f: 'silenced', node, why });
+      return this.#recordFaultEvent({ f: 'silenced', node, why });
     }
-    this.#noteProtocolViolation(
-      `node ${node} printed a line to stdout that is not a valid message (${fault}): ${line}\n` +
+    this.#recordProtocolViolation(
+      `node ${node} printed a line to stdout that is not a valid message (${problem}): ${line}\n` +
         '  Its further output is ignored, as under Maelstrom.',
     );
   }
 
   /** Warns, once per node, that the node printed more than one message on a line. */
-  #noteSurplus(node: string, text: string): void {
-    if (this.#warnedOf.has(node)) return;
-    this.#warnedOf.add(node);
+  #warnOfTrailingText(node: string, text: string): void {
+    if (this.#warnedAbout.has(node)) return;
+    this.#warnedAbout.add(node);
     const what = `node ${node} printed more than one message on a line`;
     this.#options.print(
       `WARNING: ${what}; as in Maelstrom, the rest of the line was ignored: ${text.slice(0, 200)}`,
@@ -393,24 +393,24 @@ class Harness {
   }
 
   /** Warns, once per built-in service, that the service received a request of an unknown type. */
-  #noteUnknownType(service: string, client: string, type: string): void {
-    if (this.#warnedOf.has(service)) return;
-    this.#warnedOf.add(service);
+  #warnOfUnknownType(service: string, client: string, type: string): void {
+    if (this.#warnedAbout.has(service)) return;
+    this.#warnedAbout.add(service);
     const asked = `${client} sent ${service} a request of unknown type ${JSON.stringify(type)}`;
     this.#options.print(`WARNING: ${asked}; as in Maelstrom, it gets no reply`);
   }
 
   /** Records a protocol violation for the verdict. The first 20 are also printed immediately. */
-  #noteProtocolViolation(fault: string): void {
-    this.#protocolFaults.push(fault);
-    if (this.#protocolFaults.length <= 20) this.#options.print(`FAULT: ${fault}`);
+  #recordProtocolViolation(violation: string): void {
+    this.#protocolViolations.push(violation);
+    if (this.#protocolViolations.length <= 20) this.#options.print(`FAULT: ${violation}`);
   }
 
   #check(): HarnessResult {
     const { events } = this.#history;
     this.#directory.writeLines('history.jsonl', linesOf(events));
     const messages = this.#trace.counts;
-    const run: FinishedRun = { events, messages, protocolFaults: this.#protocolFaults };
+    const run: FinishedRun = { events, messages, protocolViolations: this.#protocolViolations };
     const checked = checkRun(this.#options, run);
     const { verdict, reasons, claim, statistics, bound, judgement } = checked;
     this.#writeResults(verdict, reasons, checked);
@@ -475,7 +475,7 @@ function* linesOf(events: readonly HistoryEvent[]): Generator<string, void, unde
 }
 
 /** Returns the run's settings for the trace header. */
-function aboutRun(options: HarnessOptions): TraceHeader['about'] {
+function traceSettingsOf(options: HarnessOptions): TraceHeader['about'] {
   const { workload, bin, args, seed, rate, concurrency, latency, messageCostMs, faults } = options;
   return {
     workload: workload.name,

@@ -20,7 +20,7 @@ const operationCost = 4;
 /**
  * Large messages cost more CPU time: each 80 JSON fields, and each 3000 characters, add the cost of one short message.
  */
-const membersPerMessage = 80;
+const fieldsPerMessage = 80;
 const charactersPerMessage = 3000;
 
 /**
@@ -77,24 +77,24 @@ export class MessageCost {
 
   #whenDrained(action: () => void): void {
     this.#waiting.push(action);
-    if (this.#waiting.length === 1) this.#completeRead();
+    if (this.#waiting.length === 1) this.#runWaiting();
   }
 
-  #completeRead(): void {
+  #runWaiting(): void {
     while (Atomics.load(this.#backlog, 0) <= this.#maxBacklog) {
       const action = this.#waiting[0];
       if (action === undefined) return;
       action();
       this.#waiting.shift();
     }
-    if (this.#waiting.length > 0) this.#clock.after(1, () => this.#completeRead());
+    if (this.#waiting.length > 0) this.#clock.after(1, () => this.#runWaiting());
   }
 }
 
 /** Returns the simulated CPU cost of some output lines, as a multiple of a short message's cost. */
 function costOf(lines: string): number {
   const count = (pattern: RegExp): number => lines.match(pattern)?.length ?? 0;
-  return count(/\n/g) + count(/[^\\]":/g) / membersPerMessage + lines.length / charactersPerMessage;
+  return count(/\n/g) + count(/[^\\]":/g) / fieldsPerMessage + lines.length / charactersPerMessage;
 }
 
 /**

@@ -31,11 +31,11 @@ export interface NodeProcessOptions {
    * Called when the node prints a line that is not a valid message, or replies to a client that has been replaced
    * (`isLate`). The node's later output is ignored.
    */
-  readonly onBadLine: (fault: string, line: string, isLate: boolean) => void;
+  readonly onBadLine: (problem: string, line: string, isLate: boolean) => void;
   /** Called with any extra text that follows the first message on a line. That text is ignored. */
-  readonly onSurplus: (text: string) => void;
+  readonly onTrailingText: (text: string) => void;
   /** Called when the process exits unexpectedly. */
-  readonly onCrash: (how: string) => void;
+  readonly onCrash: (exitReason: string) => void;
   readonly onStderrLine: (line: string) => void;
   /** Called with each chunk of stdout. Reading pauses until `done` is called. */
   readonly onRead?: ((chunk: Buffer, done: () => void) => void) | undefined;
@@ -76,18 +76,18 @@ export class NodeProcess {
     const { stdin, stdout, stderr } = this.#child;
     stdin.on('error', () => {}); // the exit of the process is reported separately
     // An unfinished last line is not a message, because SIGKILL may have cut it short.
-    this.#output = new LineReader(maxLineBytes, (line) => this.#takeLine(line));
+    this.#output = new LineReader(maxLineBytes, (line) => this.#handleStdoutLine(line));
     stdout.on('data', (chunk: Buffer) => this.#read(chunk));
-    const errors = new LineReader(maxLineBytes, (line) => this.#takeStderr(line));
+    const errors = new LineReader(maxLineBytes, (line) => this.#handleStderrLine(line));
     stderr.on('data', (chunk: Buffer) => {
       this.#log.write(chunk);
       errors.push(chunk);
     });
     stderr.on('end', () => errors.end());
     this.ended = new Promise((resolve) => {
-      this.#child.on('error', (error) => this.#crashed(error.message));
+      this.#child.on('error', (error) => this.#reportCrash(error.message));
       this.#child.on('close', (code, signal) => {
-        this.#crashed(signal === null ? `exit status ${code}` : `signal ${signal}`);
+        this.#reportCrash(signal === null ? `exit status ${code}` : `signal ${signal}`);
         this.#log.end(resolve);
       });
     });
@@ -116,7 +116,7 @@ export class NodeProcess {
   }
 
   /** Whether the node can accept another message. False while it is paused and its input queue is full. */
-  get canTake(): boolean {
+  get canAccept(): boolean {
     const waiting = this.#lines.length + this.#child.stdin.writableLength;
     return !this.#isPaused || waiting < pausedBufferBytes;
   }
@@ -146,10 +146,10 @@ export class NodeProcess {
     return this.ended;
   }
 
-  #crashed(how: string): void {
+  #reportCrash(exitReason: string): void {
     if (this.#isKilled) return;
     this.#isKilled = true;
-    this.#options.onCrash(how);
+    this.#options.onCrash(exitReason);
   }
 
   #read(chunk: Buffer): void {
@@ -161,42 +161,42 @@ export class NodeProcess {
     onRead(chunk, () => stdout.resume());
   }
 
-  #takeLine(line: Line): void {
+  #handleStdoutLine(line: Line): void {
     if (this.#isSilenced) return;
     this.#lastStdout.push(line.text.slice(0, keptLineLength));
     if (this.#lastStdout.length > keptStdoutLines) this.#lastStdout.shift();
-    const fault = line.kind === 'faulty' ? line.fault : this.#tryDeliver(line.text, line.batch);
-    if (fault === null) return;
+    const problem = line.kind === 'faulty' ? line.fault : this.#tryDeliver(line.text, line.batch);
+    if (problem === null) return;
     this.#isSilenced = true;
-    if (typeof fault === 'string') this.#options.onBadLine(fault, line.text, false);
-    else this.#options.onBadLine(fault.message, line.text, true);
+    if (typeof problem === 'string') this.#options.onBadLine(problem, line.text, false);
+    else this.#options.onBadLine(problem.message, line.text, true);
   }
 
   /** Parses a stdout line and passes the message to the network. Returns null on success, and otherwise the problem. */
-  #tryDeliver(text: string, among: JsonTexts | null): string | ReceiverGone | null {
+  #tryDeliver(text: string, batch: JsonTexts | null): string | ReceiverGone | null {
     let value: Json;
     try {
-      value = parseJson(text, among);
+      value = parseJson(text, batch);
     } catch (error) {
       if (text.trim() === '') return 'a blank line';
       const first = firstObjectOf(text);
       if (first.length === text.length) return `not JSON: ${(error as Error).message}`;
-      const fault = this.#tryDeliver(first, among);
-      if (fault === null) this.#options.onSurplus(text.slice(first.length));
-      return fault;
+      const problem = this.#tryDeliver(first, batch);
+      if (problem === null) this.#options.onTrailingText(text.slice(first.length));
+      return problem;
     }
-    const fault = messageFault(value);
-    if (fault !== null) return fault;
+    const problem = validateMessage(value);
+    if (problem !== null) return problem;
     try {
       const message = value as unknown as MaelstromMessage;
-      this.#options.onMessage(message, printedMembers(message, text));
+      this.#options.onMessage(message, reusableJsonOf(message, text));
       return null;
     } catch (error) {
       return error instanceof ReceiverGone ? error : (error as Error).message;
     }
   }
 
-  #takeStderr({ text }: Line): void {
+  #handleStderrLine({ text }: Line): void {
     this.#lastStderr.push(text);
     if (this.#lastStderr.length > keptStderrLines) this.#lastStderr.shift();
     this.#options.onStderrLine(text);
@@ -224,7 +224,7 @@ function firstObjectOf(line: string): string {
  * `dest` and `body`, in that order. Otherwise returns an empty string. Duplicate JSON keys are passed through
  * unchanged.
  */
-function printedMembers(message: MaelstromMessage, line: string): string {
+function reusableJsonOf(message: MaelstromMessage, line: string): string {
   const { src, dest } = message;
   const isSame =
     line.startsWith(`{"src":"${src}","dest":"${dest}","body":{`) &&
@@ -238,7 +238,7 @@ const envelopeFields = new Set(['id', 'src', 'dest', 'body']);
 /**
  * Checks the fields and types that Maelstrom requires of a message, and that there are no others.
  */
-function messageFault(value: Json): string | null {
+function validateMessage(value: Json): string | null {
   if (!isJsonObject(value)) return 'not a JSON object';
   for (const name of Object.keys(value)) {
     if (!envelopeFields.has(name)) return `unknown top-level field "${name}"`;

@@ -26,7 +26,8 @@ export class RunDirectory {
     this.path = createUnique(join(parent, startedAt.toISOString().replaceAll(':', '')));
     this.nodeLogs = join(this.path, 'node-logs');
     mkdirSync(this.nodeLogs);
-    for (const link of [join(store, 'latest'), join(parent, 'latest')]) pointAt(link, this.path);
+    for (const link of [join(store, 'latest'), join(parent, 'latest')])
+      replaceSymlink(link, this.path);
   }
 
   /** A name that is unique on this machine, and valid as a file name. */
@@ -46,14 +47,14 @@ export class RunDirectory {
   writeLines(name: string, lines: Iterable<string>): void {
     const file = openSync(this.file(name), 'w');
     try {
-      let piece = '';
+      let chunk = '';
       for (const line of lines) {
-        piece += `${line}\n`;
-        if (piece.length < 1024 * 1024) continue;
-        writeSync(file, piece);
-        piece = '';
+        chunk += `${line}\n`;
+        if (chunk.length < 1024 * 1024) continue;
+        writeSync(file, chunk);
+        chunk = '';
       }
-      writeSync(file, piece);
+      writeSync(file, chunk);
     } finally {
       closeSync(file);
     }
@@ -68,11 +69,11 @@ export class RunDirectory {
 /**
  * Atomically replaces a symlink by renaming a temporary one, because a concurrent run may be updating the same link.
  */
-function pointAt(link: string, path: string): void {
-  const made = `${link}.${process.pid}`;
-  rmSync(made, { force: true });
-  symlinkSync(relative(dirname(link), path), made);
-  renameSync(made, link);
+function replaceSymlink(link: string, path: string): void {
+  const temporary = `${link}.${process.pid}`;
+  rmSync(temporary, { force: true });
+  symlinkSync(relative(dirname(link), path), temporary);
+  renameSync(temporary, link);
 }
 
 function createUnique(path: string): string {

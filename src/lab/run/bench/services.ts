@@ -38,11 +38,11 @@ export function addServices(
   };
   for (const [name, service] of Object.entries(services)) {
     network.add(name, 'service', ({ message: { src, body } }) => {
-      const answer = service(src, body);
-      if (answer === null) return onUnknownType(name, src, body.type);
+      const reply = service(src, body);
+      if (reply === null) return onUnknownType(name, src, body.type);
       // Maelstrom also replies to a request without msg_id.
       const inReplyTo = (body.msg_id ?? null) as number;
-      network.send({ src: name, dest: src, body: { ...answer, in_reply_to: inReplyTo } });
+      network.send({ src: name, dest: src, body: { ...reply, in_reply_to: inReplyTo } });
     });
   }
 }
@@ -54,9 +54,9 @@ function linearizable(): Service {
   const map = new Map<string, StoredValue>();
   return (_client, body) => {
     const key = keyOf(body);
-    const done = perform(map.get(key), body);
-    if (done !== null) map.set(key, done.held);
-    return done?.answer ?? null;
+    const result = perform(map.get(key), body);
+    if (result !== null) map.set(key, result.stored);
+    return result?.reply ?? null;
   };
 }
 
@@ -69,7 +69,7 @@ function sequential(random: Random): Service {
   let lastState = 0;
   /** The latest state that each client has seen. */
   const seen = new Map<string, number>();
-  const heldBefore = (key: string, changeCount: number): StoredValue => {
+  const valueBefore = (key: string, changeCount: number): StoredValue => {
     const first = changes.slice(changes.length - changeCount).find((change) => change.key === key);
     return first === undefined ? newest.get(key) : first.before;
   };
@@ -77,47 +77,47 @@ function sequential(random: Random): Service {
     const key = keyOf(body);
     const state = nextInteger(random, seen.get(client) ?? 0, lastState + 1);
     // If the chosen state is older than the retained ones, wrap around, as Maelstrom does.
-    const held = heldBefore(key, (lastState - state) % keptStates);
-    const staleResult = perform(held, body);
+    const stored = valueBefore(key, (lastState - state) % keptStates);
+    const staleResult = perform(stored, body);
     if (staleResult === null) return null;
-    if (isSame(staleResult.held, held)) {
+    if (isSame(staleResult.stored, stored)) {
       seen.set(client, state);
-      return staleResult.answer;
+      return staleResult.reply;
     }
     const before = newest.get(key);
-    const done = perform(before, body);
-    newest.set(key, done?.held);
+    const result = perform(before, body);
+    newest.set(key, result?.stored);
     if (changes.push({ key, before }) >= keptStates) changes.shift();
     seen.set(client, ++lastState);
-    return done?.answer ?? null;
+    return result?.reply ?? null;
   };
 }
 
-interface Copy {
+interface Replica {
   clock: number;
-  readonly items: Map<string, { readonly timestamp: number; readonly held: StoredValue }>;
+  readonly items: Map<string, { readonly timestamp: number; readonly stored: StoredValue }>;
 }
 
 function lastWriteWins(random: Random): Service {
-  const copies: readonly Copy[] = [
+  const replicas: readonly Replica[] = [
     { clock: 0, items: new Map() },
     { clock: 0, items: new Map() },
   ];
-  const draw = (): Copy => copies[nextInteger(random, 0, copies.length)] as Copy;
+  const randomReplica = (): Replica => replicas[nextInteger(random, 0, replicas.length)] as Replica;
   return (_client, body) => {
-    merge(draw(), draw());
-    const copy = draw();
+    merge(randomReplica(), randomReplica());
+    const replica = randomReplica();
     const key = keyOf(body);
-    const held = copy.items.get(key)?.held;
-    const done = perform(held, { ...body, create_if_not_exists: false });
-    if (done !== null && done.held !== held) {
-      copy.items.set(key, { timestamp: copy.clock++, held: done.held });
+    const stored = replica.items.get(key)?.stored;
+    const result = perform(stored, { ...body, create_if_not_exists: false });
+    if (result !== null && result.stored !== stored) {
+      replica.items.set(key, { timestamp: replica.clock++, stored: result.stored });
     }
-    return done?.answer ?? null;
+    return result?.reply ?? null;
   };
 }
 
-function merge(from: Copy, into: Copy): void {
+function merge(from: Replica, into: Replica): void {
   into.clock = Math.max(from.clock, into.clock);
   for (const [key, item] of from.items) {
     if (item.timestamp >= (into.items.get(key)?.timestamp ?? 0)) into.items.set(key, item);
@@ -134,25 +134,25 @@ function timestamps(): Service {
  * callers can detect it by identity.
  */
 function perform(
-  held: StoredValue,
+  stored: StoredValue,
   body: Body,
-): { readonly held: StoredValue; readonly answer: Body } | null {
+): { readonly stored: StoredValue; readonly reply: Body } | null {
   const { value = null, from = null, to = null } = body as { readonly [name: string]: Json };
   switch (body.type) {
     case 'read':
-      if (held === undefined) return { held, answer: keyDoesNotExist };
-      return { held, answer: { type: 'read_ok', value: held.value } };
+      if (stored === undefined) return { stored, reply: keyDoesNotExist };
+      return { stored, reply: { type: 'read_ok', value: stored.value } };
     case 'write':
-      return { held: { value }, answer: { type: 'write_ok' } };
+      return { stored: { value }, reply: { type: 'write_ok' } };
     case 'cas':
-      if (held === undefined && (body['create_if_not_exists'] ?? false) === false) {
-        return { held, answer: keyDoesNotExist };
+      if (stored === undefined && (body['create_if_not_exists'] ?? false) === false) {
+        return { stored, reply: keyDoesNotExist };
       }
-      if (held !== undefined && !isSame(held, { value: from })) {
-        const text = `current value ${stringifyJson(held.value)} is not ${stringifyJson(from)}`;
-        return { held, answer: { type: 'error', code: errorCodes.preconditionFailed, text } };
+      if (stored !== undefined && !isSame(stored, { value: from })) {
+        const text = `current value ${stringifyJson(stored.value)} is not ${stringifyJson(from)}`;
+        return { stored, reply: { type: 'error', code: errorCodes.preconditionFailed, text } };
       }
-      return { held: { value: to }, answer: { type: 'cas_ok' } };
+      return { stored: { value: to }, reply: { type: 'cas_ok' } };
     default:
       return null;
   }

@@ -14,7 +14,7 @@ export interface SetUpOptions {
   readonly nodes: readonly string[];
   readonly requestFor: (node: string) => SetUpRequest;
   /** Explains to the user why a node has not answered. */
-  readonly explainSilence: (node: string, asked: SentRequest) => string;
+  readonly explainMissingReply: (node: string, sentRequest: SentRequest) => string;
 }
 
 /** The default timeout of Maelstrom's clients. */
@@ -29,14 +29,14 @@ const firstClient = 1_000_000;
  * @throws ClusterFailure when a node does not answer, or gives a wrong answer
  */
 export async function setUpNodes(options: SetUpOptions): Promise<void> {
-  const { network, clock, nodes, requestFor, explainSilence } = options;
+  const { network, clock, nodes, requestFor, explainMissingReply } = options;
   const setUpNode = async (node: string, position: number): Promise<void> => {
     const { request, accept } = requestFor(node);
     const { type } = request;
     const client = new Client(network, clock, `c${firstClient + position}`);
     const reply = await client.call(node, request, timeoutMs);
     if (reply === null) {
-      const why = explainSilence(node, { client: client.name, type, msgId: 1 });
+      const why = explainMissingReply(node, { client: client.name, type, msgId: 1 });
       throw new ClusterFailure(
         `node ${node} did not answer ${type} within ${timeoutMs} ms\n${why}`,
       );

@@ -16,9 +16,9 @@ import { basename, isAbsolute, join } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
 
 /** Returns a sentence that explains why the program cannot start, or null if no problem is found. */
-export function startFaultOf(path: string): string | null {
-  const fault = fileFault(path);
-  if (fault !== null) return `${path} ${fault}.`;
+export function diagnoseExecutable(path: string): string | null {
+  const problem = diagnoseFile(path);
+  if (problem !== null) return `${path} ${problem}.`;
   const head = readPart(path, 0, 4096);
   if (head.length === 0) return `${path} is empty.`;
   const format = formats.find(({ magic }) => head.subarray(0, magic.length).equals(magic));
@@ -26,11 +26,13 @@ export function startFaultOf(path: string): string | null {
   if (format !== undefined)
     return `${path} is ${format.name}, but this platform is ${process.platform}.`;
   if (isWindows()) return `${path} is not a Windows executable. Use Linux, for example in WSL.`;
-  const why = head.subarray(0, 4).equals(elfMagic) ? elfFault(path, head) : scriptFault(head);
+  const why = head.subarray(0, 4).equals(elfMagic)
+    ? diagnoseElf(path, head)
+    : diagnoseShebang(head);
   return why === null ? null : `${path} ${why}.`;
 }
 
-function fileFault(path: string): string | null {
+function diagnoseFile(path: string): string | null {
   if (!existsSync(path)) return 'does not exist';
   if (!statSync(path).isFile()) return 'is not a file';
   return isAllowed(path, constants.X_OK) ? null : 'is not executable (chmod +x)';
@@ -83,7 +85,7 @@ const machines: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Detects a binary for another CPU, or with a missing loader. */
-function elfFault(path: string, head: Buffer): string | null {
+function diagnoseElf(path: string, head: Buffer): string | null {
   // ELF header offsets: 4 is the class (2 means 64-bit), 5 is the byte order (1 means little-endian), 18 is e_machine.
   if (head.length < 64 || head[5] !== 1) return null;
   const machine = machines.get(head.readUInt16LE(18)) ?? 'another CPU architecture';
@@ -113,7 +115,7 @@ function loaderOf(path: string, head: Buffer): string | null {
 }
 
 /** Checks the `#!` line of a script. */
-function scriptFault(head: Buffer): string | null {
+function diagnoseShebang(head: Buffer): string | null {
   const text = head.toString('utf8');
   if (/^[\uFEFF\s]+#!/.test(text)) {
     return 'has whitespace or a byte order mark before its "#!", so it is run by /bin/sh';
@@ -124,16 +126,16 @@ function scriptFault(head: Buffer): string | null {
   }
   const [, interpreter = '', argument = ''] =
     /^[ \t]*([^ \t]*)[ \t]*(.*?)[ \t]*$/s.exec(line) ?? [];
-  const wanted = JSON.stringify(`#!${line}`);
+  const shebang = JSON.stringify(`#!${line}`);
   if (line.endsWith('\r') && (argument === '' || isEnv(interpreter))) {
-    return `begins with ${wanted}: the file has Windows line endings, so the "\\r" becomes part of the interpreter name`;
+    return `begins with ${shebang}: the file has Windows line endings, so the "\\r" becomes part of the interpreter name`;
   }
   if (!isAbsolute(interpreter))
-    return `begins with ${wanted}, which is not the path of an interpreter`;
-  const fault = fileFault(interpreter);
-  if (fault !== null) return `begins with ${wanted}, but ${interpreter} ${fault}`;
-  const missing = isEnv(interpreter) ? missingInPath(argument) : null;
-  return missing === null ? null : `begins with ${wanted}, but ${missing}`;
+    return `begins with ${shebang}, which is not the path of an interpreter`;
+  const problem = diagnoseFile(interpreter);
+  if (problem !== null) return `begins with ${shebang}, but ${interpreter} ${problem}`;
+  const missing = isEnv(interpreter) ? diagnoseEnvArgument(argument) : null;
+  return missing === null ? null : `begins with ${shebang}, but ${missing}`;
 }
 
 function isEnv(interpreter: string): boolean {
@@ -144,7 +146,7 @@ function isEnv(interpreter: string): boolean {
  * Checks a `#!/usr/bin/env` line. Returns why `env` would not find the interpreter, or null. The kernel passes
  * everything after `env` as a single argument.
  */
-function missingInPath(argument: string): string | null {
+function diagnoseEnvArgument(argument: string): string | null {
   const isSplit = /^(-[a-zA-Z]*S|--split-string=?)/.test(argument);
   if (!isSplit && /^[^-=\s][^=\s]*\s/.test(argument)) {
     return `env looks for a program named ${JSON.stringify(argument)}: to pass arguments, use "env -S"`;
@@ -155,6 +157,6 @@ function missingInPath(argument: string): string | null {
     return program === undefined || existsSync(program) ? null : `${program} does not exist`;
   }
   const directories = (process.env['PATH'] ?? '').split(':');
-  const isFound = directories.some((directory) => fileFault(join(directory, program)) === null);
+  const isFound = directories.some((directory) => diagnoseFile(join(directory, program)) === null);
   return isFound ? null : `${program} is not in PATH`;
 }

@@ -47,7 +47,7 @@ function describeOutput(request: SentRequest, { stdout, unfinished }: RecentOutp
     return 'It printed nothing to stdout. If it did reply, the reply is still buffered: flush stdout after each line.';
   }
   const answers = stdout.map((line) => ({ line, fault: replyProblem(request, line) }));
-  const likelyReply = answers.findLast(({ fault }) => fault !== null);
+  const likelyReply = answers.findLast(({ fault: problem }) => problem !== null);
   if (likelyReply === undefined) return `It printed only other messages. The last one:\n  ${last}`;
   return `It printed this, but ${likelyReply.fault}:\n  ${likelyReply.line}`;
 }
@@ -66,8 +66,10 @@ function replyProblem({ client, type, msgId }: SentRequest, line: string): strin
     return `its dest is ${stringifyJson(message['dest'] ?? null)}, although the request came from ${client}`;
   }
   const { in_reply_to: inReplyTo } = body;
-  const wanted = `in_reply_to must be the number ${msgId}, the msg_id of the request`;
-  return inReplyTo === undefined ? wanted : `${wanted}, but is ${stringifyJson(inReplyTo)}`;
+  const requirement = `in_reply_to must be the number ${msgId}, the msg_id of the request`;
+  return inReplyTo === undefined
+    ? requirement
+    : `${requirement}, but is ${stringifyJson(inReplyTo)}`;
 }
 
 function tryParse(line: string): Json {

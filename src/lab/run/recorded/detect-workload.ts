@@ -1,7 +1,7 @@
 /** Detects the workload of a history from the operations in it. */
 
 import type { Json } from '../../../machine/json.ts';
-import { plainWord } from '../../check/checker/event-fields.ts';
+import { normalizeName } from '../../check/checker/event-fields.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
 import { findWorkload } from '../../check/workloads/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
@@ -29,7 +29,7 @@ function detectName(history: string): string {
   try {
     for (const { fields } of fieldsIn(history)) {
       const { value = null } = fields;
-      const f = plainWord(String(fields['f']));
+      const f = normalizeName(String(fields['f']));
       const name = transactionIn(value) ?? workloadOf.get(f);
       if (name !== undefined && name !== 'txn') return name;
       if (name === 'txn') seen.add(name);

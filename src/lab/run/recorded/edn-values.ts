@@ -3,17 +3,17 @@
 import type { Edn } from '../../check/checker/edn.ts';
 
 /** Strips tags. Clojure prints a record as a map tagged with its class name. */
-export function untagged(form: Edn): Edn {
-  return form.kind === 'tagged' ? untagged(form.form) : form;
+export function stripTags(form: Edn): Edn {
+  return form.kind === 'tagged' ? stripTags(form.form) : form;
 }
 
 /** The value at a path of keywords in nested maps, or undefined. */
-export function at(form: Edn | undefined, ...path: readonly string[]): Edn | undefined {
-  let here = form === undefined ? undefined : untagged(form);
+export function formAt(form: Edn | undefined, ...path: readonly string[]): Edn | undefined {
+  let here = form === undefined ? undefined : stripTags(form);
   for (const name of path) {
     if (here?.kind !== 'map') return undefined;
     const entry = here.entries.find(([key]) => key.kind === 'keyword' && key.name === name);
-    here = entry === undefined ? undefined : untagged(entry[1]);
+    here = entry === undefined ? undefined : stripTags(entry[1]);
   }
   return here;
 }

@@ -2,7 +2,7 @@
 
 import { closeSync, existsSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { readTextFile, TextFileFault } from '../../../common/text-file.ts';
+import { readTextFile, TextFileError } from '../../../common/text-file.ts';
 import { RunFileError } from './run-file-error.ts';
 
 export class RunFiles {
@@ -39,7 +39,7 @@ export class RunFiles {
     try {
       return readTextFile(path);
     } catch (error) {
-      if (!(error instanceof TextFileFault)) throw error;
+      if (!(error instanceof TextFileError)) throw error;
       throw new RunFileError(error.message);
     }
   }
@@ -66,11 +66,11 @@ export class RunFiles {
     return readdirSync(path)
       .filter((name) => name.endsWith(suffix))
       .map((name) => basename(name, suffix))
-      .sort(byNumber);
+      .sort(compareNatural);
   }
 }
 
 /** Compares names in natural order: n2 sorts before n10. */
-export function byNumber(a: string, b: string): number {
+export function compareNatural(a: string, b: string): number {
   return a.localeCompare(b, 'en', { numeric: true });
 }

@@ -1,7 +1,7 @@
 /** Reads the `results.json` written by the test harness. */
 
 import type { MessageCounts } from '../../ground/history/statistics.ts';
-import type { HarnessFactsSource } from '../bench/harness-facts.ts';
+import type { ReportedOptions } from '../bench/harness-facts.ts';
 import type { RunFiles } from './files.ts';
 import { RunFileError } from './run-file-error.ts';
 
@@ -19,7 +19,7 @@ export interface HarnessResults {
   readonly options: HarnessResultsOptions | null;
 }
 
-interface HarnessResultsOptions extends HarnessFactsSource {
+interface HarnessResultsOptions extends ReportedOptions {
   readonly workload: string;
   readonly consistencyModels: readonly string[];
 }
@@ -77,7 +77,7 @@ function isMessages(value: unknown): value is MessageCounts {
   return isObject(value) && ['servers', 'clients', 'lost'].every((it) => isNumber(value[it]));
 }
 
-function isOptions(value: unknown): value is HarnessFactsSource & {
+function isOptions(value: unknown): value is ReportedOptions & {
   readonly workload: string;
   readonly consistencyModels?: string[];
 } {

@@ -1,7 +1,7 @@
 /** Reads a test harness run from its directory. */
 
 import { clientTimeoutMs } from '../../../maelstrom/quirks/client-timeout.ts';
-import { harnessTraceName, nodeTracesName, TraceFault } from '../../../observe/trace/index.ts';
+import { harnessTraceName, nodeTracesName, TraceError } from '../../../observe/trace/index.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
 import { findWorkload, workloads } from '../../check/workloads/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
@@ -22,14 +22,14 @@ import {
   completedOperations,
   computeStatistics,
 } from '../../ground/history/statistics.ts';
-import { noTraceOfNodes, recordOfHistory } from '../../show/runs/history-record.ts';
+import { recordOfHistory, unknownRolesNote } from '../../show/runs/history-record.ts';
 import { openRunTrace } from '../../show/runs/open-trace.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord, RunTrace } from '../../show/runs/run-record.ts';
 import { TraceHistory } from '../../show/runs/trace-history.ts';
 import { checkWorkloadHistory } from '../bench/check-run.ts';
-import { harnessFacts } from '../bench/harness-facts.ts';
-import { byNumber, type RunFiles } from './files.ts';
+import { harnessSettings } from '../bench/harness-facts.ts';
+import { compareNatural, type RunFiles } from './files.ts';
 import { type HarnessResults, readHarnessResults } from './harness-results.ts';
 import { type RecordedHistory, readHistoryEvents } from './history-events.ts';
 import { RunFileError } from './run-file-error.ts';
@@ -47,7 +47,7 @@ export function readHarnessRun(files: RunFiles): RunRecord {
   try {
     return readRun(files);
   } catch (error) {
-    if (!(error instanceof TraceFault)) throw error;
+    if (!(error instanceof TraceError)) throw error;
     throw new RunFileError(error.message);
   }
 }
@@ -58,7 +58,11 @@ function readRun(files: RunFiles): RunRecord {
   const nodes = results?.options?.nodes ?? nodesIn(files, trace);
   const concurrency = results?.options?.concurrency ?? 100 * nodes.length;
   const workload = workloadOf(results, trace, files);
-  const { events, lines, strange } = readEvents(files, trace, { nodes, concurrency, workload });
+  const { events, lines, unrecognizedCount } = readEvents(files, trace, {
+    nodes,
+    concurrency,
+    workload,
+  });
   const strict = results?.strict ?? events.some(({ f }) => f === 'kill');
   const { consistencyModels = [] } = results?.options ?? {};
   const context = { nodes, concurrency, strict, consistencyModels };
@@ -74,15 +78,15 @@ function readRun(files: RunFiles): RunRecord {
   const outcome = combineVerdicts(results, checkResult, files);
   return recordOfHistory({
     ...outcome,
-    validWord: workload.validWord ?? 'valid',
+    validLabel: workload.validWord ?? 'valid',
     answersAlone,
-    figures: checkResult?.figures ?? {},
+    checkerStatistics: checkResult?.figures ?? {},
     title: `${workload.name}: ${plural(nodes.length, 'node')}`,
-    facts: results?.options
-      ? harnessFacts(results.options)
+    settings: results?.options
+      ? harnessSettings(results.options)
       : Object.entries(trace?.header.about ?? {}),
     nodes,
-    leastDurationMs:
+    minDurationMs:
       results?.verdict === 'crashed' ? 0 : 1000 * (results?.options?.timeLimitSeconds ?? 0),
     events,
     operations,
@@ -91,10 +95,10 @@ function readRun(files: RunFiles): RunRecord {
     checked: checkResult?.linearizability ?? null,
     trace,
     samples: readSamples(files.directory, nodes, trace?.header.startedAtMs ?? null),
-    whyNoRoles: noTraceOfNodes,
+    whyNoRoles: unknownRolesNote,
     omitted: [
-      ...(strange > 0
-        ? [`Ignored ${plural(strange, 'unrecognized nemesis event')} in history.jsonl.`]
+      ...(unrecognizedCount > 0
+        ? [`Ignored ${plural(unrecognizedCount, 'unrecognized nemesis event')} in history.jsonl.`]
         : []),
       ...(trace === null ? [`There is no diagram, because ${harnessTraceName} is missing.`] : []),
     ],
@@ -106,7 +110,7 @@ const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
 function nodesIn(files: RunFiles, trace: RunTrace | null): readonly string[] {
   if (trace !== null) return trace.header.nodes;
   const names = [...files.names(nodeTracesName, '.jsonl'), ...files.names('node-logs', '.log')];
-  return [...new Set(names)].sort(byNumber);
+  return [...new Set(names)].sort(compareNatural);
 }
 
 function workloadOf(
@@ -134,14 +138,14 @@ function readEvents(
   files: RunFiles,
   trace: RunTrace | null,
   { nodes, concurrency, workload }: RunSettings,
-): Pick<RecordedHistory, 'events' | 'lines' | 'strange'> {
+): Pick<RecordedHistory, 'events' | 'lines' | 'unrecognizedCount'> {
   const text = files.text('history.jsonl');
   if (text !== null) {
     return withPathInError(files, () => readHistoryEvents(text, workload.functions));
   }
   const history = new TraceHistory(nodes, concurrency, workload.functions);
-  if (trace !== null) for (const event of trace.events) history.note(event);
-  return { events: history.events, lines: [], strange: 0 };
+  if (trace !== null) for (const event of trace.events) history.record(event);
+  return { events: history.events, lines: [], unrecognizedCount: 0 };
 }
 
 function withPathInError<T>(files: RunFiles, act: () => T): T {
@@ -189,19 +193,19 @@ function combineVerdicts(
   } else if (results.verdict === 'crashed') {
     reasons.unshift('The run was aborted. The results are partial.');
   }
-  const now = checkResult?.verdict ?? 'unknown';
+  const rechecked = checkResult?.verdict ?? 'unknown';
   const wasInvalid = results?.history === 'invalid';
   const recordedForHistory = wasInvalid ? 'invalid' : recorded;
-  if (now === 'invalid' && recordedForHistory !== 'invalid') {
-    if (recorded !== 'unknown') warnings.push(mismatchWarning(recorded, now));
+  if (rechecked === 'invalid' && recordedForHistory !== 'invalid') {
+    if (recorded !== 'unknown') warnings.push(mismatchWarning(recorded, rechecked));
     reasons.push(...(checkResult?.reasons ?? []));
   }
-  if (now === 'valid' && wasInvalid) {
-    warnings.push(mismatchWarning('invalid', now));
+  if (rechecked === 'valid' && wasInvalid) {
+    warnings.push(mismatchWarning('invalid', rechecked));
   }
-  return { verdict: now === 'invalid' ? 'invalid' : recorded, reasons, warnings };
+  return { verdict: rechecked === 'invalid' ? 'invalid' : recorded, reasons, warnings };
 }
 
-function mismatchWarning(recorded: string, now: string): string {
-  return `The recorded verdict on this history is ${recorded}, but the checker now reports ${now}. The files have changed since, or one of the two checkers is wrong.`;
+function mismatchWarning(recorded: string, rechecked: string): string {
+  return `The recorded verdict on this history is ${recorded}, but the checker now reports ${rechecked}. The files have changed since, or one of the two checkers is wrong.`;
 }

@@ -8,7 +8,7 @@ import {
   stringifyJson,
 } from '../../../machine/json.ts';
 import type { Edn } from '../../check/checker/edn.ts';
-import { plainWord } from '../../check/checker/event-fields.ts';
+import { normalizeName } from '../../check/checker/event-fields.ts';
 import { EventOrder } from '../../check/checker/event-order.ts';
 import { eventsIn } from '../../check/checker/event-source.ts';
 import { Clients, MalformedHistory } from '../../check/checker/index.ts';
@@ -26,7 +26,7 @@ export interface RecordedHistory {
   /** The clients, and the other processes that have events. */
   readonly clients: Clients;
   /** The number of nemesis events that were not understood. The verdict does not depend on them. */
-  readonly strange: number;
+  readonly unrecognizedCount: number;
 }
 
 /**
@@ -41,7 +41,7 @@ export function readHistoryEvents(text: string, functions: readonly string[]): R
   const nemesis = new NemesisReader();
   const events: HistoryEvent[] = [];
   const lines: number[] = [];
-  let strange = 0;
+  let unrecognizedCount = 0;
   const order = new EventOrder();
   const add = (event: HistoryEvent, line: number): void => {
     events.push(event);
@@ -57,14 +57,14 @@ export function readHistoryEvents(text: string, functions: readonly string[]): R
     if (event !== null) addClientEvent(event, line, fields);
     else if (form !== null) for (const each of nemesis.read(form)) add(each, line);
     else if (isNemesisEvent(fields)) add(fields, line);
-    else strange++;
+    else unrecognizedCount++;
   }
   const normalized = reader.hasKeys ? events : fromJepsen(events, functions, lines);
   const whole =
     reader.missingInvocation === null
       ? { events: normalized, lines }
       : withInvocations(normalized, lines);
-  return { ...whole, clients, strange };
+  return { ...whole, clients, unrecognizedCount };
 }
 
 /**
@@ -110,7 +110,7 @@ function fieldsOfJson(text: string, line: number): EventFields {
   if (!isJsonObject(json))
     throw new MalformedHistory(line, `an event must be an object, not ${show(json)}`);
   if ('type' in json) return json;
-  return Object.fromEntries(Object.entries(json).map(([name, it]) => [plainWord(name), it]));
+  return Object.fromEntries(Object.entries(json).map(([name, it]) => [normalizeName(name), it]));
 }
 
 const types = ['invoke', 'ok', 'fail', 'info'] as const;
@@ -119,7 +119,7 @@ class ClientEventReader {
   readonly #functions: readonly string[];
   readonly #clients: Clients;
   /** The open operation of each process, and where it was invoked. */
-  readonly #open = new Map<number, { readonly asked: ClientEvent; readonly line: number }>();
+  readonly #open = new Map<number, { readonly invocation: ClientEvent; readonly line: number }>();
 
   #isFirst = true;
 
@@ -140,7 +140,7 @@ class ClientEventReader {
   /** Parses a client event. Returns null for other events, such as those of the nemesis. */
   read(fields: EventFields, line: number): ClientEvent | null {
     if (ignoredFunctions.includes(fields['f']) && this.#functions.includes(assign)) return null;
-    const type = wordOf(fields, 'type', types, line);
+    const type = enumFieldOf(fields, 'type', types, line);
     const process = this.#clients.numberOf(processIn(fields, line), type === 'info', line);
     if (process === undefined) return null;
     const f = this.#functionIn(fields, line);
@@ -153,7 +153,7 @@ class ClientEventReader {
     if (this.missingInvocation === null) this.#requireAlternation(open, { process, type, f }, line);
     else if (type === 'invoke') throw this.missingInvocation;
     if (fields['key'] !== undefined) this.hasKeys = true;
-    const { key = open?.asked.key ?? null } = fields;
+    const { key = open?.invocation.key ?? null } = fields;
     const event: ClientEvent = {
       // Timestamps are optional, and default to 0.
       time: numberIn(time) ?? 0,
@@ -165,7 +165,7 @@ class ClientEventReader {
       ...(error === undefined ? {} : { error }),
       ...(final === true ? { final } : {}),
     };
-    if (type === 'invoke') this.#open.set(process, { asked: event, line });
+    if (type === 'invoke') this.#open.set(process, { invocation: event, line });
     else this.#open.delete(process);
     return event;
   }
@@ -178,12 +178,12 @@ class ClientEventReader {
     const [only, ...others] = this.#functions;
     return only === 'txn' && others.length === 0
       ? only
-      : wordOf(fields, 'f', this.#functions, line);
+      : enumFieldOf(fields, 'f', this.#functions, line);
   }
 
   /** Requires each process to alternate between an invocation and its matching completion. */
   #requireAlternation(
-    open: { readonly asked: ClientEvent; readonly line: number } | undefined,
+    open: { readonly invocation: ClientEvent; readonly line: number } | undefined,
     { process, type, f }: Pick<ClientEvent, 'process' | 'type' | 'f'>,
     line: number,
   ): void {
@@ -191,11 +191,11 @@ class ClientEventReader {
       if (type === 'invoke') return;
       throw notInvoked({ process, f }, line);
     }
-    const was = `its ${open.asked.f} of line ${open.line}`;
+    const was = `its ${open.invocation.f} of line ${open.line}`;
     if (type === 'invoke') {
       throw new MalformedHistory(line, `process ${process} invokes a ${f} while ${was} is open`);
     }
-    if (f !== open.asked.f) {
+    if (f !== open.invocation.f) {
       throw new MalformedHistory(line, `process ${process} completes ${was} as a ${f}`);
     }
   }
@@ -221,18 +221,18 @@ function processIn({ process = null }: EventFields, line: number): string | null
   throw new MalformedHistory(line, `process is ${show(process)}, neither a number nor a name`);
 }
 
-function wordOf<Word extends string>(
+function enumFieldOf<Word extends string>(
   fields: EventFields,
   name: string,
-  words: readonly Word[],
+  allowed: readonly Word[],
   line: number,
 ): Word {
   const value = fields[name];
   if (value === undefined) throw new MalformedHistory(line, `no ${name}`);
-  const plain = typeof value === 'string' ? plainWord(value) : undefined;
-  const word = words.find((it) => it === plain);
+  const plain = typeof value === 'string' ? normalizeName(value) : undefined;
+  const word = allowed.find((it) => it === plain);
   if (word !== undefined) return word;
-  throw new MalformedHistory(line, `${name} is ${show(value)}, not one of ${words.join(', ')}`);
+  throw new MalformedHistory(line, `${name} is ${show(value)}, not one of ${allowed.join(', ')}`);
 }
 
 /** Formats a value for an error message, truncated to 40 characters. */
@@ -244,25 +244,25 @@ function show(json: Json): string {
 function isNemesisEvent(fields: object): fields is NemesisEvent {
   const { f, time, value } = fields as { f?: unknown; time?: unknown; value?: unknown };
   if (typeof time !== 'number') return false;
-  const inValue = (name: string): unknown =>
+  const valueField = (name: string): unknown =>
     typeof value === 'object' && value !== null && name in value
       ? (value as { readonly [name: string]: unknown })[name]
       : undefined;
   switch (f) {
     case 'start-partition':
-      return isGrudge(inValue('grudge')) && typeof inValue('shape') === 'string';
+      return isGrudge(valueField('grudge')) && typeof valueField('shape') === 'string';
     case 'stop-partition':
       return true;
     case 'kill':
     case 'pause':
-      return isNames(inValue('nodes')) && typeof inValue('target') === 'string';
+      return isNames(valueField('nodes')) && typeof valueField('target') === 'string';
     case 'start':
     case 'resume':
-      return isNames(inValue('nodes'));
+      return isNames(valueField('nodes'));
     case 'restarted':
-      return typeof inValue('node') === 'string' && typeof inValue('ms') === 'number';
+      return typeof valueField('node') === 'string' && typeof valueField('ms') === 'number';
     case 'silenced':
-      return typeof inValue('node') === 'string' && typeof inValue('why') === 'string';
+      return typeof valueField('node') === 'string' && typeof valueField('why') === 'string';
     default:
       return false;
   }

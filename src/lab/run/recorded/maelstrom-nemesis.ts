@@ -5,8 +5,8 @@
 
 import type { Edn } from '../../check/checker/edn.ts';
 import type { NemesisEvent } from '../../ground/history/history.ts';
-import { at, isKeyword, numberIn, textIn, untagged } from './edn-values.ts';
-import { byNumber } from './files.ts';
+import { formAt, isKeyword, numberIn, stripTags, textIn } from './edn-values.ts';
+import { compareNatural } from './files.ts';
 
 export class NemesisReader {
   /** The most recently requested target, such as `majority`, for each fault type. */
@@ -16,11 +16,11 @@ export class NemesisReader {
 
   /** Returns the events of a completed fault, and none for a planned or unrecognized one. */
   read(op: Edn): NemesisEvent[] {
-    const f = textIn(at(op, 'f')) ?? '';
-    const form = at(op, 'value');
-    const value = form === undefined ? undefined : untagged(form);
+    const f = textIn(formAt(op, 'f')) ?? '';
+    const form = formAt(op, 'value');
+    const value = form === undefined ? undefined : stripTags(form);
     const common = {
-      time: numberIn(at(op, 'time')) ?? 0,
+      time: numberIn(formAt(op, 'time')) ?? 0,
       process: 'nemesis',
       type: 'info',
     } as const;
@@ -35,12 +35,12 @@ export class NemesisReader {
       this.#requested.set(f, requested ?? '');
       return [];
     }
-    const nodes = value.entries.flatMap(([node]) => textIn(node) ?? []).sort(byNumber);
+    const nodes = value.entries.flatMap(([node]) => textIn(node) ?? []).sort(compareNatural);
     switch (f) {
       case 'kill':
       case 'pause': {
-        const hit = f === 'kill' ? this.#down : this.#paused;
-        for (const node of nodes) hit.add(node);
+        const affected = f === 'kill' ? this.#down : this.#paused;
+        for (const node of nodes) affected.add(node);
         const target = this.#requested.get(f) || 'some';
         return [{ ...common, f, value: { target, nodes } }];
       }
@@ -75,14 +75,14 @@ function grudgeIn(value: Edn | undefined): { readonly [node: string]: readonly s
   if (value?.kind !== 'sequence' || !isKeyword(value.items[0], 'isolated')) return null;
   const map = value.items[1];
   if (map === undefined) return null;
-  const form = untagged(map);
+  const form = stripTags(map);
   if (form.kind !== 'map') return null;
   return Object.fromEntries(
     form.entries.flatMap(([node, ignored]) => {
       const name = textIn(node);
-      const set = untagged(ignored);
+      const set = stripTags(ignored);
       if (name === undefined || (set.kind !== 'set' && set.kind !== 'sequence')) return [];
-      return [[name, set.items.flatMap((it) => textIn(it) ?? []).sort(byNumber)] as const];
+      return [[name, set.items.flatMap((it) => textIn(it) ?? []).sort(compareNatural)] as const];
     }),
   );
 }

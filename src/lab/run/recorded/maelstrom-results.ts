@@ -7,7 +7,7 @@ import type {
   WorkloadResult,
 } from '../../check/workloads/workload-definition.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
-import { at, numberIn, textIn } from './edn-values.ts';
+import { formAt, numberIn, textIn } from './edn-values.ts';
 import type { RunFiles } from './files.ts';
 import { RunFileError } from './run-file-error.ts';
 
@@ -37,7 +37,7 @@ function verdictIn(form: Edn | undefined): Verdict | null {
 /** Maelstrom's verdict on the history alone. Older versions have a verdict only for the whole run. */
 function theirs(results: Edn | null): Verdict | null {
   const form = results ?? undefined;
-  return verdictIn(at(form, 'workload', 'valid?')) ?? verdictIn(at(form, 'valid?'));
+  return verdictIn(formAt(form, 'workload', 'valid?')) ?? verdictIn(formAt(form, 'valid?'));
 }
 
 /** Combines Maelstrom's verdict with raftwright's. The worse of the two is reported. */
@@ -51,7 +51,7 @@ export function combineVerdicts(
   const warnings: string[] = [];
   const ours = checkResult?.verdict ?? 'unknown';
   const historyVerdict = theirs(results);
-  const runVerdict = verdictIn(at(results ?? undefined, 'valid?'));
+  const runVerdict = verdictIn(formAt(results ?? undefined, 'valid?'));
   if (results === null) {
     const path = files.path('results.edn');
     reasons.push(
@@ -72,7 +72,7 @@ export function combineVerdicts(
       ),
     );
   }
-  for (const name of invalidParts(results)) reasons.push(`Maelstrom: ${name} is not valid.`);
+  for (const name of failedCheckers(results)) reasons.push(`Maelstrom: ${name} is not valid.`);
   if (checkResult !== null && ours !== 'valid') reasons.push(...checkResult.reasons);
   const all = [ours, historyVerdict, runVerdict];
   const verdict = all.includes('invalid')
@@ -105,47 +105,47 @@ function mismatchWarning(
 }
 
 /** Returns the names of the checkers in `results.edn` that report `:valid? false`. */
-function invalidParts(results: Edn | null): string[] {
+function failedCheckers(results: Edn | null): string[] {
   if (results?.kind !== 'map') return [];
   return results.entries.flatMap(([key, part]) => {
     const name = textIn(key);
-    return name !== undefined && verdictIn(at(part, 'valid?')) === 'invalid' ? [name] : [];
+    return name !== undefined && verdictIn(formAt(part, 'valid?')) === 'invalid' ? [name] : [];
   });
 }
 
 export function messagesIn(results: Edn | null): RunRecord['statistics']['messages'] {
-  const net = at(results ?? undefined, 'net');
-  const servers = at(net, 'servers') ?? at(net, 'stats', 'servers');
-  const count = numberIn(at(servers, 'msg-count'));
+  const net = formAt(results ?? undefined, 'net');
+  const servers = formAt(net, 'servers') ?? formAt(net, 'stats', 'servers');
+  const count = numberIn(formAt(servers, 'msg-count'));
   if (count === undefined) return null;
   const [sent, received] = [
-    numberIn(at(servers, 'send-count')),
-    numberIn(at(servers, 'recv-count')),
+    numberIn(formAt(servers, 'send-count')),
+    numberIn(formAt(servers, 'recv-count')),
   ];
   return {
     servers: count,
     lost: sent === undefined || received === undefined ? null : Math.max(0, sent - received),
-    serverMessagesPerOperation: numberIn(at(servers, 'msgs-per-op')) ?? 0,
+    serverMessagesPerOperation: numberIn(formAt(servers, 'msgs-per-op')) ?? 0,
   };
 }
 
-export function factsOf(
+export function summaryRowsOf(
   results: Edn | null,
   checkResult: WorkloadResult | null,
 ): (readonly [name: string, value: string])[] {
   const form = results ?? undefined;
   const facts: [string, string][] = [];
-  const runVerdict = verdictIn(at(form, 'valid?'));
-  const historyVerdict = verdictIn(at(form, 'workload', 'valid?'));
+  const runVerdict = verdictIn(formAt(form, 'valid?'));
+  const historyVerdict = verdictIn(formAt(form, 'workload', 'valid?'));
   facts.push(['Maelstrom’s verdict', runVerdict === null ? 'none' : `${runVerdict}`]);
   if (historyVerdict !== null) facts.push(['Maelstrom’s verdict on the history', historyVerdict]);
   facts.push(['raftwright’s verdict on the history', checkResult?.verdict ?? 'none']);
-  const fraction = numberIn(at(form, 'availability', 'ok-fraction'));
+  const fraction = numberIn(formAt(form, 'availability', 'ok-fraction'));
   if (fraction !== undefined)
     facts.push(['Maelstrom’s availability', `${fraction} (fraction of ok operations)`]);
-  const ok = numberIn(at(form, 'stats', 'ok-count'));
-  const fail = numberIn(at(form, 'stats', 'fail-count'));
-  const info = numberIn(at(form, 'stats', 'info-count'));
+  const ok = numberIn(formAt(form, 'stats', 'ok-count'));
+  const fail = numberIn(formAt(form, 'stats', 'fail-count'));
+  const info = numberIn(formAt(form, 'stats', 'info-count'));
   if (ok !== undefined) {
     facts.push(['Maelstrom counts', `${ok} ok, ${fail ?? 0} fail, ${info ?? 0} info`]);
   }

@@ -1,6 +1,6 @@
 /** Reads the roles of nodes from `node-logs/` of a Maelstrom run, as `bin/raft-node` logs them. */
 
-import { readTextPieces, TextFileFault } from '../../../common/text-file.ts';
+import { readTextChunks, TextFileError } from '../../../common/text-file.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
 import { RoleSpans } from '../../show/pages/report/lanes.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
@@ -38,7 +38,7 @@ export function loggedRoles(
     .filter(({ timeMs }) => events.length === 0 || timeMs < durationMs)
     .sort((a, b) => a.timeMs - b.timeMs);
   const spans = new RoleSpans();
-  for (const change of changes) spans.note(change);
+  for (const change of changes) spans.record(change);
   // A run without a history was aborted, so its nodes may have exited right after the last role change.
   return spans.finish(events.length === 0 ? (changes.at(-1)?.timeMs ?? 0) : durationMs);
 }
@@ -60,14 +60,14 @@ function* changesOf(node: string, path: string, zeroMs: number): Generator<Trace
 function* wholeLinesOf(path: string): Generator<string> {
   let rest = '';
   try {
-    for (const piece of readTextPieces(path)) {
+    for (const piece of readTextChunks(path)) {
       const text = rest + piece;
       const end = text.lastIndexOf('\n') + 1;
       yield text.slice(0, end);
       rest = text.slice(end, end + maxLineLength);
     }
   } catch (error) {
-    if (!(error instanceof TextFileFault)) throw error;
+    if (!(error instanceof TextFileError)) throw error;
   }
   yield rest;
 }

@@ -26,7 +26,7 @@ import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { checkRecordedHistory } from '../bench/check-run.ts';
 import { detectWorkload } from './detect-workload.ts';
-import { byNumber, type RunFiles } from './files.ts';
+import { compareNatural, type RunFiles } from './files.ts';
 import type { RecordedHistory } from './history-events.ts';
 import {
   type HistoryText,
@@ -34,7 +34,7 @@ import {
   readLoggedHistory,
   rebuiltHistoryNote,
 } from './maelstrom-log.ts';
-import { combineVerdicts, factsOf, messagesIn, readResults } from './maelstrom-results.ts';
+import { combineVerdicts, messagesIn, readResults, summaryRowsOf } from './maelstrom-results.ts';
 import { loggedRoles } from './maelstrom-roles.ts';
 import { type MaelstromTest, readMaelstromTest } from './maelstrom-test.ts';
 import { RunFileError } from './run-file-error.ts';
@@ -66,15 +66,15 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
   const classified = operations.filter((it): it is ClassifiedOperation => 'attainability' in it);
   const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
   const statistics = computeStatistics(events, noMessages, workload.functions);
-  const of = nodes.length === 0 ? '' : `: ${plural(nodes.length, 'node')}`;
+  const titleSuffix = nodes.length === 0 ? '' : `: ${plural(nodes.length, 'node')}`;
   const outcome = combineVerdicts(results, checkResult, workload, files);
   const record = recordOfHistory({
     ...outcome,
     reasons: history.isRebuilt ? [...outcome.reasons, rebuiltHistoryNote] : outcome.reasons,
-    title: `${workload.name} under Maelstrom${of}`,
-    facts: [...test.facts, ...factsOf(results, checkResult)],
+    title: `${workload.name} under Maelstrom${titleSuffix}`,
+    settings: [...test.facts, ...summaryRowsOf(results, checkResult)],
     nodes,
-    leastDurationMs: history.isPartial ? 0 : 1000 * (test.timeLimitSeconds ?? 0),
+    minDurationMs: history.isPartial ? 0 : 1000 * (test.timeLimitSeconds ?? 0),
     events,
     operations,
     statistics: {
@@ -85,8 +85,8 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
     },
     bound: classified.length > 0 ? availabilityBound(classified) : null,
     checked: checkResult?.linearizability ?? null,
-    figures: checkResult?.figures ?? {},
-    validWord: workload.validWord ?? 'valid',
+    checkerStatistics: checkResult?.figures ?? {},
+    validLabel: workload.validWord ?? 'valid',
     answersAlone: workload.answersAlone?.(models) ?? false,
     trace: null,
     samples: readSamples(files.directory, nodes, test.zeroMs),
@@ -172,7 +172,7 @@ function withPathInError<T>(path: string, workload: string, act: () => T): T {
 /** Derives the node names from the log file names, or else from the partitions. */
 function nodesIn(files: RunFiles, events: readonly HistoryEvent[]): readonly string[] {
   const names = new Set([...files.names('node-logs', '.log'), ...files.names('log', '.log')]);
-  if (names.size > 0) return [...names].sort(byNumber);
+  if (names.size > 0) return [...names].sort(compareNatural);
   for (const event of events) {
     if (event.process !== 'nemesis') continue;
     if (event.f === 'start-partition') {
@@ -181,7 +181,7 @@ function nodesIn(files: RunFiles, events: readonly HistoryEvent[]): readonly str
       }
     }
   }
-  return [...names].sort(byNumber);
+  return [...names].sort(compareNatural);
 }
 
 function classify(

@@ -48,7 +48,7 @@ export function readMaelstromTest(files: RunFiles): MaelstromTest {
     concurrency,
     latencyMs,
     timeLimitSeconds,
-    zeroMs: zeroIn(log),
+    zeroMs: historyStartIn(log),
     consistencyModels: [...models.matchAll(/:([\w-]+)/g)].map(([, model = '']) => model),
     facts,
   };
@@ -62,7 +62,7 @@ const zoneStepMs = 15 * 60_000;
  * local time, although it is labelled `{GMT}`. The test's `:start-time` has a time zone and is only seconds earlier, so
  * rounding the difference gives the line's UTC offset, even across a daylight saving change.
  */
-function zeroIn(log: string): number | null {
+function historyStartIn(log: string): number | null {
   const [, day, time, ms] = /^(\S+) ([\d:]+),(\d{3}).*: Relative time begins now$/m.exec(log) ?? [];
   const localMs = Date.parse(`${day}T${time}.${ms}Z`);
   const startMs = Date.parse(/:start-time\s[^:]*"(\d{4}-[^"]+)"/.exec(log)?.[1] ?? '');

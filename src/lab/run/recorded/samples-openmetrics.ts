@@ -15,14 +15,14 @@ import {
 import { type Reading, type SampleFamily, sampleFamilies } from './sample-families.ts';
 
 /** The `reason` of the synthetic sample that marks a process's exit. */
-const ended = 'ended';
+const exitReason = 'ended';
 
 /** The `up` metric, which Prometheus would generate itself when scraping a live node. */
 const up: SampleFamily = {
   name: 'up',
   type: 'gauge',
   labels: [],
-  read: ({ reason }) => [[[], Number(reason !== ended)]],
+  read: ({ reason }) => [[[], Number(reason !== exitReason)]],
 };
 
 /**
@@ -30,12 +30,12 @@ const up: SampleFamily = {
  * a job as one cluster.
  */
 export function* samplesAsOpenMetrics(samples: SamplesByNode, run: string): Generator<string> {
-  const nodes = [...samples].map(([node, own]) => ({
+  const nodes = [...samples].map(([node, nodeSamples]) => ({
     target: labelPairs(
       ['job', 'test_run', 'instance', 'node'],
       [`raftwright-${run}`, run, node, node],
     ),
-    samples: withEnds(own),
+    samples: withExitSamples(nodeSamples),
   }));
   for (const family of [up, ...sampleFamilies]) {
     const { name, type } = family;
@@ -46,10 +46,15 @@ export function* samplesAsOpenMetrics(samples: SamplesByNode, run: string): Gene
 }
 
 /** Appends an exit sample for each process. Otherwise Prometheus would show a killed leader for five more minutes. */
-function withEnds(samples: readonly NodeSample[]): NodeSample[] {
+function withExitSamples(samples: readonly NodeSample[]): NodeSample[] {
   return samples.flatMap((sample, position): NodeSample[] => {
     if (sample.startedMs === samples[position + 1]?.startedMs) return [sample];
-    const end = { atMs: sample.atMs + 1, role: 'stopped', leader: null, reason: ended } as const;
+    const end = {
+      atMs: sample.atMs + 1,
+      role: 'stopped',
+      leader: null,
+      reason: exitReason,
+    } as const;
     return [sample, { ...sample, ...end, matchIndex: {} }];
   });
 }
@@ -63,7 +68,7 @@ function* seriesOf(
    * Formats a metric family's series. Each series gets a point at every sample time, even before it first appears, so
    * that Prometheus sees a counter's first increase.
    */
-  function* texts<Value>(
+  function* formatSeries<Value>(
     read: (sample: NodeSample) => readonly Reading<Value>[],
     absent: Value,
     linesOf: (pairs: readonly string[], value: Value) => string[],
@@ -82,13 +87,15 @@ function* seriesOf(
     }
   }
   if (family.type === 'histogram') {
-    yield* texts(family.read, { buckets: [], sumMs: 0 }, (pairs, durations) =>
+    yield* formatSeries(family.read, { buckets: [], sumMs: 0 }, (pairs, durations) =>
       histogramLines(family.name, family.bounds, pairs, durations),
     );
   } else {
     // OpenMetrics has no staleness marker, so write NaN for a missing gauge, which also leaves a gap in graphs.
     const absent = family.type === 'counter' ? 0 : Number.NaN;
-    yield* texts(family.read, absent, (pairs, value) => [sampleLine(family.name, pairs, value)]);
+    yield* formatSeries(family.read, absent, (pairs, value) => [
+      sampleLine(family.name, pairs, value),
+    ]);
   }
 }
 

@@ -22,7 +22,7 @@ export class Bandwidth {
   }
 
   /** Returns a throttled stream for one connection. It applies backpressure, so the sender's buffers fill. */
-  share(): Transform {
+  createStream(): Transform {
     const stream = new Transform({
       transform: (chunk: Buffer, _, done) => this.#send(stream, chunk, done),
     });

@@ -19,8 +19,8 @@ const stepMs = 2500;
 /** The polling interval while waiting for a member to create its data directory, in milliseconds. */
 const pollIntervalMs = 2;
 
-/** A fault is delayed by a random time of up to `2 ** maxDelayPower` milliseconds. */
-const maxDelayPower = 9;
+/** A fault is delayed by a random time of up to `2 ** maxDelayExponent` milliseconds. */
+const maxDelayExponent = 9;
 
 /** Starts the members, and injects a fault while they form the cluster. Resolves when the fault has ended. */
 export async function bootstrapWithFault(
@@ -29,14 +29,14 @@ export async function bootstrapWithFault(
   foreignCluster: ForeignCluster,
 ): Promise<void> {
   const { members, clock } = context;
-  const span: FaultTiming = { pause: () => sleep(clock, stepMs), isOver: context.isStopped };
+  const timing: FaultTiming = { pause: () => sleep(clock, stepMs), isOver: context.isStopped };
   if (fault === 'stranger') {
     await foreignCluster.bootstrap();
     const pause = (): Promise<void> => {
       members.startAll();
-      return span.pause();
+      return timing.pause();
     };
-    return await foreignCluster.crossConnect({ ...span, pause });
+    return await foreignCluster.crossConnect({ ...timing, pause });
   }
   const name = context.pick(members.names);
   if (fault === 'wipe') return await wipeInitialMember(context, name);
@@ -50,31 +50,31 @@ export async function bootstrapWithFault(
     copy = await takeCopy(context, name, fault === 'clone' ? 'clone' : 'older');
     await context.untilHealthy(members.names);
   }
-  if (copy !== null) await useCopy(fault, context, copy, span);
+  if (copy !== null) await useCopy(fault, context, copy, timing);
 }
 
 async function useCopy(
   fault: 'clone' | 'rollback',
   context: FaultContext,
   copy: MemberCopy,
-  span: FaultTiming,
+  timing: FaultTiming,
 ): Promise<void> {
   const { name } = copy;
-  if (fault === 'clone') return await runClone(context, copy, span);
+  if (fault === 'clone') return await runClone(context, copy, timing);
   const isOld = async (): Promise<boolean> => {
     if (await isDetectablyStale(context, copy)) return true;
     await context.expectedWrites.write(name);
     return false;
   };
   if (await until(context.clock, isOld, context.isStopped))
-    await loseData(context, name, copy, span);
+    await loseData(context, name, copy, timing);
 }
 
 /** Resolves a random time after a member has started to contact its peers. */
 async function untilBootstrapping(context: FaultContext, name: string): Promise<void> {
-  const file = join(context.members.dataOf(name), membersFile);
+  const file = join(context.members.dataDirOf(name), membersFile);
   await until(context.clock, () => existsSync(file), context.isStopped, pollIntervalMs);
-  await sleep(context.clock, 2 ** nextInteger(context.random, 0, maxDelayPower + 1) - 1);
+  await sleep(context.clock, 2 ** nextInteger(context.random, 0, maxDelayExponent + 1) - 1);
 }
 
 /**
@@ -88,18 +88,18 @@ async function wipeInitialMember(context: FaultContext, name: string): Promise<v
   await untilBootstrapping(context, name);
   if (context.isStopped()) return;
   const order = late.length === 0 ? '' : `, before ${late.join()} has started`;
-  const noteEnd = context.recordFault('wipe', `${name} loses its directory${order}`, [name]);
+  const recordEnd = context.recordFault('wipe', `${name} loses its directory${order}`, [name]);
   await members.kill(name);
   const loss = new DataLoss(context, name, null);
   for (const other of [name, ...late]) members.restart(other);
   const isHealthy = (other: string): Promise<boolean> => isHealthyVoter(members.endpointOf(other));
-  const isDecided = async (): Promise<boolean> => members.wasRefused(name) || isHealthy(name);
+  const isDecided = async (): Promise<boolean> => members.wasRejected(name) || isHealthy(name);
   await until(clock, isDecided, context.isStopped);
-  if (members.wasRefused(name)) {
+  if (members.wasRejected(name)) {
     // Rejoining works only if the other members have a quorum without this one.
     const health = context.pick([true, false]) ? context.othersThan(name).map(isHealthy) : [false];
     await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.restoreOriginal());
   }
   await loss.end();
-  noteEnd();
+  recordEnd();
 }

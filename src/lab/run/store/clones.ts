@@ -9,17 +9,22 @@ import { WorstCaseRestart } from './worst-case-restart.ts';
  * faults may partition or stop the real member. An up-to-date copy could then legitimately replace it, as if the member
  * had moved.
  */
-export async function clone(context: FaultContext, span: FaultTiming): Promise<void> {
-  const copy = await takeStaleCopy(context, 'clone', span.isOver);
-  const release = copy && (await context.staleCopyPermits.wait(span.isOver));
+export async function clone(context: FaultContext, timing: FaultTiming): Promise<void> {
+  const copy = await takeStaleCopy(context, 'clone', timing.isOver);
+  const release = copy && (await context.staleCopyPermits.acquire(timing.isOver));
   if (!copy || !release) return;
-  const isFirst = context.pick([true, false]);
-  const releaseMembers = await context.memberLocks.wait(
-    isFirst ? context.members.names : [],
-    span.isOver,
+  const isWorstCase = context.pick([true, false]);
+  const releaseMembers = await context.memberLocks.acquire(
+    isWorstCase ? context.members.names : [],
+    timing.isOver,
   );
   if (releaseMembers !== null && isCurrentIncarnation(context, copy)) {
-    await runClone(context, copy, span, isFirst ? new WorstCaseRestart(context, copy.name) : null);
+    await runClone(
+      context,
+      copy,
+      timing,
+      isWorstCase ? new WorstCaseRestart(context, copy.name) : null,
+    );
   }
   releaseMembers?.();
   release();
@@ -35,21 +40,21 @@ export async function runClone(
   context: FaultContext,
   copy: MemberCopy,
   { pause }: FaultTiming,
-  order: WorstCaseRestart | null = null,
+  restart: WorstCaseRestart | null = null,
 ): Promise<void> {
   const { members, expectedWrites } = context;
   const { name, origin, path } = copy;
-  const where = order === null ? 'beside it' : `in its place${order.text}`;
+  const where = restart === null ? 'beside it' : `in its place${restart.text}`;
   const text = `a copy of ${name}, taken while it was ${origin}, runs ${where}`;
-  const noteEnd = context.recordFault('clone', text, []);
-  await order?.begin();
+  const recordEnd = context.recordFault('clone', text, []);
+  await restart?.begin();
   const { label, endpoint } = await members.addClone(name, path);
   await pause();
   if (await expectedWrites.write(label, endpoint)) {
     context.fail(`a clone of ${name} has acknowledged a write`);
   }
   await members.kill(label);
-  if (order !== null) members.restart(name);
-  order?.end();
-  noteEnd();
+  if (restart !== null) members.restart(name);
+  restart?.end();
+  recordEnd();
 }

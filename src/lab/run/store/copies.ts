@@ -39,11 +39,11 @@ export async function examineCopy(path: string): Promise<Copy | null> {
 /**
  * Whether all other members' data directories record a later log position for the copied member than the copy has.
  */
-export async function isOutdated(copy: Copy, witnesses: readonly string[]): Promise<boolean> {
-  const knows = async (directory: string): Promise<boolean> => {
+export async function isOutdated(copy: Copy, peerDirectories: readonly string[]): Promise<boolean> {
+  const hasLaterPosition = async (directory: string): Promise<boolean> => {
     const state = await readState(nodeDisk(directory)).catch(() => null);
     const binding = bindingOf(state?.cluster ?? null, copy.node);
     return binding !== undefined && isBefore(copy.position, binding.mark);
   };
-  return (await Promise.all(witnesses.map(knows))).every(Boolean);
+  return (await Promise.all(peerDirectories.map(hasLaterPosition))).every(Boolean);
 }

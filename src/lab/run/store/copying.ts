@@ -28,7 +28,7 @@ export async function takeCopy(
   purpose: string,
 ): Promise<MemberCopy | null> {
   const { members } = context;
-  const path = members.dataOf(`${name}-${purpose}`);
+  const path = members.dataDirOf(`${name}-${purpose}`);
   const incarnation = members.incarnationOf(name);
   const origin = members.isRunning(name)
     ? context.pick(['stopped', 'running'] as const)
@@ -37,7 +37,7 @@ export async function takeCopy(
   if (origin === 'stopped') await members.kill(name);
   else members.signal(name, 'SIGSTOP');
   // Copying can fail, because a system call still in progress in the paused process may remove a file.
-  const isCopied = await cp(members.dataOf(name), path, { recursive: true, filter }).then(
+  const isCopied = await cp(members.dataDirOf(name), path, { recursive: true, filter }).then(
     () => true,
     () => false,
   );
@@ -57,8 +57,10 @@ export const isCurrentIncarnation = (
  * Whether all other members have persisted a log position for this member that is ahead of its copied data directory.
  */
 export function isDetectablyStale(context: FaultContext, copy: MemberCopy): Promise<boolean> {
-  const witnesses = context.othersThan(copy.name).map((name) => context.members.dataOf(name));
-  return isOutdated(copy, witnesses);
+  const peerDirectories = context
+    .othersThan(copy.name)
+    .map((name) => context.members.dataDirOf(name));
+  return isOutdated(copy, peerDirectories);
 }
 
 /**
@@ -72,7 +74,7 @@ export async function takeStaleCopy(
 ): Promise<MemberCopy | null> {
   while (!isOver()) {
     const name = context.pick(context.intact);
-    const release = await context.memberLocks.wait([name], isOver);
+    const release = await context.memberLocks.acquire([name], isOver);
     if (release === null) break;
     const copy = context.membersWithoutData.has(name)
       ? null

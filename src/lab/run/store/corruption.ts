@@ -35,26 +35,26 @@ export async function corrupt(
   preferredMember: () => Promise<string>,
   { isOver }: FaultTiming,
 ): Promise<void> {
-  const { members, undecided } = context;
-  const releaseLoss = await context.dataLossPermits.wait(isOver);
+  const { members, ambiguousMembers } = context;
+  const releaseLoss = await context.dataLossPermits.acquire(isOver);
   if (releaseLoss === null) return;
-  const wanted = await preferredMember();
-  const possible = context.intact.filter((name) => !undecided.has(name));
-  const name = possible.includes(wanted) ? wanted : context.pick(possible);
+  const preferred = await preferredMember();
+  const possible = context.intact.filter((name) => !ambiguousMembers.has(name));
+  const name = possible.includes(preferred) ? preferred : context.pick(possible);
   context.membersWithoutData.add(name);
-  undecided.add(name);
-  const release = await context.memberLocks.wait([name], isOver);
+  ambiguousMembers.add(name);
+  const release = await context.memberLocks.acquire([name], isOver);
   if (release !== null) {
     const corruption = {
       name,
       corruptionKind: context.pick(corruptionKinds),
       // Self-repair needs --rejoin. If the member is running without it, stop it, so that it restarts with the flag.
-      isStopped: !members.mayHeal(name) || context.pick([true, false, false]),
+      isStopped: !members.canSelfRepair(name) || context.pick([true, false, false]),
       choose: (files: readonly string[]) => pickFile(files, context.random),
     };
     await corruptAndWait(context, corruption, release);
   }
-  undecided.delete(name);
+  ambiguousMembers.delete(name);
   context.membersWithoutData.delete(name);
   releaseLoss();
 }
@@ -62,16 +62,16 @@ export async function corrupt(
 /**
  * Corrupts a file, and resolves when the member is again a ready voter with intact files.
  *
- * @param onDamaged called once the file is corrupted; other faults may then target the member
+ * @param onCorrupted called once the file is corrupted; other faults may then target the member
  */
 export async function corruptAndWait(
   context: FaultContext,
   corruption: Corruption,
-  onDamaged: () => void = () => {},
+  onCorrupted: () => void = () => {},
 ): Promise<void> {
   const { members, clock } = context;
   const { name, corruptionKind, isStopped, choose } = corruption;
-  const directory = members.dataOf(name);
+  const directory = members.dataDirOf(name);
   // If the member has reached its self-repair limit, delete its quarantined files, as an operator is advised to.
   if (!(await new DamagedFiles(directory).mayHeal())) {
     rmSync(join(directory, damagedFolder), { recursive: true });
@@ -80,28 +80,28 @@ export async function corruptAndWait(
   const start = members.logs.endOf(name);
   // A member that has just started may have no file yet.
   const file = choose(filesIn(directory)) ?? 'lock';
-  const endDamage = members.expectCorruption(name, file);
+  const endCorruption = members.expectCorruption(name, file);
   const corrupted = corruptFile(directory, file, corruptionKind, context.random);
   if (isStopped) members.restart(name);
-  onDamaged();
-  if (corrupted === null) return endDamage();
+  onCorrupted();
+  if (corrupted === null) return endCorruption();
   const text = `${corrupted.text}, while ${name} ${isStopped ? 'is stopped' : 'is running'}`;
-  const noteEnd = context.recordFault('corrupt', text, [name]);
-  const isScrubbed = followScrub(members.endpointOf(name), isStopped);
+  const recordEnd = context.recordFault('corrupt', text, [name]);
+  const isScrubbed = trackScrub(members.endpointOf(name), isStopped);
   const wait = (holds: () => Promise<boolean>): Promise<boolean> =>
     until(clock, holds, context.isStopped, pollIntervalMs);
   // Readiness is not enough, because the member may not have detected the corruption yet.
   await wait(async () => corrupted.isGone() || (!corrupted.mustBeFound && (await isScrubbed())));
   if (!(await wait(() => context.acceptsWrites(name)))) return;
-  endDamage();
-  noteEnd(`${name} ${describeRecovery(members.logs.linesOf(name, start))}`);
+  endCorruption();
+  recordEnd(`${name} ${describeRecovery(members.logs.linesOf(name, start))}`);
 }
 
 /**
  * Returns a function that reports whether the member's scrubber (its background file check) has completed a full, clean
  * pass since this call.
  */
-function followScrub(endpoint: string, isStarting: boolean): () => Promise<boolean> {
+function trackScrub(endpoint: string, isStarting: boolean): () => Promise<boolean> {
   let needed = isStarting ? 1 : null;
   let last = 0;
   return async () => {

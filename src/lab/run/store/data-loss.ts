@@ -18,21 +18,21 @@ const remedyTexts: { readonly [remedy in Remedy]: string } = {
   rejoinAtOnce: 'it is started with --rejoin immediately',
 };
 
-export async function wipe(context: FaultContext, span: FaultTiming): Promise<void> {
-  const release = await context.dataLossPermits.wait(span.isOver);
+export async function wipe(context: FaultContext, timing: FaultTiming): Promise<void> {
+  const release = await context.dataLossPermits.acquire(timing.isOver);
   if (release === null) return;
-  await loseData(context, context.pick(context.intact), null, span);
+  await loseData(context, context.pick(context.intact), null, timing);
   release();
 }
 
-export async function rollBack(context: FaultContext, span: FaultTiming): Promise<void> {
-  const copy = await takeStaleCopy(context, 'older', span.isOver);
-  const releaseLoss = copy && (await context.dataLossPermits.wait(span.isOver));
+export async function rollBack(context: FaultContext, timing: FaultTiming): Promise<void> {
+  const copy = await takeStaleCopy(context, 'older', timing.isOver);
+  const releaseLoss = copy && (await context.dataLossPermits.acquire(timing.isOver));
   if (!copy || !releaseLoss) return;
-  const releaseCopy = await context.staleCopyPermits.wait(span.isOver);
+  const releaseCopy = await context.staleCopyPermits.acquire(timing.isOver);
   const isPossible =
     isCurrentIncarnation(context, copy) && !context.membersWithoutData.has(copy.name);
-  if (releaseCopy !== null && isPossible) await loseData(context, copy.name, copy, span);
+  if (releaseCopy !== null && isPossible) await loseData(context, copy.name, copy, timing);
   releaseCopy?.();
   releaseLoss();
 }
@@ -49,18 +49,18 @@ export class DataLoss {
     const { members } = context;
     this.#context = context;
     this.#name = name;
-    this.#savedPath = members.dataOf(`${name}-aside`);
+    this.#savedPath = members.dataDirOf(`${name}-aside`);
     this.#disallowRejection = members.allowRejection(name);
-    renameSync(members.dataOf(name), this.#savedPath);
-    if (copy !== null) renameSync(copy.path, members.dataOf(name));
+    renameSync(members.dataDirOf(name), this.#savedPath);
+    if (copy !== null) renameSync(copy.path, members.dataDirOf(name));
   }
 
   /** Restarts the member with its original directory. From now on, the cluster must accept it. */
   async restoreOriginal(): Promise<void> {
     const { members } = this.#context;
     await members.kill(this.#name);
-    rmSync(members.dataOf(this.#name), { recursive: true, force: true });
-    renameSync(this.#savedPath, members.dataOf(this.#name));
+    rmSync(members.dataDirOf(this.#name), { recursive: true, force: true });
+    renameSync(this.#savedPath, members.dataDirOf(this.#name));
     this.#disallowRejection();
     members.restart(this.#name);
   }
@@ -91,57 +91,57 @@ export async function loseData(
   context: FaultContext,
   name: string,
   copy: MemberCopy | null,
-  span: FaultTiming,
+  timing: FaultTiming,
 ): Promise<void> {
   context.membersWithoutData.add(name);
-  const isFirst = context.pick([true, true, false]);
-  const release = await context.memberLocks.wait(
-    isFirst ? context.members.names : [name],
-    span.isOver,
+  const isWorstCase = context.pick([true, true, false]);
+  const release = await context.memberLocks.acquire(
+    isWorstCase ? context.members.names : [name],
+    timing.isOver,
   );
-  if (release !== null) await injectDataLoss(context, { name, copy, isFirst, release }, span);
+  if (release !== null) await injectDataLoss(context, { name, copy, isWorstCase, release }, timing);
   context.membersWithoutData.delete(name);
 }
 
-interface Plan {
+interface DataLossPlan {
   readonly name: string;
   readonly copy: MemberCopy | null;
   /** Whether the member restarts while all other members with the latest write are down. See worst-case-restart.ts. */
-  readonly isFirst: boolean;
+  readonly isWorstCase: boolean;
   /** Releases the locks that keep other faults away from the affected members. */
   readonly release: () => void;
 }
 
 async function injectDataLoss(
   context: FaultContext,
-  plan: Plan,
+  plan: DataLossPlan,
   { pause }: FaultTiming,
 ): Promise<void> {
   const { members, expectedWrites } = context;
-  const { name, copy, isFirst, release } = plan;
-  const remedy = context.undecided.has(name) ? 'putBack' : context.pick(remedies);
-  if (remedy !== 'putBack') context.undecided.add(name);
-  const order = isFirst ? new WorstCaseRestart(context, name) : null;
+  const { name, copy, isWorstCase, release } = plan;
+  const remedy = context.ambiguousMembers.has(name) ? 'putBack' : context.pick(remedies);
+  if (remedy !== 'putBack') context.ambiguousMembers.add(name);
+  const restart = isWorstCase ? new WorstCaseRestart(context, name) : null;
   const what = copy ? `a copy of its data taken while it was ${copy.origin}` : 'an empty directory';
-  const text = `${name} starts on ${what}${order?.text ?? ''}; ${remedyTexts[remedy]}`;
-  const noteEnd = context.recordFault(copy ? 'rollback' : 'wipe', text, [name]);
+  const text = `${name} starts on ${what}${restart?.text ?? ''}; ${remedyTexts[remedy]}`;
+  const recordEnd = context.recordFault(copy ? 'rollback' : 'wipe', text, [name]);
 
-  await (order?.begin() ?? members.kill(name));
+  await (restart?.begin() ?? members.kill(name));
   const loss = new DataLoss(context, name, copy);
   if (remedy === 'rejoinAtOnce') members.setRejoining(name, true);
   members.restart(name);
 
-  if (!isFirst) release();
+  if (!isWorstCase) release();
   await pause();
   if (remedy !== 'rejoinAtOnce' && (await expectedWrites.write(name))) {
     context.fail(`${name} has acknowledged a write after starting on ${what}`);
   }
-  order?.end();
-  if (isFirst) release();
+  restart?.end();
+  if (isWorstCase) release();
 
   if (remedy === 'putBack') await context.withMember(name, () => loss.restoreOriginal());
   if (remedy === 'rejoin') await context.withMember(name, () => loss.rejoin());
   await loss.end();
-  if (remedy !== 'putBack') context.undecided.delete(name);
-  noteEnd();
+  if (remedy !== 'putBack') context.ambiguousMembers.delete(name);
+  recordEnd();
 }

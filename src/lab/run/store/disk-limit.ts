@@ -16,7 +16,8 @@ export const limitVariable = 'RAFTWRIGHT_TEST_DISK';
 
 export const blockBytes = 4096;
 
-export const inBlocks = (bytes: number): number => blockBytes * Math.ceil(bytes / blockBytes);
+export const roundUpToBlocks = (bytes: number): number =>
+  blockBytes * Math.ceil(bytes / blockBytes);
 
 export interface FileSize {
   readonly ino: number;
@@ -37,7 +38,7 @@ export function usedBytes(directory: string, others: readonly FileSize[] = []): 
   // Count hard links only once.
   const sizes = new Map<number, number>();
   for (const { ino, size } of [...named, ...others]) {
-    sizes.set(ino, Math.max(sizes.get(ino) ?? 0, inBlocks(size)));
+    sizes.set(ino, Math.max(sizes.get(ino) ?? 0, roundUpToBlocks(size)));
   }
   return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }

@@ -12,7 +12,7 @@ export const isFatalDiskError = (line: string): boolean =>
   /^\{"level":"fatal",.*\bEIO: /.test(line);
 
 /** The fatal errors of a member that has lost data, or that contacted a foreign cluster with an empty directory. */
-const refusals = [
+const rejectionPatterns = [
   /directory is empty/,
   /runs on an older copy/,
   /another directory has taken the place/,
@@ -21,8 +21,8 @@ const refusals = [
 ];
 
 /** Whether a log line is a fatal error that explains why the cluster rejected the member. */
-export const isRefusal = (line: string): boolean =>
-  line.startsWith('{"level":"fatal",') && refusals.some((reason) => reason.test(line));
+export const isRejection = (line: string): boolean =>
+  line.startsWith('{"level":"fatal",') && rejectionPatterns.some((reason) => reason.test(line));
 
 /**
  * Whether a data directory has recorded which cluster it belongs to. Until it has, a rejection from any cluster makes

@@ -51,13 +51,13 @@ export class ExpectedWrites {
   /** Writes a new key through a member. Resolves to whether the write was acknowledged. */
   async write(name: string, endpoint: string = this.#endpointOf(name)): Promise<boolean> {
     const key = `${keyPrefixes[this.#owner]}${this.#count++}`;
-    const answer = await putOnce(endpoint, key).catch((error: unknown) => {
+    const response = await putOnce(endpoint, key).catch((error: unknown) => {
       if (isNoSpace(error)) this.#refused.add(key);
       return null;
     });
-    if (answer === null) return false;
-    this.#acknowledged.set(key, answer.revision);
-    this.#noteCluster(name, answer.clusterId);
+    if (response === null) return false;
+    this.#acknowledged.set(key, response.revision);
+    this.#recordClusterId(name, response.clusterId);
     return true;
   }
 
@@ -66,16 +66,16 @@ export class ExpectedWrites {
   }
 
   async #pollClusterId(name: string, endpoint: string): Promise<void> {
-    this.#noteCluster(name, await clusterIdOf(endpoint).catch(() => null));
+    this.#recordClusterId(name, await clusterIdOf(endpoint).catch(() => null));
   }
 
-  #noteCluster(name: string, id: string | null): void {
+  #recordClusterId(name: string, id: string | null): void {
     if (id !== null && !this.clusterIds.has(id)) this.clusterIds.set(id, name);
   }
 
   /** Verifies the keys of each reachable member. Call this after the last write. */
   async check(): Promise<string[]> {
-    const faults = this.#cluster.names.map(async (name): Promise<string[]> => {
+    const violations = this.#cluster.names.map(async (name): Promise<string[]> => {
       const endpoint = this.#endpointOf(name);
       const keys = await keysAt(endpoint).catch(() => null);
       if (keys === null) return [];
@@ -83,7 +83,7 @@ export class ExpectedWrites {
       const foreign = this.#owner === 'own' ? [keyPrefixes.stranger] : ownPrefixes;
       return checkKeys(name, keys, this.#acknowledged, foreign, this.#refused);
     });
-    return [...(await Promise.all(faults)).flat(), ...checkClusterIds(this.clusterIds)];
+    return [...(await Promise.all(violations)).flat(), ...checkClusterIds(this.clusterIds)];
   }
 }
 

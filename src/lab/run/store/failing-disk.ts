@@ -34,19 +34,19 @@ let hasFailed = false;
 /** The fsync calls that are blocked until the stalled disk recovers. */
 const waiting: (() => void)[] = [];
 /** The file descriptors that the member has opened for writing, excluding stdout and stderr. */
-const data = new Set<number>();
+const writableFds = new Set<number>();
 /** The file descriptors opened with O_DSYNC, whose writes return only once they are durable. */
-const durable = new Set<number>();
+const dsyncFds = new Set<number>();
 /** The file descriptors that have lost a write. Their next sync fails, even if the disk works again by then. */
-const incomplete = new Set<number>();
+const lostWriteFds = new Set<number>();
 /** The descriptors in `writableFds` that refer to log segments. */
-const segments = new Set<number>();
+const segmentFds = new Set<number>();
 /** The descriptors of files with log entries. A failed write to these is fatal, unlike a failed snapshot write. */
-const logs = new Set<number>();
+const logFds = new Set<number>();
 
 function failure(code: 'ENOSPC' | 'EIO', call: string, fd: number): Error {
   // ENOSPC is not fatal, because the write can be retried.
-  if (logs.has(fd) && code === 'EIO') hasFailed = true;
+  if (logFds.has(fd) && code === 'EIO') hasFailed = true;
   const text = code === 'ENOSPC' ? 'no space left on device' : 'i/o error';
   return Object.assign(new Error(`${code}: ${text}, ${call}`), { code, syscall: call });
 }
@@ -56,9 +56,9 @@ const { O_RDWR, O_WRONLY, O_DSYNC } = fs.constants;
 
 /** Calls `real`, fails, or blocks, depending on the disk's state. */
 function sync(real: () => void, call: string, fd: number, done: Done): void {
-  if (incomplete.delete(fd) || (data.has(fd) && state === 'failing'))
+  if (lostWriteFds.delete(fd) || (writableFds.has(fd) && state === 'failing'))
     process.nextTick(done, failure('EIO', call, fd));
-  else if (!data.has(fd) || state === 'works' || state === 'full') real();
+  else if (!writableFds.has(fd) || state === 'works' || state === 'full') real();
   else if (state === 'stalled') waiting.push(real);
 }
 
@@ -69,26 +69,26 @@ Object.assign(fs, {
     const done = more.pop() as (error: Error | null, fd: number) => void;
     (open as Call)(path, flags, ...more, (error: Error | null, fd: number) => {
       if (error === null && (flags & (O_RDWR | O_WRONLY)) !== 0) {
-        data.add(fd);
-        if ((flags & O_DSYNC) !== 0) durable.add(fd);
-        if (path.endsWith('.wal')) segments.add(fd);
+        writableFds.add(fd);
+        if ((flags & O_DSYNC) !== 0) dsyncFds.add(fd);
+        if (path.endsWith('.wal')) segmentFds.add(fd);
       }
       done(error, fd);
     });
   },
   close(fd: number, done: Done) {
-    for (const files of [data, durable, incomplete, segments, logs]) files.delete(fd);
+    for (const files of [writableFds, dsyncFds, lostWriteFds, segmentFds, logFds]) files.delete(fd);
     close(fd, done);
   },
   write(fd: number, ...args: [Uint8Array, number, number, number, Done]) {
     const [bytes, from, length, at, done] = args;
     // Distinguish log entries from preallocation: a new segment is filled with zeros, and an entry never starts with a
     // zero byte.
-    if (segments.has(fd) && bytes[from] !== 0) logs.add(fd);
-    if (durable.has(fd) && state !== 'full')
+    if (segmentFds.has(fd) && bytes[from] !== 0) logFds.add(fd);
+    if (dsyncFds.has(fd) && state !== 'full')
       return sync(() => write(fd, ...args), 'write', fd, done);
-    if (!data.has(fd) || state === 'works' || state === 'stalled') return write(fd, ...args);
-    if (state === 'failing') incomplete.add(fd);
+    if (!writableFds.has(fd) || state === 'works' || state === 'stalled') return write(fd, ...args);
+    if (state === 'failing') lostWriteFds.add(fd);
     if (state !== 'full') process.nextTick(done, null, length);
     // Simulate a short write: an almost full disk accepts only the first part.
     else if (length > 1) write(fd, bytes, from, length >> 1, at, done);
@@ -98,9 +98,9 @@ Object.assign(fs, {
   fsync: (fd: number, done: Done) => sync(() => fsync(fd, done), 'fsync', fd, done),
 });
 
-export function setDisk(wanted: DiskState | DiskLimit): void {
-  if (typeof wanted === 'object') return void setLimit(wanted);
-  state = wanted;
+export function setDisk(setting: DiskState | DiskLimit): void {
+  if (typeof setting === 'object') return void setLimit(setting);
+  state = setting;
   if (state !== 'works') return;
   for (const resume of waiting.splice(0)) resume();
 }

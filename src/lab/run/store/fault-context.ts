@@ -58,13 +58,13 @@ export class FaultContext {
    * The members that the foreign cluster dials, or that start with --rejoin. No member may do both, because with an
    * empty directory it cannot know which cluster to rejoin.
    */
-  readonly undecided: Set<string> = new Set();
+  readonly ambiguousMembers: Set<string> = new Set();
   readonly injected: InjectedFault[] = [];
   /** The violations observed while injecting faults. */
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
   #signalViolation: () => void = () => {};
   /** Resolves at the first violation. */
-  readonly isBroken: Promise<void> = new Promise((resolve) => {
+  readonly violationDetected: Promise<void> = new Promise((resolve) => {
     this.#signalViolation = resolve;
   });
   readonly #print: (line: string) => void;
@@ -92,8 +92,8 @@ export class FaultContext {
     this.#isStopped = true;
   }
 
-  fail(fault: string): void {
-    this.faults.push(fault);
+  fail(violation: string): void {
+    this.violations.push(violation);
     this.#signalViolation();
   }
 
@@ -154,7 +154,7 @@ export class FaultContext {
 
   /** Runs `action` while holding the member's lock, so that no other fault affects its process. */
   async withMember(name: string, action: () => Promise<void>): Promise<void> {
-    const release = await this.memberLocks.wait([name], this.isStopped);
+    const release = await this.memberLocks.acquire([name], this.isStopped);
     if (release === null) return;
     await action();
     release();

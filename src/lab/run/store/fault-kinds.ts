@@ -34,7 +34,7 @@ export type StoreFault =
   | IdentityFault;
 
 /** The faults that work only with raftwright's store, not with etcd. */
-export const ownStoreFaults: readonly StoreFault[] = [
+export const raftwrightOnlyFaults: readonly StoreFault[] = [
   'partition',
   'slow',
   'thin',

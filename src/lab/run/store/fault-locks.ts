@@ -30,7 +30,7 @@ export class MemberLocks {
   }
 
   /** Acquires the locks of these members, which must be free. */
-  take(names: readonly string[]): Release {
+  acquireFree(names: readonly string[]): Release {
     for (const name of names) this.#taken.add(name);
     return () => {
       for (const name of names) this.#taken.delete(name);
@@ -38,12 +38,12 @@ export class MemberLocks {
   }
 
   /** Waits until all these locks are free, and acquires them atomically. Returns null if `isOver` ends the wait. */
-  async wait(names: readonly string[], isOver: IsOver): Promise<Release | null> {
+  async acquire(names: readonly string[], isOver: IsOver): Promise<Release | null> {
     const awaited = [...names];
     this.#awaited.add(awaited);
     let release: Release | null = null;
     const attempt = (): boolean => {
-      if (!names.some((name) => this.#taken.has(name))) release = this.take(names);
+      if (!names.some((name) => this.#taken.has(name))) release = this.acquireFree(names);
       return release !== null;
     };
     await until(this.#clock, attempt, isOver);
@@ -65,7 +65,7 @@ export class Permits {
   }
 
   /** Acquires a permit. Returns null if `isOver` ends the wait. */
-  async wait(isOver: IsOver): Promise<Release | null> {
+  async acquire(isOver: IsOver): Promise<Release | null> {
     const ticket = Symbol();
     this.#queue.push(ticket);
     const release = (): void => void this.#queue.splice(this.#queue.indexOf(ticket), 1);

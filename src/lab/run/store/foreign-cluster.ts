@@ -42,29 +42,31 @@ export class ForeignCluster {
   /** Routes one of our peer addresses to a foreign member, and one foreign peer address to one of our members. */
   async crossConnect({ pause, isOver }: FaultTiming): Promise<void> {
     const context = this.#context;
-    const { members: own } = context;
+    const { members: ownMembers } = context;
     const { members, expectedWrites } = await this.bootstrap();
-    const dialable = own.names.filter((name) => !context.undecided.has(name));
+    const dialable = ownMembers.names.filter((name) => !context.ambiguousMembers.has(name));
     if (isOver() || dialable.length === 0) return;
-    const [hidden, dialed] = [context.pick(own.names), context.pick(dialable)];
+    const [hidden, dialed] = [context.pick(ownMembers.names), context.pick(dialable)];
     const text = `the foreign ${hidden} takes the address of our ${hidden}, and foreign members dial our ${dialed}`;
-    const noteEnd = context.recordFault('stranger', text, []);
-    context.undecided.add(dialed);
+    const recordEnd = context.recordFault('stranger', text, []);
+    context.ambiguousMembers.add(dialed);
     // A member with an empty data directory does not know which cluster it belongs to, so a rejection from either
     // cluster makes it exit.
-    const revokeAllowances = own.names.map((name) => own.allowRejection(name, 'ifEmpty'));
-    own.links.divert(hidden, members.links.portOf(hidden));
-    members.links.divert(dialed, own.links.portOf(dialed));
+    const revokeAllowances = ownMembers.names.map((name) =>
+      ownMembers.allowRejection(name, 'ifEmpty'),
+    );
+    ownMembers.links.redirect(hidden, members.links.portOf(hidden));
+    members.links.redirect(dialed, ownMembers.links.portOf(dialed));
     const time = { leftMs: 1, sleep: (ms: number) => sleep(context.clock, ms) };
     const writing = expectedWrites.run(time);
     await pause();
-    own.links.divert(hidden, null);
-    members.links.divert(dialed, null);
+    ownMembers.links.redirect(hidden, null);
+    members.links.redirect(dialed, null);
     for (const end of revokeAllowances) end();
-    noteEnd();
+    recordEnd();
     time.leftMs = 0;
     await writing;
-    context.undecided.delete(dialed);
+    context.ambiguousMembers.delete(dialed);
   }
 
   /** Resolves when all foreign members are caught-up voters. */
@@ -77,12 +79,12 @@ export class ForeignCluster {
   async check(): Promise<string[]> {
     if (this.#cluster === null) return [];
     const { members, expectedWrites } = this.#cluster;
-    const violations = [...(await expectedWrites.check()), ...members.faults];
+    const violations = [...(await expectedWrites.check()), ...members.violations];
     const shared = [...expectedWrites.clusterIds.keys()].filter((id) =>
       this.#context.expectedWrites.clusterIds.has(id),
     );
     return [
-      ...violations.map((fault) => `in the second cluster, ${fault}`),
+      ...violations.map((violation) => `in the second cluster, ${violation}`),
       ...shared.map((id) => `both clusters have the cluster_id ${id}`),
     ];
   }

@@ -29,7 +29,7 @@ async function post(
  */
 export async function changeMember(
   endpoint: string,
-  what: 'add' | 'remove',
+  action: 'add' | 'remove',
   peerURLs: readonly string[],
 ): Promise<void> {
   const list = JSON.parse(await post(endpoint, 'cluster/member/list', { linearizable: true }));
@@ -39,8 +39,9 @@ export async function changeMember(
     readonly isLearner?: boolean;
   }[];
   const id = all.find((member) => member.peerURLs.includes(peerURLs[0] ?? ''))?.ID;
-  if (what === 'add' && id === undefined) await post(endpoint, 'cluster/member/add', { peerURLs });
-  if (what === 'add' || id === undefined) return;
+  if (action === 'add' && id === undefined)
+    await post(endpoint, 'cluster/member/add', { peerURLs });
+  if (action === 'add' || id === undefined) return;
   if (all.some(({ isLearner }) => isLearner)) throw new Error('a new member is still a learner');
   await post(endpoint, 'cluster/member/remove', { ID: id });
 }
@@ -50,8 +51,8 @@ export async function hashAt(
   endpoint: string,
   revision: number,
 ): Promise<{ readonly hash: string; readonly compacted: string }> {
-  const answer = await post(endpoint, 'maintenance/hashkv', { revision: String(revision) });
-  const { hash, compact_revision: compacted } = JSON.parse(answer);
+  const body = await post(endpoint, 'maintenance/hashkv', { revision: String(revision) });
+  const { hash, compact_revision: compacted } = JSON.parse(body);
   return { hash: String(hash), compacted: String(compacted) };
 }
 
@@ -94,11 +95,11 @@ export async function isLeader(endpoint: string): Promise<boolean> {
 
 /** Whether a member is a voter, and is caught up enough to answer a linearizable request. */
 export async function isHealthyVoter(endpoint: string): Promise<boolean> {
-  const answer = await post(endpoint, 'cluster/member/list', { linearizable: true }).catch(
+  const body = await post(endpoint, 'cluster/member/list', { linearizable: true }).catch(
     () => null,
   );
-  if (answer === null) return false;
-  const { header, members } = JSON.parse(answer);
+  if (body === null) return false;
+  const { header, members } = JSON.parse(body);
   const all = members as readonly { readonly ID: string; readonly isLearner?: boolean }[];
   return all.some(({ ID, isLearner }) => ID === header.member_id && !isLearner);
 }
@@ -215,11 +216,11 @@ export async function unlock(endpoint: string, key: string): Promise<void> {
 /** Adds or deletes a user who has no password. */
 export async function changeUser(
   endpoint: string,
-  what: 'add' | 'delete',
+  action: 'add' | 'delete',
   name: string,
 ): Promise<void> {
-  const options = what === 'add' ? { options: { no_password: true } } : {};
-  await post(endpoint, `auth/user/${what}`, { name, ...options });
+  const options = action === 'add' ? { options: { no_password: true } } : {};
+  await post(endpoint, `auth/user/${action}`, { name, ...options });
 }
 
 /** Downloads a member's snapshot, in etcd's format. */

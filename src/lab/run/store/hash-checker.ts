@@ -18,12 +18,12 @@ export interface HashCheckerOptions {
 
 export class HashChecker {
   readonly #options: HashCheckerOptions;
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
   readonly #stop: () => void;
   #isComparing = false;
   #signalViolation: () => void = () => {};
   /** Resolves when two members report different hashes for the same revision. */
-  readonly isBroken: Promise<void> = new Promise((resolve) => {
+  readonly violationDetected: Promise<void> = new Promise((resolve) => {
     this.#signalViolation = resolve;
   });
 
@@ -43,15 +43,17 @@ export class HashChecker {
     const revision = Math.min(...revisions.map((reported) => reported ?? Number.POSITIVE_INFINITY));
     const hashes = await this.#queryAll((endpoint) => hashAt(endpoint, revision));
     this.#isComparing = false;
-    const known = hashes.flatMap((answer, at) => (answer ? [{ ...answer, name: names[at] }] : []));
-    const answers = new Set(known.map(({ compacted, hash }) => `${compacted} ${hash}`));
+    const known = hashes.flatMap((response, at) =>
+      response ? [{ ...response, name: names[at] }] : [],
+    );
+    const distinctResponses = new Set(known.map(({ compacted, hash }) => `${compacted} ${hash}`));
     const differs = known.some((one) =>
       known.some((other) => one.compacted === other.compacted && one.hash !== other.hash),
     );
-    if (!differs) return answers.size === 1 && known.length === names.length;
-    if (this.faults.length > 0) return false;
+    if (!differs) return distinctResponses.size === 1 && known.length === names.length;
+    if (this.violations.length > 0) return false;
     const reported = known.map(({ name, hash }) => `${name} has the hash ${hash}`).join(', ');
-    this.faults.push(`members have different keys at revision ${revision}: ${reported}`);
+    this.violations.push(`members have different keys at revision ${revision}: ${reported}`);
     this.#signalViolation();
     return false;
   }

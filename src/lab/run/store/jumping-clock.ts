@@ -6,15 +6,15 @@
 /** The wall clock's offset from the real time, in milliseconds. */
 let aheadMs = 0;
 
-const trueMs = Date.now;
-const now = (): number => trueMs() + aheadMs;
+const realNow = Date.now;
+const now = (): number => realNow() + aheadMs;
 
 Date.now = now;
 globalThis.Date = new Proxy(Date, {
-  construct: (real, given, wanted) =>
-    Reflect.construct(real, given.length === 0 ? [now()] : given, wanted),
+  construct: (real, args, newTarget) =>
+    Reflect.construct(real, args.length === 0 ? [now()] : args, newTarget),
 });
 
-export function setClock(wantedAheadMs: number): void {
-  aheadMs = wantedAheadMs;
+export function setClock(offsetMs: number): void {
+  aheadMs = offsetMs;
 }

@@ -48,7 +48,7 @@ export class LeaseTest {
     this.#random = createRandom(seed + 3);
     this.#clock = clock;
     this.#client = connect({ endpoints });
-    const onEvent = (event: StoreEvent): void => this.times.changed(event, clock.now());
+    const onEvent = (event: StoreEvent): void => this.times.recordEvent(event, clock.now());
     this.#watcher = new Watcher({
       name: 'of leases',
       endpoints,
@@ -66,12 +66,12 @@ export class LeaseTest {
   async #poll(endpoint: string): Promise<void> {
     this.#isPolling = true;
     const found = await listLeases(endpoint).catch(() => null);
-    if (found !== null) this.#ages.answered(found.term, found.ids, this.#clock.now());
+    if (found !== null) this.#ages.recordLeaseList(found.term, found.ids, this.#clock.now());
     this.#isPolling = false;
   }
 
-  get faults(): readonly string[] {
-    return [...this.times.faults, ...this.#ages.faults, ...this.#watcher.faults];
+  get violations(): readonly string[] {
+    return [...this.times.violations, ...this.#ages.violations, ...this.#watcher.violations];
   }
 
   /** Puts two keys with a lease, renews the lease for `renewedMs`, and then lets it expire. */
@@ -82,7 +82,7 @@ export class LeaseTest {
     const endpointAt = (at: number): string =>
       this.#endpoints[(first + at) % this.#endpoints.length] as string;
     const client = connect({ endpoints: this.#endpoints });
-    this.times.renewed(key, ttlSeconds, this.#clock.now());
+    this.times.recordRenewal(key, ttlSeconds, this.#clock.now());
     let lease: Lease | null = null;
     try {
       lease = await client.lease(ttlSeconds);
@@ -113,7 +113,7 @@ export class LeaseTest {
       return this.times.forget(key);
     } finally {
       client.close();
-      if (lease !== null) this.#ages.renewed(lease.id, lease.ttlSeconds);
+      if (lease !== null) this.#ages.recordRenewal(lease.id, lease.ttlSeconds);
     }
     if (ttlSeconds > shortTtlSeconds) return;
     for (let at = 0; await this.#renew(endpointAt(at), key, lease); at++) {
@@ -127,33 +127,33 @@ export class LeaseTest {
   /** Renews a lease, and records the result. Resolves to false if the store reports that it has expired. */
   async #renew(endpoint: string, key: string, lease: Lease): Promise<boolean> {
     const startMs = this.#clock.now();
-    const left = await renew(endpoint, lease.id).catch(() => null);
-    this.#ages.renewed(lease.id, lease.ttlSeconds);
-    if (left === 0) this.times.reportedExpired(key, this.#clock.now());
-    else if (left !== null) this.times.renewed(key, lease.ttlSeconds, startMs);
-    return left !== 0;
+    const remaining = await renew(endpoint, lease.id).catch(() => null);
+    this.#ages.recordRenewal(lease.id, lease.ttlSeconds);
+    if (remaining === 0) this.times.reportedExpired(key, this.#clock.now());
+    else if (remaining !== null) this.times.recordRenewal(key, lease.ttlSeconds, startMs);
+    return remaining !== 0;
   }
 
   /** Resolves when all leases and their keys are gone, or when some have outlived their TTL by too much. */
   async end(): Promise<void> {
-    let left = 1;
+    let remaining = 1;
     const untilGone = async (): Promise<void> => {
-      while (left > 0 && !this.#isClosed && this.#ages.faults.length === 0) {
+      while (remaining > 0 && !this.#isClosed && this.#ages.violations.length === 0) {
         const lists = Promise.all(this.#endpoints.map((endpoint) => listLeases(endpoint)));
         const leases = await lists.then(
           (all) => Math.max(...all.map(({ ids }) => ids.length)),
           none,
         );
         const keys = await this.#client.count({ prefix }).catch(none);
-        if (leases !== null && keys !== null) left = leases + keys;
+        if (leases !== null && keys !== null) remaining = leases + keys;
         // Keys must be deleted with their leases, so any key that remains now is a violation.
-        if (leases === 0 && left > 0) return;
-        if (left > 0) await sleep(this.#clock, 100);
+        if (leases === 0 && remaining > 0) return;
+        if (remaining > 0) await sleep(this.#clock, 100);
       }
     };
     await resolvesInTime(this.#clock, untilGone());
-    if (left > 0 && !this.#isClosed && this.#ages.faults.length === 0) {
-      this.times.faults.push(`${left} keys and leases still exist after their TTL`);
+    if (remaining > 0 && !this.#isClosed && this.#ages.violations.length === 0) {
+      this.times.violations.push(`${remaining} keys and leases still exist after their TTL`);
     }
     this.close();
   }
@@ -176,11 +176,11 @@ export class LeaseTimes {
   readonly #notBeforeMs = new Map<string, number>();
   /** The time and revision at which each key was deleted. */
   readonly #deleted = new Map<string, { readonly revision: number; readonly ms: number }>();
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
 
   /** Records a lease grant or renewal. The lease must last at least its TTL from the time when the request was sent. */
-  renewed(key: string, ttlSeconds: number, askedMs: number): void {
-    this.#notBeforeMs.set(key, askedMs + 1000 * ttlSeconds);
+  recordRenewal(key: string, ttlSeconds: number, sentMs: number): void {
+    this.#notBeforeMs.set(key, sentMs + 1000 * ttlSeconds);
     const gone = this.#deleted.get(key);
     if (gone !== undefined) this.#checkNotEarly(key, 'was renewed after it had ended,', gone.ms);
   }
@@ -203,22 +203,26 @@ export class LeaseTimes {
     if (notBeforeMs === undefined || notBeforeMs <= nowMs) return;
     // A new leader may extend the TTL by one second.
     if (leftSeconds < 0 || leftSeconds > ttlSeconds + 1) {
-      this.faults.push(
+      this.violations.push(
         `the lease of ${key} was reported to have ${leftSeconds} s left, but its TTL is ${ttlSeconds} s`,
       );
     }
     if (keys.join() === [key, `${key}/second`].join()) return;
-    this.faults.push(`the lease of ${key} was reported to have the keys ${keys.join() || 'none'}`);
+    this.violations.push(
+      `the lease of ${key} was reported to have the keys ${keys.join() || 'none'}`,
+    );
   }
 
-  changed({ key, value, revision }: StoreEvent, nowMs: number): void {
+  recordEvent({ key, value, revision }: StoreEvent, nowMs: number): void {
     // A put recreates the key, so forget any deletion caused by the expiry of its previous lease.
     if (value !== null) return void this.#deleted.delete(key);
     this.#deleted.set(key, { revision, ms: nowMs });
     const name = key.replace(/\/second$/, '');
     // A revision's deletions arrive in key order, so `KEY` must already have been recorded when `KEY/second` arrives.
     if (this.#deleted.get(name)?.revision !== revision) {
-      this.faults.push(`${name} and ${key} shared a lease, but were not deleted in one revision`);
+      this.violations.push(
+        `${name} and ${key} shared a lease, but were not deleted in one revision`,
+      );
     }
     this.#checkNotEarly(name, 'ended', nowMs);
   }
@@ -230,7 +234,8 @@ export class LeaseTimes {
   #checkNotEarly(key: string, what: string, ms: number): void {
     const earlyMs = (this.#notBeforeMs.get(key) ?? 0) - ms;
     this.#notBeforeMs.delete(key);
-    if (earlyMs > 0) this.faults.push(`the lease of ${key} ${what} ${earlyMs.toFixed(0)} ms early`);
+    if (earlyMs > 0)
+      this.violations.push(`the lease of ${key} ${what} ${earlyMs.toFixed(0)} ms early`);
   }
 }
 
@@ -238,7 +243,7 @@ export class LeaseTimes {
 const maxGapMs = 1000;
 
 /** The maximum age of a lease since its last renewal, in milliseconds. */
-const allowedMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
+const maxAgeMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
 
 /**
  * Checks that leases expire, by tracking the time since each was last renewed. Only time during which the store
@@ -248,28 +253,28 @@ const allowedMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
 export class LeaseAges {
   readonly #leases = new Map<bigint, { readonly ttlSeconds: number; ageMs: number }>();
   #term = 0;
-  #answeredMs = 0;
-  readonly faults: string[] = [];
+  #lastResponseMs = 0;
+  readonly violations: string[] = [];
 
   /** Records that the lease was, or may have been, granted or renewed. */
-  renewed(id: bigint, ttlSeconds: number): void {
+  recordRenewal(id: bigint, ttlSeconds: number): void {
     this.#leases.set(id, { ttlSeconds, ageMs: 0 });
   }
 
   /** Records a member's response with its term and its leases. */
-  answered(term: number, ids: readonly bigint[], nowMs: number): void {
-    const passedMs = Math.min(maxGapMs, nowMs - this.#answeredMs);
-    this.#answeredMs = nowMs;
+  recordLeaseList(term: number, ids: readonly bigint[], nowMs: number): void {
+    const passedMs = Math.min(maxGapMs, nowMs - this.#lastResponseMs);
+    this.#lastResponseMs = nowMs;
     if (term > this.#term) for (const lease of this.#leases.values()) lease.ageMs = 0;
     this.#term = Math.max(term, this.#term);
     for (const id of ids) {
       const lease = this.#leases.get(id);
       if (lease === undefined) continue;
       lease.ageMs += passedMs;
-      if (lease.ageMs <= allowedMs(lease.ttlSeconds)) continue;
+      if (lease.ageMs <= maxAgeMs(lease.ttlSeconds)) continue;
       this.#leases.delete(id);
       const age = `${(lease.ageMs / 1000).toFixed(0)} s after its last renewal`;
-      this.faults.push(`lease ${id} with a TTL of ${lease.ttlSeconds} s still exists ${age}`);
+      this.violations.push(`lease ${id} with a TTL of ${lease.ttlSeconds} s still exists ${age}`);
     }
   }
 }

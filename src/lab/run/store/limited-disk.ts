@@ -10,8 +10,8 @@ import {
   blockBytes,
   type DiskLimit,
   type FileSize,
-  inBlocks,
   limitVariable,
+  roundUpToBlocks,
   usedBytes,
 } from './disk-limit.ts';
 import { logMarkers } from './member-logs.ts';
@@ -21,13 +21,13 @@ let limit: DiskLimit | null = JSON.parse(process.env[limitVariable] ?? 'null');
  * A cached lower bound on the free space. Scanning the directory is slow, so it is rescanned only when a write exceeds
  * this bound.
  */
-let knownBytes = 0;
+let knownFreeBytes = 0;
 /** The sizes that files will have after the writes in flight. */
 const claims = new Set<FileSize>();
 
-export function setLimit(wanted: DiskLimit): void {
-  limit = wanted;
-  knownBytes = 0;
+export function setLimit(newLimit: DiskLimit): void {
+  limit = newLimit;
+  knownFreeBytes = 0;
 }
 
 const { write, writeSync, writeFileSync, promises } = fs;
@@ -60,15 +60,15 @@ function claim(fd: number, length: number, position: unknown): () => void {
   const stats = limit === null || fd <= 2 ? null : fs.fstatSync(fd);
   if (limit === null || !stats?.isFile()) return () => {};
   const end = (typeof position === 'number' ? position : stats.size) + length;
-  const bytes = Math.max(0, inBlocks(end) - inBlocks(stats.size));
-  if (bytes > knownBytes) knownBytes = freeBytes(limit);
-  if (bytes > knownBytes) {
+  const bytes = Math.max(0, roundUpToBlocks(end) - roundUpToBlocks(stats.size));
+  if (bytes > knownFreeBytes) knownFreeBytes = freeBytes(limit);
+  if (bytes > knownFreeBytes) {
     const line = `${logMarkers.noSpace} for ${bytes} bytes, in a file of ${stats.size}\n`;
     if (limit.takenBytes === 0) writeSync(2, line);
     const error = new Error('ENOSPC: no space left on device, write');
     throw Object.assign(error, { code: 'ENOSPC', syscall: 'write' });
   }
-  knownBytes -= bytes;
+  knownFreeBytes -= bytes;
   const claimed = { ino: stats.ino, size: end };
   claims.add(claimed);
   return () => void claims.delete(claimed);

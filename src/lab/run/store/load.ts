@@ -10,20 +10,20 @@ import {
 } from '../../../store/api/watch.ts';
 import { Channel } from '../../../store/client/channel.ts';
 import { parseEndpoints } from '../../../store/client/endpoints.ts';
-import type { Call, Condition, Watched } from '../../check/store/checker.ts';
-import { anyDrawnKey, drawTransaction } from '../../check/store/random-transactions.ts';
+import type { Call, Condition, WatchRecord } from '../../check/store/checker.ts';
+import { randomReservedKey, randomTransaction } from '../../check/store/random-transactions.ts';
 import {
   checkRejectedRange,
-  drawRange,
   type RangeRead,
   type RevisionBounds,
+  randomRangeRequest,
   readRange,
 } from '../../check/store/ranges.ts';
 import type { Write } from '../../check/store/timeline.ts';
 import { runShortWatches } from './short-watch.ts';
 import { sleep } from './sleep.ts';
 import type { TimeLimit } from './time-limit.ts';
-import { send, sendDrawn } from './transactions.ts';
+import { send, sendTxn } from './transactions.ts';
 
 export interface LoadOptions {
   readonly endpoints: readonly string[];
@@ -63,9 +63,9 @@ export class Load {
   readonly #channels: readonly Channel[];
   readonly calls: Call[] = [];
   readonly ranges: RangeRead[] = [];
-  readonly watched: Watched[] = [];
+  readonly watched: WatchRecord[] = [];
   /** Violations: reads that were rejected without a valid reason. */
-  readonly refusals: string[] = [];
+  readonly violations: string[] = [];
   /** The highest revision seen in any response. */
   #newest = 1;
   #nextId = 1;
@@ -93,11 +93,11 @@ export class Load {
     const { clock, rate, clients } = this.#options;
     const everyMs = (1000 * clients) / rate;
     while (!this.#isOver) {
-      const waitMs = (everyMs * this.#draw(2000)) / 1000;
+      const waitMs = (everyMs * this.#randomBelow(2000)) / 1000;
       await new Promise<void>((resolve) => void clock.after(waitMs, resolve));
-      const kind = this.#draw(100);
+      const kind = this.#randomBelow(100);
       if (kind < 4)
-        await this.#watch(channel, maxWatchMs, () => sleep(clock, this.#draw(maxWatchMs)));
+        await this.#watch(channel, maxWatchMs, () => sleep(clock, this.#randomBelow(maxWatchMs)));
       else if (kind < 30) await this.#readRange(channel);
       else if (kind < 45) await this.#sendRandomTransaction(channel);
       else await this.#transact(channel);
@@ -106,34 +106,34 @@ export class Load {
   }
 
   /** Returns a random integer in [0, count). */
-  #draw(count: number): number {
+  #randomBelow(count: number): number {
     return nextInteger(this.#random, 0, count);
   }
 
   #key(): string {
-    return keyAt(this.#draw(keyCount));
+    return keyAt(this.#randomBelow(keyCount));
   }
 
-  /** Picks a hot key, or occasionally one of the keys that only `drawTransaction` writes. */
+  /** Picks a hot key, or occasionally one of the keys that only `randomTransaction` writes. */
   #anyKey(): string {
-    return this.#draw(8) > 0 ? this.#key() : anyDrawnKey(this.#random, prefix);
+    return this.#randomBelow(8) > 0 ? this.#key() : randomReservedKey(this.#random, prefix);
   }
 
-  get #known(): RevisionBounds {
+  get #revisionBounds(): RevisionBounds {
     return { compacted: this.#options.compactRevision(), newest: this.#newest };
   }
 
   /** Picks one to three distinct random keys. */
   #keys(): string[] {
-    return [...new Set(Array.from({ length: 1 + this.#draw(3) }, () => this.#key()))];
+    return [...new Set(Array.from({ length: 1 + this.#randomBelow(3) }, () => this.#key()))];
   }
 
   /** Generates puts, whose values identify the request, and sometimes a range deletion of other keys. */
   #writes(id: number): readonly Write[] {
     const puts = this.#keys();
     const writes: Write[] = puts.map((key, at) => ({ key, value: `${id}.${at}` }));
-    const first = this.#draw(2 * keyCount);
-    const end = Math.min(keyCount, first + 1 + this.#draw(3));
+    const first = this.#randomBelow(2 * keyCount);
+    const end = Math.min(keyCount, first + 1 + this.#randomBelow(3));
     for (let at = first; at < end && !puts.includes(keyAt(at)); at++) {
       writes.push({ key: keyAt(at), value: null });
     }
@@ -145,15 +145,15 @@ export class Load {
    */
   #condition(): Condition {
     const recent = this.calls.slice(-5).flatMap(({ writes, answer }): readonly Condition[] => {
-      const isByRevision = answer.kind === 'ok' && answer.succeeded && this.#draw(2) === 0;
+      const isByRevision = answer.kind === 'ok' && answer.succeeded && this.#randomBelow(2) === 0;
       return isByRevision ? writes.map((it) => ({ ...it, revision: answer.revision })) : writes;
     });
-    return recent[this.#draw(recent.length + 1)] ?? { key: this.#key(), value: null };
+    return recent[this.#randomBelow(recent.length + 1)] ?? { key: this.#key(), value: null };
   }
 
   async #transact(channel: Channel): Promise<void> {
     const id = this.#nextId++;
-    const kind = this.#draw(10);
+    const kind = this.#randomBelow(10);
     const drawn = {
       condition: kind < 7 ? null : this.#condition(),
       reads: kind < 4 || kind % 2 === 0 ? this.#keys() : [],
@@ -166,9 +166,9 @@ export class Load {
   /** Sends a random transaction that may use any feature of the API. */
   async #sendRandomTransaction(channel: Channel): Promise<void> {
     const id = this.#nextId++;
-    const drawn = drawTransaction(this.#random, id, prefix, this.#known);
+    const drawn = randomTransaction(this.#random, id, prefix, this.#revisionBounds);
     const startMs = this.#options.clock.now();
-    const answer = await sendDrawn(channel, drawn);
+    const answer = await sendTxn(channel, drawn);
     this.#record({ id, condition: null, reads: [], writes: [], startMs, answer, drawn });
   }
 
@@ -182,11 +182,11 @@ export class Load {
     const { clock, compactRevision } = this.#options;
     const ends = [this.#anyKey(), this.#anyKey()] as const;
     const isLong = ends.some((key) => !hotKeys.includes(key));
-    const request = drawRange(this.#random, ends, this.#known, isLong);
+    const request = randomRangeRequest(this.#random, ends, this.#revisionBounds, isLong);
     const startMs = clock.now();
     const response = await readRange(channel, request);
     if (typeof response === 'string') {
-      this.refusals.push(...checkRejectedRange(request, response, compactRevision()));
+      this.violations.push(...checkRejectedRange(request, response, compactRevision()));
       return;
     }
     if (response === null) return;
@@ -204,7 +204,7 @@ export class Load {
   async watchMember(endpoint: string, limit: TimeLimit): Promise<void> {
     const channel = new Channel(parseEndpoints([endpoint], undefined));
     while (limit.leftMs > 0) {
-      const wait = (): Promise<void> => limit.sleep(this.#draw(maxLongWatchMs));
+      const wait = (): Promise<void> => limit.sleep(this.#randomBelow(maxLongWatchMs));
       if (!(await this.#watch(channel, maxLongWatchMs, wait))) await limit.sleep(maxWatchMs);
     }
     channel.close();
@@ -219,18 +219,18 @@ export class Load {
     const { clock, compactRevision } = this.#options;
     const compacted = Math.max(1, compactRevision());
     const startRevision =
-      this.#draw(4) === 0
+      this.#randomBelow(4) === 0
         ? compacted
-        : Math.max(compacted, this.#newest - this.#draw(watchedRevisions));
-    const requests = Array.from({ length: 1 + this.#draw(4) }, (_, at) =>
+        : Math.max(compacted, this.#newest - this.#randomBelow(watchedRevisions));
+    const requests = Array.from({ length: 1 + this.#randomBelow(4) }, (_, at) =>
       watchCreateRequest.create({
         ...this.#watchedKeys(),
         // The first two watches have explicit IDs. The store assigns the others (ID 0), and must skip the IDs already
         // in use.
         watchId: at < 2 ? at + 1 : 0,
         startRevision,
-        prevKv: this.#draw(2) === 0,
-        filters: [[filterTypes.noPut], [filterTypes.noDelete]][this.#draw(8)] ?? [],
+        prevKv: this.#randomBelow(2) === 0,
+        filters: [[filterTypes.noPut], [filterTypes.noDelete]][this.#randomBelow(8)] ?? [],
       }),
     );
     const options = { requests, wait, timeoutMs: maxDurationMs + timeoutMs, compactRevision };
@@ -248,6 +248,6 @@ export class Load {
       { key, rangeEnd: afterPrefix(key) ?? '' },
       { key, rangeEnd: `${last}\0` },
     ];
-    return some[this.#draw(6)] ?? all;
+    return some[this.#randomBelow(6)] ?? all;
   }
 }

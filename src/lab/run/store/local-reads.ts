@@ -18,7 +18,7 @@ const maxPauseMs = 1000;
 export class LocalReadTest {
   readonly #endpoints: readonly string[];
   readonly #random: Random;
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
 
   constructor(endpoints: readonly string[], seed: number) {
     this.#endpoints = endpoints;
@@ -53,7 +53,7 @@ export class LocalReadTest {
       leaderChanges !== (await leaderChangesOf(endpoint).catch(() => null))
     )
       return;
-    this.faults.push(
+    this.violations.push(
       `the member at ${endpoint} acknowledged revision ${written.revision} of ${key}, but a later serializable read returned revision ${revision}`,
     );
   }

@@ -57,14 +57,14 @@ export class LockTest {
    * @throws Error if a request fails, or if the lease expires before the lock is acquired
    */
   async #contend(endpoint: string): Promise<void> {
-    const askedMs = this.#clock.now();
-    const { least, most } = leaseTtlSeconds;
-    const ttlSeconds = nextInteger(this.#random, least, most + 1);
+    const sentMs = this.#clock.now();
+    const { least: min, most: max } = leaseTtlSeconds;
+    const ttlSeconds = nextInteger(this.#random, min, max + 1);
     const lease = await grant(endpoint, ttlSeconds);
     const { key, revision } = await lock(endpoint, name, lease);
     const fromMs = this.#clock.now();
     await sleep(this.#clock, nextInteger(this.#random, 0, maxPauseMs));
-    const untilMs = Math.min(this.#clock.now(), askedMs + 1000 * ttlSeconds);
+    const untilMs = Math.min(this.#clock.now(), sentMs + 1000 * ttlSeconds);
     this.holds.push({ key, revision, fromMs, untilMs });
     if (nextInteger(this.#random, 0, 4) > 0) await unlock(endpoint, key);
   }
@@ -75,7 +75,7 @@ export function checkLocks(
   holds: readonly LockInterval[],
   events: readonly StoreEvent[],
 ): string[] {
-  const faults: string[] = [];
+  const violations: string[] = [];
   /** The existing lock keys, in creation order. */
   const waiting = new Set<string>();
   /** The revision at which each key reached the head of the queue. */
@@ -91,15 +91,15 @@ export function checkLocks(
   for (const hold of [...holds].sort((a, b) => a.fromMs - b.fromMs)) {
     const { key, revision, fromMs, untilMs } = hold;
     if ((firstSince.get(key) ?? Number.POSITIVE_INFINITY) > revision) {
-      faults.push(
+      violations.push(
         `${key} acquired the lock by revision ${revision}, but was not first in the queue`,
       );
     }
     const overlapMs = Math.min(last?.untilMs ?? 0, untilMs) - fromMs;
     if (last !== null && overlapMs > 0) {
-      faults.push(`${last.key} and ${key} both held the lock for ${overlapMs.toFixed(0)} ms`);
+      violations.push(`${last.key} and ${key} both held the lock for ${overlapMs.toFixed(0)} ms`);
     }
     if (last === null || untilMs > last.untilMs) last = hold;
   }
-  return faults;
+  return violations;
 }

@@ -31,7 +31,7 @@ export class MaintenanceTest {
   compactRevision = 0;
   compactions = 0;
   readonly backups: Backup[] = [];
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
 
   constructor(options: MaintenanceTestOptions) {
     this.#options = options;
@@ -58,11 +58,11 @@ export class MaintenanceTest {
    * Compacts exactly at the revision of a deletion. Watches from that revision must still receive the delete event,
    * which etcd once lost.
    */
-  async #compact(members: readonly string[], part: number): Promise<void> {
+  async #compact(members: readonly string[], fraction: number): Promise<void> {
     const deletions = this.#options
       .seen()
       .filter(({ revision, value }) => revision > this.compactRevision && value === null);
-    const revision = deletions[Math.floor(part * deletions.length)]?.revision;
+    const revision = deletions[Math.floor(fraction * deletions.length)]?.revision;
     if (revision !== undefined) await this.#compactAt(members, revision);
   }
 
@@ -111,7 +111,7 @@ export class MaintenanceTest {
    *
    * @param hasLeases whether unexpired leases may remain
    */
-  async compare(hasLeases: boolean): Promise<void> {
+  async checkFinalBackups(hasLeases: boolean): Promise<void> {
     for (const endpoint of this.#options.endpoints) await this.#backUp(endpoint, true, hasLeases);
   }
 
@@ -126,13 +126,13 @@ export class MaintenanceTest {
       this.backups.push({ revision, pairs });
       if (isLast) {
         const names = access.users.map(({ name }) => name);
-        this.faults.push(...this.#options.users.check(endpoint, names));
+        this.violations.push(...this.#options.users.check(endpoint, names));
       }
       if (!hasLeases && left > 0) {
-        this.faults.push(`the member at ${endpoint} still has ${left} expired leases`);
+        this.violations.push(`the member at ${endpoint} still has ${left} expired leases`);
       }
     } catch (error) {
-      this.faults.push(`cannot read a backup: ${(error as Error).message}`);
+      this.violations.push(`cannot read a backup: ${(error as Error).message}`);
     } finally {
       rmSync(file);
     }

@@ -16,7 +16,7 @@ import { Channel } from '../../../store/client/channel.ts';
 import { parseEndpoints } from '../../../store/client/endpoints.ts';
 import { type RangeRead, readRange } from '../../check/store/ranges.ts';
 import type { TimeLimit } from './time-limit.ts';
-import { sendDrawn } from './transactions.ts';
+import { sendTxn } from './transactions.ts';
 
 const keyCount = 3000;
 /** How many keys a transaction puts. The API allows 128 operations. */
@@ -46,49 +46,53 @@ export class ManyKeys {
 
   async run(limit: TimeLimit): Promise<void> {
     while (limit.leftMs > 0) {
-      await limit.sleep(this.#draw(maxPauseMs));
-      const kind = this.#draw(10);
-      if (kind === 0) await this.#put(this.#draw(keyCount - putCount));
-      else if (kind === 1) await this.#delete(this.#draw(keyCount));
+      await limit.sleep(this.#randomBelow(maxPauseMs));
+      const kind = this.#randomBelow(10);
+      if (kind === 0) await this.#put(this.#randomBelow(keyCount - putCount));
+      else if (kind === 1) await this.#delete(this.#randomBelow(keyCount));
       else await this.#read();
     }
     for (const channel of this.#channels) channel.close();
   }
 
   get #channel(): Channel {
-    return this.#channels[this.#draw(this.#channels.length)] as Channel;
+    return this.#channels[this.#randomBelow(this.#channels.length)] as Channel;
   }
 
-  #draw(count: number): number {
+  #randomBelow(count: number): number {
     return nextInteger(this.#random, 0, count);
   }
 
   #put(from: number): Promise<unknown> {
     const puts = Array.from({ length: putCount }, (_, at) =>
       requestOp.create({
-        requestPut: putRequest.create({ key: keyAt(from + at), value: `${this.#draw(1e9)}` }),
+        requestPut: putRequest.create({
+          key: keyAt(from + at),
+          value: `${this.#randomBelow(1e9)}`,
+        }),
       }),
     );
     return this.#change(puts);
   }
 
   #delete(from: number): Promise<unknown> {
-    const range = { key: keyAt(from), rangeEnd: keyAt(from + this.#draw(putCount) + 1) };
+    const range = { key: keyAt(from), rangeEnd: keyAt(from + this.#randomBelow(putCount) + 1) };
     const request = deleteRangeRequest.create(range);
     return this.#change([requestOp.create({ requestDeleteRange: request })]);
   }
 
   #change(success: readonly RequestOp[]): Promise<unknown> {
-    return sendDrawn(this.#channel, txnRequest.create({ success }));
+    return sendTxn(this.#channel, txnRequest.create({ success }));
   }
 
   async #read(): Promise<void> {
-    const from = this.#draw(keyCount);
+    const from = this.#randomBelow(keyCount);
     const request = rangeRequest.create({
       key: keyAt(from),
-      rangeEnd: this.#draw(2) === 0 ? noEnd : keyAt(from + 1 + this.#draw(keyCount - from)),
-      limit: 1 + this.#draw(5),
-      serializable: this.#draw(2) === 0,
+      rangeEnd:
+        this.#randomBelow(2) === 0 ? noEnd : keyAt(from + 1 + this.#randomBelow(keyCount - from)),
+      limit: 1 + this.#randomBelow(5),
+      serializable: this.#randomBelow(2) === 0,
     });
     const response = await readRange(this.#channel, request);
     if (response !== null && typeof response !== 'string') this.ranges.push({ request, response });

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 
 /** The markers that the test and limited-disk.ts write into a log. */
 export const logMarkers = {
-  damaged: 'test: corrupted file:',
-  whole: 'test: the corruption is repaired',
+  corrupted: 'test: corrupted file:',
+  repaired: 'test: the corruption is repaired',
   noSpace: 'test: a write failed with ENOSPC',
 } as const;
 
@@ -44,14 +44,14 @@ export const reportsCorruption = (line: string): boolean =>
 
 /** Checks a member's log. The member must not report corruption that was not injected, or fill its own disk. */
 export function checkMemberLog(name: string, lines: readonly string[]): string[] {
-  let isDamaged = false;
+  let isCorrupted = false;
   const files = new Set<string>();
   const falseAlarm = lines.findIndex((line) => {
-    if (line.startsWith(logMarkers.damaged)) {
-      isDamaged = true;
-      files.add(line.slice(logMarkers.damaged.length + 1));
-    } else if (line === logMarkers.whole) isDamaged = false;
-    if (isDamaged || !reportsCorruption(line)) return false;
+    if (line.startsWith(logMarkers.corrupted)) {
+      isCorrupted = true;
+      files.add(line.slice(logMarkers.corrupted.length + 1));
+    } else if (line === logMarkers.repaired) isCorrupted = false;
+    if (isCorrupted || !reportsCorruption(line)) return false;
     // Allow a late message about rewriting a file that the test corrupted, because the scrubber may log a repair some
     // time after it happened.
     return (

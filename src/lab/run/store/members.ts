@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../replica/index.ts';
 import { freePort } from '../bench/free-ports.ts';
 import { type DiskLimit, limitVariable } from './disk-limit.ts';
-import { hasCluster, isFatalDiskError, isRefusal } from './exits.ts';
+import { hasCluster, isFatalDiskError, isRejection } from './exits.ts';
 import type { DiskReport, DiskState } from './failing-disk.ts';
 import { checkMemberLog, logMarkers, MemberLogs } from './member-logs.ts';
 import { PeerLinks } from './peer-links.ts';
@@ -22,7 +22,7 @@ export interface MembersOptions {
   readonly clock: Clock;
 }
 
-const ownProgram = fileURLToPath(new URL('../../../../../bin/raftwright', import.meta.url));
+const raftwrightBin = fileURLToPath(new URL('../../../../../bin/raftwright', import.meta.url));
 const preload = new URL('../../../../programs/member-preload.js', import.meta.url).href;
 
 /** The members' `--snapshot-count`. It is low, so that they often restart from a snapshot, or receive one. */
@@ -32,7 +32,7 @@ const snapshotEntries = 50;
 const memtableBytes = 32 * 1024;
 
 /** The delay before restarting a member that exited on its own, in milliseconds. */
-const restartMs = 1000;
+const restartDelayMs = 1000;
 
 const urlAt = (port: number): string => `http://127.0.0.1:${port}`;
 
@@ -49,31 +49,31 @@ export class StoreMembers {
   readonly #mayExit = new Set<string>();
   /** Processes whose disk was full or failing at some time. */
   readonly #hadBadDisk = new WeakSet<ChildProcess>();
-  /** The members that are allowed to exit because the cluster rejects them. `#mayBeRefused` tracks their processes. */
+  /** The members that are allowed to exit because the cluster rejects them. `#mayBeRejected` tracks their processes. */
   readonly #allowedRejections = new Set<{
     readonly name: string;
     readonly when: 'always' | 'ifEmpty';
   }>();
-  readonly #mayBeRefused = new WeakSet<ChildProcess>();
+  readonly #mayBeRejected = new WeakSet<ChildProcess>();
   /** Processes whose data directory was not bound to a cluster when they started. */
   readonly #startedEmpty = new WeakSet<ChildProcess>();
-  readonly #refused = new Set<string>();
+  readonly #rejected = new Set<string>();
   readonly #rejoining = new Set<string>();
   /**
    * Whether members start with --rejoin by default. The flag is omitted for a member that a fault expects to be
    * rejected.
    */
-  #mayHeal = false;
-  readonly #damaged = new Set<string>();
+  #isSelfRepairEnabled = false;
+  readonly #corrupted = new Set<string>();
   readonly #limits = new Map<string, DiskLimit>();
   readonly #incarnations = new Map<string, number>();
   #foreignCluster: StoreMembers | null = null;
   #isClosed = false;
-  readonly #faults: string[] = [];
-  #noteEnd: () => void = () => {};
+  readonly #violations: string[] = [];
+  #signalUnexpectedExit: () => void = () => {};
   /** Resolves at the first unexpected exit of a member. */
   readonly unexpectedExit: Promise<void> = new Promise((resolve) => {
-    this.#noteEnd = resolve;
+    this.#signalUnexpectedExit = resolve;
   });
 
   private constructor(options: MembersOptions) {
@@ -84,9 +84,9 @@ export class StoreMembers {
   }
 
   /** Violations by the member processes, such as unexpected exits and false corruption reports. */
-  get faults(): readonly string[] {
+  get violations(): readonly string[] {
     const logged = this.names.flatMap((name) => checkMemberLog(name, this.logs.linesOf(name)));
-    return [...this.#faults, ...logged];
+    return [...this.#violations, ...logged];
   }
 
   static async start(options: MembersOptions): Promise<StoreMembers> {
@@ -112,7 +112,7 @@ export class StoreMembers {
       const client = urlAt(members.#clientPorts.get(name) ?? 0);
       const flags = [
         ['--name', name],
-        ['--data-dir', members.dataOf(name)],
+        ['--data-dir', members.dataDirOf(name)],
         ['--listen-client-urls', client],
         ['--advertise-client-urls', client],
         ['--listen-peer-urls', listening.get(name) ?? ''],
@@ -187,7 +187,7 @@ export class StoreMembers {
     return this.#peerUrls.get(name) ?? '';
   }
 
-  dataOf(name: string): string {
+  dataDirOf(name: string): string {
     return join(this.#options.directory, 'data', name);
   }
 
@@ -196,19 +196,19 @@ export class StoreMembers {
     const { bin } = this.#options;
     const log = openSync(this.logs.pathOf(name), 'a');
     const logStart = this.logs.endOf(name);
-    const isEmpty = !hasCluster(this.dataOf(name));
+    const isEmpty = !hasCluster(this.dataDirOf(name));
     const flags = [
       ...(this.#flags.get(name) ?? []),
       ...(this.#getsRejoin(name, isEmpty) ? ['--rejoin'] : []),
     ];
-    const own = ['--import', preload, ownProgram, 'serve', ...flags];
+    const nodeArgs = ['--import', preload, raftwrightBin, 'serve', ...flags];
     // Start members in their own process group, so that Ctrl-C does not stop them before the final checks.
     const detached = true;
     const limit = this.#limits.get(name) ?? null;
     const env = { ...process.env, [limitVariable]: JSON.stringify(limit) };
     const child =
       bin === null
-        ? spawn(process.execPath, own, { detached, env, stdio: ['ignore', log, log, 'ipc'] })
+        ? spawn(process.execPath, nodeArgs, { detached, env, stdio: ['ignore', log, log, 'ipc'] })
         : spawn(bin, flags, { detached, stdio: ['ignore', log, log] });
     closeSync(log);
     this.#processes.set(name, child);
@@ -223,36 +223,37 @@ export class StoreMembers {
       // A cloned process may also exit because the member that it copies has been removed from the cluster.
       const isClone = !this.names.includes(name);
       const isExpected = isClone
-        ? isRefusal(line) || status === 0 || /was removed/.test(line)
+        ? isRejection(line) || status === 0 || /was removed/.test(line)
         : this.#hadBadDisk.has(child) && isFatalDiskError(line);
-      if (this.#mayBeRefused.has(child) && status === 1 && isRefusal(line)) this.#refused.add(name);
+      if (this.#mayBeRejected.has(child) && status === 1 && isRejection(line))
+        this.#rejected.add(name);
       else if (!isExpected) {
-        this.#faults.push(`${name} exited unexpectedly (${signal ?? status}): see ${name}.log`);
-        this.#noteEnd();
+        this.#violations.push(`${name} exited unexpectedly (${signal ?? status}): see ${name}.log`);
+        this.#signalUnexpectedExit();
       }
-      this.#options.clock.after(restartMs, () => {
+      this.#options.clock.after(restartDelayMs, () => {
         if (!this.#mayExit.has(name) && this.#processes.get(name) === child) this.restart(name);
       });
     });
   }
 
   #getsRejoin(name: string, isEmpty: boolean): boolean {
-    if (this.#rejoining.has(name) || this.#damaged.has(name)) return true;
-    const isExcused = [...this.#allowedRejections].some(
+    if (this.#rejoining.has(name) || this.#corrupted.has(name)) return true;
+    const mayBeRejected = [...this.#allowedRejections].some(
       (it) => it.name === name && (it.when === 'always' || isEmpty),
     );
     // No --rejoin for a wiped member: a second cluster may connect to it, and it could not tell which one to rejoin.
     const isReplaced = isEmpty && this.incarnationOf(name) > 0;
-    return this.#mayHeal && this.names.includes(name) && !isExcused && !isReplaced;
+    return this.#isSelfRepairEnabled && this.names.includes(name) && !mayBeRejected && !isReplaced;
   }
 
   /** Passes --rejoin to members whenever they start from now on, so that they can recover from corruption. */
-  enableSelfHealing(): void {
-    this.#mayHeal = true;
+  enableSelfRepair(): void {
+    this.#isSelfRepairEnabled = true;
   }
 
   /** Whether a member runs with --rejoin. */
-  mayHeal(name: string): boolean {
+  canSelfRepair(name: string): boolean {
     return (
       this.isRunning(name) && this.#processes.get(name)?.spawnargs.includes('--rejoin') === true
     );
@@ -260,12 +261,12 @@ export class StoreMembers {
 
   /** Records that a member's file is being corrupted. Returns a function to call after the repair. */
   expectCorruption(name: string, file: string): () => void {
-    this.#damaged.add(name);
+    this.#corrupted.add(name);
     this.nextIncarnation(name);
-    this.logs.add(name, `${logMarkers.damaged} ${file}`);
+    this.logs.add(name, `${logMarkers.corrupted} ${file}`);
     return () => {
-      this.#damaged.delete(name);
-      this.logs.add(name, logMarkers.whole);
+      this.#corrupted.delete(name);
+      this.logs.add(name, logMarkers.repaired);
     };
   }
 
@@ -277,7 +278,7 @@ export class StoreMembers {
   allowRejection(name: string, when: 'always' | 'ifEmpty' = 'always'): () => void {
     const allowance = { name, when };
     this.#allowedRejections.add(allowance);
-    this.#refused.delete(name);
+    this.#rejected.delete(name);
     this.#applyAllowedRejections();
     return () => void this.#allowedRejections.delete(allowance);
   }
@@ -286,13 +287,13 @@ export class StoreMembers {
     for (const { name, when } of this.#allowedRejections) {
       const child = this.#processes.get(name);
       if (child && (when === 'always' || this.#startedEmpty.has(child)))
-        this.#mayBeRefused.add(child);
+        this.#mayBeRejected.add(child);
     }
   }
 
   /** Whether a member has exited after a rejection since the last `allowRejection`. */
-  wasRefused(name: string): boolean {
-    return this.#refused.has(name);
+  wasRejected(name: string): boolean {
+    return this.#rejected.has(name);
   }
 
   isRunning(name: string): boolean {
@@ -342,9 +343,9 @@ export class StoreMembers {
   }
 
   /** Synchronously kills all members, including paused ones, when the test process exits. */
-  abandon(): void {
+  killAllSync(): void {
     for (const child of this.#processes.values()) child.kill('SIGKILL');
-    this.#foreignCluster?.abandon();
+    this.#foreignCluster?.killAllSync();
     this.#removeData();
   }
 
@@ -386,9 +387,9 @@ export class StoreMembers {
     }
     // A member with corrupted files does not exit after a disk failure, but asks its peers to approve a repair. Kill it
     // instead of waiting.
-    if (this.#damaged.has(name)) await this.kill(name);
+    if (this.#corrupted.has(name)) await this.kill(name);
     else if (!(await resolvesInTime(this.#options.clock, waitForExit(child)))) {
-      this.#faults.push(`${name} kept running after its disk failed`);
+      this.#violations.push(`${name} kept running after its disk failed`);
       await this.kill(name);
     }
     this.restart(name);
@@ -400,7 +401,7 @@ export class StoreMembers {
 
   /** Starts a re-added member with an empty data directory. */
   replace(name: string): void {
-    rmSync(this.dataOf(name), { recursive: true, force: true });
+    rmSync(this.dataDirOf(name), { recursive: true, force: true });
     const flags = this.#flags.get(name) ?? [];
     this.#flags.set(name, [...flags, '--initial-cluster-state', 'existing']);
     this.restart(name);
@@ -410,11 +411,11 @@ export class StoreMembers {
   async verify(): Promise<void> {
     await Promise.all(this.names.map((name) => this.kill(name)));
     for (const name of this.names) {
-      const args = [ownProgram, 'wal', 'verify', this.dataOf(name)];
+      const args = [raftwrightBin, 'wal', 'verify', this.dataDirOf(name)];
       const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
       // The exit status is null if Ctrl-C killed `wal verify`, which is not a violation.
       if (status !== 0 && status !== null)
-        this.#faults.push(`wal verify failed for ${name}:\n${stdout}${stderr}`);
+        this.#violations.push(`wal verify failed for ${name}:\n${stdout}${stderr}`);
     }
   }
 

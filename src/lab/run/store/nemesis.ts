@@ -1,8 +1,8 @@
 /** Injects faults into a store test. Each kind has its own schedule, so faults overlap in all combinations. */
 
 import { nextInteger } from '../../../raft/index.ts';
-import { allPartitionShapes, drawPartition } from '../../ground/faults/partitions.ts';
-import { drawTarget } from '../../ground/faults/targets.ts';
+import { allPartitionShapes, randomPartition } from '../../ground/faults/partitions.ts';
+import { randomTarget } from '../../ground/faults/targets.ts';
 import { bootstrapWithFault } from './bootstrap-faults.ts';
 import { clone } from './clones.ts';
 import { corrupt } from './corruption.ts';
@@ -41,7 +41,7 @@ export interface NemesisOptions extends FaultContextOptions {
   readonly nemesisIntervalSeconds: number;
 }
 
-type End = () => Promise<void>;
+type EndFault = () => Promise<void>;
 
 export class Nemesis {
   readonly #options: NemesisOptions;
@@ -58,7 +58,7 @@ export class Nemesis {
     this.#foreignCluster = new ForeignCluster(this.#context);
     const { minority } = this.#context;
     this.#faults = options.faults.filter((it) => minority > 0 || !minorityFaults.includes(it));
-    if (this.#faults.includes('corrupt')) members.enableSelfHealing();
+    if (this.#faults.includes('corrupt')) members.enableSelfRepair();
     this.#smallDisks = this.#faults.includes('space') ? new SmallDisks(this.#context) : null;
   }
 
@@ -67,8 +67,8 @@ export class Nemesis {
   }
 
   /** Resolves when a member that should have been rejected acknowledges a write. */
-  get isBroken(): Promise<void> {
-    return this.#context.isBroken;
+  get violationDetected(): Promise<void> {
+    return this.#context.violationDetected;
   }
 
   /**
@@ -102,74 +102,79 @@ export class Nemesis {
 
   /** Returns the violations detected during fault injection. Call this after all faults have ended. */
   async check(): Promise<string[]> {
-    return [...(await this.#foreignCluster.check()), ...this.#context.faults];
+    return [...(await this.#foreignCluster.check()), ...this.#context.violations];
   }
 
   async #repeat(fault: StoreFault, limit: TimeLimit, compact: Compact): Promise<void> {
     const { nemesisIntervalSeconds } = this.#options;
     const pause = (): Promise<void> =>
       limit.sleep(nemesisIntervalSeconds * nextInteger(this.#context.random, 500, 1500));
-    const span = { pause, isOver: () => limit.leftMs === 0 };
+    const timing = { pause, isOver: () => limit.leftMs === 0 };
     // The `rollback` fault skips the initial delay, because its copy of a data directory needs time to become stale.
     if (fault !== 'rollback') await pause();
-    for (; limit.leftMs > 0; await pause()) await this.#inject(fault, span, compact);
+    for (; limit.leftMs > 0; await pause()) await this.#inject(fault, timing, compact);
   }
 
   /** Injects one fault, and resolves when it has ended. */
-  async #inject(fault: StoreFault, span: FaultTiming, compact: Compact): Promise<void> {
+  async #inject(fault: StoreFault, timing: FaultTiming, compact: Compact): Promise<void> {
     switch (fault) {
       case 'wipe':
-        return wipe(this.#context, span);
+        return wipe(this.#context, timing);
       case 'rollback':
-        return rollBack(this.#context, span);
+        return rollBack(this.#context, timing);
       case 'clone':
-        return clone(this.#context, span);
+        return clone(this.#context, timing);
       case 'stranger':
-        await this.#foreignCluster.crossConnect(span);
+        await this.#foreignCluster.crossConnect(timing);
         // Redirecting peer addresses to the foreign cluster acts like a partition. Pause afterwards, to give members
         // time to rejoin.
-        return span.pause();
+        return timing.pause();
       case 'thin': {
-        const member = (await this.#perhapsLeader()) || this.#context.pick(this.#options.names);
-        return throttleLinks(this.#context, member, span);
+        const member = (await this.#maybeLeader()) || this.#context.pick(this.#options.names);
+        return throttleLinks(this.#context, member, timing);
       }
       case 'corrupt':
-        return corrupt(this.#context, () => this.#perhapsLeader(), span);
+        return corrupt(this.#context, () => this.#maybeLeader(), timing);
       case 'space':
-        await this.#smallDisks?.fill(compact, span);
+        await this.#smallDisks?.fill(compact, timing);
         // A full disk stops most writes. Without this pause, too few writes would run during the other faults.
-        return span.pause();
+        return timing.pause();
       case 'member':
-        return this.#replace(span);
+        return this.#replace(timing);
       default: {
         const end = await this.#begin(fault);
-        await span.pause();
+        await timing.pause();
         await end();
       }
     }
   }
 
   /** Logs a fault. Returns a function that ends the fault and records the end time. */
-  #note(kind: StoreFault, text: string, members: readonly string[], end: End): End {
-    const noteEnd = this.#context.recordFault(kind, text, members);
+  #recordFault(
+    kind: StoreFault,
+    text: string,
+    members: readonly string[],
+    end: EndFault,
+  ): EndFault {
+    const recordEnd = this.#context.recordFault(kind, text, members);
     return async () => {
       await end();
-      noteEnd();
+      recordEnd();
     };
   }
 
   /** Starts a fault. Returns a function that ends it. */
-  async #begin(fault: 'partition' | 'slow' | 'clock' | ProcessFault): Promise<End> {
+  async #begin(fault: 'partition' | 'slow' | 'clock' | ProcessFault): Promise<EndFault> {
     if (fault === 'partition') return this.#partition();
     const context = this.#context;
     const { names } = this.#options;
     if (fault === 'slow') return this.#slow(context.pick(names));
-    const leader = await this.#perhapsLeader();
+    const leader = await this.#maybeLeader();
     if (fault === 'clock') return this.#setClock(leader || context.pick(names));
     const { free } = context.memberLocks;
     if (free.length === 0) return async () => {};
-    const nodes = free.includes(leader) ? [leader] : drawTarget(free, context.random).nodes;
-    const release = context.memberLocks.take(nodes);
+    const nodes = free.includes(leader) ? [leader] : randomTarget(free, context.random).nodes;
+    const release = context.memberLocks.acquireFree(nodes);
     const end = await this.#injectProcessFault(fault, nodes);
     return async () => {
       await end();
@@ -181,63 +186,63 @@ export class Nemesis {
    * Returns the leader half of the time, and otherwise ''. Targeting the leader exercises the failover of leases,
    * clients and in-flight commands.
    */
-  async #perhapsLeader(): Promise<string> {
+  async #maybeLeader(): Promise<string> {
     return this.#context.pick([true, false]) ? await this.#findLeader() : '';
   }
 
   /** The leader's name, or '' if no member reports itself as the leader. */
   async #findLeader(): Promise<string> {
     const { clock, names } = this.#options;
-    const answers = this.#members.endpoints.map(async (endpoint, at): Promise<string> => {
+    const responses = this.#members.endpoints.map(async (endpoint, at): Promise<string> => {
       if (await isLeader(endpoint)) return names[at] as string;
       throw new Error('not the leader');
     });
     const none = sleep(clock, leaderLookupTimeoutMs).then(() => '');
-    return await Promise.race([Promise.any(answers).catch(() => none), none]);
+    return await Promise.race([Promise.any(responses).catch(() => none), none]);
   }
 
-  #partition(): End {
+  #partition(): EndFault {
     const { links } = this.#members;
     const shape =
       allPartitionShapes[nextInteger(this.#context.random, 0, allPartitionShapes.length)];
-    links.cut(drawPartition(shape ?? 'one', this.#options.names, this.#context.random));
-    return this.#note('partition', `${shape}`, [], async () => links.cut(new Map()));
+    links.cut(randomPartition(shape ?? 'one', this.#options.names, this.#context.random));
+    return this.#recordFault('partition', `${shape}`, [], async () => links.cut(new Map()));
   }
 
-  #slow(member: string): End {
+  #slow(member: string): EndFault {
     const { links } = this.#members;
     const ms = nextInteger(this.#context.random, 10, maxDelayMs);
     links.slow({ member, ms });
-    return this.#note('slow', `${ms} ms delay to and from ${member}`, [], async () =>
+    return this.#recordFault('slow', `${ms} ms delay to and from ${member}`, [], async () =>
       links.slow(null),
     );
   }
 
   /** Shifts a member's clock by between one second and twelve days, until the fault ends. */
-  #setClock(member: string): End {
+  #setClock(member: string): EndFault {
     const seconds = 2 ** nextInteger(this.#context.random, 0, 21);
     const isAhead = nextInteger(this.#context.random, 0, 2) === 0;
     this.#members.setClock(member, (isAhead ? 1000 : -1000) * seconds);
     const text = `${member} is ${seconds} s ${isAhead ? 'ahead' : 'behind'}`;
-    return this.#note('clock', text, [], async () => this.#members.setClock(member, 0));
+    return this.#recordFault('clock', text, [], async () => this.#members.setClock(member, 0));
   }
 
-  async #injectProcessFault(fault: ProcessFault, nodes: readonly string[]): Promise<End> {
+  async #injectProcessFault(fault: ProcessFault, nodes: readonly string[]): Promise<EndFault> {
     const members = this.#members;
     if (fault === 'disk') return this.#breakDisks(nodes);
     const forEach = (action: (name: string) => void) => async () => nodes.forEach(action);
     if (fault === 'pause') {
       for (const name of nodes) members.signal(name, 'SIGSTOP');
       const resume = forEach((name) => members.signal(name, 'SIGCONT'));
-      return this.#note(fault, nodes.join(', '), nodes, resume);
+      return this.#recordFault(fault, nodes.join(', '), nodes, resume);
     }
     const restart = forEach((name) => members.restart(name));
-    const end = this.#note(fault, nodes.join(', '), nodes, restart);
+    const end = this.#recordFault(fault, nodes.join(', '), nodes, restart);
     await Promise.all(nodes.map((name) => members.kill(name)));
     return end;
   }
 
-  #breakDisks(nodes: readonly string[]): End {
+  #breakDisks(nodes: readonly string[]): EndFault {
     const members = this.#members;
     const state = diskStates[nextInteger(this.#context.random, 0, diskStates.length)] ?? 'full';
     for (const name of nodes) members.breakDisk(name, state);
@@ -246,7 +251,7 @@ export class Nemesis {
       await members.kill(name);
       members.restart(name);
     };
-    return this.#note('disk', `${state}: ${nodes.join(', ')}`, nodes, async () => {
+    return this.#recordFault('disk', `${state}: ${nodes.join(', ')}`, nodes, async () => {
       await Promise.all(nodes.map(repair));
     });
   }
@@ -254,14 +259,14 @@ export class Nemesis {
   /** Removes a member, and adds it again without its data. */
   async #replace({ pause, isOver }: FaultTiming): Promise<void> {
     const [context, members] = [this.#context, this.#members];
-    const releaseLoss = await context.dataLossPermits.wait(isOver);
+    const releaseLoss = await context.dataLossPermits.acquire(isOver);
     if (releaseLoss === null) return;
-    const leader = await this.#perhapsLeader();
+    const leader = await this.#maybeLeader();
     const name = context.intact.includes(leader) ? leader : context.pick(context.intact);
     context.membersWithoutData.add(name);
-    const release = await context.memberLocks.wait([name], isOver);
+    const release = await context.memberLocks.acquire([name], isOver);
     if (release !== null) {
-      const noteEnd = context.recordFault('member', `${name} is replaced`, [name]);
+      const recordEnd = context.recordFault('member', `${name} is replaced`, [name]);
       members.allowExit(name);
       members.nextIncarnation(name);
       await this.#change('remove', name);
@@ -271,7 +276,7 @@ export class Nemesis {
       members.replace(name);
       release();
       await context.untilHealthy([name]);
-      noteEnd();
+      recordEnd();
     }
     context.membersWithoutData.delete(name);
     releaseLoss();

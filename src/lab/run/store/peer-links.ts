@@ -28,7 +28,7 @@ export class PeerLinks {
   /** Each member's real peer port. */
   readonly #ports = new Map<string, number>();
   /** The members whose proxies are redirected, with the target ports. */
-  readonly #diversions = new Map<string, number>();
+  readonly #redirects = new Map<string, number>();
   #grudge: Grudge = new Map();
   #slow: { readonly member: string; readonly ms: number } | null = null;
   #bandwidthLimit: { readonly member: string; readonly bytesPerSecond: number } | null = null;
@@ -54,9 +54,9 @@ export class PeerLinks {
   }
 
   /** Redirects a member's proxy to `port`, or back to the member if null. Closes its existing connections. */
-  divert(member: string, port: number | null): void {
-    if (port === null) this.#diversions.delete(member);
-    else this.#diversions.set(member, port);
+  redirect(member: string, port: number | null): void {
+    if (port === null) this.#redirects.delete(member);
+    else this.#redirects.set(member, port);
     for (const { to, outbound } of this.#links) if (to === member) outbound.destroy();
   }
 
@@ -112,24 +112,24 @@ export class PeerLinks {
   #accept(inbound: Socket, to: string): void {
     inbound.on('error', () => {});
     let first = Buffer.alloc(0);
-    const take = (chunk: Buffer): void => {
+    const readHandshake = (chunk: Buffer): void => {
       first = Buffer.concat([first, chunk]);
       if (first.length < headerBytes) return;
       const end = headerBytes - 1 + first.readUInt32BE();
       if (first.length < end) return;
-      inbound.off('data', take);
+      inbound.off('data', readHandshake);
       const { from = '' } = JSON.parse(first.toString('utf8', headerBytes, end)) as {
         from?: string;
       };
-      this.#connect({ from, to }, inbound, this.#diversions.get(to) ?? this.portOf(to), first);
+      this.#connect({ from, to }, inbound, this.#redirects.get(to) ?? this.portOf(to), first);
     };
-    inbound.on('data', take);
+    inbound.on('data', readHandshake);
   }
 
   #connect(ends: Pick<Link, 'from' | 'to'>, inbound: Socket, port: number, first: Buffer): void {
     const outbound = connect({ host: '127.0.0.1', port, noDelay: true });
-    const sent = inbound.pipe(this.#bandwidth(ends.from, ends.to).share());
-    const answered = outbound.pipe(this.#bandwidth(ends.to, ends.from).share());
+    const sent = inbound.pipe(this.#bandwidth(ends.from, ends.to).createStream());
+    const received = outbound.pipe(this.#bandwidth(ends.to, ends.from).createStream());
     const link = { ...ends, inbound, outbound, sent };
     this.#links.add(link);
     outbound.on('error', () => {});
@@ -139,14 +139,14 @@ export class PeerLinks {
     });
     sent.on('data', forward);
     outbound.on('drain', () => this.#applyPartition(link));
-    answered.on(
+    received.on(
       'data',
       this.#delaying(ends, (chunk) => void inbound.write(chunk)),
     );
     inbound.on('close', () => outbound.destroy());
     outbound.on('close', () => {
       this.#links.delete(link);
-      for (const stream of [inbound, sent, answered]) stream.destroy();
+      for (const stream of [inbound, sent, received]) stream.destroy();
     });
     this.#applyPartition(link);
   }

@@ -7,10 +7,10 @@ import { setClock } from './jumping-clock.ts';
 
 // Handle all fault types in one listener, because Node.js delivers early IPC messages only to the first listener
 // registered.
-process.on('message', (wanted: number | DiskLimit | DiskState) => {
-  if (typeof wanted === 'number') return setClock(wanted);
-  setDisk(wanted);
-  if (wanted === 'works') process.send?.(diskReport());
+process.on('message', (message: number | DiskLimit | DiskState) => {
+  if (typeof message === 'number') return setClock(message);
+  setDisk(message);
+  if (message === 'works') process.send?.(diskReport());
 });
 // The IPC channel must not keep the member alive, and the member must not outlive the test.
 process.channel?.unref();

@@ -40,7 +40,7 @@ function initialWrites(calls: readonly Call[]): ClientEvent[] {
  * without these reads have much smaller counterexamples
  */
 export function registerEvents(calls: readonly Call[], isPlain = false): ClientEvent[] {
-  const moments = calls.flatMap((call) => {
+  const timePoints = calls.flatMap((call) => {
     const operations = operationsOf(call, isPlain);
     const { startMs, endMs } = call;
     return [
@@ -49,20 +49,20 @@ export function registerEvents(calls: readonly Call[], isPlain = false): ClientE
     ];
   });
   // Events with the same time count as concurrent.
-  moments.sort((a, b) => a.atMs - b.atMs || Number(a.isEnd) - Number(b.isEnd));
+  timePoints.sort((a, b) => a.atMs - b.atMs || Number(a.isEnd) - Number(b.isEnd));
   const events = initialWrites(calls);
   const processes = new Map<Operation, number>();
   const free: number[] = [];
   let count = 0;
-  for (const { atMs, isEnd, call, operations } of moments) {
+  for (const { atMs, isEnd, call, operations } of timePoints) {
     for (const operation of operations) {
       const process = processes.get(operation) ?? free.pop() ?? count++;
       processes.set(operation, process);
       if (isEnd) free.push(process);
       const { f, key, value } = operation;
       const type = isEnd ? typeOf(call) : 'invoke';
-      const asked = f === 'read' && !isEnd ? null : value;
-      events.push({ time: Math.round(atMs * 1e6), process, type, f, key, value: asked });
+      const eventValue = f === 'read' && !isEnd ? null : value;
+      events.push({ time: Math.round(atMs * 1e6), process, type, f, key, value: eventValue });
     }
   }
   return events;

@@ -19,7 +19,7 @@ export interface StoreReport {
   readonly facts: readonly (readonly [name: string, value: string])[];
   readonly calls: readonly Call[];
   /** The violations that the checkers have found. */
-  readonly faults: readonly string[];
+  readonly violations: readonly string[];
   readonly injected: readonly InjectedFault[];
   readonly startMs: number;
   readonly endMs: number;
@@ -37,7 +37,7 @@ const maxReasons = 10;
  * @returns the lines of the minimal counterexample; empty if there is none
  */
 export function writeReport(report: StoreReport): readonly string[] {
-  const { directory, names, faults, facts, endMs, startMs } = report;
+  const { directory, names, violations, facts: settings, endMs, startMs } = report;
   const calls = report.calls.map((call) => ({
     ...call,
     startMs: call.startMs - startMs,
@@ -48,26 +48,29 @@ export function writeReport(report: StoreReport): readonly string[] {
     'history.jsonl',
     events.map((event) => JSON.stringify(event)),
   );
-  const found = faults.length === 0 || calls.length === 0 ? null : checkRegisters(calls);
-  const asked = callEvents(calls);
-  const { messages: _, ...statistics } = computeStatistics(asked, noMessages, ['read', 'txn']);
-  const smallest = found && minimalCounterexample(found.checked);
-  const more = faults.length - maxReasons;
+  const found = violations.length === 0 || calls.length === 0 ? null : checkRegisters(calls);
+  const requestEvents = callEvents(calls);
+  const { messages: _, ...statistics } = computeStatistics(requestEvents, noMessages, [
+    'read',
+    'txn',
+  ]);
+  const counterexample = found && minimalCounterexample(found.checked);
+  const more = violations.length - maxReasons;
   const record: RunRecord = {
     title: `store: ${plural(names.length, 'member')}`,
-    verdict: faults.length === 0 ? 'valid' : 'invalid',
-    validWord: 'valid',
-    reasons: [...faults.slice(0, maxReasons), ...(more > 0 ? [`and ${more} more`] : [])],
+    verdict: violations.length === 0 ? 'valid' : 'invalid',
+    validLabel: 'valid',
+    reasons: [...violations.slice(0, maxReasons), ...(more > 0 ? [`and ${more} more`] : [])],
     warnings: [],
-    facts,
+    settings,
     nodes: names,
     hasRoamingClients: true,
     durationMs: endMs - startMs,
     events: found?.events ?? events,
-    operations: completedOperations(asked).map((it) => ({ ...it, node: '' })),
+    operations: completedOperations(requestEvents).map((it) => ({ ...it, node: '' })),
     statistics: { ...statistics, messages: null },
     bound: null,
-    figures: {},
+    checkerStatistics: {},
     answersAlone: false,
     checked: found?.checked ?? null,
     faults: report.injected.map((it): Fault => toFault(it, startMs)),
@@ -79,7 +82,7 @@ export function writeReport(report: StoreReport): readonly string[] {
     omitted: [],
   };
   writeRunPages(directory.path, record);
-  return smallest === null ? [] : describeResult(smallest).split('\n');
+  return counterexample === null ? [] : describeResult(counterexample).split('\n');
 }
 
 const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };

@@ -53,7 +53,7 @@ export interface StoreTestOptions {
 }
 
 export interface StoreTestResult {
-  readonly faults: readonly string[];
+  readonly violations: readonly string[];
   readonly calls: readonly Call[];
   readonly revisions: number;
   readonly leases: number;
@@ -63,7 +63,7 @@ export interface StoreTestResult {
   readonly backups: number;
   readonly directory: string;
   /** The lines of the minimal counterexample; empty if there is none. */
-  readonly smallest: readonly string[];
+  readonly counterexample: readonly string[];
 }
 
 const watcherCount = 4;
@@ -82,7 +82,7 @@ export async function runStoreTest(options: StoreTestOptions): Promise<StoreTest
   const directory = new RunDirectory(options.store, 'store', options.startedAt);
   mkdirSync(directory.file('data'));
   const members = await StoreMembers.prepare({ ...options, directory: directory.path });
-  const onExit = (): void => members.abandon();
+  const onExit = (): void => members.killAllSync();
   process.once('exit', onExit);
   try {
     return await new StoreTest(options, members, directory).run();
@@ -109,15 +109,15 @@ class StoreTest {
   readonly #expectedWrites: ExpectedWrites;
   readonly #nemesis: Nemesis;
   /** `#violationDetected` resolves, and `#violationSignal` is aborted, at the first violation during the run. */
-  readonly #isBroken: Promise<void>;
-  readonly #broken: AbortSignal;
+  readonly #violationDetected: Promise<void>;
+  readonly #violationSignal: AbortSignal;
   /** Aborted when the test is interrupted or has detected a violation. */
-  readonly #over: AbortSignal;
+  readonly #stopSignal: AbortSignal;
   readonly #startMs: number;
   /** The violations found before the final checks. */
-  readonly #faults: string[] = [];
+  readonly #violations: string[] = [];
   /** The client that `#untilWritten` is using, kept here so that `#giveUp` can cancel its retries. */
-  #writing: StoreClient<string> | null = null;
+  #writeClient: StoreClient<string> | null = null;
 
   constructor(options: StoreTestOptions, members: StoreMembers, directory: RunDirectory) {
     this.#options = options;
@@ -133,10 +133,13 @@ class StoreTest {
     this.#manyKeys = new ManyKeys(endpoints, options.seed);
     this.#hashChecker = new HashChecker({ ...options, endpoints });
     const broken = new AbortController();
-    this.#isBroken = Promise.race([this.#hashChecker.isBroken, this.#nemesis.isBroken]);
-    this.#broken = broken.signal;
-    void this.#isBroken.then(() => broken.abort());
-    this.#over = AbortSignal.any([options.interrupt, broken.signal]);
+    this.#violationDetected = Promise.race([
+      this.#hashChecker.violationDetected,
+      this.#nemesis.violationDetected,
+    ]);
+    this.#violationSignal = broken.signal;
+    void this.#violationDetected.then(() => broken.abort());
+    this.#stopSignal = AbortSignal.any([options.interrupt, broken.signal]);
     this.#maintenance = new MaintenanceTest({
       ...options,
       endpoints,
@@ -164,7 +167,7 @@ class StoreTest {
     }
     const watching = this.#watchers.map((watcher) => watcher.until(last ?? 0));
     await this.#awaitRecovery(Promise.all(watching), 'some watches stopped receiving events');
-    if (!this.#over.aborted) {
+    if (!this.#stopSignal.aborted) {
       const areListed = (): Promise<boolean> => this.#maintenance.areListed(this.#members.names);
       await this.#expectEventually(areListed, 'a member does not list all members');
       await this.#awaitRecovery(
@@ -175,12 +178,12 @@ class StoreTest {
     }
     this.#nemesis.stop();
     this.#hashChecker.close();
-    await this.#maintenance.compare(this.#over.aborted);
+    await this.#maintenance.checkFinalBackups(this.#stopSignal.aborted);
     for (const watcher of this.#watchers) watcher.close();
     const identityViolations = await this.#checkIdentity();
     // Verify the members' files only if all faults have ended, because an unfinished fault may have left corrupted
     // files.
-    if (this.#options.bin === null && this.#unfinished === '') await this.#members.verify();
+    if (this.#options.bin === null && this.#unrecoveredFaults === '') await this.#members.verify();
     return this.#checkResults(load, leases, last ?? 0, identityViolations);
   }
 
@@ -191,24 +194,25 @@ class StoreTest {
    */
   async #bootstrap(): Promise<boolean> {
     const { unexpectedExit } = this.#members;
-    let isWanted = true;
-    const written = this.#nemesis.bootstrap().then(() => (isWanted ? this.#untilWritten() : 0));
+    let shouldWrite = true;
+    const written = this.#nemesis.bootstrap().then(() => (shouldWrite ? this.#untilWritten() : 0));
     const begin = Promise.race([written, unexpectedExit]);
-    const hasBegun = await resolvesInTime(this.#options.clock, begin, this.#isBroken);
-    const { faults } = this.#members;
-    if (hasBegun && faults.length === 0) return true;
-    isWanted = false;
-    this.#giveUp();
+    const hasBegun = await resolvesInTime(this.#options.clock, begin, this.#violationDetected);
+    const { violations } = this.#members;
+    if (hasBegun && violations.length === 0) return true;
+    shouldWrite = false;
+    this.#cancelWrite();
     this.#nemesis.stop();
     this.#hashChecker.close();
-    if (!hasBegun) this.#faults.push(`the cluster failed to bootstrap${this.#unfinished}`);
+    if (!hasBegun)
+      this.#violations.push(`the cluster failed to bootstrap${this.#unrecoveredFaults}`);
     if (this.#nemesis.injected.length > 0) return false;
-    const [why = 'the members do not serve clients: see their logs'] = faults;
+    const [why = 'the members do not serve clients: see their logs'] = violations;
     throw new ClusterStartError(`${why} in ${this.#directory.path}\n${this.#members.logTails()}`);
   }
 
   /** Names the faults from which the store has not recovered. */
-  get #unfinished(): string {
+  get #unrecoveredFaults(): string {
     const open = this.#nemesis.injected.filter(({ toMs }) => !Number.isFinite(toMs));
     return open.map(({ kind, text }) => ` (${kind}: ${text})`).join('');
   }
@@ -216,34 +220,34 @@ class StoreTest {
   /** Retries a write until it succeeds, and resolves to its revision. Resolves to 0 after `#giveUp`. */
   async #untilWritten(): Promise<number> {
     const client = connect({ endpoints: this.#members.endpoints });
-    this.#writing = client;
+    this.#writeClient = client;
     let revision: number | null = null;
-    while (revision === null && this.#writing === client) {
+    while (revision === null && this.#writeClient === client) {
       revision = await client.put(`${prefix}marker`, 'marker').catch(() => null);
     }
     client.close();
     return revision ?? 0;
   }
 
-  #giveUp(): void {
-    this.#writing?.close();
-    this.#writing = null;
+  #cancelWrite(): void {
+    this.#writeClient?.close();
+    this.#writeClient = null;
   }
 
   /** Waits for something that must happen once all faults have ended. Records a violation on timeout. */
-  async #awaitRecovery<T>(promise: Promise<T>, fault: string): Promise<T | null> {
-    if (await resolvesInTime(this.#options.clock, promise, this.#isBroken)) return promise;
-    this.#giveUp();
-    if (this.#broken.aborted) return null;
-    this.#faults.push(`${fault}${this.#unfinished}, although all faults have ended`);
+  async #awaitRecovery<T>(promise: Promise<T>, violation: string): Promise<T | null> {
+    if (await resolvesInTime(this.#options.clock, promise, this.#violationDetected)) return promise;
+    this.#cancelWrite();
+    if (this.#violationSignal.aborted) return null;
+    this.#violations.push(`${violation}${this.#unrecoveredFaults}, although all faults have ended`);
     return null;
   }
 
   /** Polls until `holds` is true. The polling must stop at the timeout, or this process would never exit. */
-  async #expectEventually(holds: () => Promise<boolean>, fault: string): Promise<void> {
+  async #expectEventually(holds: () => Promise<boolean>, violation: string): Promise<void> {
     let isOver = false;
-    const asking = until(this.#options.clock, holds, () => isOver);
-    await this.#awaitRecovery(asking, fault);
+    const polling = until(this.#options.clock, holds, () => isOver);
+    await this.#awaitRecovery(polling, violation);
     isOver = true;
   }
 
@@ -275,7 +279,7 @@ class StoreTest {
   /** Runs the workloads and faults. Resolves after the time limit, once all faults, leases and requests have ended. */
   async #runWithFaults(load: Load, leases: LeaseTest): Promise<void> {
     const { clock, timeLimitSeconds, seed } = this.#options;
-    const over = this.#over;
+    const over = this.#stopSignal;
     const limit = new TimeLimit(clock, timeLimitSeconds, over);
     const random = createRandom(seed + 3);
     const running = load.run();
@@ -296,18 +300,19 @@ class StoreTest {
     );
     while (limit.leftMs > 0) {
       const renewedMs = 1000 * nextInteger(random, 0, maxRenewedSeconds + 1);
-      const { least, most } = leaseTtlSeconds;
+      const { least: min, most: max } = leaseTtlSeconds;
       // Limit the TTL, so that no lease outlasts the test by much.
       const leftSeconds = Math.floor(limit.leftMs / 1000 + timeLimitSeconds / 8);
-      const longest = nextInteger(random, 0, 2) === 0 ? least : Math.min(most, least + leftSeconds);
-      const ttlSeconds = nextInteger(random, least, longest + 1);
+      const maxTtlSeconds =
+        nextInteger(random, 0, 2) === 0 ? min : Math.min(max, min + leftSeconds);
+      const ttlSeconds = nextInteger(random, min, maxTtlSeconds + 1);
       others.push(leases.abandon(limit, ttlSeconds, renewedMs));
       await limit.sleep(nextInteger(random, 0, maxBetweenLeasesMs));
     }
     await this.#awaitRecovery(Promise.all(others), 'a member does not recover');
-    if (this.#faults.length > 0 || this.#broken.aborted) this.#nemesis.stop();
+    if (this.#violations.length > 0 || this.#violationSignal.aborted) this.#nemesis.stop();
     // Keep the clients running while the last leases expire, to observe any lasting effect of the faults.
-    if (!over.aborted) await Promise.race([leases.end(), this.#isBroken]);
+    if (!over.aborted) await Promise.race([leases.end(), this.#violationDetected]);
     leases.close();
     load.stop();
     await running;
@@ -319,15 +324,15 @@ class StoreTest {
   }
 
   async #reportFailedBootstrap(): Promise<StoreTestResult> {
-    const faults = [
+    const violations = [
       ...(await this.#checkIdentity()),
-      ...this.#hashChecker.faults,
-      ...this.#members.faults,
-      ...this.#faults,
+      ...this.#hashChecker.violations,
+      ...this.#members.violations,
+      ...this.#violations,
     ];
     this.#write(storeCallsName, []);
     return {
-      faults,
+      violations,
       calls: [],
       revisions: 0,
       leases: 0,
@@ -335,12 +340,12 @@ class StoreTest {
       backups: 0,
       locks: 0,
       directory: this.#directory.path,
-      smallest: this.#report([], faults),
+      counterexample: this.#report([], violations),
     };
   }
 
   #checkResults(
-    { calls, ranges, watched: short, refusals }: Load,
+    { calls, ranges, watched: short, violations: refusals }: Load,
     leases: LeaseTest,
     last: number,
     identityViolations: readonly string[],
@@ -348,31 +353,31 @@ class StoreTest {
     const { compactions, backups } = this.#maintenance;
     const watched = this.#watchers.flatMap(({ parts }) => parts);
     const all = historyOf(watched);
-    const own = all.filter(({ key }) => key.startsWith(prefix));
-    const events = own.filter(({ value }) => value !== 'marker');
-    const faults = [
+    const loadEvents = all.filter(({ key }) => key.startsWith(prefix));
+    const events = loadEvents.filter(({ value }) => value !== 'marker');
+    const violations = [
       ...identityViolations,
-      ...this.#hashChecker.faults,
-      ...this.#members.faults,
-      ...this.#faults,
+      ...this.#hashChecker.violations,
+      ...this.#members.violations,
+      ...this.#violations,
       ...checkCalls(calls, events),
-      ...checkRanges(ranges, own),
+      ...checkRanges(ranges, loadEvents),
       ...checkRanges(this.#manyKeys.ranges, all),
       ...checkRevisions(all, last),
       ...checkWatches(watched, all),
-      ...checkWatches(short, own),
-      ...this.#watchers.flatMap((watcher) => watcher.faults),
+      ...checkWatches(short, loadEvents),
+      ...this.#watchers.flatMap((watcher) => watcher.violations),
       ...checkBackups(backups, all),
       ...checkLocks(this.#locks.holds, all),
-      ...leases.faults,
-      ...this.#maintenance.faults,
-      ...this.#localReads.faults,
+      ...leases.violations,
+      ...this.#maintenance.violations,
+      ...this.#localReads.violations,
       ...refusals,
     ];
     this.#write(storeCallsName, calls);
     this.#write('revisions.jsonl', events);
     return {
-      faults,
+      violations,
       calls,
       revisions: last,
       leases: leases.count,
@@ -380,25 +385,25 @@ class StoreTest {
       backups: backups.length,
       locks: this.#locks.holds.length,
       directory: this.#directory.path,
-      smallest: this.#report(calls, faults),
+      counterexample: this.#report(calls, violations),
     };
   }
 
-  #report(calls: readonly Call[], faults: readonly string[]): readonly string[] {
+  #report(calls: readonly Call[], violations: readonly string[]): readonly string[] {
     const { names, bin, clients, rate, timeLimitSeconds, seed, clock, interrupt } = this.#options;
-    const ending = interrupt.aborted ? ', interrupted' : '';
+    const suffix = interrupt.aborted ? ', interrupted' : '';
     return writeReport({
       directory: this.#directory,
       names,
       calls,
-      faults,
+      violations,
       injected: this.#nemesis.injected,
       startMs: this.#startMs,
       endMs: clock.now(),
       facts: [
         ['program', bin ?? 'raftwright serve'],
         ['clients', String(clients)],
-        ['rate', `${rate} calls per second, for ${timeLimitSeconds} s${ending}`],
+        ['rate', `${rate} calls per second, for ${timeLimitSeconds} s${suffix}`],
         ['faults', this.#options.faults.join(', ') || 'none'],
         ['seed', String(seed)],
       ],

@@ -11,7 +11,7 @@ import {
   watchResponse,
 } from '../../../store/api/watch.ts';
 import type { Channel } from '../../../store/client/channel.ts';
-import type { Watched } from '../../check/store/checker.ts';
+import type { WatchRecord } from '../../check/store/checker.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 
 /** The interval between progress requests, in milliseconds. */
@@ -33,7 +33,7 @@ export async function runShortWatches(
   channel: Channel,
   clock: Clock,
   { requests, wait, timeoutMs, compactRevision }: ShortWatches,
-): Promise<readonly Watched[] | null> {
+): Promise<readonly WatchRecord[] | null> {
   const client = await channel.connected().catch(() => null);
   if (client === null) return null;
   const seen = requests.map((): StoreEvent[] => []);
@@ -81,15 +81,15 @@ export async function runShortWatches(
     if (!isOver) stream.send(watchRequest.encode({ progressRequest: {} }));
   };
   requestProgress();
-  const stopAsking = clock.every(progressIntervalMs, requestProgress);
+  const stopProgressRequests = clock.every(progressIntervalMs, requestProgress);
   const until = await ended;
-  stopAsking();
+  stopProgressRequests();
   stream.cancel();
   // The stream failed, possibly because the member is down. Retire the connection, so that the next request tries
   // another member.
   if (until === null) client.retire();
   if (until === null) return null;
-  return requests.map((request, at): Watched => {
+  return requests.map((request, at): WatchRecord => {
     const from = request.startRevision;
     return at === 0 && cancelled !== null
       ? { name: '(cancelled)', from, until: 0, seen: afterCancel }

@@ -17,16 +17,16 @@ const shortTimeoutMs = 5000;
 /**
  * Waits for a promise, and resolves to false on timeout. Time during which the machine is suspended does not count.
  *
- * @param isBroken resolves when a violation is detected, which shortens the timeout
+ * @param violationDetected resolves when a violation is detected, which shortens the timeout
  */
 export async function resolvesInTime(
   clock: Clock,
   promise: Promise<unknown>,
-  isBroken?: Promise<void>,
+  violationDetected?: Promise<void>,
 ): Promise<boolean> {
   let hasHappened = false;
   let leftMs = recoveryTimeoutMs;
-  void isBroken?.then(() => {
+  void violationDetected?.then(() => {
     leftMs = Math.min(leftMs, shortTimeoutMs);
   });
   const end = promise.then(() => {

@@ -6,7 +6,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { nextInteger } from '../../../raft/index.ts';
-import { drawTarget } from '../../ground/faults/targets.ts';
+import { randomTarget } from '../../ground/faults/targets.ts';
 import { ballastPrefix } from './ballast.ts';
 import { usedBytes } from './disk-limit.ts';
 import type { FaultContext, FaultTiming } from './fault-context.ts';
@@ -16,7 +16,7 @@ import { until } from './sleep.ts';
 const mebibyte = 2 ** 20;
 
 /** The size of a small disk, in MiB. */
-const size = { least: 16, most: 32 } as const;
+const sizeMebibytes = { min: 16, max: 32 } as const;
 
 const valueBytes = 256 * 1024;
 
@@ -36,8 +36,8 @@ export class SmallDisks {
   constructor(context: FaultContext) {
     const { members, random } = context;
     this.#context = context;
-    this.#names = drawTarget(members.names, random).nodes;
-    this.#sizeBytes = mebibyte * nextInteger(random, size.least, size.most + 1);
+    this.#names = randomTarget(members.names, random).nodes;
+    this.#sizeBytes = mebibyte * nextInteger(random, sizeMebibytes.min, sizeMebibytes.max + 1);
     this.#limit(false);
   }
 
@@ -47,7 +47,7 @@ export class SmallDisks {
     const isTaken = context.pick([true, false]);
     const disks = `the ${this.#sizeBytes / mebibyte} MiB disks of ${this.#names.join(', ')}`;
     const other = isTaken ? ', and another program uses the remaining space' : '';
-    const noteEnd = context.recordFault('space', `clients fill ${disks}${other}`, []);
+    const recordEnd = context.recordFault('space', `clients fill ${disks}${other}`, []);
     let isLate = false;
     // Limit the time spent filling the disks, because other faults may slow the writes so much that they would take the
     // rest of the test.
@@ -69,8 +69,8 @@ export class SmallDisks {
     this.#limit(false);
     await freeing;
     // The cluster must accept writes again before any disk is enlarged.
-    const anyTakesWrites = () => context.acceptsWrites(context.pick(context.members.names));
-    await until(context.clock, anyTakesWrites, context.isStopped);
+    const anyAcceptsWrites = () => context.acceptsWrites(context.pick(context.members.names));
+    await until(context.clock, anyAcceptsWrites, context.isStopped);
     let enlarged = '';
     for (const name of this.#names) {
       const hasRecovered = async (): Promise<boolean> => {
@@ -84,7 +84,7 @@ export class SmallDisks {
       };
       if (!(await until(context.clock, hasRecovered, context.isStopped))) return;
     }
-    noteEnd(`${filled}, and writes resumed after a deletion and a compaction${enlarged}`);
+    recordEnd(`${filled}, and writes resumed after a deletion and a compaction${enlarged}`);
   }
 
   /** Whether a member has warned that it lacks the space to catch up, and has not logged its recovery since. */
@@ -102,7 +102,7 @@ export class SmallDisks {
     const { members } = this.#context;
     const sizeBytes = this.#sizeBytes;
     for (const name of this.#names) {
-      const directory = members.dataOf(name);
+      const directory = members.dataDirOf(name);
       const takenBytes = isTaken ? sizeBytes - usedBytes(directory) : 0;
       members.limitDisk(name, { directory, sizeBytes, takenBytes });
     }

@@ -6,7 +6,7 @@ import { Channel } from '../../../store/client/channel.ts';
 import { parseEndpoints } from '../../../store/client/endpoints.ts';
 import type { FaultContext, FaultTiming } from './fault-context.ts';
 import { sleep } from './sleep.ts';
-import { sendDrawn } from './transactions.ts';
+import { sendTxn } from './transactions.ts';
 
 const megabits = [0.5, 1, 2, 4, 8];
 
@@ -30,16 +30,16 @@ const keyCount = 8;
 export async function throttleLinks(
   context: FaultContext,
   member: string,
-  span: FaultTiming,
+  timing: FaultTiming,
 ): Promise<void> {
   const { links, endpoints } = context.members;
   const rate = context.pick(megabits);
   const bytesPerSecond = rate * 125_000;
-  const noteEnd = context.recordFault('thin', `${rate} Mbit/s to and from ${member}`, []);
+  const recordEnd = context.recordFault('thin', `${rate} Mbit/s to and from ${member}`, []);
   const channels = endpoints.map((one) => new Channel(parseEndpoints([one], undefined)));
   const load = context.pick(loads) * bytesPerSecond;
   let isOver = false;
-  const end = span.pause().then(() => {
+  const end = timing.pause().then(() => {
     isOver = true;
   });
   links.throttle({ member, bytesPerSecond });
@@ -50,7 +50,7 @@ export async function throttleLinks(
   }
   links.throttle(null);
   for (const channel of channels) channel.close();
-  noteEnd();
+  recordEnd();
 }
 
 /** Sends a transaction of about `bytes` bytes. Its `failure` branch never runs, and only pads the Raft log entry. */
@@ -61,5 +61,5 @@ function writeLarge({ random }: FaultContext, channel: Channel, bytes: number): 
     return [requestOp.create({ requestPut: putRequest.create({ key, value }) })];
   };
   const request = txnRequest.create({ success: put(storedShare), failure: put(1 - storedShare) });
-  return sendDrawn(channel, request);
+  return sendTxn(channel, request);
 }

@@ -15,7 +15,7 @@ import {
 } from '../../../store/api/kv.ts';
 import type { Channel } from '../../../store/client/channel.ts';
 import { StoreError } from '../../../store/client/index.ts';
-import type { Answer, Call, Condition } from '../../check/store/checker.ts';
+import type { Call, CallResult, Condition } from '../../check/store/checker.ts';
 import type { Write } from '../../check/store/timeline.ts';
 import { isNoSpace } from './gateway.ts';
 
@@ -25,16 +25,16 @@ export type Transaction = Pick<Call, 'condition' | 'reads' | 'writes'>;
 const timeoutMs = 2000;
 
 /** Sends a transaction. Deletions must come last and have consecutive keys, because they are sent as one range. */
-export function send(channel: Channel, transaction: Transaction): Promise<Answer> {
+export function send(channel: Channel, transaction: Transaction): Promise<CallResult> {
   return (isOnePut(transaction) ? put : transact)(channel, transaction).catch(failure);
 }
 
-function failure(error: unknown): Answer {
+function failure(error: unknown): CallResult {
   const isRefused = error instanceof StoreError && (!error.mayHaveHappened || isNoSpace(error));
   return { kind: isRefused ? 'refused' : 'unknown' };
 }
 
-export async function sendDrawn(channel: Channel, request: TxnRequest): Promise<Answer> {
+export async function sendTxn(channel: Channel, request: TxnRequest): Promise<CallResult> {
   const options = { isRepeatable: false, timeoutMs };
   const sending = channel.call('/etcdserverpb.KV/Txn', txnRequest.encode(request), options);
   return sending.then((bytes) => {
@@ -48,7 +48,7 @@ export async function sendDrawn(channel: Channel, request: TxnRequest): Promise<
 const isOnePut = ({ condition, reads, writes }: Transaction): boolean =>
   condition === null && reads.length === 0 && writes.length === 1;
 
-async function put(channel: Channel, { writes }: Transaction): Promise<Answer> {
+async function put(channel: Channel, { writes }: Transaction): Promise<CallResult> {
   const [request] = writes.map(putOf);
   const options = { isRepeatable: false, timeoutMs };
   const bytes = await channel.call(
@@ -64,7 +64,7 @@ async function put(channel: Channel, { writes }: Transaction): Promise<Answer> {
 async function transact(
   channel: Channel,
   { condition, reads, writes }: Transaction,
-): Promise<Answer> {
+): Promise<CallResult> {
   const gets = reads.map((key) => requestOp.create({ requestRange: rangeRequest.create({ key }) }));
   const puts = writes.filter(({ value }) => value !== null);
   const request = txnRequest.encode({
@@ -77,8 +77,8 @@ async function transact(
     failure: gets,
   });
   const options = { isRepeatable: writes.length === 0, timeoutMs };
-  const answer = txnResponse.decode(await channel.call('/etcdserverpb.KV/Txn', request, options));
-  const { header, succeeded, responses } = answer;
+  const response = txnResponse.decode(await channel.call('/etcdserverpb.KV/Txn', request, options));
+  const { header, succeeded, responses } = response;
   const deletion = responses.at(-1)?.responseDeleteRange;
   const values = responses.flatMap(({ responseRange, responsePut }) => {
     const kv = responseRange?.kvs[0] ?? responsePut?.prevKv;

@@ -1,7 +1,7 @@
 /** A long-running watch that survives member failures until it is closed. */
 
 import { connect, type StoreClient } from '../../../store/client/index.ts';
-import type { Watched } from '../../check/store/checker.ts';
+import type { WatchRecord } from '../../check/store/checker.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 import { digestIfBallast } from './ballast.ts';
 
@@ -21,7 +21,7 @@ export class Watcher {
   readonly #options: WatcherOptions;
   readonly #client: StoreClient<string>;
   readonly #parts: { readonly name: string; readonly from: number; seen: StoreEvent[] }[] = [];
-  readonly faults: string[] = [];
+  readonly violations: string[] = [];
   /** The revision of the last event. */
   revision = 0;
   #isClosed = false;
@@ -34,7 +34,7 @@ export class Watcher {
   }
 
   /** The received events, in contiguous parts. A new part starts whenever the watch restarts after a compaction. */
-  get parts(): readonly Watched[] {
+  get parts(): readonly WatchRecord[] {
     return this.#parts;
   }
 
@@ -44,7 +44,9 @@ export class Watcher {
       const error = await this.#watch(from).catch((error: unknown) => error);
       if (this.#isClosed) return;
       if (compactRevision() > Math.max(from, this.revision)) continue;
-      this.faults.push(`the watch ${name} has failed after revision ${this.revision}: ${error}`);
+      this.violations.push(
+        `the watch ${name} has failed after revision ${this.revision}: ${error}`,
+      );
       return this.#wake();
     }
   }
@@ -75,14 +77,14 @@ export class Watcher {
 
   /** Records a violation and closes the watch, which could otherwise repeat the violation forever. */
   #end(what: string): void {
-    this.faults.push(`the watch ${this.#options.name} ${what}`);
+    this.violations.push(`the watch ${this.#options.name} ${what}`);
     this.close();
     this.#wake();
   }
 
   /** Resolves when the watch has reached `revision`, or has failed. */
   async until(revision: number): Promise<void> {
-    while (this.revision < revision && this.faults.length === 0) {
+    while (this.revision < revision && this.violations.length === 0) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -109,12 +111,13 @@ function isRepeated(seen: readonly StoreEvent[], key: string, revision: number):
  * Merges the events of all watches into the complete history. No revision is compacted before some watch has seen it.
  * `checkWatches` detects any disagreement between the watches.
  */
-export function historyOf(watched: readonly Watched[]): StoreEvent[] {
+export function historyOf(watched: readonly WatchRecord[]): StoreEvent[] {
   const revisions = new Map<number, StoreEvent[]>();
   for (const { seen } of watched) {
-    const own = new Map<number, StoreEvent[]>();
-    for (const event of seen) own.set(event.revision, [...(own.get(event.revision) ?? []), event]);
-    for (const [revision, events] of own) {
+    const byRevision = new Map<number, StoreEvent[]>();
+    for (const event of seen)
+      byRevision.set(event.revision, [...(byRevision.get(event.revision) ?? []), event]);
+    for (const [revision, events] of byRevision) {
       const known = revisions.get(revision)?.length ?? 0;
       if (events.length > known) revisions.set(revision, events);
     }

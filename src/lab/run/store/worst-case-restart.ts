@@ -18,32 +18,32 @@ export class WorstCaseRestart {
   /**
    * The other members, split into those that miss the test write (`#lagging`) and those that store it (`#upToDate`).
    */
-  readonly #behind: readonly string[];
-  readonly #witnesses: readonly string[];
+  readonly #lagging: readonly string[];
+  readonly #upToDate: readonly string[];
 
   constructor(context: FaultContext, name: string) {
     const others = shuffle(context.othersThan(name), context.random);
     this.#context = context;
     this.#name = name;
-    this.#behind = others.slice(0, context.minority);
-    this.#witnesses = others.slice(context.minority);
+    this.#lagging = others.slice(0, context.minority);
+    this.#upToDate = others.slice(context.minority);
   }
 
   get text(): string {
-    return `, with ${this.#behind.join(', ')} behind and ${this.#witnesses.join(', ')} down`;
+    return `, with ${this.#lagging.join(', ')} behind and ${this.#upToDate.join(', ')} down`;
   }
 
   /** Writes a key while a minority is down, then stops all members that have the key and restarts the minority. */
   async begin(): Promise<void> {
     const { members, expectedWrites } = this.#context;
-    await Promise.all(this.#behind.map((other) => members.kill(other)));
+    await Promise.all(this.#lagging.map((other) => members.kill(other)));
     for (let at = 0; at < maxWrites; at++) if (await expectedWrites.write(this.#name)) break;
-    await Promise.all([this.#name, ...this.#witnesses].map((other) => members.kill(other)));
-    for (const other of this.#behind) members.restart(other);
+    await Promise.all([this.#name, ...this.#upToDate].map((other) => members.kill(other)));
+    for (const other of this.#lagging) members.restart(other);
   }
 
   /** Restarts the other members that stored the key written by `begin`. */
   end(): void {
-    for (const other of this.#witnesses) this.#context.members.restart(other);
+    for (const other of this.#upToDate) this.#context.members.restart(other);
   }
 }

@@ -5,7 +5,7 @@
 
 import type { TraceEvent, TraceHeader } from '../../../observe/trace/format.ts';
 import { type Arrow, NetworkArrows } from './diagram/arrows.ts';
-import { Bodies } from './diagram/bodies.ts';
+import { BodyEncoder } from './diagram/bodies.ts';
 import { encodeColumn } from './diagram/columns.ts';
 import { ContentArrows } from './diagram/content-arrows.ts';
 import {
@@ -19,7 +19,7 @@ import {
 import { NodeStates } from './diagram/nodes.ts';
 import { encodeOperations, type Operation, Operations } from './diagram/operations.ts';
 import { type Priority, RetentionBuffer } from './diagram/retention-buffer.ts';
-import { Values } from './diagram/values.ts';
+import { ValueTable } from './diagram/values.ts';
 import { type FaultSpan, FaultSpans } from './fault-spans.ts';
 
 export interface DiagramLimits {
@@ -135,7 +135,7 @@ class DiagramBuilder {
 
   #addFault(atUs: number, event: Extract<TraceEvent, { readonly kind: 'fault' }>): void {
     this.#mark(atUs, 1);
-    this.#faults.note(atUs, event);
+    this.#faults.record(atUs, event);
     // A killed process cannot trace its crash, and not every program traces its restart, so both are derived from the
     // fault. Simulated nodes trace both themselves.
     if (event.fault !== 'kill' || this.#header.source === 'simulation') return;
@@ -196,14 +196,14 @@ class DiagramBuilder {
     this.#content?.stopped(node);
   }
 
-  #mark(atUs: number, interest: Priority): void {
-    this.#arrows.mark(atUs, interest);
-    this.#contentArrows?.mark(atUs, interest);
-    this.#operationBuffer.mark(atUs, interest);
+  #mark(atUs: number, priority: Priority): void {
+    this.#arrows.mark(atUs, priority);
+    this.#contentArrows?.mark(atUs, priority);
+    this.#operationBuffer.mark(atUs, priority);
   }
 
   finish(): DiagramData {
-    const values = new Values();
+    const values = new ValueTable();
     const arrows = (this.#contentArrows ?? this.#arrows).finish();
     const operations = this.#operationBuffer.finish();
     const endUs = this.#endUs;
@@ -215,11 +215,11 @@ class DiagramBuilder {
       nodes: [...this.#lanes.keys()],
       startUs: this.#startUs,
       endUs,
-      ...encodeArrows(arrows.things, values),
+      ...encodeArrows(arrows.items, values),
       spans: this.#nodes.encodeSpans(values),
       progress: this.#nodes.encodeProgress().slice(0, laneCount),
       marks: this.#nodes.encodeMarks(values),
-      operations: encodeOperations(operations.things, endUs, values),
+      operations: encodeOperations(operations.items, endUs, values),
       faults: this.#faults.all.slice(0, maxFaults).map((it) => this.#bandOf(it, endUs)),
       leftOut: {
         messages: arrows.dropped,
@@ -231,7 +231,7 @@ class DiagramBuilder {
         nodes: Math.max(0, this.#header.nodes.length - maxLanes),
         clientMessages: this.#network.clientMessages,
         progressUs: this.#nodes.progressUs,
-        contents: values.cuts,
+        contents: values.truncatedCount,
       },
       values: values.list,
     };
@@ -256,11 +256,11 @@ function describeViolation({
 
 function encodeArrows(
   arrows: readonly Arrow[],
-  values: Values,
+  values: ValueTable,
 ): { readonly messages: MessageColumns; readonly shapes: readonly Shape[] } {
-  const bodies = new Bodies(values);
+  const bodies = new BodyEncoder(values);
   const sorted = [...arrows].sort((a, b) => a.sentUs - b.sentUs || a.packet - b.packet);
-  const contents = sorted.map(({ body }) => bodies.take(body));
+  const contents = sorted.map(({ body }) => bodies.add(body));
   const column = (of: (arrow: Arrow) => number) => encodeColumn(sorted.map(of));
   return {
     messages: {

@@ -6,7 +6,7 @@
 import { escapeHtml } from '../../../observe/pages/html.ts';
 import { renderPage } from '../../../observe/pages/page.ts';
 import type { TraceEvent, TraceHeader } from '../../../observe/trace/format.ts';
-import type { DiagramData, LeftOut } from './diagram/format.ts';
+import type { DiagramData, Omissions } from './diagram/format.ts';
 import { diagramStyle } from './diagram/style.ts';
 import { diagramData } from './diagram-data.ts';
 
@@ -62,7 +62,7 @@ function summary({ messages, nodes, startUs, endUs, operations, about }: Diagram
 }
 
 /** A note on the data that the page leaves out, or an empty string. */
-function notice(leftOut: LeftOut): string {
+function notice(leftOut: Omissions): string {
   const parts = [
     leftOut.messages > 0 &&
       `${count(leftOut.messages, 'message')} (in the grey intervals; early messages far from any fault, election or failure are omitted first)`,

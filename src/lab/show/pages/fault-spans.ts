@@ -16,7 +16,7 @@ export class FaultSpans {
   readonly all: FaultSpan[] = [];
   readonly #open = new Set<FaultSpan>();
 
-  note(at: number, event: FaultTraceEvent): void {
+  record(at: number, event: FaultTraceEvent): void {
     const isMoment = event.phase === 'moment';
     if (!isMoment) this.#endFor(at, event);
     if (event.phase === 'end') return;
@@ -31,9 +31,10 @@ export class FaultSpans {
    */
   #endFor(at: number, { fault, nodes }: FaultTraceEvent): void {
     for (const span of this.#open) {
-      const { fault: kind, nodes: hit } = span.event;
-      const affectsAll = fault === 'partition' || nodes.length === 0 || hit.length === 0;
-      if (kind !== fault || !(affectsAll || hit.some((node) => nodes.includes(node)))) continue;
+      const { fault: kind, nodes: affected } = span.event;
+      const affectsAll = fault === 'partition' || nodes.length === 0 || affected.length === 0;
+      if (kind !== fault || !(affectsAll || affected.some((node) => nodes.includes(node))))
+        continue;
       span.to = at;
       this.#open.delete(span);
     }

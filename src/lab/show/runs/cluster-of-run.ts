@@ -19,7 +19,7 @@ export function clusterOfRun(run: RunRecord): ClusterHistory | undefined {
   const { byNode, zeroMs = null } = samples ?? {};
   if (byNode !== undefined && byNode.size > 0 && zeroMs !== null) {
     const history = clusterHistory(byNode, Math.round(zeroMs), { fromMs: 0, toMs: durationMs });
-    const story = [...history.story, ...(traced?.userStory ?? [])];
+    const story = [...history.story, ...(traced?.userNarration ?? [])];
     return withRelaying(withExactLinks({ ...history, story }, run));
   }
   const history = traced?.history;

@@ -17,13 +17,13 @@ import {
 } from '../../check/checker/index.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
 import type {
-  BadKey,
   CounterexampleInput,
+  NonLinearizableKey,
   ShownDeadEnd,
   ShownOperation,
 } from '../pages/counterexample/input.ts';
 import type { Link } from '../pages/report/input.ts';
-import { nodeAskedBy } from './report-input.ts';
+import { nodeOfProcess } from './report-input.ts';
 
 /** The maximum number of keys shown; the others are only counted. */
 const maxKeys = 10;
@@ -50,7 +50,9 @@ export function counterexampleInput(
   if (bad.length === 0) return null;
   const numbers = invocationNumbers(events);
   const [summary = ''] = describeResult(checked).split('\n');
-  const keys = bad.slice(0, maxKeys).map((it) => badKey(it, checked.strict, { numbers, nodes }));
+  const keys = bad
+    .slice(0, maxKeys)
+    .map((it) => describeInvalidKey(it, checked.strict, { numbers, nodes }));
   return { title, links, diagram, summary, keys, moreKeys: bad.length - keys.length };
 }
 
@@ -71,7 +73,11 @@ function invocationNumbers(events: readonly HistoryEvent[]): ReadonlyMap<number,
   return numbers;
 }
 
-function badKey({ history, counterexample }: InvalidKey, strict: boolean, names: Names): BadKey {
+function describeInvalidKey(
+  { history, counterexample }: InvalidKey,
+  strict: boolean,
+  names: Names,
+): NonLinearizableKey {
   const part = minimize(history, counterexample, { strict });
   const { operation, possible } = part.counterexample;
   const { shown, hidden } = shownOf(part);
@@ -115,22 +121,22 @@ function showPart(
   const place = counterexample.ordering.findIndex((it) => it.operation.id === id);
   const placement = counterexample.ordering[place];
   const isOpen = outcome === 'info' || outcome === 'open';
-  const isLoosened = [...loosened].some((it) => it.id === id);
+  const isWeakened = [...loosened].some((it) => it.id === id);
   const answered = history.operations.find((it) => it.id === id)?.completed ?? completed;
   return {
     id: numbers.get(invoked.rank) ?? 0,
     process: String(process),
-    node: nodeAskedBy(process, nodes),
-    label: showOperation(isLoosened ? { ...operation, outcome: 'ok' } : operation),
+    node: nodeOfProcess(process, nodes),
+    label: showOperation(isWeakened ? { ...operation, outcome: 'ok' } : operation),
     outcome,
     invokedRank: invoked.rank,
     completedRank: isOpen ? null : (completed?.rank ?? null),
     invokedMs: toMs(invoked.timeNs),
-    completedMs: isOpen && !isLoosened ? null : toMs(answered?.timeNs),
-    place: placement === undefined ? null : place + 1,
-    leaves: placement === undefined ? null : showContents(placement.leaves),
+    completedMs: isOpen && !isWeakened ? null : toMs(answered?.timeNs),
+    linearizationPosition: placement === undefined ? null : place + 1,
+    valueAfter: placement === undefined ? null : showContents(placement.leaves),
     isImpossible: id === counterexample.operation.id,
-    isLoosened,
+    isWeakened,
   };
 }
 
@@ -139,8 +145,12 @@ function toMs(timeNs: number | undefined): number | null {
 }
 
 function showDeadEnd({ order, holds, stuck }: DeadEnd, shown: readonly Operation[]): ShownDeadEnd {
-  const placeOf = ({ id }: Operation): number => shown.findIndex((it) => it.id === id);
-  return { order: order.map(placeOf), holds: showContents(holds), stuck: stuck.map(placeOf) };
+  const indexOf = ({ id }: Operation): number => shown.findIndex((it) => it.id === id);
+  return {
+    order: order.map(indexOf),
+    registerValue: showContents(holds),
+    blocked: stuck.map(indexOf),
+  };
 }
 
 /**

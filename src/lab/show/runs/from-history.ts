@@ -5,15 +5,15 @@ import { rolesOf } from '../../../observe/pages/cluster/observed.ts';
 import type { ConditionSpan, Fault, NodeLane } from '../../../observe/pages/timeline.ts';
 import { faultBands } from '../../ground/history/fault-bands.ts';
 import {
-  type Condition,
   type FaultPeriod,
   faultPeriodsIn,
+  type NodeStatus,
 } from '../../ground/history/fault-periods.ts';
 import type { HistoryEvent } from '../../ground/history/history.ts';
 import type { Grudge } from '../../ground/network/maelstrom-network.ts';
-import { isolatedBy } from '../../ground/network/reach.ts';
+import { isolatedNodes } from '../../ground/network/reach.ts';
 
-const words: { readonly [C in Exclude<Condition, 'up'>]: string } = {
+const conditionLabels: { readonly [C in Exclude<NodeStatus, 'up'>]: string } = {
   paused: 'paused',
   down: 'killed, and not restarted yet',
   starting: 'restarted, has not answered init yet',
@@ -44,31 +44,31 @@ export function conditionsIn(
   nodes: readonly string[],
   durationMs: number,
 ): ReadonlyMap<string, readonly ConditionSpan[]> {
-  const situations = faultPeriodsIn(events, nodes);
-  const isolated: Isolated = new Map(
-    [...new Set(situations.map(({ grudge }) => grudge))].map((grudge) => [
+  const faultPeriods = faultPeriodsIn(events, nodes);
+  const isolated: IsolatedNodesByGrudge = new Map(
+    [...new Set(faultPeriods.map(({ grudge }) => grudge))].map((grudge) => [
       grudge,
-      isolatedBy(grudge, nodes),
+      isolatedNodes(grudge, nodes),
     ]),
   );
   return new Map(
-    nodes.map((node) => [node, conditionsOf(node, situations, isolated, nodes, durationMs)]),
+    nodes.map((node) => [node, conditionsOf(node, faultPeriods, isolated, nodes, durationMs)]),
   );
 }
 
 /** The nodes that each partition isolates. */
-type Isolated = ReadonlyMap<Grudge, readonly string[]>;
+type IsolatedNodesByGrudge = ReadonlyMap<Grudge, readonly string[]>;
 
 function conditionsOf(
   node: string,
-  situations: readonly FaultPeriod[],
-  isolated: Isolated,
+  faultPeriods: readonly FaultPeriod[],
+  isolated: IsolatedNodesByGrudge,
   nodes: readonly string[],
   durationMs: number,
 ): ConditionSpan[] {
   const spans: ConditionSpan[] = [];
   const open = new Map<ConditionSpan['condition'], ConditionSpan>();
-  const note = (
+  const updateSpan = (
     condition: ConditionSpan['condition'],
     text: string | null,
     at: FaultPeriod,
@@ -83,14 +83,14 @@ function conditionsOf(
       open.set(condition, span);
     }
   };
-  for (const at of situations) {
+  for (const at of faultPeriods) {
     if (at.fromMs >= durationMs) break;
     const condition = at.conditions.get(node) ?? 'up';
     for (const kind of ['down', 'starting', 'paused'] as const) {
-      note(kind, kind === condition ? words[kind] : null, at);
+      updateSpan(kind, kind === condition ? conditionLabels[kind] : null, at);
     }
     const isCutOff = isolated.get(at.grudge)?.includes(node) === true;
-    note('cut-off', isCutOff ? describeIsolation(node, nodes, at) : null, at);
+    updateSpan('cut-off', isCutOff ? describeIsolation(node, nodes, at) : null, at);
   }
   return spans;
 }
@@ -101,7 +101,7 @@ function describeIsolation(
   { grudge }: FaultPeriod,
 ): string {
   const others = nodes.filter((other) => other !== node);
-  const heard = others.filter((other) => !grudge.get(node)?.has(other));
-  if (heard.length === others.length) return 'cut off: its messages do not reach a majority';
-  return `cut off: receives ${heard.length === 0 ? 'from no node' : `only from ${heard.join(' ')}`}`;
+  const senders = others.filter((other) => !grudge.get(node)?.has(other));
+  if (senders.length === others.length) return 'cut off: its messages do not reach a majority';
+  return `cut off: receives ${senders.length === 0 ? 'from no node' : `only from ${senders.join(' ')}`}`;
 }

@@ -1,7 +1,7 @@
 /** Builds a `RunRecord` from a history of client operations and faults, written by the test harness or Maelstrom. */
 
 import { type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
-import { TraceReading } from '../pages/report/from-trace.ts';
+import { TraceSummarizer } from '../pages/report/from-trace.ts';
 import { conditionsIn, faultsIn, lanesOf } from './from-history.ts';
 import type { RunRecord } from './run-record.ts';
 import { maxDrawnNodes, TracedCluster } from './traced-cluster.ts';
@@ -12,38 +12,38 @@ export type HistoryRun = Omit<
   'durationMs' | 'faults' | 'roles' | 'conditions' | 'sends'
 > & {
   /** The configured duration of the load; operations may have ended later. */
-  readonly leastDurationMs: number;
+  readonly minDurationMs: number;
 };
 
-export function recordOfHistory({ leastDurationMs, ...run }: HistoryRun): RunRecord {
+export function recordOfHistory({ minDurationMs, ...run }: HistoryRun): RunRecord {
   const { events, nodes, operations, trace } = run;
   const durationMs = operations.reduce(
     (ms, it) => Math.max(ms, it.startMs + it.durationMs),
-    Math.max(leastDurationMs, lastMs(events)),
+    Math.max(minDurationMs, lastMs(events)),
   );
-  const reading = new TraceReading(nodes);
+  const summarizer = new TraceSummarizer(nodes);
   const isDrawn = trace?.header.source === 'bench' && nodes.length <= maxDrawnNodes;
   const traced = isDrawn ? new TracedCluster(nodes) : undefined;
   for (const event of trace?.events ?? []) {
-    reading.note(event);
-    traced?.note(event);
+    summarizer.record(event);
+    traced?.record(event);
   }
-  const found = reading.finish(durationMs);
+  const summary = summarizer.finish(durationMs);
   // If a run was aborted before its history was written, the faults come from the trace.
   const hasFaults = events.some(({ process }) => process === 'nemesis');
-  const faults = hasFaults ? faultsIn(events, durationMs) : found.faults;
-  const conditions = hasFaults ? conditionsIn(events, nodes, durationMs) : found.conditions;
+  const faults = hasFaults ? faultsIn(events, durationMs) : summary.faults;
+  const conditions = hasFaults ? conditionsIn(events, nodes, durationMs) : summary.conditions;
   const roles = traced?.hasStates
     ? new Map(
         lanesOf(traced.history, conditions, durationMs).map(({ node, roles }) => [node, roles]),
       )
-    : found.roles;
+    : summary.roles;
   const warnings = [
     ...run.warnings,
     ...silencedIn(events).map(({ why }) => why),
     ...(traced?.invariants?.warnings ?? []),
   ];
-  return { ...run, sends: found.sends, faults, conditions, roles, traced, warnings, durationMs };
+  return { ...run, sends: summary.sends, faults, conditions, roles, traced, warnings, durationMs };
 }
 
 function lastMs(events: readonly HistoryEvent[]): number {
@@ -51,5 +51,5 @@ function lastMs(events: readonly HistoryEvent[]): number {
 }
 
 /** The note that the report shows when the node program under test did not reveal its Raft roles. */
-export const noTraceOfNodes =
+export const unknownRolesNote =
   'The roles and terms of these nodes are unknown. The lanes show the injected faults.';

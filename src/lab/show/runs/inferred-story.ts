@@ -1,9 +1,9 @@
 /** Describes safety violations, and node state changes inferred from messages, for the cluster view's event list. */
 
 import type { ShownState } from '../../../observe/pages/cluster/history.ts';
-import type { Sentence } from '../../../observe/pages/cluster/story.ts';
-import { count } from '../../../observe/pages/words.ts';
-import { describe } from '../../check/wire/event-text.ts';
+import type { ClusterEvent } from '../../../observe/pages/cluster/story.ts';
+import { formatCount } from '../../../observe/pages/words.ts';
+import { describeEvent } from '../../check/wire/event-text.ts';
 import type { InferredNode } from '../../check/wire/inferred-node.ts';
 import type { Violation } from '../../check/wire/wire-monitor.ts';
 
@@ -12,7 +12,7 @@ export const inferenceNote =
 
 const maxEvidence = 6;
 
-const lessonsByRule: { readonly [rule: string]: Sentence['lesson'] } = {
+const lessonsByRule: { readonly [rule: string]: ClusterEvent['lesson'] } = {
   'no-second-vote': 'election safety',
   'election-safety': 'election safety',
   'term-never-falls': 'durability',
@@ -24,11 +24,11 @@ const lessonsByRule: { readonly [rule: string]: Sentence['lesson'] } = {
   'followers-catch-up': 'log repair',
 };
 
-export function inferredStory(nodes: ReadonlyMap<string, InferredNode>): Sentence[] {
-  return [...nodes].flatMap(([node, { states }]) => [...storyOfNode(node, states)]);
+export function narrateInferredStates(nodes: ReadonlyMap<string, InferredNode>): ClusterEvent[] {
+  return [...nodes].flatMap(([node, { states }]) => [...narrateNode(node, states)]);
 }
 
-function* storyOfNode(node: string, states: readonly ShownState[]): Generator<Sentence> {
+function* narrateNode(node: string, states: readonly ShownState[]): Generator<ClusterEvent> {
   let before: ShownState | null = null;
   let ledTerm: number | null = null;
   for (const state of states) {
@@ -47,19 +47,19 @@ function* storyOfNode(node: string, states: readonly ShownState[]): Generator<Se
       const [, first, last] = replaced;
       const kind = first > (before?.commitIndex ?? 0) ? 'uncommitted ' : '';
       const entries = first === last ? `entry of ${node} was` : `entries of ${node} were`;
-      const text = `${count(last - first + 1)} ${kind}${entries} replaced, from index ${count(first)}.`;
+      const text = `${formatCount(last - first + 1)} ${kind}${entries} replaced, from index ${formatCount(first)}.`;
       yield { atMs, text, lesson: 'log repair' };
     }
     before = state;
   }
 }
 
-export function violationSentence({ atMs, mistake, evidence }: Violation): Sentence {
+export function narrateViolation({ atMs, violation, evidence }: Violation): ClusterEvent {
   const events = [...new Set(evidence)].slice(0, maxEvidence).sort((a, b) => a.atMs - b.atMs);
   return {
     atMs,
-    text: `Violation of ${mistake.message}.`,
-    lesson: lessonsByRule[mistake.rule.name] ?? 'commitment',
-    evidence: events.map((event) => describe(event, mistake).join('  ')),
+    text: `Violation of ${violation.message}.`,
+    lesson: lessonsByRule[violation.rule.name] ?? 'commitment',
+    evidence: events.map((event) => describeEvent(event, violation).join('  ')),
   };
 }

@@ -47,17 +47,17 @@ export class LinkTraffic {
 export function withRecordedCuts(
   nodes: readonly string[],
   links: readonly LinkStates[],
-  situations: readonly FaultPeriod[],
+  faultPeriods: readonly FaultPeriod[],
 ): LinkStates[] {
   const times = [
     ...links.map(({ atMs }) => atMs),
-    ...situations.map(({ fromMs }) => Math.max(0, fromMs)),
+    ...faultPeriods.map(({ fromMs }) => Math.max(0, fromMs)),
   ];
   return [...new Set(times)]
     .sort((a, b) => a - b)
     .map((atMs) => {
       const seen = links.findLast((it) => it.atMs <= atMs)?.marks;
-      const grudge = situations.findLast(({ fromMs }) => fromMs <= atMs)?.grudge;
+      const grudge = faultPeriods.findLast(({ fromMs }) => fromMs <= atMs)?.grudge;
       const marks = nodes.map((from, sender) => {
         const outgoing = nodes.map((to, receiver) => {
           if (grudge?.get(to)?.has(from)) return cut;

@@ -2,11 +2,11 @@
 
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
 import { type EntryId, termAt } from '../../../observe/pages/cluster/moment.ts';
-import type { Sentence } from '../../../observe/pages/cluster/story.ts';
-import { shortened } from '../../../observe/pages/words.ts';
+import type { ClusterEvent } from '../../../observe/pages/cluster/story.ts';
+import { truncate } from '../../../observe/pages/words.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
 import { isManualClient } from '../../ground/workload/load.ts';
-import { isAnswerOfRegister } from '../../ground/workload/observation.ts';
+import { isNegativeReply } from '../../ground/workload/observation.ts';
 import type { RequestRow } from '../pages/play/protocol.ts';
 
 type Invocation = Extract<TraceEvent, { kind: 'invoke' }>;
@@ -24,18 +24,18 @@ export class ManualRequests {
   /** The highest log index sent so far in each term. Used to avoid matching a retransmitted entry to a new request. */
   readonly #lastIndexes = new Map<number, number>();
 
-  note(event: TraceEvent): void {
+  record(event: TraceEvent): void {
     if (event.kind === 'invoke' && isManualClient(event.client)) {
       this.#requests.set(event.operation, { invocation: event, completion: null, entry: null });
     } else if (event.kind === 'complete') {
       const request = this.#requests.get(event.operation);
       if (request !== undefined) request.completion = event;
     } else if (event.kind === 'send') {
-      for (const { command, ...entry } of entriesIn(event.body)) this.#noteEntry(entry, command);
+      for (const { command, ...entry } of entriesIn(event.body)) this.#recordEntry(entry, command);
     }
   }
 
-  get story(): Sentence[] {
+  get narration(): ClusterEvent[] {
     return [...this.#requests.values()].map(({ invocation, completion, entry }) => {
       const logged = entry === null ? '' : ` (${entryText(entry)})`;
       return {
@@ -65,7 +65,7 @@ export class ManualRequests {
    * Matches a new log entry to a user request. Entries do not identify their clients, so this prefers the oldest
    * pending request with the same command.
    */
-  #noteEntry(entry: EntryId, command: Fields): void {
+  #recordEntry(entry: EntryId, command: Fields): void {
     if (!(entry.index > (this.#lastIndexes.get(entry.term) ?? 0))) return;
     this.#lastIndexes.set(entry.term, entry.index);
     const candidates = [...this.#requests.values()].filter(
@@ -122,8 +122,9 @@ function isCommandOf(request: Invocation, { type, kind, key, value, from, to }: 
 function statusOf({ index, term }: EntryId, states: ClusterHistory['states']): string {
   const [state] = states
     .flatMap(
-      (own) =>
-        own.findLast((it) => it.commitIndex >= index && termAt(it, index) !== undefined) ?? [],
+      (nodeStates) =>
+        nodeStates.findLast((it) => it.commitIndex >= index && termAt(it, index) !== undefined) ??
+        [],
     )
     .sort((a, b) => b.term - a.term);
   if (state === undefined) return 'not committed';
@@ -133,7 +134,7 @@ function statusOf({ index, term }: EntryId, states: ClusterHistory['states']): s
     : `lost; an entry of term ${committedTerm} is committed there`;
 }
 
-const show = (value: unknown): string => shortened(JSON.stringify(value ?? null), 80);
+const show = (value: unknown): string => truncate(JSON.stringify(value ?? null), 80);
 const entryText = ({ index, term }: EntryId): string => `index ${index}, term ${term}`;
 
 function requestText({ f, key, value, node }: Invocation): string {
@@ -146,7 +147,7 @@ function outcomeText({ f }: Invocation, completion: Completion | null): string {
   const { type, value, error } = completion;
   if (type === 'ok') return f === 'read' ? `ok, the value is ${show(value)}` : 'ok';
   const reason =
-    error === 'net-timeout' ? 'timed out' : shortened(`error ${[error].flat().join(', ')}`, 200);
-  if (f === 'read' || isAnswerOfRegister(error)) return reason;
+    error === 'net-timeout' ? 'timed out' : truncate(`error ${[error].flat().join(', ')}`, 200);
+  if (f === 'read' || isNegativeReply(error)) return reason;
   return `${reason}; ${type === 'info' ? 'the client cannot know whether it took effect' : 'it did not take effect'}`;
 }

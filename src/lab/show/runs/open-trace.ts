@@ -6,9 +6,9 @@ import {
   harnessTraceName,
   mergeTraces,
   nodeTracesName,
-  readPlacedTrace,
+  readLocatedTrace,
   tracesAt,
-  withoutPlaces,
+  withoutLocations,
 } from '../../../observe/trace/index.ts';
 import type { RunTrace } from './run-record.ts';
 
@@ -16,15 +16,15 @@ import type { RunTrace } from './run-record.ts';
  * Opens the merged trace of the run in `directory`, or returns null if there is none. The trace files are read lazily,
  * and again on each iteration.
  *
- * @throws TraceFault with file and line when a trace is malformed; iterating may throw it, too
+ * @throws TraceError with file and line when a trace is malformed; iterating may throw it, too
  */
 export function openRunTrace(directory: string): RunTrace | null {
-  const places = [
+  const candidates = [
     { file: harnessTraceName, path: directory },
     { file: nodeTracesName, path: join(directory, nodeTracesName) },
   ];
-  const there = places.find(({ file }) => existsSync(join(directory, file)));
-  const files = there === undefined ? [] : tracesAt(there.path);
+  const existing = candidates.find(({ file }) => existsSync(join(directory, file)));
+  const files = existing === undefined ? [] : tracesAt(existing.path);
   if (files.length === 0) return null;
-  return withoutPlaces(mergeTraces(files.map(readPlacedTrace)));
+  return withoutLocations(mergeTraces(files.map(readLocatedTrace)));
 }

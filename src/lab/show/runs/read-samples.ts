@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileName } from '../../../common/file-name.ts';
-import { readTextFile, TextFileFault } from '../../../common/text-file.ts';
+import { readTextFile, TextFileError } from '../../../common/text-file.ts';
 import { parseSample } from '../../../observe/samples/parse-sample.ts';
 import {
   type NodeSample,
@@ -46,7 +46,7 @@ function samplesOf(directory: string, node: string, problems: string[]): NodeSam
       .split('\n')
       .filter((line) => line.trim() !== '');
   } catch (error) {
-    if (!(error instanceof TextFileFault)) throw error;
+    if (!(error instanceof TextFileError)) throw error;
     problems.push(`The metrics of ${node} are missing: ${error.message}`);
     return [];
   }

@@ -23,17 +23,20 @@ export function reportInput(
   return {
     title: run.title,
     verdict: run.verdict,
-    validWord: run.validWord,
+    validLabel: run.validLabel,
     reasons: run.reasons,
     warnings: run.warnings,
-    facts: run.facts,
+    settings: run.settings,
     links,
     diagram,
     nodes,
     durationMs: run.durationMs,
-    figures: run.statistics,
+    statistics: run.statistics,
     bound: run.bound,
-    findings: Object.entries(run.figures).map(([name, value]) => [name, showText(value)]),
+    checkerStatistics: Object.entries(run.checkerStatistics).map(([name, value]) => [
+      name,
+      showText(value),
+    ]),
     answersAlone: run.answersAlone,
     forwardsAsClient: run.traced?.forwardsAsClient,
     operations: operationsOf(run),
@@ -53,7 +56,7 @@ function operationsOf({ operations, nodes }: RunRecord): ReportOperation[] {
       return {
         id: number,
         process: String(process),
-        node: it.node ?? nodeAskedBy(process, nodes),
+        node: it.node ?? nodeOfProcess(process, nodes),
         f: isFinal ? `${f} (final)` : f,
         key: key === null ? '' : showText(key),
         value: describeValue(it),
@@ -72,7 +75,7 @@ function operationsOf({ operations, nodes }: RunRecord): ReportOperation[] {
  * The node that a client process sends its requests to. Processes are assigned to nodes round-robin, including the new
  * process that replaces one whose operation had an unknown outcome.
  */
-export function nodeAskedBy(process: number, nodes: readonly string[]): string {
+export function nodeOfProcess(process: number, nodes: readonly string[]): string {
   return nodes[process % nodes.length] ?? '';
 }
 

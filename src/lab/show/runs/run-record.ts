@@ -19,11 +19,11 @@ export interface RunRecord {
   readonly title: string;
   readonly verdict: 'valid' | 'invalid' | 'unknown';
   /** The label of a valid verdict, such as "linearizable". */
-  readonly validWord: string;
+  readonly validLabel: string;
   readonly reasons: readonly string[];
   /** Warnings to show whatever the verdict is. */
   readonly warnings: readonly string[];
-  readonly facts: readonly (readonly [name: string, value: string])[];
+  readonly settings: readonly (readonly [name: string, value: string])[];
   /** The node names; empty if they are unknown. */
   readonly nodes: readonly string[];
   /** Whether clients switch nodes, so that the serving node is unknown. By default, each client uses one node. */
@@ -43,7 +43,7 @@ export interface RunRecord {
   };
   readonly bound: AvailabilityBound | null;
   /** The statistics of the workload's checker, by name. */
-  readonly figures: { readonly [name: string]: Json };
+  readonly checkerStatistics: { readonly [name: string]: Json };
   /** Whether the workload's guarantees allow a node to answer without asking others. */
   readonly answersAlone: AnswersAlone;
   /** The result of the checker; null when it did not run. */

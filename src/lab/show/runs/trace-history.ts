@@ -10,7 +10,7 @@ export class TraceHistory {
   readonly #nodeCount: number;
   readonly #concurrency: number;
   readonly #events: ClientEvent[] = [];
-  readonly #open = new Map<number, { readonly client: string; readonly asked: ClientEvent }>();
+  readonly #open = new Map<number, { readonly client: string; readonly invocation: ClientEvent }>();
   /** The current process number of each client. */
   readonly #processes = new Map<string, number>();
 
@@ -29,7 +29,7 @@ export class TraceHistory {
     return this.#events;
   }
 
-  note(event: TraceEvent): void {
+  record(event: TraceEvent): void {
     const time = Math.round(event.timeMs * 1e6);
     if (event.kind === 'invoke') {
       const { f, key, value, client, final } = event;
@@ -38,18 +38,18 @@ export class TraceHistory {
       this.#processes.set(client, process);
       const phase = final === undefined ? {} : { final };
       const invocation = { time, process, type: 'invoke', f, key, value, ...phase } as ClientEvent;
-      this.#open.set(event.operation, { client, asked: invocation });
+      this.#open.set(event.operation, { client, invocation });
       this.#events.push(invocation);
     } else if (event.kind === 'complete') {
       const open = this.#open.get(event.operation);
       if (open === undefined) return;
       this.#open.delete(event.operation);
-      const { process, f, key } = open.asked;
+      const { process, f, key } = open.invocation;
       const { type } = event;
-      const value = type === 'ok' ? (event.value as Json) : open.asked.value;
+      const value = type === 'ok' ? (event.value as Json) : open.invocation.value;
       // After an operation with an unknown outcome, the client continues as another process.
       if (type === 'info') this.#processes.set(open.client, process + this.#concurrency);
-      const phase = open.asked.final === undefined ? {} : { final: open.asked.final };
+      const phase = open.invocation.final === undefined ? {} : { final: open.invocation.final };
       const completion = { time, process, type, f, key, value, ...phase };
       this.#events.push(type === 'ok' ? completion : { ...completion, error: event.error as Json });
     }

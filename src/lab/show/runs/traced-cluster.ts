@@ -5,24 +5,24 @@
 
 import { noGraphs } from '../../../observe/pages/cluster/graphs.ts';
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
-import type { Sentence } from '../../../observe/pages/cluster/story.ts';
+import type { ClusterEvent } from '../../../observe/pages/cluster/story.ts';
 import { sampleIntervalMs } from '../../../observe/samples/sample.ts';
 import type { FaultTraceEvent, TraceEvent } from '../../../observe/trace/format.ts';
 import type { RecordedMessage } from '../../check/wire/journal.ts';
 import { WireMonitor } from '../../check/wire/wire-monitor.ts';
-import { inferenceNote, inferredStory, violationSentence } from './inferred-story.ts';
+import { inferenceNote, narrateInferredStates, narrateViolation } from './inferred-story.ts';
 import { LinkTraffic } from './link-traffic.ts';
 import { ManualRequests } from './manual-requests.ts';
 
 /** The maximum cluster size for which the cluster view is drawn. The number of links grows quadratically. */
 export const maxDrawnNodes = 50;
 
-const foreignNote =
+const unknownFormatNote =
   'To see roles, terms and logs, and to have Raft’s invariants checked, make the nodes use the wire format in docs/learn/course/wire.md.';
 
 /** The result of checking Raft's invariants on the messages of a run. */
 export interface InvariantResult {
-  readonly violations: readonly Sentence[];
+  readonly violations: readonly ClusterEvent[];
   /** Warnings that invariant checking stopped early, or that nodes lost their state in a restart. */
   readonly warnings: readonly string[];
 }
@@ -40,9 +40,9 @@ export class TracedCluster {
     number,
     { from: string; to: string; line: RecordedMessage | null }
   >();
-  readonly #latencyChanges: Sentence[] = [];
+  readonly #latencyChanges: ClusterEvent[] = [];
   readonly #killed = new Set<string>();
-  readonly #restarts: Sentence[] = [];
+  readonly #restarts: ClusterEvent[] = [];
 
   constructor(nodes: readonly string[]) {
     this.#nodes = nodes;
@@ -51,11 +51,11 @@ export class TracedCluster {
   }
 
   /** Updates the inferred cluster state from a trace event. Events must be passed in time order. */
-  note(event: TraceEvent): void {
+  record(event: TraceEvent): void {
     const atMs = Math.max(0, Math.round(event.timeMs));
     const { nodes } = this.#monitor;
-    this.requests.note(event);
-    this.#noteForwarding(event);
+    this.requests.record(event);
+    this.#detectForwarding(event);
     if (event.kind === 'send' && nodes.has(event.from) && nodes.has(event.to)) {
       const { id, from, to, body } = event;
       this.#inFlight.set(id, {
@@ -68,8 +68,8 @@ export class TracedCluster {
       // trace after the kill, but never after this point.
       if (this.#killed.delete(event.to)) this.#monitor.crashed(atMs, event.to);
     } else if (event.kind === 'receive' || event.kind === 'lose') {
-      this.#noteArrival(atMs, event.id, event.kind === 'receive');
-    } else if (event.kind === 'fault') this.#noteFault(atMs, event);
+      this.#recordArrival(atMs, event.id, event.kind === 'receive');
+    } else if (event.kind === 'fault') this.#recordFault(atMs, event);
     this.advance(atMs);
   }
 
@@ -88,8 +88,8 @@ export class TracedCluster {
   }
 
   /** Entries for the page's event list that describe the user's requests and latency changes. */
-  get userStory(): Sentence[] {
-    return [...this.requests.story, ...this.#latencyChanges];
+  get userNarration(): ClusterEvent[] {
+    return [...this.requests.narration, ...this.#latencyChanges];
   }
 
   /**
@@ -97,14 +97,14 @@ export class TracedCluster {
    */
   get history(): ClusterHistory {
     const common = { nodes: this.#nodes, links: this.#traffic.states, graphs: noGraphs };
-    const story = [...this.userStory, ...this.#restarts];
+    const story = [...this.userNarration, ...this.#restarts];
     if (!this.hasStates)
-      return { ...common, states: this.#nodes.map(() => []), story, note: foreignNote };
+      return { ...common, states: this.#nodes.map(() => []), story, note: unknownFormatNote };
     const { nodes } = this.#monitor;
     return {
       ...common,
       states: [...nodes.values()].map(({ states }) => states),
-      story: [...story, ...inferredStory(nodes), ...this.#violations()],
+      story: [...story, ...narrateInferredStates(nodes), ...this.#violations()],
       note: inferenceNote,
     };
   }
@@ -127,10 +127,10 @@ export class TracedCluster {
     return { violations: this.#violations(), warnings };
   }
 
-  #violations(): Sentence[] {
+  #violations(): ClusterEvent[] {
     const inFlight = new Set<unknown>([...this.#inFlight.values()].map(({ line }) => line));
     return this.#monitor.violations.map(({ evidence, ...violation }) =>
-      violationSentence({
+      narrateViolation({
         ...violation,
         // Without an arrival time, a message in flight would be described as lost.
         evidence: [...new Set(evidence)].map((it) =>
@@ -140,14 +140,14 @@ export class TracedCluster {
     );
   }
 
-  #noteForwarding(event: TraceEvent): void {
+  #detectForwarding(event: TraceEvent): void {
     if (event.kind === 'invoke') this.#nodesByClient.set(event.client, event.node);
     if (event.kind !== 'send') return;
     const ownNode = this.#nodesByClient.get(event.from);
     this.forwardsAsClient ||= ownNode !== undefined && ownNode !== event.to;
   }
 
-  #noteArrival(atMs: number, id: number, isDelivered: boolean): void {
+  #recordArrival(atMs: number, id: number, isDelivered: boolean): void {
     const message = this.#inFlight.get(id);
     if (message === undefined) return;
     this.#inFlight.delete(id);
@@ -155,7 +155,7 @@ export class TracedCluster {
     if (isDelivered && message.line !== null) this.#monitor.arrived(atMs, message.line);
   }
 
-  #noteFault(atMs: number, { fault, phase, nodes, text }: FaultTraceEvent): void {
+  #recordFault(atMs: number, { fault, phase, nodes, text }: FaultTraceEvent): void {
     if (fault === 'latency') {
       this.#latencyChanges.push({
         atMs,

@@ -20,10 +20,14 @@ const counterexample = { label: 'counterexample', href: 'counterexample.html' };
 /** Writes the run's HTML pages to `directory` and returns their file names. Deletes pages that no longer apply. */
 export function writeRunPages(directory: string, run: RunRecord): string[] {
   const hasDiagram = run.trace !== null;
-  const isBad = run.checked?.verdict === 'invalid';
-  const place = hasDiagram ? diagram.href : null;
-  const pages = [report, ...(hasDiagram ? [diagram] : []), ...(isBad ? [counterexample] : [])];
-  const others = (own: { readonly href: string }) => pages.filter((it) => it.href !== own.href);
+  const hasCounterexample = run.checked?.verdict === 'invalid';
+  const diagramUrl = hasDiagram ? diagram.href : null;
+  const pages = [
+    report,
+    ...(hasDiagram ? [diagram] : []),
+    ...(hasCounterexample ? [counterexample] : []),
+  ];
+  const others = (page: { readonly href: string }) => pages.filter((it) => it.href !== page.href);
 
   const write = (name: string, html: string | null): void => {
     const file = join(directory, name);
@@ -33,7 +37,7 @@ export function writeRunPages(directory: string, run: RunRecord): string[] {
   const { title, trace } = run;
   const links = others(diagram);
   write(diagram.href, trace === null ? null : renderDiagram({ ...trace, title, links }));
-  const reported = reportInput(run, others(report), place);
+  const reported = reportInput(run, others(report), diagramUrl);
   write(report.href, renderReport(reported));
   // The report's event list links to the Raft guide, so write the guide next to the report.
   if (reported.cluster !== undefined) write('guide.html', renderGuide());
@@ -42,7 +46,7 @@ export function writeRunPages(directory: string, run: RunRecord): string[] {
   const input =
     checked === null
       ? null
-      : counterexampleInput({ ...run, nodes, checked }, others(counterexample), place);
+      : counterexampleInput({ ...run, nodes, checked }, others(counterexample), diagramUrl);
   write(counterexample.href, input === null ? null : renderCounterexample(input));
   return pages.map(({ href }) => href);
 }

@@ -27,13 +27,16 @@ export type AbstractCore = Omit<RaftState<number>, 'settings'>;
 export function abstractCore(view: RaftView): unknown {
   const { settings, durability, snapshots, ...rest } = view;
   const { min } = settings.electionTimeoutTicks;
-  const done = (durability.inFlight[0]?.token ?? durability.nextToken) - 1;
+  const tokenOffset = (durability.inFlight[0]?.token ?? durability.nextToken) - 1;
   return {
     ...rest,
     durability: {
       ...durability,
-      nextToken: durability.nextToken - done,
-      inFlight: durability.inFlight.map((write) => ({ ...write, token: write.token - done })),
+      nextToken: durability.nextToken - tokenOffset,
+      inFlight: durability.inFlight.map((write) => ({
+        ...write,
+        token: write.token - tokenOffset,
+      })),
     },
     snapshots: { ...snapshots, bytesSince: 0 },
     role: abstractRole(view.role),
@@ -128,9 +131,9 @@ export function expireTransfer(core: AbstractCore, settings: Settings): void {
 }
 
 /** Numbers the tokens of pending writes from 1, as `abstractCore` does. */
-export function renumbered<Write extends { readonly token: number }>(
+export function renumberTokens<Write extends { readonly token: number }>(
   writes: readonly Write[],
 ): readonly Write[] {
-  const done = (writes[0]?.token ?? 1) - 1;
-  return writes.map((write) => ({ ...write, token: asWriteToken(write.token - done) }));
+  const tokenOffset = (writes[0]?.token ?? 1) - 1;
+  return writes.map((write) => ({ ...write, token: asWriteToken(write.token - tokenOffset) }));
 }

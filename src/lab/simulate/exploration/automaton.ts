@@ -4,23 +4,23 @@
  */
 
 import type { Membership, NodeId } from '../../../raft/index.ts';
-import { canonical, Interner, type Renaming } from './canonical.ts';
-import { lastOnDisk } from './disk.ts';
-import { type LogFacts, logFacts } from './entry-key.ts';
-import type { LocalInput, SmallMessage } from './local-input.ts';
-import { type NodeEvent, type NodeMemory, stepNode, textOf } from './node.ts';
+import { canonicalize, Interner, type Renaming } from './canonical.ts';
+import { lastIndexOnDisk } from './disk.ts';
+import { type LogSummary, summarizeLog } from './entry-key.ts';
+import type { LocalInput, ModelMessage } from './local-input.ts';
+import { type NodeEvent, type NodeState, serializeNodeState, stepNode } from './node.ts';
 import type { World } from './world.ts';
 
 /** The parts of a node's state that are needed to check the invariants and to list the possible next actions. */
-export interface NodeFacts {
+export interface NodeSummary {
   readonly id: NodeId;
-  readonly role: NodeMemory['core']['role']['kind'];
+  readonly role: NodeState['core']['role']['kind'];
   readonly term: number;
   readonly votedFor: NodeId | null;
   readonly commitIndex: number;
-  readonly log: LogFacts;
+  readonly log: LogSummary;
   readonly membership: Membership;
-  readonly disk: LogFacts;
+  readonly disk: LogSummary;
   readonly diskEnd: number;
   readonly diskTerm: number;
   readonly diskVote: NodeId | null;
@@ -28,7 +28,7 @@ export interface NodeFacts {
   readonly writesInFlight: number;
   readonly isTransferring: boolean;
   readonly isTakingSnapshot: boolean;
-  /** An interned ID, which is the same for two `NodeFacts` if and only if all their other fields are equal. */
+  /** An interned ID, which is the same for two `NodeSummary` if and only if all their other fields are equal. */
   readonly number: number;
 }
 
@@ -51,8 +51,8 @@ export class Automaton {
   readonly #nodeStates = new Interner();
   readonly #inputs = new Interner();
   readonly #receivers: (NodeId | undefined)[] = [];
-  readonly #facts: (NodeFacts | undefined)[] = [];
-  readonly #factNumbers = new Interner();
+  readonly #summaries: (NodeSummary | undefined)[] = [];
+  readonly #summaryNumbers = new Interner();
   readonly #steps = new Map<number, LocalStep>();
   readonly #renamedNodeStates: number[][];
   readonly #renamedInputs: number[][];
@@ -66,12 +66,12 @@ export class Automaton {
   }
 
   /** The number of distinct node states (`nodeStates`) and of cached transitions (`steps`). */
-  get size(): { readonly memories: number; readonly steps: number } {
-    return { memories: this.#nodeStates.size, steps: this.#steps.size };
+  get size(): { readonly nodeStates: number; readonly steps: number } {
+    return { nodeStates: this.#nodeStates.size, steps: this.#steps.size };
   }
 
-  add(memory: NodeMemory): number {
-    return this.#nodeStates.numberOf(textOf(memory));
+  add(nodeState: NodeState): number {
+    return this.#nodeStates.numberOf(serializeNodeState(nodeState));
   }
 
   addInput(input: LocalInput): number {
@@ -80,15 +80,15 @@ export class Automaton {
     return number;
   }
 
-  memoryOf(node: number): NodeMemory {
-    return JSON.parse(this.#nodeStates.textOf(node)) as NodeMemory;
+  nodeStateOf(node: number): NodeState {
+    return JSON.parse(this.#nodeStates.textOf(node)) as NodeState;
   }
 
   inputOf(input: number): LocalInput {
     return JSON.parse(this.#inputs.textOf(input)) as LocalInput;
   }
 
-  messageOf(input: number): SmallMessage {
+  messageOf(input: number): ModelMessage {
     const arrival = this.inputOf(input);
     if (arrival.kind !== 'receive') throw new TypeError('the input is not a message');
     return arrival.message;
@@ -103,14 +103,14 @@ export class Automaton {
     return receiver;
   }
 
-  factsOf(node: number): NodeFacts {
-    let facts = this.#facts[node];
-    if (facts === undefined) {
-      const gathered = gatherFacts(this.memoryOf(node));
-      facts = { ...gathered, number: this.#factNumbers.numberOf(JSON.stringify(gathered)) };
-      this.#facts[node] = facts;
+  summaryOf(node: number): NodeSummary {
+    let summary = this.#summaries[node];
+    if (summary === undefined) {
+      const fields = summarizeNode(this.nodeStateOf(node));
+      summary = { ...fields, number: this.#summaryNumbers.numberOf(JSON.stringify(fields)) };
+      this.#summaries[node] = summary;
     }
-    return facts;
+    return summary;
   }
 
   step(node: number, input: number): LocalStep {
@@ -125,14 +125,14 @@ export class Automaton {
 
   #execute(node: number, input: number): LocalStep {
     try {
-      const { memory, sent, events } = stepNode(
+      const { nodeState, sent, events } = stepNode(
         this.#world,
-        this.memoryOf(node),
+        this.nodeStateOf(node),
         this.inputOf(input),
       );
       return {
         kind: 'done',
-        node: this.add(memory),
+        node: this.add(nodeState),
         sent: sent.map((message) => this.addInput({ kind: 'receive', message })),
         events,
       };
@@ -160,7 +160,7 @@ export class Automaton {
 
 function renamedNumber(
   tables: readonly number[][],
-  numbering: Interner,
+  interner: Interner,
   renamings: readonly Renaming[],
   number: number,
   renaming: number,
@@ -171,14 +171,14 @@ function renamedNumber(
     throw new RangeError('unknown permutation of node IDs');
   let renamed = table[number];
   if (renamed === undefined) {
-    const value = canonical(JSON.parse(numbering.textOf(number)), map);
-    renamed = numbering.numberOf(JSON.stringify(value));
+    const value = canonicalize(JSON.parse(interner.textOf(number)), map);
+    renamed = interner.numberOf(JSON.stringify(value));
     table[number] = renamed;
   }
   return renamed;
 }
 
-function gatherFacts({ core, disk, writes }: NodeMemory): Omit<NodeFacts, 'number'> {
+function summarizeNode({ core, disk, writes }: NodeState): Omit<NodeSummary, 'number'> {
   const { id, role, currentTerm, commitIndex, log, memberships } = core;
   const inEffect = memberships.at(-1)?.membership;
   return {
@@ -187,10 +187,10 @@ function gatherFacts({ core, disk, writes }: NodeMemory): Omit<NodeFacts, 'numbe
     term: currentTerm,
     votedFor: core.votedFor,
     commitIndex,
-    log: logFacts(log.baseIndex, log.entries),
-    membership: canonical(inEffect, null) as Membership,
-    disk: logFacts((disk.entries[0]?.index ?? 1) - 1, disk.entries),
-    diskEnd: lastOnDisk(disk),
+    log: summarizeLog(log.baseIndex, log.entries),
+    membership: canonicalize(inEffect, null) as Membership,
+    disk: summarizeLog((disk.entries[0]?.index ?? 1) - 1, disk.entries),
+    diskEnd: lastIndexOnDisk(disk),
     diskTerm: disk.hardState.currentTerm,
     diskVote: disk.hardState.votedFor,
     snapshotIndex: disk.snapshot?.index ?? 0,

@@ -12,7 +12,7 @@ import type { NodeId } from '../../../raft/index.ts';
 export type Renaming = ReadonlyMap<string, string>;
 
 /** The names of fields that hold an unordered list of node IDs. */
-const setsOfNodes: ReadonlySet<string> = new Set([
+const nodeSetFields: ReadonlySet<string> = new Set([
   'voters',
   'outgoing',
   'learners',
@@ -21,20 +21,20 @@ const setsOfNodes: ReadonlySet<string> = new Set([
 ]);
 
 /** The names of fields that hold a list with one record per peer. */
-const recordsByPeer: ReadonlySet<string> = new Set(['progress', 'catchUps', 'matchHints']);
+const perPeerFields: ReadonlySet<string> = new Set(['progress', 'catchUps', 'matchHints']);
 
 /** Returns a deep copy of `value` in which node IDs are renamed and unordered lists are sorted. */
-export function canonical(value: unknown, renaming: Renaming | null, name = ''): unknown {
+export function canonicalize(value: unknown, renaming: Renaming | null, name = ''): unknown {
   if (typeof value === 'string') return renaming?.get(value) ?? value;
   if (typeof value !== 'object' || value === null) return value;
   if (!Array.isArray(value)) {
     const copy: { [key: string]: unknown } = {};
-    for (const [key, part] of Object.entries(value)) copy[key] = canonical(part, renaming, key);
+    for (const [key, part] of Object.entries(value)) copy[key] = canonicalize(part, renaming, key);
     return copy;
   }
-  const items = value.map((item) => canonical(item, renaming));
-  if (setsOfNodes.has(name)) return items.sort();
-  if (recordsByPeer.has(name)) return (items as { peer: string }[]).sort(byPeer);
+  const items = value.map((item) => canonicalize(item, renaming));
+  if (nodeSetFields.has(name)) return items.sort();
+  if (perPeerFields.has(name)) return (items as { peer: string }[]).sort(byPeer);
   return items;
 }
 

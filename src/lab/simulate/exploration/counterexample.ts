@@ -1,9 +1,9 @@
 /** Describes the path to a violation: each action, and the state of its node afterwards. */
 
 import type { Entry } from '../../../raft/index.ts';
-import type { NodeFacts } from './automaton.ts';
-import { type EntryKey, entryKey, type LogFacts } from './entry-key.ts';
-import type { LocalInput, SmallMessage } from './local-input.ts';
+import type { NodeSummary } from './automaton.ts';
+import { type EntryKey, entryKey, type LogSummary } from './entry-key.ts';
+import type { LocalInput, ModelMessage } from './local-input.ts';
 import type { Action, StateSpace } from './space.ts';
 
 export interface Counterexample {
@@ -12,7 +12,7 @@ export interface Counterexample {
   /** A description of the invariant violation at the end of the path. */
   readonly end: string;
   /** A description of each node's initial state. */
-  readonly beginning: readonly string[];
+  readonly initialStates: readonly string[];
 }
 
 /** @param path the actions from the initial state up to, but excluding, the action that violates `rule` */
@@ -24,29 +24,31 @@ export function describeCounterexample(
   const steps: string[] = [];
   let row = space.initial;
   for (const action of path) {
-    const step = space.take(row, action);
+    const step = space.apply(row, action);
     if (step.kind !== 'to')
       throw new Error('invalid counterexample path: a step has no successor state');
     row = step.row;
-    steps.push(`${describe(space, action)} -> ${describeNode(space.factsOf(row)[action.place])}`);
+    steps.push(
+      `${describeAction(space, action)} -> ${describeNode(space.summariesOf(row)[action.nodeIndex])}`,
+    );
   }
   let end = rule;
   for (const action of space.actionsOf(row)) {
-    const step = space.take(row, action);
+    const step = space.apply(row, action);
     if (step.kind !== 'broken' || step.rule !== rule) continue;
-    steps.push(describe(space, action));
+    steps.push(describeAction(space, action));
     end = step.detail;
     break;
   }
-  return { beginning: space.factsOf(space.initial).map(describeNode), steps, end };
+  return { initialStates: space.summariesOf(space.initial).map(describeNode), steps, end };
 }
 
-function describe(space: StateSpace, { place, input, spends }: Action): string {
-  const id = space.world.nodes[place]?.id ?? '?';
-  const taken = space.automaton.inputOf(input);
-  if (taken.kind !== 'receive') return `${id} ${describeInput(taken)}`;
-  const again = spends === 'duplicates' ? ', which stays in flight,' : '';
-  return `${id} receives${again} ${describeMessage(taken.message)}`;
+function describeAction(space: StateSpace, { nodeIndex, input, budget }: Action): string {
+  const id = space.world.nodes[nodeIndex]?.id ?? '?';
+  const localInput = space.automaton.inputOf(input);
+  if (localInput.kind !== 'receive') return `${id} ${describeInput(localInput)}`;
+  const again = budget === 'duplicates' ? ', which stays in flight,' : '';
+  return `${id} receives${again} ${describeMessage(localInput.message)}`;
 }
 
 function describeInput(input: Exclude<LocalInput, { readonly kind: 'receive' }>): string {
@@ -77,7 +79,7 @@ function describeInput(input: Exclude<LocalInput, { readonly kind: 'receive' }>)
 }
 
 /** Formats a message as its kind, sender, term and other fields, omitting fields that are constant in a model. */
-function describeMessage(message: SmallMessage): string {
+function describeMessage(message: ModelMessage): string {
   const { kind, from, to: _to, term, ...rest } = message;
   const parts = Object.entries(rest).map(([name, value]) => {
     if (name === 'entries') return describeEntries(value as readonly Entry<number>[]);
@@ -91,9 +93,9 @@ function describeEntries(entries: readonly Entry<number>[]): string {
   return `entries [${entries.map((entry) => describeEntry(entryKey(entry))).join(' ')}]`;
 }
 
-export function describeNode(facts: NodeFacts | undefined): string {
-  if (facts === undefined) return '';
-  const { id, role, term, votedFor, commitIndex, log, disk, diskTerm } = facts;
+export function describeNode(summary: NodeSummary | undefined): string {
+  if (summary === undefined) return '';
+  const { id, role, term, votedFor, commitIndex, log, disk, diskTerm } = summary;
   const isOnDisk = JSON.stringify(log.codes) === JSON.stringify(disk.codes) && diskTerm === term;
   const onDisk = isOnDisk ? '' : `, on disk term ${diskTerm} log ${describeLog(disk)}`;
   const vote = votedFor === null ? '' : ` vote ${votedFor}`;
@@ -101,7 +103,7 @@ export function describeNode(facts: NodeFacts | undefined): string {
   return `${id}: ${inMemory}${onDisk}`;
 }
 
-function describeLog({ base, keys }: LogFacts): string {
+function describeLog({ base, keys }: LogSummary): string {
   const entries = keys.map(describeEntry).join(' ');
   return `[${base > 0 ? `..${base} ` : ''}${entries}]`;
 }

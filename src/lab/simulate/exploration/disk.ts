@@ -16,7 +16,7 @@ export interface Disk {
 export const noBytes = [] as unknown as Uint8Array;
 
 /** A mutable copy of a node's disk, used while the node executes one step. */
-export class OpenDisk extends DrivenDisk<number> {
+export class MutableDisk extends DrivenDisk<number> {
   constructor({ hardState, snapshot, entries }: Disk, writes: readonly Persist[]) {
     super();
     this.hardState = hardState;
@@ -37,6 +37,6 @@ export class OpenDisk extends DrivenDisk<number> {
   }
 }
 
-export function lastOnDisk(disk: Disk): number {
+export function lastIndexOnDisk(disk: Disk): number {
   return disk.entries.at(-1)?.index ?? disk.snapshot?.index ?? 0;
 }

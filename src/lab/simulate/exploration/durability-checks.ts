@@ -5,11 +5,11 @@
  */
 
 import type { Message, RaftView } from '../../../raft/index.ts';
-import { type Disk, lastOnDisk } from './disk.ts';
-import { firstDifference, logFacts } from './entry-key.ts';
+import { type Disk, lastIndexOnDisk } from './disk.ts';
+import { firstDifference, summarizeLog } from './entry-key.ts';
 
 /** Thrown when the model checker finds an invariant violation. The message names the invariant and gives details. */
-export class BrokenRule extends Error {
+export class ViolationError extends Error {
   override readonly name: string = 'ViolationError';
   readonly rule: string;
 
@@ -30,14 +30,14 @@ export function checkSentMessage(
   message: Message<number>,
   view: RaftView,
   disk: Disk,
-  promised: SentVote | null,
+  sentVote: SentVote | null,
 ): SentVote | null {
   const { term, from } = message;
   const { currentTerm } = disk.hardState;
   switch (message.kind) {
     case 'voteResponse':
-      if (!message.granted) return promised;
-      checkVote({ term, candidate: message.to }, from, disk, promised);
+      if (!message.granted) return sentVote;
+      checkVote({ term, candidate: message.to }, from, disk, sentVote);
       return { term, candidate: message.to };
     case 'appendResponse':
       if (message.result.kind !== 'accepted') break;
@@ -51,35 +51,35 @@ export function checkSentMessage(
       checkAcknowledged(from, message.snapshotIndex, term, view, disk);
       break;
     default:
-      return promised;
+      return sentVote;
   }
   if (currentTerm < term) {
-    throw new BrokenRule(
+    throw new ViolationError(
       'the term is persisted before the node responds in that term',
       `${from} responds in term ${term}, but its disk has term ${currentTerm}`,
     );
   }
-  return promised;
+  return sentVote;
 }
 
-function checkVote(vote: SentVote, from: string, disk: Disk, promised: SentVote | null): void {
+function checkVote(vote: SentVote, from: string, disk: Disk, sentVote: SentVote | null): void {
   const { term, candidate } = vote;
   const { currentTerm, votedFor } = disk.hardState;
-  if (promised?.term === term && promised.candidate !== candidate) {
-    throw new BrokenRule(
+  if (sentVote?.term === term && sentVote.candidate !== candidate) {
+    throw new ViolationError(
       'one vote per term',
-      `${from} votes for ${promised.candidate} and for ${candidate} in term ${term}`,
+      `${from} votes for ${sentVote.candidate} and for ${candidate} in term ${term}`,
     );
   }
   if (currentTerm < term || (currentTerm === term && votedFor !== candidate)) {
-    throw new BrokenRule(
+    throw new ViolationError(
       'a vote is persisted before it is sent',
-      `${from} votes for ${candidate} in term ${term}; ${onDisk(disk)}`,
+      `${from} votes for ${candidate} in term ${term}; ${describeHardState(disk)}`,
     );
   }
 }
 
-function onDisk({ hardState }: Disk): string {
+function describeHardState({ hardState }: Disk): string {
   return `its disk has ${JSON.stringify(hardState)}`;
 }
 
@@ -90,13 +90,13 @@ function checkAcknowledged(
   view: RaftView,
   disk: Disk,
 ): void {
-  const isLacking = lastOnDisk(disk) < matchIndex && disk.hardState.currentTerm <= term;
+  const isMissingEntries = lastIndexOnDisk(disk) < matchIndex && disk.hardState.currentTerm <= term;
   const difference = term === view.currentTerm ? differenceOf(view, disk, matchIndex) : null;
-  if (!isLacking && difference === null) return;
-  throw new BrokenRule(
+  if (!isMissingEntries && difference === null) return;
+  throw new ViolationError(
     'entries are durable before they are acknowledged',
-    isLacking
-      ? `${from} acknowledges index ${matchIndex}, but its log on disk ends at ${lastOnDisk(disk)}`
+    isMissingEntries
+      ? `${from} acknowledges index ${matchIndex}, but its log on disk ends at ${lastIndexOnDisk(disk)}`
       : `${from} acknowledges index ${matchIndex}, but its disk has a different entry at ${difference}`,
   );
 }
@@ -105,8 +105,8 @@ function differenceOf(view: RaftView, disk: Disk, last: number): number | null {
   const base = (disk.entries[0]?.index ?? 1) - 1;
   const { log } = view;
   return firstDifference(
-    logFacts(log.baseIndex, log.entries as Parameters<typeof logFacts>[1]),
-    logFacts(base, disk.entries),
+    summarizeLog(log.baseIndex, log.entries as Parameters<typeof summarizeLog>[1]),
+    summarizeLog(base, disk.entries),
     last,
   );
 }
@@ -116,18 +116,18 @@ export function checkDisk(view: RaftView, disk: Disk): void {
   const { durableIndex, durableHardState } = view.durability;
   const { currentTerm, votedFor } = disk.hardState;
   const difference = differenceOf(view, disk, durableIndex);
-  if (lastOnDisk(disk) < durableIndex || difference !== null) {
-    throw new BrokenRule(
+  if (lastIndexOnDisk(disk) < durableIndex || difference !== null) {
+    throw new ViolationError(
       'state that the core considers durable is on disk',
       difference === null
-        ? `${view.id} has durable index ${durableIndex}, but its disk ends at ${lastOnDisk(disk)}`
+        ? `${view.id} has durable index ${durableIndex}, but its disk ends at ${lastIndexOnDisk(disk)}`
         : `${view.id} has durable index ${durableIndex}, but its disk has a different entry at ${difference}`,
     );
   }
   if (durableHardState.currentTerm !== currentTerm || durableHardState.votedFor !== votedFor) {
-    throw new BrokenRule(
+    throw new ViolationError(
       'state that the core considers durable is on disk',
-      `${view.id} considers ${JSON.stringify(durableHardState)} durable; ${onDisk(disk)}`,
+      `${view.id} considers ${JSON.stringify(durableHardState)} durable; ${describeHardState(disk)}`,
     );
   }
 }

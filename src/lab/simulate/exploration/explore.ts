@@ -4,7 +4,7 @@
  */
 
 import { type Counterexample, describeCounterexample } from './counterexample.ts';
-import { BrokenRule } from './durability-checks.ts';
+import { ViolationError } from './durability-checks.ts';
 import { type Action, type Row, StateSpace } from './space.ts';
 import { StateSet } from './state-set.ts';
 import type { World } from './world.ts';
@@ -19,7 +19,7 @@ export interface ExplorationStats {
   /** Steps that were skipped because too many messages would be in flight. */
   readonly cuts: number;
   /** The number of distinct single-node states. `coreSteps` counts the transitions that missed the cache. */
-  readonly memories: number;
+  readonly nodeStates: number;
   readonly coreSteps: number;
 }
 
@@ -28,18 +28,18 @@ export type Verdict =
   | { readonly kind: 'complete' }
   /** The search reached the state limit without finding a violation. */
   | { readonly kind: 'bounded' }
-  | { readonly kind: 'violation'; readonly rule: string; readonly tale: Counterexample };
+  | { readonly kind: 'violation'; readonly rule: string; readonly counterexample: Counterexample };
 
 export interface Exploration {
   readonly world: World;
   readonly verdict: Verdict;
-  readonly figures: ExplorationStats;
+  readonly stats: ExplorationStats;
 }
 
 export interface Limits {
   readonly maxStates: number;
   /** Called periodically during the search. */
-  readonly onProgress?: (figures: ExplorationStats) => void;
+  readonly onProgress?: (stats: ExplorationStats) => void;
 }
 
 const statesPerReport = 50_000;
@@ -49,10 +49,14 @@ export function explore(world: World, limits: Limits): Exploration {
   try {
     space = new StateSpace(world);
   } catch (error) {
-    if (!(error instanceof BrokenRule)) throw error;
+    if (!(error instanceof ViolationError)) throw error;
     // The model's setup steps (its prelude) violated an invariant before the search began.
-    const tale = { beginning: [], steps: [], end: error.message };
-    return { world, verdict: { kind: 'violation', rule: error.rule, tale }, figures: emptyStats };
+    const counterexample = { initialStates: [], steps: [], end: error.message };
+    return {
+      world,
+      verdict: { kind: 'violation', rule: error.rule, counterexample },
+      stats: emptyStats,
+    };
   }
   return new Explorer(space, limits).run();
 }
@@ -62,7 +66,7 @@ const emptyStats: ExplorationStats = {
   transitions: 0,
   depth: 0,
   cuts: 0,
-  memories: 0,
+  nodeStates: 0,
   coreSteps: 0,
 };
 
@@ -89,15 +93,15 @@ class Explorer {
         layerEnd = this.#states.size;
       }
       const verdict = this.#expand(index);
-      if (verdict !== null) return { world, verdict, figures: this.#stats() };
+      if (verdict !== null) return { world, verdict, stats: this.#stats() };
       if (this.#states.size >= this.#limits.maxStates) {
-        return { world, verdict: { kind: 'bounded' }, figures: this.#stats() };
+        return { world, verdict: { kind: 'bounded' }, stats: this.#stats() };
       }
       if (index % statesPerReport === statesPerReport - 1) {
         this.#limits.onProgress?.(this.#stats());
       }
     }
-    return { world, verdict: { kind: 'complete' }, figures: this.#stats() };
+    return { world, verdict: { kind: 'complete' }, stats: this.#stats() };
   }
 
   #expand(index: number): Verdict | null {
@@ -105,13 +109,13 @@ class Explorer {
     const row = this.#states.rowOf(index);
     for (const action of space.actionsOf(row)) {
       this.#transitions++;
-      const step = space.take(row, action);
+      const step = space.apply(row, action);
       if (step.kind === 'cut') this.#cuts++;
       else if (step.kind === 'to') this.#states.add(space.representative(step.row), index);
       else {
         const path = this.#pathTo(index);
-        const tale = describeCounterexample(space, path, step.rule);
-        return { kind: 'violation', rule: step.rule, tale };
+        const counterexample = describeCounterexample(space, path, step.rule);
+        return { kind: 'violation', rule: step.rule, counterexample };
       }
     }
     return null;
@@ -128,10 +132,10 @@ class Explorer {
     }
     const actions: Action[] = [];
     let row = this.#space.initial;
-    for (const wanted of rows) {
+    for (const target of rows) {
       for (const action of this.#space.actionsOf(row)) {
-        const step = this.#space.take(row, action);
-        if (step.kind !== 'to' || !isSame(this.#space.representative(step.row), wanted)) continue;
+        const step = this.#space.apply(row, action);
+        if (step.kind !== 'to' || !isSame(this.#space.representative(step.row), target)) continue;
         actions.push(action);
         row = step.row;
         break;
@@ -141,13 +145,13 @@ class Explorer {
   }
 
   #stats(): ExplorationStats {
-    const { memories, steps } = this.#space.automaton.size;
+    const { nodeStates, steps } = this.#space.automaton.size;
     return {
       states: this.#states.size,
       transitions: this.#transitions,
       depth: this.#depth,
       cuts: this.#cuts,
-      memories,
+      nodeStates,
       coreSteps: steps,
     };
   }

@@ -27,7 +27,7 @@ export type LocalAction =
       readonly learners: readonly NodeId[];
     };
 
-export type LocalInput = LocalAction | { readonly kind: 'receive'; readonly message: SmallMessage };
+export type LocalInput = LocalAction | { readonly kind: 'receive'; readonly message: ModelMessage };
 
 /** A Raft message in a model. Snapshot data is omitted, because it never varies. */
-export type SmallMessage = Message<number>;
+export type ModelMessage = Message<number>;

@@ -21,16 +21,16 @@ import {
   expireContacts,
   expireElectionTimer,
   expireTransfer,
-  renumbered,
+  renumberTokens,
 } from './abstraction.ts';
-import { canonical } from './canonical.ts';
-import { type Disk, noBytes, OpenDisk, type Persist } from './disk.ts';
-import { BrokenRule, checkDisk, checkSentMessage, type SentVote } from './durability-checks.ts';
+import { canonicalize } from './canonical.ts';
+import { type Disk, MutableDisk, noBytes, type Persist } from './disk.ts';
+import { checkDisk, checkSentMessage, type SentVote, ViolationError } from './durability-checks.ts';
 import { type EntryKey, entryKey } from './entry-key.ts';
-import type { LocalInput, SmallMessage } from './local-input.ts';
+import type { LocalInput, ModelMessage } from './local-input.ts';
 import type { NodeStart, World } from './world.ts';
 
-export interface NodeMemory {
+export interface NodeState {
   readonly core: AbstractCore;
   readonly disk: Disk;
   /** The pending disk writes, oldest first. */
@@ -49,12 +49,12 @@ export type NodeEvent =
   | { readonly kind: 'refused'; readonly request: number; readonly isDefinite: boolean };
 
 export interface Outcome {
-  readonly memory: NodeMemory;
-  readonly sent: readonly SmallMessage[];
+  readonly nodeState: NodeState;
+  readonly sent: readonly ModelMessage[];
   readonly events: readonly NodeEvent[];
 }
 
-export function startNode(world: World, start: NodeStart): NodeMemory {
+export function startNode(world: World, start: NodeStart): NodeState {
   const hardState = { currentTerm: start.term, votedFor: start.votedFor } as Disk['hardState'];
   const entries = start.log.map((term, offset) => ({
     kind: 'command',
@@ -72,7 +72,7 @@ function restart(
   disk: Disk,
   promised: SentVote | null,
   incarnation: number,
-): NodeMemory {
+): NodeState {
   const raft = Raft.create<number>({
     id,
     membership: { voters: world.voters, outgoing: [], learners: world.learners },
@@ -91,21 +91,21 @@ function restart(
 /**
  * Applies one input to a node, and returns its new state, the messages it sent and its events.
  *
- * @throws BrokenRule if the node sends a message before it has persisted the state that the message reports
+ * @throws ViolationError if the node sends a message before it has persisted the state that the message reports
  * @throws InvariantViolation when the core finds one of its own invariants broken
  */
-export function stepNode(world: World, memory: NodeMemory, input: LocalInput): Outcome {
-  const { core, disk, promised, incarnation } = memory;
+export function stepNode(world: World, nodeState: NodeState, input: LocalInput): Outcome {
+  const { core, disk, promised, incarnation } = nodeState;
   if (input.kind === 'crash') {
     const nextIncarnation = world.budgets.reads > 0 ? incarnation + 1 : incarnation;
     return {
-      memory: restart(world, core.id, disk, promised, nextIncarnation),
+      nodeState: restart(world, core.id, disk, promised, nextIncarnation),
       sent: [],
       events: [],
     };
   }
-  const run = new NodeRun(world, memory, input.kind);
-  run.take(input);
+  const run = new NodeRun(world, nodeState, input.kind);
+  run.apply(input);
   return run.outcome();
 }
 
@@ -113,20 +113,20 @@ class NodeRun {
   readonly #world: World;
   readonly #raft: Raft<number>;
   readonly #incarnation: number;
-  readonly #isInstant: boolean;
-  readonly #disk: OpenDisk;
+  readonly #hasInstantDisk: boolean;
+  readonly #disk: MutableDisk;
   readonly #driver: Driver<number>;
-  #promised: SentVote | null;
-  readonly #sent: SmallMessage[] = [];
+  #sentVote: SentVote | null;
+  readonly #sent: ModelMessage[] = [];
   readonly #events: NodeEvent[] = [];
 
-  constructor(world: World, memory: NodeMemory, kind: LocalInput['kind']) {
-    const { core, disk, writes, promised, incarnation } = memory;
+  constructor(world: World, nodeState: NodeState, kind: LocalInput['kind']) {
+    const { core, disk, writes, promised, incarnation } = nodeState;
     this.#world = world;
-    this.#disk = new OpenDisk(disk, writes);
-    this.#promised = promised;
+    this.#disk = new MutableDisk(disk, writes);
+    this.#sentVote = promised;
     this.#incarnation = incarnation;
-    this.#isInstant = !world.slowDisks.includes(core.id);
+    this.#hasInstantDisk = !world.slowDisks.includes(core.id);
     if (kind === 'timeout') expireElectionTimer(core);
     if (kind === 'timeout') expireContacts(core, world.settings);
     if (kind === 'resend') expireAppends(core, world.settings);
@@ -141,12 +141,12 @@ class NodeRun {
       drain: () => this.#raft.drain(),
       isInstant: (work) => work === 'readSnapshot',
       send: (message) => this.#send(message),
-      onEffect: (effect) => this.#note(effect),
+      onEffect: (effect) => this.#recordEffect(effect),
       snapshot: () => noBytes,
     });
   }
 
-  take(input: Exclude<LocalInput, { readonly kind: 'crash' }>): void {
+  apply(input: Exclude<LocalInput, { readonly kind: 'crash' }>): void {
     if (input.kind === 'sync') this.#driver.sync();
     else if (input.kind === 'saveSnapshot') this.#driver.save();
     else this.#raft.step(inputOf(input));
@@ -171,11 +171,11 @@ class NodeRun {
   #settle(): void {
     for (let round = 0; this.#driver.drainOnce(); round++) {
       if (round === 10_000) throw new Error(`${this.#raft.view.id} keeps producing effects`);
-      while (this.#isInstant && this.#disk.pending.length > 0) this.#driver.sync();
+      while (this.#hasInstantDisk && this.#disk.pending.length > 0) this.#driver.sync();
     }
   }
 
-  #note(effect: Effect<number>): void {
+  #recordEffect(effect: Effect<number>): void {
     switch (effect.kind) {
       case 'apply':
         for (const entry of effect.entries) {
@@ -196,20 +196,20 @@ class NodeRun {
         return;
       }
       case 'halt':
-        throw new BrokenRule('no node halts', effect.reason);
+        throw new ViolationError('no node halts', effect.reason);
       default:
         return;
     }
   }
 
-  #send(message: SmallMessage): void {
+  #send(message: ModelMessage): void {
     const isPreVote = message.kind === 'preVoteRequest' || message.kind === 'preVoteResponse';
     if (isPreVote && this.#world.preVotes === 'granted') return;
-    this.#promised = checkSentMessage(
+    this.#sentVote = checkSentMessage(
       message,
       this.#raft.view,
       this.#disk.contents,
-      this.#promised,
+      this.#sentVote,
     );
     if (this.#world.nodes.some(({ id }) => id === message.to)) {
       this.#sent.push(message.kind === 'snapshotRequest' ? { ...message, data: noBytes } : message);
@@ -221,16 +221,16 @@ class NodeRun {
     const disk = this.#disk.contents;
     checkDisk(view, disk);
     const { hardState } = disk;
-    const isKept = this.#promised !== null && this.#promised.term >= hardState.currentTerm;
+    const isCurrentVote = this.#sentVote !== null && this.#sentVote.term >= hardState.currentTerm;
     const isOnDisk =
-      hardState.currentTerm === this.#promised?.term &&
-      hardState.votedFor === this.#promised?.candidate;
+      hardState.currentTerm === this.#sentVote?.term &&
+      hardState.votedFor === this.#sentVote?.candidate;
     return {
-      memory: {
+      nodeState: {
         core: abstractCore(view) as AbstractCore,
         disk,
-        writes: renumbered(this.#disk.pending.map(withoutBytes)),
-        promised: isKept && !isOnDisk ? this.#promised : null,
+        writes: renumberTokens(this.#disk.pending.map(withoutBytes)),
+        promised: isCurrentVote && !isOnDisk ? this.#sentVote : null,
         incarnation: this.#incarnation,
       },
       sent: this.#sent,
@@ -252,9 +252,9 @@ function inputOf(
   switch (input.kind) {
     case 'receive': {
       const { message } = input;
-      const whole =
+      const withData =
         message.kind === 'snapshotRequest' ? { ...message, data: new Uint8Array(1) } : message;
-      return { kind: 'receive', message: whole };
+      return { kind: 'receive', message: withData };
     }
     case 'timeout':
     case 'heartbeat':
@@ -283,6 +283,6 @@ function inputOf(
 }
 
 /** The canonical string that identifies a node state. */
-export function textOf(memory: NodeMemory): string {
-  return JSON.stringify(canonical(memory, null));
+export function serializeNodeState(nodeState: NodeState): string {
+  return JSON.stringify(canonicalize(nodeState, null));
 }

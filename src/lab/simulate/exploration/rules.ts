@@ -6,9 +6,15 @@
  */
 
 import type { Membership, NodeId } from '../../../raft/index.ts';
-import type { NodeFacts } from './automaton.ts';
-import { BrokenRule } from './durability-checks.ts';
-import { codeAt, type EntryKey, firstDifference, type LogFacts, lastOf } from './entry-key.ts';
+import type { NodeSummary } from './automaton.ts';
+import { ViolationError } from './durability-checks.ts';
+import {
+  type EntryKey,
+  encodedEntryAt,
+  firstDifference,
+  type LogSummary,
+  lastIndexOf,
+} from './entry-key.ts';
 import type { NodeEvent } from './node.ts';
 import { isProposal } from './world.ts';
 
@@ -32,52 +38,52 @@ export const emptyHistory: History = { committed: [], leaders: [], reads: [], re
 
 /** One step of one node, together with the state of all nodes after that step. */
 export interface Change {
-  readonly nodes: readonly NodeFacts[];
-  readonly changed: NodeFacts;
+  readonly nodes: readonly NodeSummary[];
+  readonly changed: NodeSummary;
   /** The state of the `changed` node before the step. */
-  readonly before: NodeFacts;
+  readonly before: NodeSummary;
   readonly events: readonly NodeEvent[];
   /** The request id of a read that was requested in this step, or null. */
-  readonly asked: number | null;
+  readonly readRequest: number | null;
   readonly hasCrashed: boolean;
   /** The initial membership of the cluster. */
-  readonly firstMembership: Membership;
+  readonly initialMembership: Membership;
 }
 
 /**
  * Returns the history after a step.
  *
- * @throws BrokenRule
+ * @throws ViolationError
  */
-export function advance(history: History, change: Change): History {
+export function advanceHistory(history: History, change: Change): History {
   const { changed, nodes } = change;
-  const leaders = noteLeader(history, changed, nodes);
+  const leaders = recordLeader(history, changed, nodes);
   for (const other of nodes) if (other.id !== changed.id) checkLogMatching(changed, other);
-  const reads = noteReadRequest(history, change);
-  const committed = noteCommitted(history, change);
+  const reads = recordReadRequest(history, change);
+  const committed = recordCommitted(history, change);
   checkCompleteness(committed, nodes);
   checkMembership(committed, change);
   checkEvents(committed, change);
-  const refused = noteRefused(history, change.events);
+  const refused = recordRefused(history, change.events);
   checkRefused(committed, refused);
-  return { committed, leaders, reads: answerReads(reads, committed, change), refused };
+  return { committed, leaders, reads: checkReads(reads, committed, change), refused };
 }
 
 /** Each term has at most one leader, elected by votes that a majority has on disk. (5.2) */
-function noteLeader(
+function recordLeader(
   { leaders }: History,
-  changed: NodeFacts,
-  nodes: readonly NodeFacts[],
+  changed: NodeSummary,
+  nodes: readonly NodeSummary[],
 ): History['leaders'] {
   if (changed.role !== 'leader') return leaders;
   const { term, id, membership } = changed;
   const known = leaders.find((it) => it.term === term);
   if (known === undefined) {
-    const hasVoted = ({ diskTerm, diskVote }: NodeFacts): boolean =>
+    const hasVoted = ({ diskTerm, diskVote }: NodeSummary): boolean =>
       diskTerm > term || (diskTerm === term && diskVote === id);
     const voters = nodes.filter(hasVoted).map((node) => node.id);
     if (!hasQuorum(membership, (voter) => voters.includes(voter))) {
-      throw new BrokenRule(
+      throw new ViolationError(
         'a leader has the votes of a majority',
         `${id} leads term ${term}; nodes that may have voted for it: ${voters.join(', ') || 'none'}`,
       );
@@ -85,55 +91,55 @@ function noteLeader(
     return [...leaders, { term, leader: id }].sort((x, y) => x.term - y.term);
   }
   if (known.leader !== id) {
-    throw new BrokenRule('election safety', `${known.leader} and ${id} both lead term ${term}`);
+    throw new ViolationError('election safety', `${known.leader} and ${id} both lead term ${term}`);
   }
   return leaders;
 }
 
 /** If two logs have an entry with the same index and term, they are equal up to there. (5.3) */
-function checkLogMatching(x: NodeFacts, y: NodeFacts): void {
+function checkLogMatching(x: NodeSummary, y: NodeSummary): void {
   const base = Math.max(x.log.base, y.log.base);
-  for (let index = Math.min(lastOf(x.log), lastOf(y.log)); index > base; index--) {
+  for (let index = Math.min(lastIndexOf(x.log), lastIndexOf(y.log)); index > base; index--) {
     if (termOf(x.log, index) !== termOf(y.log, index)) continue;
     const difference = firstDifference(x.log, y.log, index);
     if (difference === null) return;
-    throw new BrokenRule(
+    throw new ViolationError(
       'log matching',
       `${x.id} and ${y.id} have the same term at index ${index}, but their logs differ at index ${difference}`,
     );
   }
 }
 
-function termOf(log: LogFacts, index: number): number | undefined {
+function termOf(log: LogSummary, index: number): number | undefined {
   return log.keys[index - log.base - 1]?.[0];
 }
 
 /** An entry that a node considers committed is durable at a quorum, and the same on all nodes. */
-function noteCommitted({ committed }: History, change: Change): History['committed'] {
+function recordCommitted({ committed }: History, change: Change): History['committed'] {
   const { changed, before, nodes } = change;
   const { id, log, commitIndex, term } = changed;
   const known = Math.min(commitIndex, committed.length);
   for (let index = log.base + 1; index <= known; index++) {
-    if (codeAt(log, index) === codeOf(committed, index)) continue;
-    throw new BrokenRule(
+    if (encodedEntryAt(log, index) === encodedCommittedAt(committed, index)) continue;
+    throw new ViolationError(
       'state-machine safety',
-      `${id} considers ${codeAt(log, index)} committed at ${index}, not ${codeOf(committed, index)}`,
+      `${id} considers ${encodedEntryAt(log, index)} committed at ${index}, not ${encodedCommittedAt(committed, index)}`,
     );
   }
   if (commitIndex <= committed.length) return committed;
-  const code = codeAt(log, commitIndex);
+  const code = encodedEntryAt(log, commitIndex);
   const has = (voter: NodeId): boolean => {
     const node = nodes.find((it) => it.id === voter);
     return (
       node !== undefined &&
       (node.snapshotIndex >= commitIndex ||
-        (code !== null && codeAt(node.disk, commitIndex) === code))
+        (code !== null && encodedEntryAt(node.disk, commitIndex) === code))
     );
   };
   // Ignore membership entries that the core appended as a result of this commit.
-  const lastAsOf = Math.max(commitIndex, lastOf(before.log));
+  const lastAsOf = Math.max(commitIndex, lastIndexOf(before.log));
   if (!hasQuorum(membershipAsOf(committed, change, lastAsOf), has)) {
-    throw new BrokenRule(
+    throw new ViolationError(
       'committed entries are durable on a quorum',
       `${id} considers ${code} committed at ${commitIndex}`,
     );
@@ -142,7 +148,7 @@ function noteCommitted({ committed }: History, change: Change): History['committ
   return [...committed, ...added.map((entry) => ({ entry, inTerm: term }))];
 }
 
-function codeOf(committed: History['committed'], index: number): string {
+function encodedCommittedAt(committed: History['committed'], index: number): string {
   return JSON.stringify(committed[index - 1]?.entry ?? null);
 }
 
@@ -153,15 +159,16 @@ function hasQuorum({ voters, outgoing }: Membership, has: (voter: NodeId) => boo
 }
 
 /** Entries committed in a term are in the log of every later leader. (5.4) */
-function checkCompleteness(committed: History['committed'], nodes: readonly NodeFacts[]): void {
+function checkCompleteness(committed: History['committed'], nodes: readonly NodeSummary[]): void {
   for (const { id, role, term, log } of nodes) {
     if (role !== 'leader') continue;
     for (let index = log.base + 1; index <= committed.length; index++) {
       const inTerm = committed[index - 1]?.inTerm ?? term;
-      if (inTerm >= term || codeAt(log, index) === codeOf(committed, index)) continue;
-      throw new BrokenRule(
+      if (inTerm >= term || encodedEntryAt(log, index) === encodedCommittedAt(committed, index))
+        continue;
+      throw new ViolationError(
         'leader completeness',
-        `${id} leads term ${term} and lacks ${codeOf(committed, index)}, ` +
+        `${id} leads term ${term} and lacks ${encodedCommittedAt(committed, index)}, ` +
           `committed at ${index} in term ${inTerm}`,
       );
     }
@@ -174,22 +181,22 @@ function checkCompleteness(committed: History['committed'], nodes: readonly Node
  */
 function membershipAsOf(
   committed: History['committed'],
-  { changed, firstMembership }: Change,
+  { changed, initialMembership }: Change,
   index: number,
 ): Membership {
   const { log } = changed;
   const before = committed.slice(0, log.base).map(({ entry }) => entry);
   const entries = [...before, ...log.keys.slice(0, index - log.base)];
   const found = entries.findLast(([, payload]) => typeof payload === 'object')?.[1];
-  return typeof found === 'object' ? found : firstMembership;
+  return typeof found === 'object' ? found : initialMembership;
 }
 
 /** Checks that a node uses the latest membership in its log, counting compacted entries too. (Paper, section 6) */
 function checkMembership(committed: History['committed'], change: Change): void {
   const { id, log, membership } = change.changed;
-  const expected = JSON.stringify(membershipAsOf(committed, change, lastOf(log)));
+  const expected = JSON.stringify(membershipAsOf(committed, change, lastIndexOf(log)));
   if (JSON.stringify(membership) === expected) return;
-  throw new BrokenRule(
+  throw new ViolationError(
     'the membership in effect is the last in the log',
     `${id} uses membership ${JSON.stringify(membership)}, expected ${expected}`,
   );
@@ -200,16 +207,16 @@ function checkEvents(committed: History['committed'], { changed, events }: Chang
   for (const event of events) {
     if (
       event.kind === 'applied' &&
-      JSON.stringify(event.entry) !== codeOf(committed, event.index)
+      JSON.stringify(event.entry) !== encodedCommittedAt(committed, event.index)
     ) {
-      throw new BrokenRule(
+      throw new ViolationError(
         'state-machine safety',
         `${changed.id} applies ${JSON.stringify(event.entry)} at ${event.index}, ` +
-          `where ${codeOf(committed, event.index)} was committed`,
+          `where ${encodedCommittedAt(committed, event.index)} was committed`,
       );
     }
     if (event.kind === 'restored' && committed[event.index - 1]?.entry[0] !== event.term) {
-      throw new BrokenRule(
+      throw new ViolationError(
         'state-machine safety',
         `${changed.id} restores a snapshot that ends at index ${event.index} in term ${event.term}`,
       );
@@ -217,7 +224,7 @@ function checkEvents(committed: History['committed'], { changed, events }: Chang
   }
 }
 
-function noteRefused({ refused }: History, events: readonly NodeEvent[]): readonly number[] {
+function recordRefused({ refused }: History, events: readonly NodeEvent[]): readonly number[] {
   const added = events.flatMap((event) =>
     event.kind === 'refused' && event.isDefinite && isProposal(event.request)
       ? [event.request]
@@ -231,18 +238,18 @@ function checkRefused(committed: History['committed'], refused: readonly number[
   for (const { entry } of committed) {
     const [, payload] = entry;
     if (typeof payload !== 'number' || !refused.includes(payload)) continue;
-    throw new BrokenRule(
+    throw new ViolationError(
       'a rejected proposal is never committed',
       `proposal ${payload} was committed`,
     );
   }
 }
 
-function noteReadRequest({ reads, committed }: History, change: Change): History['reads'] {
-  const { changed, asked, hasCrashed } = change;
-  const left = hasCrashed ? reads.filter((read) => read.node !== changed.id) : reads;
-  if (asked === null) return left;
-  return [...left, { request: asked, node: changed.id, floor: committed.length }];
+function recordReadRequest({ reads, committed }: History, change: Change): History['reads'] {
+  const { changed, readRequest, hasCrashed } = change;
+  const pending = hasCrashed ? reads.filter((read) => read.node !== changed.id) : reads;
+  if (readRequest === null) return pending;
+  return [...pending, { request: readRequest, node: changed.id, floor: committed.length }];
 }
 
 /**
@@ -250,23 +257,23 @@ function noteReadRequest({ reads, committed }: History, change: Change): History
  * when it was requested, and no uncommitted entry (dissertation 6.4). It follows that a later read never sees an older
  * state than an earlier read.
  */
-function answerReads(
+function checkReads(
   reads: History['reads'],
   committed: History['committed'],
   { events }: Change,
 ): History['reads'] {
-  let left = reads;
+  let pending = reads;
   for (const event of events) {
     if (event.kind !== 'readReady' && event.kind !== 'refused') continue;
-    const read = left.find((it) => it.request === event.request);
-    left = left.filter((it) => it !== read);
+    const read = pending.find((it) => it.request === event.request);
+    pending = pending.filter((it) => it !== read);
     if (event.kind === 'refused' || read === undefined) continue;
     if (event.index >= read.floor && event.index <= committed.length) continue;
-    throw new BrokenRule(
+    throw new ViolationError(
       'reads are linearizable',
       `${read.node} serves a read at index ${event.index}; the commit index was ${read.floor} ` +
         `when the read was requested, and is now ${committed.length}`,
     );
   }
-  return left;
+  return pending;
 }

@@ -6,12 +6,12 @@
  */
 
 import type { Membership, NodeId } from '../../../raft/index.ts';
-import { Automaton, type NodeFacts } from './automaton.ts';
-import { canonical, Interner, renamingsOf } from './canonical.ts';
-import { BrokenRule } from './durability-checks.ts';
+import { Automaton, type NodeSummary } from './automaton.ts';
+import { canonicalize, Interner, renamingsOf } from './canonical.ts';
+import { ViolationError } from './durability-checks.ts';
 import type { LocalAction, LocalInput } from './local-input.ts';
 import { startNode } from './node.ts';
-import { advance, emptyHistory, type History } from './rules.ts';
+import { advanceHistory, emptyHistory, type History } from './rules.ts';
 import {
   type BudgetName,
   budgetNames,
@@ -25,12 +25,12 @@ export type Row = readonly number[];
 /** A possible next step: an input of one node. */
 export interface Action {
   /** The index of the node that receives the input. */
-  readonly place: number;
+  readonly nodeIndex: number;
   readonly input: number;
   readonly kind: LocalInput['kind'];
-  readonly spends: BudgetName | null;
+  readonly budget: BudgetName | null;
   /** The request id of a read, or null. */
-  readonly asked: number | null;
+  readonly readRequest: number | null;
 }
 
 export type Step =
@@ -57,7 +57,7 @@ export class StateSpace {
   /** `#positionUnder[r][i]` is the index of the node that permutation `r` renames to the name of node `i`. */
   readonly #positionUnder: readonly (readonly number[])[];
   readonly #historySteps = new Map<string, number>();
-  readonly #firstMembership: Membership;
+  readonly #initialMembership: Membership;
 
   constructor(world: World) {
     this.world = world;
@@ -69,12 +69,12 @@ export class StateSpace {
     );
     this.automaton = new Automaton(world, this.#renamings);
     const { voters, learners } = world;
-    this.#firstMembership = canonical({ voters, outgoing: [], learners }, null) as Membership;
-    this.initial = this.#begin();
+    this.#initialMembership = canonicalize({ voters, outgoing: [], learners }, null) as Membership;
+    this.initial = this.#createInitialState();
     this.symmetries = this.#findSymmetries();
   }
 
-  #begin(): Row {
+  #createInitialState(): Row {
     const { world } = this;
     const nodes = world.nodes.map((start) => this.automaton.add(startNode(world, start)));
     const budgets = budgetNames.reduce((sum, name, i) => {
@@ -86,7 +86,7 @@ export class StateSpace {
     for (const step of world.prelude) {
       if (step.kind === 'lose') row = row.slice(0, this.#ids.length + 2);
       if (step.kind === 'act')
-        row = this.#takeOrThrow(row, this.#unbudgetedAction(step.node, step.action));
+        row = this.#applyOrThrow(row, this.#unbudgetedAction(step.node, step.action));
       if (step.kind === 'settle') row = this.#settle(row, step);
     }
     return row;
@@ -94,14 +94,14 @@ export class StateSpace {
 
   #unbudgetedAction(node: NodeId, action: LocalAction): Action {
     const input = this.automaton.addInput(action);
-    const place = this.#ids.indexOf(node);
-    return { place, input, kind: action.kind, spends: null, asked: null };
+    const nodeIndex = this.#ids.indexOf(node);
+    return { nodeIndex, input, kind: action.kind, budget: null, readRequest: null };
   }
 
-  #takeOrThrow(row: Row, action: Action): Row {
-    const step = this.take(row, action);
+  #applyOrThrow(row: Row, action: Action): Row {
+    const step = this.apply(row, action);
     if (step.kind === 'to') return step.row;
-    if (step.kind === 'broken') throw new BrokenRule(step.rule, step.detail);
+    if (step.kind === 'broken') throw new ViolationError(step.rule, step.detail);
     throw new Error(
       `the setup steps of model ${this.world.name} leave more messages in flight than maxInFlight`,
     );
@@ -110,15 +110,15 @@ export class StateSpace {
   #settle(row: Row, { among, only }: Extract<PreludeStep, { kind: 'settle' }>): Row {
     let settled = row;
     for (;;) {
-      const next = this.actionsOf(settled).find(({ kind, place, input }) => {
-        const id = this.#ids[place];
+      const next = this.actionsOf(settled).find(({ kind, nodeIndex, input }) => {
+        const id = this.#ids[nodeIndex];
         if (id === undefined || !among.includes(id)) return false;
         if (kind !== 'receive') return kind === 'sync' || kind === 'saveSnapshot';
         const message = this.automaton.messageOf(input);
         return among.includes(message.from) && (only?.includes(message.kind) ?? true);
       });
       if (next === undefined) return settled;
-      settled = this.#takeOrThrow(settled, next);
+      settled = this.#applyOrThrow(settled, next);
     }
   }
 
@@ -126,19 +126,19 @@ export class StateSpace {
     const { mayTimeOut, mayCrash, mayRead, slowDisks, transferTargets, voters, learners } =
       this.world;
     const groups = [mayTimeOut, mayCrash, mayRead, slowDisks, transferTargets, voters, learners];
-    const changes = JSON.stringify(canonical(this.world.changes, null));
+    const changes = JSON.stringify(canonicalize(this.world.changes, null));
     return this.#renamings.flatMap((map, renaming) => {
-      const isKept =
+      const isSymmetry =
         renaming > 0 &&
         groups.every((ids) => ids.every((id) => ids.includes(map.get(id) as NodeId))) &&
-        JSON.stringify(canonical(this.world.changes, map)) === changes &&
+        JSON.stringify(canonicalize(this.world.changes, map)) === changes &&
         this.#renamed(this.initial, renaming).every((n, i) => n === this.initial[i]);
-      return isKept ? [renaming] : [];
+      return isSymmetry ? [renaming] : [];
     });
   }
 
-  factsOf(row: Row): NodeFacts[] {
-    return this.#ids.map((_, place) => this.automaton.factsOf(row[place] ?? 0));
+  summariesOf(row: Row): NodeSummary[] {
+    return this.#ids.map((_, nodeIndex) => this.automaton.summaryOf(row[nodeIndex] ?? 0));
   }
 
   historyOf(row: Row): History {
@@ -150,39 +150,43 @@ export class StateSpace {
   /** All possible next steps. */
   actionsOf(row: Row): Action[] {
     const actions: Action[] = [];
-    const left = this.#budgetsOf(row);
+    const remaining = this.#budgetsOf(row);
     let previous = -1;
     for (let i = this.#ids.length + 2; i < row.length; i++) {
       const input = row[i] ?? 0;
       if (input === previous) continue;
       previous = input;
-      const place = this.#ids.indexOf(this.automaton.receiverOf(input));
-      actions.push({ place, input, kind: 'receive', spends: null, asked: null });
-      if (left('duplicates') === 0) continue;
-      actions.push({ place, input, kind: 'receive', spends: 'duplicates', asked: null });
+      const nodeIndex = this.#ids.indexOf(this.automaton.receiverOf(input));
+      actions.push({ nodeIndex, input, kind: 'receive', budget: null, readRequest: null });
+      if (remaining('duplicates') === 0) continue;
+      actions.push({ nodeIndex, input, kind: 'receive', budget: 'duplicates', readRequest: null });
     }
-    this.#ids.forEach((id, place) => {
-      const facts = this.automaton.factsOf(row[place] ?? 0);
-      const add = (action: LocalAction, spends: BudgetName | null, asked: number | null = null) => {
-        if (spends !== null && left(spends) === 0) return;
+    this.#ids.forEach((id, nodeIndex) => {
+      const summary = this.automaton.summaryOf(row[nodeIndex] ?? 0);
+      const add = (
+        action: LocalAction,
+        budget: BudgetName | null,
+        readRequest: number | null = null,
+      ) => {
+        if (budget !== null && remaining(budget) === 0) return;
         const input = this.automaton.addInput(action);
-        actions.push({ place, input, kind: action.kind, spends, asked });
+        actions.push({ nodeIndex, input, kind: action.kind, budget, readRequest });
       };
       const next = (name: keyof typeof firstRequests): number =>
-        firstRequests[name] + this.world.budgets[name] - left(name);
-      this.#addActionsOf(id, facts, add, next);
+        firstRequests[name] + this.world.budgets[name] - remaining(name);
+      this.#addActionsOf(id, summary, add, next);
     });
     return actions;
   }
 
   #addActionsOf(
     id: NodeId,
-    facts: NodeFacts,
-    add: (action: LocalAction, spends: BudgetName | null, asked?: number) => void,
+    summary: NodeSummary,
+    add: (action: LocalAction, budget: BudgetName | null, readRequest?: number) => void,
     next: (name: keyof typeof firstRequests) => number,
   ): void {
     const { world } = this;
-    const { role, writesInFlight, isTransferring, isTakingSnapshot } = facts;
+    const { role, writesInFlight, isTransferring, isTakingSnapshot } = summary;
     if (writesInFlight > 0) add({ kind: 'sync' }, null);
     if (isTakingSnapshot) add({ kind: 'saveSnapshot' }, null);
     if (world.mayTimeOut.includes(id)) add({ kind: 'timeout' }, 'timeouts');
@@ -211,19 +215,19 @@ export class StateSpace {
   }
 
   /** Applies an action and returns the next state, without the symmetry reduction of `representative`. */
-  take(row: Row, action: Action): Step {
-    const { place, input, kind, spends } = action;
+  apply(row: Row, action: Action): Step {
+    const { nodeIndex, input, kind, budget } = action;
     const count = this.#ids.length;
-    const before = row[place] ?? 0;
+    const before = row[nodeIndex] ?? 0;
     const local = this.automaton.step(before, input);
     if (local.kind === 'broken') return local;
     const next = row.slice(0, count + 2);
-    next[place] = local.node;
-    if (spends !== null) {
-      next[count + 1] = (row[count + 1] ?? 0) - (1 << (budgetNames.indexOf(spends) * budgetBits));
+    next[nodeIndex] = local.node;
+    if (budget !== null) {
+      next[count + 1] = (row[count + 1] ?? 0) - (1 << (budgetNames.indexOf(budget) * budgetBits));
     }
     const messages = row.slice(count + 2);
-    if (kind === 'receive' && spends === null) messages.splice(messages.indexOf(input), 1);
+    if (kind === 'receive' && budget === null) messages.splice(messages.indexOf(input), 1);
     if (local.sent.length > 0) {
       messages.push(...local.sent);
       messages.sort((x, y) => x - y);
@@ -231,7 +235,7 @@ export class StateSpace {
     try {
       next[count] = this.#nextHistory(row, next, action, local.events);
     } catch (error) {
-      if (!(error instanceof BrokenRule)) throw error;
+      if (!(error instanceof ViolationError)) throw error;
       return { kind: 'broken', rule: error.rule, detail: error.message };
     }
     // Check the limit last, because a step that is pruned may still violate an invariant.
@@ -243,32 +247,32 @@ export class StateSpace {
   #nextHistory(
     row: Row,
     next: readonly number[],
-    { place, kind, asked }: Action,
-    events: Parameters<typeof advance>[1]['events'],
+    { nodeIndex, kind, readRequest }: Action,
+    events: Parameters<typeof advanceHistory>[1]['events'],
   ): number {
     const { automaton } = this;
     const history = row[this.#ids.length] ?? 0;
-    const before = automaton.factsOf(row[place] ?? 0);
-    const changed = automaton.factsOf(next[place] ?? 0);
-    const isQuiet = events.length === 0 && asked === null && kind !== 'crash';
+    const before = automaton.summaryOf(row[nodeIndex] ?? 0);
+    const changed = automaton.summaryOf(next[nodeIndex] ?? 0);
+    const isQuiet = events.length === 0 && readRequest === null && kind !== 'crash';
     if (isQuiet && before.number === changed.number) return history;
-    const nodes = this.factsOf(next);
+    const nodes = this.summariesOf(next);
     // For a step without events, the next history depends only on the values in this key, so it can be cached.
     const key = isQuiet
-      ? `${history}/${place}/${before.number}/${nodes.map((it) => it.number).join()}`
+      ? `${history}/${nodeIndex}/${before.number}/${nodes.map((it) => it.number).join()}`
       : '';
     const known = isQuiet ? this.#historySteps.get(key) : undefined;
     if (known !== undefined) return known;
     const hasCrashed = kind === 'crash';
     const number = this.#numberOfHistory(
-      advance(this.historyOf(row), {
+      advanceHistory(this.historyOf(row), {
         nodes,
         changed,
         before,
         events,
-        asked,
+        readRequest,
         hasCrashed,
-        firstMembership: this.#firstMembership,
+        initialMembership: this.#initialMembership,
       }),
     );
     if (isQuiet) this.#historySteps.set(key, number);
@@ -297,23 +301,26 @@ export class StateSpace {
    * renaming the history and the messages is slower.
    */
   #mayBeLess(row: Row, renaming: number, smallest: Row): boolean {
-    for (let place = 0; place < this.#ids.length; place++) {
-      const node = this.#renamedNode(row, renaming, place);
-      const other = smallest[place] ?? 0;
+    for (let nodeIndex = 0; nodeIndex < this.#ids.length; nodeIndex++) {
+      const node = this.#renamedNode(row, renaming, nodeIndex);
+      const other = smallest[nodeIndex] ?? 0;
       if (node !== other) return node < other;
     }
     return true;
   }
 
-  #renamedNode(row: Row, renaming: number, place: number): number {
-    return this.automaton.renamed(row[this.#positionUnder[renaming]?.[place] ?? 0] ?? 0, renaming);
+  #renamedNode(row: Row, renaming: number, nodeIndex: number): number {
+    return this.automaton.renamed(
+      row[this.#positionUnder[renaming]?.[nodeIndex] ?? 0] ?? 0,
+      renaming,
+    );
   }
 
   #renamed(row: Row, renaming: number): Row {
     const count = this.#ids.length;
     const renamed: number[] = [];
-    for (let place = 0; place < count; place++) {
-      renamed.push(this.#renamedNode(row, renaming, place));
+    for (let nodeIndex = 0; nodeIndex < count; nodeIndex++) {
+      renamed.push(this.#renamedNode(row, renaming, nodeIndex));
     }
     renamed.push(this.#renamedHistory(row[count] ?? 0, renaming), row[count + 1] ?? 0);
     const messages: number[] = [];
@@ -331,7 +338,7 @@ export class StateSpace {
       throw new RangeError('unknown permutation of node IDs');
     let renamed = table[history];
     if (renamed === undefined) {
-      const value = canonical(JSON.parse(this.#histories.textOf(history)), map) as History;
+      const value = canonicalize(JSON.parse(this.#histories.textOf(history)), map) as History;
       renamed = this.#numberOfHistory(value);
       table[history] = renamed;
     }

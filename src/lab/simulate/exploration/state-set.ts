@@ -49,14 +49,14 @@ export class StateSet {
 
   #store(row: readonly number[], parent: number): void {
     const needed = row.length + 1;
-    const left = this.#chunks.length * chunkLength - this.#used;
-    if (needed > left) {
+    const freeLength = this.#chunks.length * chunkLength - this.#used;
+    if (needed > freeLength) {
       this.#used = this.#chunks.length * chunkLength;
       this.#chunks.push(new Int32Array(chunkLength));
     }
     if (this.#size === this.#starts.length) {
-      this.#starts = enlarged(this.#starts, new Float64Array(2 * this.#size));
-      this.#parents = enlarged(this.#parents, new Int32Array(2 * this.#size));
+      this.#starts = copyInto(this.#starts, new Float64Array(2 * this.#size));
+      this.#parents = copyInto(this.#parents, new Int32Array(2 * this.#size));
     }
     const chunk = this.#chunkOf(this.#used);
     const offset = this.#used % chunkLength;
@@ -95,7 +95,7 @@ export class StateSet {
   }
 }
 
-function enlarged<Numbers extends Float64Array | Int32Array>(from: Numbers, to: Numbers): Numbers {
+function copyInto<Numbers extends Float64Array | Int32Array>(from: Numbers, to: Numbers): Numbers {
   to.set(from);
   return to;
 }

@@ -70,7 +70,7 @@ export interface VotersAndLearners {
 export interface World {
   readonly name: string;
   /** One sentence that describes what this model tests. */
-  readonly aim: string;
+  readonly description: string;
   readonly nodes: readonly NodeStart[];
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
@@ -122,10 +122,10 @@ const noBudgets: Budgets = {
 
 /** The options that define a cluster model. `worldOf` fills in defaults for the optional fields. */
 export type WorldOptions = Partial<
-  Omit<World, 'name' | 'aim' | 'nodes' | 'voters' | 'budgets' | 'settings'>
+  Omit<World, 'name' | 'description' | 'nodes' | 'voters' | 'budgets' | 'settings'>
 > & {
   readonly name: string;
-  readonly aim: string;
+  readonly description: string;
   readonly ids: readonly NodeId[];
   readonly voters?: readonly NodeId[];
   readonly starts?: readonly NodeStart[];

@@ -11,14 +11,14 @@ function timeout(node: NodeId): PreludeStep {
 }
 
 /** Returns setup steps that elect `node`, and leave its first messages as leader undelivered. */
-function elected(node: NodeId, among: readonly NodeId[]): readonly PreludeStep[] {
+function electionSteps(node: NodeId, among: readonly NodeId[]): readonly PreludeStep[] {
   return [timeout(node), { kind: 'settle', among, only: votes }];
 }
 
 /** Returns setup steps that elect `node`, and deliver all messages between the nodes in `among`. */
-function settled(node: NodeId, among: readonly NodeId[]): readonly PreludeStep[] {
+function stableLeaderSteps(node: NodeId, among: readonly NodeId[]): readonly PreludeStep[] {
   return [
-    ...elected(node, among),
+    ...electionSteps(node, among),
     { kind: 'settle', among },
     { kind: 'act', node, action: { kind: 'heartbeat' } },
     { kind: 'settle', among },
@@ -38,27 +38,27 @@ const figure8 = {
     startOf(c, { term: 3, votedFor: c, log: [1, 3] }),
   ],
   settings: { maxAppendEntries: 1 },
-  prelude: elected(a, [a, b]),
+  prelude: electionSteps(a, [a, b]),
   mayTimeOut: [c],
 };
 
 const electionWorlds: readonly World[] = [
   worldOf({
     name: 'elections',
-    aim: 'Three nodes campaign against each other, and one may crash.',
+    description: 'Three nodes campaign against each other, and one may crash.',
     ids: abc,
     budgets: { timeouts: 2, crashes: 1 },
   }),
   worldOf({
     name: 'pre-votes',
-    aim: 'Pre-votes are real messages, which may arrive late or from an earlier round.',
+    description: 'Pre-votes are real messages, which may arrive late or from an earlier round.',
     ids: abc,
     preVotes: 'asked',
     budgets: { timeouts: 2 },
   }),
   worldOf({
     name: 'late-votes',
-    aim: 'Votes from an earlier election arrive during a later one.',
+    description: 'Votes from an earlier election arrive during a later one.',
     ids: abc,
     budgets: { timeouts: 3 },
     mayTimeOut: [a, b],
@@ -66,7 +66,7 @@ const electionWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'repeated-votes',
-    aim: 'Two of four voters are up, and duplicated votes must not add up to a majority.',
+    description: 'Two of four voters are up, and duplicated votes must not add up to a majority.',
     ids: [a, b],
     voters: [a, b, c, asNodeId('d')],
     slowDisks: [a, b],
@@ -74,14 +74,15 @@ const electionWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'alone',
-    aim: 'A single voter wins with its own vote, once its slow disk has persisted the vote.',
+    description:
+      'A single voter wins with its own vote, once its slow disk has persisted the vote.',
     ids: [a],
     slowDisks: [a],
     budgets: { timeouts: 3, crashes: 2, proposals: 3 },
   }),
   worldOf({
     name: 'slow-votes',
-    aim: 'A voter with a slow disk crashes between two campaigns.',
+    description: 'A voter with a slow disk crashes between two campaigns.',
     ids: abc,
     slowDisks: [b],
     budgets: { timeouts: 2, crashes: 1 },
@@ -90,21 +91,22 @@ const electionWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'two-slow-disks',
-    aim: 'Two nodes with slow disks interleave elections, proposals and crashes.',
+    description: 'Two nodes with slow disks interleave elections, proposals and crashes.',
     ids: [a, b],
     slowDisks: [a, b],
     budgets: { timeouts: 2, proposals: 1, crashes: 1, heartbeats: 1 },
   }),
   worldOf({
     name: 'longer-log',
-    aim: 'In an election, a long log that ends in an old term loses to a short log that ends in a later term.',
+    description:
+      'In an election, a long log that ends in an old term loses to a short log that ends in a later term.',
     ids: abc,
     starts: [
       startOf(a, { term: 1, log: [1] }),
       startOf(b, { term: 2, log: [1, 1, 1] }),
       startOf(c, { term: 1, log: [1] }),
     ],
-    prelude: elected(a, [a, c]),
+    prelude: electionSteps(a, [a, c]),
     budgets: { timeouts: 1 },
     mayTimeOut: [b],
     maxInFlight: 6,
@@ -115,14 +117,15 @@ const logWorlds: readonly World[] = [
   worldOf({
     ...figure8,
     name: 'figure-8',
-    aim: 'Figure 8 of the paper: replication to a majority does not commit an entry of an earlier term.',
+    description:
+      'Figure 8 of the paper: replication to a majority does not commit an entry of an earlier term.',
     budgets: { timeouts: 1 },
     maxInFlight: 5,
   }),
   worldOf({
     ...figure8,
     name: 'overwritten',
-    aim: 'A disk write completes after a new leader has overwritten its entries.',
+    description: 'A disk write completes after a new leader has overwritten its entries.',
     slowDisks: [b],
     budgets: { timeouts: 1 },
     maxInFlight: 5,
@@ -130,49 +133,50 @@ const logWorlds: readonly World[] = [
   worldOf({
     ...figure8,
     name: 'old-verified',
-    aim: "A log prefix that matched an earlier leader's log need not match a later leader's.",
+    description:
+      "A log prefix that matched an earlier leader's log need not match a later leader's.",
     prelude: [
-      ...elected(a, [a, b]),
+      ...electionSteps(a, [a, b]),
       { kind: 'settle', among: [a, b], only: ['appendRequest'] },
       { kind: 'lose' },
       timeout(c),
       { kind: 'lose' },
-      ...elected(c, [b, c]),
+      ...electionSteps(c, [b, c]),
     ],
     budgets: { heartbeats: 1 },
     maxInFlight: 6,
   }),
   worldOf({
     name: 'conflicts',
-    aim: 'A follower has conflicting entries, and appends are duplicated and reordered.',
+    description: 'A follower has conflicting entries, and appends are duplicated and reordered.',
     ids: [a, b],
     starts: [startOf(a, { term: 3, log: [1, 2] }), startOf(b, { term: 3, log: [1, 1, 1] })],
     settings: { maxAppendEntries: 1 },
-    prelude: elected(a, [a, b]),
+    prelude: electionSteps(a, [a, b]),
     budgets: { proposals: 1, heartbeats: 1, duplicates: 1 },
     maxInFlight: 4,
   }),
   worldOf({
     name: 'stale-answers',
-    aim: 'Responses are delayed and duplicated, even across a crash or a change of term.',
+    description: 'Responses are delayed and duplicated, even across a crash or a change of term.',
     ids: [a, b],
-    prelude: settled(a, [a, b]),
+    prelude: stableLeaderSteps(a, [a, b]),
     budgets: { timeouts: 1, proposals: 1, heartbeats: 2, crashes: 1, duplicates: 1 },
   }),
   worldOf({
     name: 'snapshots',
-    aim: 'A learner is caught up by snapshots and entries, in whatever order they arrive.',
+    description: 'A learner is caught up by snapshots and entries, in whatever order they arrive.',
     ids: [a, b],
     voters: [a],
     learners: [b],
     settings: { snapshotEntries: 1, trailingEntries: 0 },
-    prelude: elected(a, [a]),
+    prelude: electionSteps(a, [a]),
     budgets: { proposals: 2, duplicates: 1, crashes: 1 },
     mayCrash: [b],
   }),
   worldOf({
     name: 'lagging-voter',
-    aim: 'A lagging voter receives a snapshot, while another leader may be elected.',
+    description: 'A lagging voter receives a snapshot, while another leader may be elected.',
     ids: abc,
     starts: [
       startOf(a, { term: 1, log: [1] }),
@@ -180,7 +184,7 @@ const logWorlds: readonly World[] = [
       startOf(c, { term: 1, log: [1, 1, 1] }),
     ],
     settings: { snapshotEntries: 2, trailingEntries: 0 },
-    prelude: [...settled(a, [a, b])],
+    prelude: [...stableLeaderSteps(a, [a, b])],
     budgets: { timeouts: 1, proposals: 1 },
     mayTimeOut: [b],
     maxInFlight: 5,
@@ -190,17 +194,18 @@ const logWorlds: readonly World[] = [
 const requestWorlds: readonly World[] = [
   worldOf({
     name: 'deposed-reads',
-    aim: 'A leader receives a read request while another leader is elected and commits entries.',
+    description:
+      'A leader receives a read request while another leader is elected and commits entries.',
     ids: abc,
-    prelude: settled(a, abc),
+    prelude: stableLeaderSteps(a, abc),
     budgets: { timeouts: 1, reads: 1 },
     mayTimeOut: [b],
   }),
   worldOf({
     name: 'new-leader-reads',
-    aim: 'A new leader receives a read request before it knows the commit index.',
+    description: 'A new leader receives a read request before it knows the commit index.',
     ids: abc,
-    prelude: [...elected(a, abc), { kind: 'settle', among: abc }],
+    prelude: [...electionSteps(a, abc), { kind: 'settle', among: abc }],
     budgets: { timeouts: 1, proposals: 1, reads: 1 },
     mayTimeOut: [b],
     mayRead: [b],
@@ -208,9 +213,10 @@ const requestWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'follower-reads',
-    aim: 'A follower asks for read indices, crashes and asks again, while entries are committed.',
+    description:
+      'A follower asks for read indices, crashes and asks again, while entries are committed.',
     ids: [a, b],
-    prelude: settled(a, [a, b]),
+    prelude: stableLeaderSteps(a, [a, b]),
     budgets: { proposals: 1, reads: 2, crashes: 1, timeouts: 1 },
     mayRead: [b],
     mayCrash: [b],
@@ -218,9 +224,10 @@ const requestWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'late-questions',
-    aim: 'A read index request is delayed or duplicated until its sender has elected another leader.',
+    description:
+      'A read index request is delayed or duplicated until its sender has elected another leader.',
     ids: abc,
-    prelude: settled(a, abc),
+    prelude: stableLeaderSteps(a, abc),
     budgets: { timeouts: 1, proposals: 1, reads: 2, duplicates: 1 },
     mayRead: [b],
     mayTimeOut: [c],
@@ -228,10 +235,11 @@ const requestWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'old-rounds',
-    aim: 'A heartbeat response from an earlier term does not confirm a read in a later term.',
+    description:
+      'A heartbeat response from an earlier term does not confirm a read in a later term.',
     ids: abc,
     prelude: [
-      ...settled(a, abc),
+      ...stableLeaderSteps(a, abc),
       { kind: 'act', node: a, action: { kind: 'heartbeat' } },
       { kind: 'settle', among: [a, b], only: ['heartbeatRequest'] },
       timeout(a),
@@ -247,9 +255,10 @@ const requestWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'transfer',
-    aim: 'A leader receives a proposal during a leadership transfer, and may abort the transfer.',
+    description:
+      'A leader receives a proposal during a leadership transfer, and may abort the transfer.',
     ids: abc,
-    prelude: settled(a, abc),
+    prelude: stableLeaderSteps(a, abc),
     transferTargets: abc,
     budgets: { transfers: 1, proposals: 1, heartbeats: 1 },
     maxInFlight: 6,
@@ -259,31 +268,32 @@ const requestWorlds: readonly World[] = [
 const membershipWorlds: readonly World[] = [
   worldOf({
     name: 'third-voter',
-    aim: 'The cluster grows from two voters to three, with an election during the change.',
+    description: 'The cluster grows from two voters to three, with an election during the change.',
     ids: abc,
     voters: [a, b],
-    prelude: settled(a, [a, b]),
+    prelude: stableLeaderSteps(a, [a, b]),
     changes: [{ voters: abc, learners: [] }],
     budgets: { changes: 1, timeouts: 1 },
     mayTimeOut: [b],
   }),
   worldOf({
     name: 'replacement',
-    aim: 'One voter replaces another, which has a slow disk and may crash.',
+    description: 'One voter replaces another, which has a slow disk and may crash.',
     ids: [a, b],
     voters: [a],
     slowDisks: [a],
-    prelude: settled(a, [a]),
+    prelude: stableLeaderSteps(a, [a]),
     changes: [{ voters: [b], learners: [] }],
     budgets: { changes: 1, timeouts: 2, crashes: 1 },
     maxInFlight: 4,
   }),
   worldOf({
     name: 'hasty-changes',
-    aim: 'Two successive leaders receive membership changes before they know the commit index.',
+    description:
+      'Two successive leaders receive membership changes before they know the commit index.',
     ids: abc,
     voters: [a, b],
-    prelude: settled(a, [a, b]),
+    prelude: stableLeaderSteps(a, [a, b]),
     changes: [
       { voters: [a], learners: [] },
       { voters: [b], learners: [] },
@@ -294,10 +304,10 @@ const membershipWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'forgotten-change',
-    aim: "An unreplicated membership change is overwritten by the next leader's change.",
+    description: "An unreplicated membership change is overwritten by the next leader's change.",
     ids: abc,
     prelude: [
-      ...settled(a, abc),
+      ...stableLeaderSteps(a, abc),
       {
         kind: 'act',
         node: a,
@@ -312,11 +322,11 @@ const membershipWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'membership-snapshots',
-    aim: 'A learner that is being promoted receives the membership through snapshots.',
+    description: 'A learner that is being promoted receives the membership through snapshots.',
     ids: [a, b],
     voters: [a],
     settings: { snapshotEntries: 1, trailingEntries: 0 },
-    prelude: settled(a, [a]),
+    prelude: stableLeaderSteps(a, [a]),
     changes: [
       { voters: [a], learners: [b] },
       { voters: [a, b], learners: [] },

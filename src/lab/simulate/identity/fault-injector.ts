@@ -31,7 +31,7 @@ export const faultKinds = [
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
-interface Copy {
+interface DiskCopy {
   readonly disk: SimulatedDisk;
   /** An upper bound on the last log position in this copy of the disk. */
   readonly maxPosition: Position;
@@ -39,7 +39,7 @@ interface Copy {
 }
 
 /** Records that a host has lost its data, and what must happen before it counts as recovered. */
-interface Loss {
+interface DataLoss {
   /** The node's original directory, if an operator will restore it. */
   readonly original: SimulatedDisk | null;
   /** The host has recovered once it is a voter with at least this generation. Each rejoin increments the generation. */
@@ -51,10 +51,10 @@ export class FaultInjector {
   readonly #site: readonly Machine[];
   readonly #otherCluster: readonly Machine[];
   readonly #isReckless: boolean;
-  readonly #copies = new Map<Machine, Copy>();
-  readonly #losses = new Map<Machine, Loss>();
+  readonly #copies = new Map<Machine, DiskCopy>();
+  readonly #losses = new Map<Machine, DataLoss>();
   /** One function for each active fault, which ends that fault. */
-  readonly #endings = new Set<() => void>();
+  readonly #faultEnders = new Set<() => void>();
   readonly clones: Set<Machine> = new Set();
   #cloneCount = 0;
 
@@ -71,31 +71,31 @@ export class FaultInjector {
   }
 
   inject(fault: FaultKind): void {
-    this.#noteRecoveries();
+    this.#recordRecoveries();
     const [machine, ...others] = shuffle(this.#site, this.#world.random) as [Machine, ...Machine[]];
-    const some = [machine, ...others.filter(() => this.#chance(0.4))];
+    const targets = [machine, ...others.filter(() => this.#chance(0.4))];
     switch (fault) {
       case 'crash':
-        for (const each of some) this.#stopForAWhile(each);
+        for (const each of targets) this.#stopTemporarily(each);
         return;
       case 'partition':
-        return this.#partition(some.map(({ address }) => address));
+        return this.#partition(targets.map(({ address }) => address));
       case 'wipe':
       case 'rollback':
-        return this.#loseData(this.#isReckless ? some : [machine], fault === 'wipe');
+        return this.#loseData(this.#isReckless ? targets : [machine], fault === 'wipe');
       case 'clone':
         return this.#clone(machine);
       case 'stranger':
         return this.#misroute(machine);
       case 'damage':
-        for (const each of some) this.#corrupt(each);
+        for (const each of targets) this.#corrupt(each);
         return;
     }
   }
 
   /** Ends all faults, and starts every machine. */
   end(): void {
-    for (const end of this.#endings) end();
+    for (const end of this.#faultEnders) end();
     for (const machine of this.#site) machine.start();
   }
 
@@ -105,13 +105,13 @@ export class FaultInjector {
 
   #later(action: () => void, maxMs: number = this.#chance(0.5) ? 500 : 8000): void {
     const end = (): void => {
-      if (this.#endings.delete(end)) action();
+      if (this.#faultEnders.delete(end)) action();
     };
-    this.#endings.add(end);
+    this.#faultEnders.add(end);
     this.#world.clock.after(nextInteger(this.#world.random, maxMs / 10, maxMs), end);
   }
 
-  #stopForAWhile(machine: Machine): void {
+  #stopTemporarily(machine: Machine): void {
     machine.stop();
     this.#later(() => machine.start());
   }
@@ -130,7 +130,7 @@ export class FaultInjector {
   takeCopies(): void {
     for (const machine of this.#site) {
       const core = machine.process?.core;
-      if (!core || (machine.hasForgotten && !this.#isReckless)) continue;
+      if (!core || (machine.hasLostData && !this.#isReckless)) continue;
       const generation = generationOf(machine);
       this.#copies.set(machine, {
         disk: machine.copyDisk(),
@@ -165,19 +165,19 @@ export class FaultInjector {
   }
 
   /** @param copy null for an empty disk */
-  #replaceDisk(machine: Machine, copy: Copy | null): void {
+  #replaceDisk(machine: Machine, copy: DiskCopy | null): void {
     if (!this.#isReckless && !this.#mayLoseData(machine, copy)) return;
     const isAdmitted = bindingOf(savedCluster(machine), machine.node)?.isAdmitted === true;
-    const restoresOriginal = isAdmitted && !machine.hasForgotten && this.#chance(0.3);
+    const restoresOriginal = isAdmitted && !machine.hasLostData && this.#chance(0.3);
     const generation = generationOf(machine) + (isAdmitted ? 1 : 0);
     const original = restoresOriginal ? machine.disk : null;
-    this.#stopForAWhile(machine);
+    this.#stopTemporarily(machine);
     this.#world.log(
       `${machine.address} gets ${copy === null ? 'an empty disk' : 'its older copy'}`,
     );
     this.#losses.set(machine, { original, generation });
     machine.disk = copy?.disk.copy() ?? machine.newDisk();
-    machine.hasForgotten = true;
+    machine.hasLostData = true;
     machine.mayRejoin = !restoresOriginal;
     if (original !== null) this.#later(() => this.#restoreOriginal(machine, original));
   }
@@ -188,18 +188,18 @@ export class FaultInjector {
     this.#world.log(`${machine.address} gets its original data directory back`);
     this.#losses.delete(machine);
     machine.disk = original;
-    machine.hasForgotten = false;
+    machine.hasLostData = false;
     machine.start();
   }
 
-  #mayLoseData(machine: Machine, copy: Copy | null): boolean {
+  #mayLoseData(machine: Machine, copy: DiskCopy | null): boolean {
     // Do not destroy data while any node reports corruption, because approval to discard its files may be in flight.
     const isAnyDamaged = this.#site.some(({ process, node }) => process?.guard.damageOf(node));
-    if (machine.hasForgotten || isAnyDamaged) return false;
+    if (machine.hasLostData || isAnyDamaged) return false;
     const isBootstrapped = this.#site.some((it) => it.process?.guard.cluster ?? savedCluster(it));
     if (!isBootstrapped) return copy === null;
     const records = this.#site
-      .filter((other) => other !== machine && !other.hasForgotten)
+      .filter((other) => other !== machine && !other.hasLostData)
       .flatMap((other) => savedCluster(other) ?? []);
     const isOutdated = (record: ClusterRecord): boolean => {
       const { mark, generation } = bindingOf(record, machine.node) ?? {};
@@ -222,10 +222,10 @@ export class FaultInjector {
     const { log } = this.#world;
     const { process } = machine;
     // A clone could approve the repair in place of a member that has lost its data, and then vanish.
-    const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasForgotten);
-    if (!process?.replica || machine.hasForgotten || (isUnsafe && !this.#isReckless)) return;
+    const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasLostData);
+    if (!process?.replica || machine.hasLostData || (isUnsafe && !this.#isReckless)) return;
     log(`${machine.address} detects corruption`);
-    process.guard.noteFiles('a file is damaged', false);
+    process.guard.reportFileHealth('a file is damaged', false);
     process.guard.requestRepair(async (approval) => {
       const disk = machine.newDisk();
       await writeState(mountDisk(disk), {
@@ -235,26 +235,27 @@ export class FaultInjector {
       });
       if (machine.process !== process) return;
       const generation = generationOf(machine) + 1;
-      this.#stopForAWhile(machine);
+      this.#stopTemporarily(machine);
       log(`${machine.address} quarantines its files`);
       this.#losses.set(machine, { original: null, generation });
       machine.disk = disk;
-      machine.hasForgotten = true;
+      machine.hasLostData = true;
       machine.mayRejoin = true;
     });
   }
 
-  #noteRecoveries(): void {
+  #recordRecoveries(): void {
     for (const [machine, { original, generation }] of this.#losses) {
-      const own = bindingOf(savedCluster(machine), machine.node);
+      const binding = bindingOf(savedCluster(machine), machine.node);
       const status = machine.process?.replica?.status();
-      if (original !== null || !own?.isAdmitted || own.generation < generation || !status) continue;
+      if (original !== null || !binding?.isAdmitted || binding.generation < generation || !status)
+        continue;
       const { voters, outgoing } = status.committedMembership;
       const hasRejoined = voters.includes(asNodeId(machine.node)) && outgoing.length === 0;
-      if (!hasRejoined || status.commitIndex <= own.since.index) continue;
+      if (!hasRejoined || status.commitIndex <= binding.since.index) continue;
       if (machine.process?.guard.admissionStatus.kind !== 'admitted') continue;
       this.#losses.delete(machine);
-      machine.hasForgotten = false;
+      machine.hasLostData = false;
     }
   }
 
@@ -264,22 +265,22 @@ export class FaultInjector {
    */
   #clone(machine: Machine): void {
     const { hosts, log } = this.#world;
-    if (machine.hasForgotten || savedCluster(machine) === null) return;
+    if (machine.hasLostData || savedCluster(machine) === null) return;
     const address = `${machine.address}-clone${++this.#cloneCount}`;
     const clone = new Machine(this.#world, machine.node, address, machine.addresses);
-    const isReached = this.#isReckless && this.#chance(0.5);
+    const isRedirected = this.#isReckless && this.#chance(0.5);
     clone.disk = machine.copyDisk();
-    clone.hasForgotten = true;
+    clone.hasLostData = true;
     clone.start();
     this.clones.add(clone);
-    if (isReached) {
+    if (isRedirected) {
       log(`${machine.address} is redirected to ${address}`);
       hosts.redirect(machine.address, address);
     }
     this.#later(() => {
       clone.stop();
       this.clones.delete(clone);
-      if (isReached) hosts.redirect(machine.address, null);
+      if (isRedirected) hosts.redirect(machine.address, null);
     });
   }
 

@@ -14,7 +14,7 @@ import { NodeClock } from '../../ground/time/node-clock.ts';
 
 export interface ProcessOptions {
   readonly node: string;
-  readonly first: readonly string[];
+  readonly initialMembers: readonly string[];
   readonly disk: SimulatedDisk;
   readonly network: Network;
   readonly clock: Clock;
@@ -72,13 +72,13 @@ export class Process {
   checkFiles: () => Promise<void> = async () => {};
 
   constructor(options: ProcessOptions) {
-    const { node, first, random, mayRejoin, onAdmissionStatus, onHalted } = options;
+    const { node, initialMembers, random, mayRejoin, onAdmissionStatus, onHalted } = options;
     const disk = mountDisk(options.disk);
     const createId = (): string => nextInteger(random, 0, 2 ** 31).toString(16);
     this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
     this.guard = new Guard({
       node,
-      first,
+      initialNodes: initialMembers,
       disk,
       clock: this.clock,
       createId,
@@ -98,13 +98,13 @@ export class Process {
     this.#start(options, store).catch((error: Error) => onHalted(error.stack ?? error.message));
   }
 
-  async #start(options: ProcessOptions, store: FileStore<Logged>): Promise<void> {
-    const { node, first, network, random, snapshotEntries, onApply, onHalted } = options;
+  async #start(options: ProcessOptions, store: FileStore<LoggedCommand>): Promise<void> {
+    const { node, initialMembers, network, random, snapshotEntries, onApply, onHalted } = options;
     const { guard, clock } = this;
     const sizeOf = ({ length }: string): number => length;
     this.replica = await startReplica<string, null, string>({
       node,
-      first,
+      first: initialMembers,
       guard,
       clock,
       store,
@@ -131,4 +131,4 @@ export class Process {
   }
 }
 
-type Logged = ReturnType<typeof format.command.decode>;
+type LoggedCommand = ReturnType<typeof format.command.decode>;

@@ -23,19 +23,19 @@ export interface IdentityResult {
   /** The first rule that was broken, or null. */
   readonly violation: { readonly rule: string; readonly detail: string } | null;
   /** The events of the run, one per line. */
-  readonly story: readonly string[];
+  readonly trace: readonly string[];
   readonly acknowledged: number;
 }
 
 /** How long faults are injected, and how long the cluster then has to recover, in milliseconds. */
-const faultyMs = 20_000;
+const faultPhaseMs = 20_000;
 const recoveryMs = 60_000;
 
 /** The possible intervals at which data directories are copied, in milliseconds. */
-const copyMs = [3000, 7000];
+const copyIntervalsMs = [3000, 7000];
 
 /** The interval between requests, and their timeout, in milliseconds. */
-const requestMs = 100;
+const requestIntervalMs = 100;
 const timeoutMs = 1000;
 
 export function simulateIdentity(seed: number): Promise<IdentityResult> {
@@ -78,7 +78,7 @@ class Run {
         const reason = admissionStatus.kind === 'lost' ? `: ${admissionStatus.reason}` : '';
         this.#log(`  ${machine.address} is ${admissionStatus.kind}${reason}`);
         const isIntact =
-          !machine.hasForgotten && !this.#isReckless && machine.process?.guard.cluster;
+          !machine.hasLostData && !this.#isReckless && machine.process?.guard.cluster;
         if (reason !== '' && isIntact)
           this.#fail('an intact member is not treated as having lost data', reason.slice(2));
       },
@@ -98,7 +98,7 @@ class Run {
     const clock = this.#clock;
     const kinds = faultKinds.filter(() => nextFraction(this.#random) < 0.7);
     const hasOtherCluster = kinds.includes('stranger');
-    clock.every(requestMs, () => this.#sendRequests());
+    clock.every(requestIntervalMs, () => this.#sendRequests());
     if (hasOtherCluster) {
       for (const machine of this.#otherCluster) machine.start();
       await this.#untilServing(this.#otherCluster, recoveryMs);
@@ -116,15 +116,17 @@ class Run {
       seed: this.#seed,
       isReckless: this.#isReckless,
       violation: this.#violation,
-      story: this.#trace,
+      trace: this.#trace,
       acknowledged: this.#acknowledgedAt(this.#site[0] as Machine).length,
     };
   }
 
   async #injectFaults(kinds: readonly FaultKind[]): Promise<void> {
-    const endMs = this.#clock.now() + faultyMs;
+    const endMs = this.#clock.now() + faultPhaseMs;
     const everyMs = this.#pick([500, 1500, 4000]);
-    const stopCopying = this.#clock.every(this.#pick(copyMs), () => this.#faults.takeCopies());
+    const stopCopying = this.#clock.every(this.#pick(copyIntervalsMs), () =>
+      this.#faults.takeCopies(),
+    );
     // Bootstrap is brief, so some runs inject faults more often at the start.
     let early = this.#pick([0, 4]);
     while (kinds.length > 0 && this.#clock.now() < endMs && this.#violation === null) {
@@ -138,10 +140,12 @@ class Run {
     if (await this.#untilServing(machines, recoveryMs)) return;
     this.#repairFailedBootstrap();
     if (await this.#untilServing(machines, recoveryMs)) return;
-    const silent = machines.filter((it) => !this.#serving.has(it)).map(({ address }) => address);
+    const notServing = machines
+      .filter((it) => !this.#serving.has(it))
+      .map(({ address }) => address);
     this.#fail(
       'every node recovers after the faults end',
-      `not serving as voters: ${silent.join(', ')}`,
+      `not serving as voters: ${notServing.join(', ')}`,
     );
   }
 
@@ -161,7 +165,7 @@ class Run {
     for (const machine of stuck) {
       this.#log(`an operator wipes ${machine.address}`);
       machine.disk = machine.newDisk();
-      machine.hasForgotten = true;
+      machine.hasLostData = true;
       machine.mayRejoin = true;
       machine.start();
     }
@@ -214,11 +218,11 @@ class Run {
 
   /** Checks that a write has the same predecessor on every node, which proves that no node mixes two diverged logs. */
   #checkPosition({ address }: Machine, write: string, earlier: readonly string[]): void {
-    const place = `${earlier.length} writes that end with ${earlier.at(-1) ?? 'none'}`;
-    const known = this.#positions.get(write) ?? place;
+    const position = `${earlier.length} writes that end with ${earlier.at(-1) ?? 'none'}`;
+    const known = this.#positions.get(write) ?? position;
     this.#positions.set(write, known);
-    if (known === place) return;
-    const detail = `${address} applies ${write} after ${place}, and another node after ${known}`;
+    if (known === position) return;
+    const detail = `${address} applies ${write} after ${position}, and another node after ${known}`;
     this.#fail('diverged logs are never combined', detail);
   }
 

@@ -27,11 +27,11 @@ export class Machine {
   addresses: ReadonlyMap<string, string>;
   readonly #world: World;
   /** The names of the cluster's initial members. */
-  first: readonly string[];
+  initialMembers: readonly string[];
   disk: SimulatedDisk;
   process: Process | null = null;
   /** Whether this host's data directory may have lost votes or entries that the node had acknowledged. */
-  hasForgotten = false;
+  hasLostData = false;
   mayRejoin = false;
 
   constructor(world: World, node: string, address: string, addresses: ReadonlyMap<string, string>) {
@@ -39,7 +39,7 @@ export class Machine {
     this.node = node;
     this.address = address;
     this.addresses = addresses;
-    this.first = [...addresses.keys()];
+    this.initialMembers = [...addresses.keys()];
     this.disk = this.newDisk();
   }
 
@@ -59,12 +59,12 @@ export class Machine {
   start(): void {
     if (this.process !== null) return;
     const world = this.#world;
-    const { node, first, address, addresses, disk, mayRejoin } = this;
+    const { node, initialMembers, address, addresses, disk, mayRejoin } = this;
     world.log(`${address} starts${mayRejoin ? ', and may rejoin' : ''}`);
     const process: Process = new Process({
       ...world,
       node,
-      first,
+      initialMembers,
       disk,
       mayRejoin,
       network: world.hosts.networkAt(address, addresses),
@@ -86,7 +86,7 @@ export class Machine {
     this.process = null;
     process.clock.end();
     process.replica?.stop();
-    hosts.leave(this.address, isPowerCut);
+    hosts.removeHost(this.address, isPowerCut);
     if (isPowerCut) this.disk.crash();
     else this.disk.kill();
   }

@@ -26,11 +26,11 @@ export class Audit {
     return count <= this.#restoredCount || this.#applied.has(id);
   }
 
-  noteSent(id: number, minVersion: number): void {
+  recordSent(id: number, minVersion: number): void {
     this.#minVersions.set(id, minVersion);
   }
 
-  noteApplied(node: string, id: number, version: number, before: State): void {
+  recordApplied(node: string, id: number, version: number, before: State): void {
     const position = `at position ${before.count}, after command ${before.lastId}, as version ${version}`;
     const first = this.#applied.get(id) ?? position;
     const minVersion = Math.max(before.lastVersion, this.#minVersions.get(id) ?? 0);

@@ -8,7 +8,8 @@ import type { Server } from './server.ts';
 /** The largest snapshot interval, in entries, that a run reaches. With a longer interval, it takes no snapshots. */
 const maxReachedSnapshotEntries = 100;
 
-const explains = ({ node }: Server, text: RegExp): boolean => text.test(node?.explain() ?? '');
+const explanationMatches = ({ node }: Server, text: RegExp): boolean =>
+  text.test(node?.explain() ?? '');
 
 function setDefect(cluster: Cluster, defect: Defect | null): Promise<void> {
   const send = () => cluster.clients.command({ kind: 'setDefect', defect });
@@ -20,7 +21,8 @@ async function withDefect(cluster: Cluster, defect: Defect, text: RegExp): Promi
   const { world, servers } = cluster;
   await setDefect(cluster, defect);
   const hasWarned = (server: Server): boolean =>
-    explains(server, text) && [...server.warnings.values()].some((message) => text.test(message));
+    explanationMatches(server, text) &&
+    [...server.warnings.values()].some((message) => text.test(message));
   await world.until('warned', `all nodes report ${text}`, () => servers.every(hasWarned));
   // Skip the crash if the state machine keeps its state across restarts. It would fail the startup check, because the
   // defective state cannot be encoded.
@@ -30,7 +32,7 @@ async function withDefect(cluster: Cluster, defect: Defect, text: RegExp): Promi
   await world.until(
     'warned',
     `no node reports ${text}`,
-    () => !servers.some((server) => explains(server, text)),
+    () => !servers.some((server) => explanationMatches(server, text)),
   );
 }
 
@@ -84,8 +86,8 @@ export async function wrongState(cluster: Cluster): Promise<void> {
   const server = world.rng.pick(servers);
   const { id, node, process } = server;
   if (process === null || node === null) return;
-  const isWrong = /state is wrong/;
-  server.expectedFailure = isWrong;
+  const wrongStatePattern = /state is wrong/;
+  server.expectedFailure = wrongStatePattern;
   process.holder.state.checksum++;
   await world.until('wrong', `${id} warns that its state has diverged`, () =>
     server.warnings.has('RAFTWRIGHT_STATE_WRONG'),
@@ -93,7 +95,7 @@ export async function wrongState(cluster: Cluster): Promise<void> {
   world.check('wrong', !server.isReady, `${id} is still ready`);
   world.check(
     'wrong',
-    isWrong.test(node.explain()),
+    wrongStatePattern.test(node.explain()),
     `explain() on ${id} does not report the diverged state`,
   );
   void node.submit({ kind: 'query', query: '' }).then(({ kind }) => {

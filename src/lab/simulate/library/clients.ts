@@ -52,7 +52,7 @@ export class Clients {
     };
     const minCount = audit.committedCount;
     record('invoke', null);
-    audit.noteSent(id, version);
+    audit.recordSent(id, version);
     const outcome: Outcome<Result> = await node.submit(
       f === 'read'
         ? { kind: 'query', query: key }

@@ -32,7 +32,7 @@ export function simulatedHost(
     remove: (path) => act(() => volume.remove(path)),
     isFolder: (path) => act(() => volume.namesIn(path).length > 0),
     // No process holds the directory lock, because the simulation stops a node before restoring from its files.
-    holderOf: async () => null,
+    lockHolderOf: async () => null,
     async openFile(path) {
       const file = volume.file(path);
       if (file === undefined) throw new Error(`${path} is not a file`);

@@ -80,7 +80,7 @@ export async function wipe({ world, servers }: Cluster): Promise<void> {
 export async function corrupt(cluster: Cluster): Promise<void> {
   const server = cluster.world.rng.pick(cluster.servers);
   await stop(cluster, server);
-  server.volume.log.rot((name) => /\.(wal|snapshot)$/.test(name));
+  server.volume.log.flipRandomBit((name) => /\.(wal|snapshot)$/.test(name));
 }
 
 /** Replaces a server by one with another name. */
@@ -89,13 +89,13 @@ export async function replace(
   old: Server = cluster.world.rng.pick(cluster.servers),
 ): Promise<void> {
   const id = `${old.id}+`;
-  const kept = cluster.servers.filter((server) => server !== old);
+  const remaining = cluster.servers.filter((server) => server !== old);
   const added = new Server(cluster, id, cluster.version);
   old.crash();
   cluster.addresses.set(id, id);
-  cluster.servers = [...kept, added];
-  for (const { process } of kept) process?.network.addNode(id, id);
+  cluster.servers = [...remaining, added];
+  for (const { process } of remaining) process?.network.addNode(id, id);
   added.start();
   const voters = cluster.servers.map((server) => server.id);
-  await cluster.retry(`${id} is a voter`, (node) => node.changeMembership(voters), kept);
+  await cluster.retry(`${id} is a voter`, (node) => node.changeMembership(voters), remaining);
 }

@@ -51,6 +51,6 @@ export function drawPlan(rng: Rng): Plan {
     snapshotEntries: rng.pick([15, 60, 100_000]),
     latencyMs: rng.pick([1, 5, 20]),
     diskMs: rng.pick([0, 2, 20]),
-    steps: rng.some(4, () => rng.pick(stepNames)),
+    steps: rng.times(4, () => rng.pick(stepNames)),
   };
 }

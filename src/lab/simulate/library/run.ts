@@ -8,7 +8,7 @@ import { Cluster } from './cluster.ts';
 import * as disasters from './disasters.ts';
 import * as operations from './operations.ts';
 import { drawPlan, type Plan } from './plan.ts';
-import { Aborted, rules, World } from './world.ts';
+import { RunAbortedError, rules, World } from './world.ts';
 
 export interface LibraryResult {
   /** The first violation of each rule, in the order in which they occurred. */
@@ -21,7 +21,7 @@ export interface LibraryResult {
 const steps = { ...operations, ...disasters, ...bugs };
 
 /** The time between two requests, in milliseconds. */
-const requestMs = 70;
+const requestIntervalMs = 70;
 
 /**
  * @param overrides replace fields of the plan that is generated from the seed
@@ -39,7 +39,7 @@ export async function simulateLibrary(
   try {
     await runSteps(world, clients);
   } catch (error) {
-    if (!(error instanceof Aborted)) throw error;
+    if (!(error instanceof RunAbortedError)) throw error;
   }
   clients.checkLinearizability();
   return {
@@ -53,7 +53,7 @@ async function runSteps(world: World, clients: Clients): Promise<void> {
   const { plan, rng } = world;
   const nodes = Array.from({ length: plan.nodeCount }, (_, at) => `n${at + 1}`);
   let cluster = new Cluster(world, clients, nodes, plan.version);
-  world.clock.every(requestMs, () => {
+  world.clock.every(requestIntervalMs, () => {
     const { node } = rng.pick(cluster.servers);
     if (node !== null) void clients.send(rng.pick(['read', 'write']), node, cluster);
   });

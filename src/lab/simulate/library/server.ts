@@ -119,7 +119,7 @@ export class Server {
   #end(isPowerCut: boolean): void {
     this.process?.clock.end();
     this.process = null;
-    this.#cluster.world.hosts.leave(this.id, isPowerCut);
+    this.#cluster.world.hosts.removeHost(this.id, isPowerCut);
     this.volume.kill(isPowerCut);
   }
 
@@ -185,7 +185,7 @@ export class Server {
           // The first state machine instance holds the live state. The library creates further instances for its
           // checks.
           holder: instances++ === 0 || plan.keepsState ? holder : initialState(),
-          onApply: (...applied) => audit.noteApplied(id, ...applied),
+          onApply: (...applied) => audit.recordApplied(id, ...applied),
         }),
     };
   }

@@ -21,7 +21,7 @@ export const rules = {
 export type Rule = keyof typeof rules;
 
 /** Ends a run that cannot continue. Its violation is already recorded. */
-export class Aborted extends Error {}
+export class RunAbortedError extends Error {}
 
 const pollMs = 100;
 const timeoutMs = 60_000;
@@ -64,7 +64,7 @@ export class World {
     while (!condition()) {
       if (this.clock.now() >= endMs) {
         this.check(rule, false, `timed out waiting until ${what}`);
-        throw new Aborted();
+        throw new RunAbortedError();
       }
       await this.clock.advance(pollMs);
     }

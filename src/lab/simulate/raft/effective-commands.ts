@@ -19,7 +19,7 @@ export interface SessionModelLimits extends SessionLimits {
   readonly resultWeight: number;
 }
 
-interface NaiveSession {
+interface ModelSession {
   readonly id: number;
   readonly node: string;
   usedAt: number;
@@ -33,7 +33,7 @@ export function effectiveCommands<Command>(
   limits: SessionModelLimits,
 ): readonly EffectiveCommand<Command>[] {
   const effective: EffectiveCommand<Command>[] = [];
-  let sessions: NaiveSession[] = [];
+  let sessions: ModelSession[] = [];
   let opened = 0;
   for (const entry of log) {
     if (entry.kind !== 'command') continue;
@@ -63,30 +63,31 @@ export function effectiveCommands<Command>(
 /** Evicts sessions so that `node` can open one: its own older sessions, or else the least recently used. */
 function evictSessionsFor(
   node: string,
-  sessions: readonly NaiveSession[],
+  sessions: readonly ModelSession[],
   { maxSessions }: SessionModelLimits,
-): NaiveSession[] {
+): ModelSession[] {
   const byUse = sessions.toSorted((a, b) => b.usedAt - a.usedAt);
-  const own = byUse.filter((session) => session.node === node);
-  if (own.length > 1) return byUse.filter((session) => session.node !== node || session === own[0]);
+  const nodeSessions = byUse.filter((session) => session.node === node);
+  if (nodeSessions.length > 1)
+    return byUse.filter((session) => session.node !== node || session === nodeSessions[0]);
   return byUse.slice(0, maxSessions - 1);
 }
 
 function totalResultBytes(
-  sessions: readonly NaiveSession[],
+  sessions: readonly ModelSession[],
   { resultWeight }: SessionModelLimits,
 ): number {
   return resultWeight * sessions.reduce((sum, { results }) => sum + results.length, 0);
 }
 
-function dropOldest(sessions: readonly NaiveSession[]): void {
+function dropOldest(sessions: readonly ModelSession[]): void {
   const [oldest] = sessions
     .flatMap((session) => session.results.map((result) => ({ session, ...result })))
     .sort((a, b) => a.index - b.index);
   if (oldest !== undefined) raiseFloor(oldest.session, oldest.sequence + 1);
 }
 
-function raiseFloor(session: NaiveSession, floor: number): void {
+function raiseFloor(session: ModelSession, floor: number): void {
   session.floor = Math.max(session.floor, floor);
   session.results = session.results.filter(({ sequence }) => sequence >= session.floor);
 }

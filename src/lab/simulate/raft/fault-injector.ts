@@ -3,9 +3,9 @@
 import { asNodeId, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { describeGrudge } from '../../ground/faults/nemesis.ts';
-import { allPartitionShapes, drawPartition } from '../../ground/faults/partitions.ts';
+import { allPartitionShapes, randomPartition } from '../../ground/faults/partitions.ts';
 import type { AnyBody, MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
-import { isolatedBy } from '../../ground/network/reach.ts';
+import { isolatedNodes } from '../../ground/network/reach.ts';
 import type { Faults } from './faults.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { ReplicaControl } from './system.ts';
@@ -139,12 +139,12 @@ export class FaultInjector<Command, B extends AnyBody> {
     if (isOn === this.#isOverloaded) return;
     this.#isOverloaded = isOn;
     const { faults } = this.#options;
-    if (isOn) this.limit('overload', faults.overloadCapacity ?? 0);
-    else this.limit('relief', faults.capacity ?? 0);
+    if (isOn) this.setCapacity('overload', faults.overloadCapacity ?? 0);
+    else this.setCapacity('relief', faults.capacity ?? 0);
   }
 
   /** Begins or ends an overload: the network now carries this many messages per second. */
-  limit(fault: 'overload' | 'relief', capacity: number): void {
+  setCapacity(fault: 'overload' | 'relief', capacity: number): void {
     const { network, onFault } = this.#options;
     network.limit(capacity);
     const text = `${capacity} messages a second`;
@@ -160,13 +160,13 @@ export class FaultInjector<Command, B extends AnyBody> {
       return;
     }
     const shape = allPartitionShapes[nextInteger(random, 0, allPartitionShapes.length)] ?? 'one';
-    const grudge = drawPartition(shape, this.#names, random);
+    const grudge = randomPartition(shape, this.#names, random);
     this.#isPartitioned = true;
     network.partition(grudge);
     onFault({
       fault: 'partition',
       nodes: this.#names.filter((name) => (grudge.get(name)?.size ?? 0) > 0),
-      isolated: isolatedBy(grudge, this.#names),
+      isolated: isolatedNodes(grudge, this.#names),
       text: describeGrudge(grudge, this.#names),
     });
   }
@@ -199,9 +199,9 @@ export class FaultInjector<Command, B extends AnyBody> {
 
   #changeMembership(): void {
     const { random, onFault } = this.#options;
-    const draws = this.#names.map((name) => ({ name, draw: nextFraction(random) }));
-    const voters = draws.filter(({ draw }) => draw < 0.6).map(({ name }) => name);
-    const learners = draws.filter(({ draw }) => draw > 0.8).map(({ name }) => name);
+    const samples = this.#names.map((name) => ({ name, draw: nextFraction(random) }));
+    const voters = samples.filter(({ draw }) => draw < 0.6).map(({ name }) => name);
+    const learners = samples.filter(({ draw }) => draw > 0.8).map(({ name }) => name);
     if (voters.length === 0) return;
     const others = learners.length === 0 ? '' : `, learners ${learners.join(' ')}`;
     onFault({

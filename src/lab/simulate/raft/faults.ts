@@ -4,7 +4,7 @@
  */
 
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
-import type { Disturbance } from '../../ground/network/maelstrom-network.ts';
+import type { NetworkFaults } from '../../ground/network/maelstrom-network.ts';
 import type { FileFaults } from './node-log-store.ts';
 
 /** The faults to inject. Probabilities are from 0 to 1. Fields that end in `EveryMs` are mean intervals. */
@@ -113,7 +113,10 @@ export const noFaults: Required<Faults> = {
  *
  * @param electionMs the shortest election timeout; delays and pauses are relative to it
  */
-export function drawFaults(random: Random, electionMs: number): Omit<Faults, keyof OwnFileFaults> {
+export function generateFaults(
+  random: Random,
+  electionMs: number,
+): Omit<Faults, keyof FileOnlyFaults> {
   const chance = (probability: number): boolean => nextFraction(random) < probability;
   /**
    * A random number from 0 to 1, biased towards 0. Uses a product, because the result of a power differs between
@@ -158,13 +161,13 @@ export function drawFaults(random: Random, electionMs: number): Omit<Faults, key
 }
 
 /** Faults that only file stores have. */
-type OwnFileFaults = Omit<FileFaults, 'diskMs' | 'diskFailure' | 'lostWrites'>;
+type FileOnlyFaults = Omit<FileFaults, 'diskMs' | 'diskFailure' | 'lostWrites'>;
 
 /**
  * Chooses at random whether nodes use the file store, and which file faults occur. The caller passes a separate random
  * stream, so that these choices do not affect the seed's other parameters.
  */
-export function drawFileFaults(random: Random): OwnFileFaults {
+export function generateFileFaults(random: Random): FileOnlyFaults {
   const chance = (probability: number): boolean => nextFraction(random) < probability;
   const small = (): number => nextFraction(random) * nextFraction(random);
   const segmentBytes = [0, 600, 4096, 16_384][nextInteger(random, 0, 4)] ?? 0;
@@ -179,7 +182,7 @@ export function drawFileFaults(random: Random): OwnFileFaults {
 }
 
 /** Chooses the duration and severity of network overloads. They take effect only if `capacity` is set. */
-export function drawOverloads(random: Random): Partial<Faults> {
+export function generateOverloads(random: Random): Partial<Faults> {
   return {
     overloadMs: round(1000 + 6000 * nextFraction(random)),
     overloadCapacity: Math.floor(200 * nextFraction(random) * nextFraction(random)),
@@ -192,7 +195,7 @@ function round(value: number): number {
 }
 
 /** Extracts the settings for message loss, duplication, reordering and spikes. Returns null if all are disabled. */
-export function disturbanceOf(faults: Faults): Disturbance | null {
+export function disturbanceOf(faults: Faults): NetworkFaults | null {
   const { loss, duplication, reordering, spikes, spikeMs } = faults;
   if (loss + duplication + reordering + spikes === 0) return null;
   return {

@@ -18,14 +18,14 @@ import { type Plan, settingsOf } from './plan.ts';
 import type { Clients, HistoryVerdict, NodeContext, NodeProcess, System } from './system.ts';
 
 /** The client that sends `init` to the nodes. Replies to it are dropped. */
-const initializer = 'c0';
+const initClient = 'c0';
 
 export const linKvSystem: System<LoggedCommand, Operation, Completion, Body> = {
   start: (context) => new LinKvProcess(context),
   commandFormat: loggedCommandFormat,
   createClients,
   // Commands have no unique ID, because clients often send identical ones.
-  nameOf: () => null,
+  idOf: () => null,
   copy: (body) => parseJson(stringifyJson(body)) as unknown as Body,
   // Some messages must not be duplicated: one copy could be rejected while the other takes effect. See `Transport`.
   mayDuplicate: mayArriveTwice,
@@ -38,18 +38,18 @@ class LinKvProcess implements NodeProcess<Body> {
   #sessions: ServingSessions | null = null;
 
   constructor(context: NodeContext<LoggedCommand, Body>) {
-    const { name, nodes, plan, clock, onFault } = context;
+    const { name, nodes, plan, clock, onViolation } = context;
     const { maxSessions, maxResults, maxResultBytes } = plan;
     this.#node = new MaelstromNode({
       sink: {
         bufferedBytes: 0,
         push: (message) => {
-          if (message.dest !== initializer) context.send(message);
+          if (message.dest !== initClient) context.send(message);
         },
         flush: (taken) => taken?.(),
       },
       clock,
-      log: (line) => onFault('no handler fails', line),
+      log: (line) => onViolation('no handler fails', line),
     });
     serveLinKv(this.#node, {
       createStore: () => context.store,
@@ -67,12 +67,12 @@ class LinKvProcess implements NodeProcess<Body> {
           this.#machine = machine;
           this.#sessions = sessions;
         },
-        onMalformedPeerMessage: (_from, fault) => onFault('nodes understand each other', fault),
+        onMalformedPeerMessage: (_from, fault) => onViolation('nodes understand each other', fault),
         ...context.observer,
       },
     });
     const body = { type: 'init', msg_id: 1, node_id: name, node_ids: nodes };
-    this.#node.receive({ src: initializer, dest: name, body });
+    this.#node.receive({ src: initClient, dest: name, body });
   }
 
   get replica(): ServingReplica | null {
@@ -81,8 +81,8 @@ class LinKvProcess implements NodeProcess<Body> {
 
   machineState(): string {
     const items = this.#machine?.snapshot() ?? [];
-    const whole = Buffer.from(this.#sessions?.snapshot() ?? []).toString('latin1');
-    return [...items.map((item) => stringifyJson(item)), whole].join('\n');
+    const sessionState = Buffer.from(this.#sessions?.snapshot() ?? []).toString('latin1');
+    return [...items.map((item) => stringifyJson(item)), sessionState].join('\n');
   }
 
   receive(message: { readonly src: string; readonly dest: string; readonly body: Body }): void {

@@ -16,7 +16,7 @@ interface Save {
 }
 
 /** The result of checking a loaded store: the unacknowledged writes that survived, or the mismatch. */
-export type Finding<Command> =
+export type LoadCheckResult<Command> =
   | {
       readonly kind: 'held';
       /** Parts of unacknowledged writes that were loaded. */
@@ -69,18 +69,18 @@ export class LogStoreModel<Command> {
   }
 
   /** Checks the data that a store has loaded after a crash. */
-  find(loaded: StoredState<Command>): Finding<Command> {
+  checkLoaded(loaded: StoredState<Command>): LoadCheckResult<Command> {
     const state = this.#acknowledged.copy();
     const parts: StoreWrite<Command>[] = [];
     // Try each prefix of the unacknowledged writes. If none matches the loaded data, report the mismatch with the empty
     // prefix, which is the most useful.
-    const first = this.#problemWith(state, loaded);
+    const first = this.#findMismatch(state, loaded);
     let problem = first;
     for (const part of this.#pending.flatMap(partsOf)) {
       if (problem === null) break;
       state.write(part);
       parts.push(part);
-      problem = this.#problemWith(state, loaded);
+      problem = this.#findMismatch(state, loaded);
     }
     if (first === null || problem === null) return { kind: 'held', parts };
     return { kind: 'wrong', problem: first };
@@ -95,10 +95,10 @@ export class LogStoreModel<Command> {
     this.#saves = snapshot === null ? [] : [{ snapshot, isAcknowledged: true }];
   }
 
-  #problemWith(state: StoredContents<Command>, loaded: StoredState<Command>): string | null {
+  #findMismatch(state: StoredContents<Command>, loaded: StoredState<Command>): string | null {
     const { hardState, snapshot: installed, entries } = state;
     if (!isSameValue(loaded.hardState, hardState)) {
-      return `the loaded term and vote are ${text(loaded.hardState)}, expected ${text(hardState)}`;
+      return `the loaded term and vote are ${formatHardState(loaded.hardState)}, expected ${formatHardState(hardState)}`;
     }
     const known = [installed, ...this.#saves.map(({ snapshot }) => snapshot)];
     if (!known.some((it) => isSameSnapshot(it, loaded.snapshot)) && loaded.snapshot !== null) {
@@ -111,7 +111,7 @@ export class LogStoreModel<Command> {
     );
     const covered = loaded.snapshot?.meta.index ?? 0;
     if (covered < needed) return `the loaded snapshot is at index ${covered}, expected ${needed}`;
-    return problemOfEntries(loaded.entries, entries, covered);
+    return findEntryMismatch(loaded.entries, entries, covered);
   }
 }
 
@@ -119,24 +119,24 @@ export class LogStoreModel<Command> {
  * Describes how the loaded entries differ from the expected ones, or returns null. Entries up to the snapshot index
  * `covered` may be missing, provided that the log has no gap.
  */
-function problemOfEntries<Command>(
+function findEntryMismatch<Command>(
   loaded: readonly Entry<Command>[],
-  wanted: readonly Entry<Command>[],
+  expected: readonly Entry<Command>[],
   covered: number,
 ): string | null {
-  const last = Math.max(covered, wanted.at(-1)?.index ?? 0);
+  const last = Math.max(covered, expected.at(-1)?.index ?? 0);
   const lastLoaded = Math.max(covered, loaded.at(-1)?.index ?? 0);
   if (last !== lastLoaded) return `the loaded log ends at index ${lastLoaded}, expected ${last}`;
   const first = loaded[0]?.index ?? covered + 1;
   if (first > covered + 1)
     return `the loaded log begins at index ${first}, but the snapshot ends at ${covered}`;
-  const firstWanted = wanted[0]?.index ?? covered + 1;
+  const firstExpected = expected[0]?.index ?? covered + 1;
   for (const [position, entry] of loaded.entries()) {
     const index = first + position;
     if (entry.index !== index) return `found entry ${entry.index}, expected entry ${index}`;
     // Compacted entries do not matter.
-    if (index < firstWanted) continue;
-    if (!isSameValue(entry, wanted[index - firstWanted])) {
+    if (index < firstExpected) continue;
+    if (!isSameValue(entry, expected[index - firstExpected])) {
       return `loaded entry ${index} differs from the entry that was written`;
     }
   }
@@ -148,6 +148,6 @@ function isSameSnapshot(a: Snapshot | null, b: Snapshot | null): boolean {
   return isSameValue(a.meta, b.meta) && Buffer.compare(a.data, b.data) === 0;
 }
 
-function text({ currentTerm, votedFor }: HardState): string {
+function formatHardState({ currentTerm, votedFor }: HardState): string {
   return `${currentTerm}/${votedFor}`;
 }

@@ -3,7 +3,7 @@
 import { isSameValue } from '../../check/invariants/same-value.ts';
 import { showValue } from './show-value.ts';
 
-interface Applied {
+interface AppliedCommand {
   readonly node: string;
   readonly command: unknown;
   readonly result: unknown;
@@ -11,22 +11,22 @@ interface Applied {
 
 export class MachineComparison {
   readonly #onBroken: (rule: string, node: string, detail: string) => void;
-  readonly #nameOf: (command: unknown) => unknown;
+  readonly #idOf: (command: unknown) => unknown;
   /** The IDs of the commands that were applied. */
-  readonly #names = new Set<unknown>();
+  readonly #ids = new Set<unknown>();
   /** Each command and its result on the first node that applied it, in the order of application. */
-  readonly #applied: Applied[] = [];
+  readonly #applied: AppliedCommand[] = [];
 
-  /** @param nameOf returns a unique ID of a command, or null if commands have none */
+  /** @param idOf returns a unique ID of a command, or null if commands have none */
   constructor(
     onBroken: (rule: string, node: string, detail: string) => void,
-    nameOf: (command: unknown) => unknown,
+    idOf: (command: unknown) => unknown,
   ) {
     this.#onBroken = onBroken;
-    this.#nameOf = nameOf;
+    this.#idOf = idOf;
   }
 
-  note(node: string, ordinal: number, command: unknown, result: unknown): void {
+  record(node: string, ordinal: number, command: unknown, result: unknown): void {
     const known = this.#applied[ordinal - 1];
     if (known === undefined) {
       if (ordinal !== this.#applied.length + 1) {
@@ -37,7 +37,7 @@ export class MachineComparison {
         );
       }
       this.#applied.push({ node, command, result });
-      this.#expectNew(node, ordinal, command);
+      this.#checkNotDuplicate(node, ordinal, command);
       return;
     }
     if (!isSameValue(known.command, command)) {
@@ -57,13 +57,13 @@ export class MachineComparison {
    * Checks that a command has not been applied before. Checking the first node that applies it is enough, because all
    * other nodes are compared with that node.
    */
-  #expectNew(node: string, ordinal: number, command: unknown): void {
-    const name = this.#nameOf(command);
-    if (name === null) return;
-    if (this.#names.has(name)) {
+  #checkNotDuplicate(node: string, ordinal: number, command: unknown): void {
+    const id = this.#idOf(command);
+    if (id === null) return;
+    if (this.#ids.has(id)) {
       const detail = `command ${ordinal}: ${showValue(command)}`;
       this.#onBroken('a command is applied only once', node, detail);
     }
-    this.#names.add(name);
+    this.#ids.add(id);
   }
 }

@@ -18,7 +18,7 @@ import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-net
 import type {
   NumberedCommand,
   NumberedOperation,
-  OperationEnding,
+  OperationCompletion,
 } from '../../ground/workload/numbered-operation.ts';
 import type { Protocol } from '../../ground/workload/workload.ts';
 import { ObservedMachine } from './observed-machine.ts';
@@ -45,7 +45,7 @@ const resultBytes = 100;
 type Peer<C, R> = ReplicaMessage<NumberedCommand<C>, R>;
 
 /** A command as the log stores it. */
-type Logged<C> = SessionCommand<NumberedCommand<C>>;
+type LoggedCommand<C> = SessionCommand<NumberedCommand<C>>;
 
 export type MachineBody<C, Q, R> = AnyBody &
   (
@@ -56,12 +56,12 @@ export type MachineBody<C, Q, R> = AnyBody &
 
 export function machineSystem<C, Q, R, S>(
   options: MachineSystemOptions<C, Q, R, S>,
-): System<Logged<C>, NumberedOperation<C, Q>, OperationEnding<R>, MachineBody<C, Q, R>> {
+): System<LoggedCommand<C>, NumberedOperation<C, Q>, OperationCompletion<R>, MachineBody<C, Q, R>> {
   return {
     start: (context) => new ReplicaProcess(options, context),
     commandFormat: { encode: serialize, decode: deserialize },
     createClients: (plan) => createClients(options, plan),
-    nameOf: (command) => (command as NumberedCommand<C>).operation,
+    idOf: (command) => (command as NumberedCommand<C>).operation,
     copy: (body) => structuredClone(body),
     // Forwarded requests are not duplicated: one copy could be rejected while the other takes effect. See `Transport`.
     mayDuplicate: (body) => body.type === 'peer' && body.message.kind !== 'forwardRequest',
@@ -69,18 +69,18 @@ export function machineSystem<C, Q, R, S>(
 }
 
 class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
-  readonly #context: NodeContext<Logged<C>, MachineBody<C, Q, R>>;
+  readonly #context: NodeContext<LoggedCommand<C>, MachineBody<C, Q, R>>;
   readonly #machine: StateMachine<NumberedCommand<C>, Q, R, Uint8Array>;
   #replica: Replica<NumberedCommand<C>, Q, R> | null = null;
   /** Messages that arrived before the replica was ready. */
-  readonly #early: NetworkMessage<MachineBody<C, Q, R>>[] = [];
+  readonly #earlyMessages: NetworkMessage<MachineBody<C, Q, R>>[] = [];
 
   constructor(
     options: MachineSystemOptions<C, Q, R, S>,
-    context: NodeContext<Logged<C>, MachineBody<C, Q, R>>,
+    context: NodeContext<LoggedCommand<C>, MachineBody<C, Q, R>>,
   ) {
     this.#context = context;
-    const { name, nodes, plan, clock, store, observer, onFault } = context;
+    const { name, nodes, plan, clock, store, observer, onViolation } = context;
     const { sizeOf = () => 100, snapshotFormat = defaultSnapshotFormat<S>() } = options;
     const encoded = new EncodedSnapshots(options.createMachine(), snapshotFormat);
     this.#machine = withoutNumbers(encoded);
@@ -107,9 +107,9 @@ class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
     }).then(
       (replica) => {
         this.#replica = replica;
-        for (const message of this.#early.splice(0)) this.receive(message);
+        for (const message of this.#earlyMessages.splice(0)) this.receive(message);
       },
-      (error: Error) => onFault('a node starts', error.stack ?? error.message),
+      (error: Error) => onViolation('a node starts', error.stack ?? error.message),
     );
   }
 
@@ -123,7 +123,7 @@ class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
 
   receive(message: NetworkMessage<MachineBody<C, Q, R>>): void {
     const { src, dest, body } = message;
-    if (this.#replica === null) return void this.#early.push(message);
+    if (this.#replica === null) return void this.#earlyMessages.push(message);
     if (body.type === 'peer') return this.#replica.receive(body.message);
     if (body.type !== 'operation' || body.msg_id === undefined) return;
     const { msg_id: inReplyTo } = body;
@@ -151,7 +151,7 @@ function withoutNumbers<C, Q, R>(
 function createClients<C, Q, R, S>(
   options: MachineSystemOptions<C, Q, R, S>,
   plan: Plan,
-): Clients<NumberedOperation<C, Q>, OperationEnding<R>, MachineBody<C, Q, R>> {
+): Clients<NumberedOperation<C, Q>, OperationCompletion<R>, MachineBody<C, Q, R>> {
   const { seed, nodes, clientsPerNode } = plan;
   const random = createRandom(seed + 3);
   const resultWeight = resultBytes + resultOverheadBytes;
@@ -173,10 +173,10 @@ function createClients<C, Q, R, S>(
 
 function protocol<C, Q, R>(): Protocol<
   NumberedOperation<C, Q>,
-  OperationEnding<R>,
+  OperationCompletion<R>,
   MachineBody<C, Q, R>
 > {
-  const endingOf = (outcome: Outcome<R> | null, isQuery: boolean): OperationEnding<R> => {
+  const completionOf = (outcome: Outcome<R> | null, isQuery: boolean): OperationCompletion<R> => {
     if (outcome?.kind === 'done') return { type: 'ok', outcome };
     const isDefinite = isQuery || outcome?.kind === 'refused';
     return { type: isDefinite ? 'fail' : 'info', outcome };
@@ -190,8 +190,8 @@ function protocol<C, Q, R>(): Protocol<
           : { kind: 'command', command: { operation: number, command: operation.command } },
     }),
     toCompletion: ({ operation }, reply) =>
-      endingOf(reply.type === 'outcome' ? reply.outcome : null, operation.kind === 'query'),
-    unanswered: ({ operation }) => endingOf(null, operation.kind === 'query'),
+      completionOf(reply.type === 'outcome' ? reply.outcome : null, operation.kind === 'query'),
+    unanswered: ({ operation }) => completionOf(null, operation.kind === 'query'),
   };
 }
 
@@ -203,9 +203,9 @@ function deepFreeze<T>(value: T): T {
 }
 
 /** Tags in the first byte of an encoded value. */
-const asJson = 0;
-const asClone = 1;
-const asBytes = 2;
+const jsonTag = 0;
+const v8Tag = 1;
+const bytesTag = 2;
 
 /** Encodes a result as JSON if that is lossless, and otherwise with V8's serializer. */
 function defaultResultFormat<Result>(): SnapshotFormat<Result> {
@@ -213,12 +213,12 @@ function defaultResultFormat<Result>(): SnapshotFormat<Result> {
     encode(result) {
       const text = JSON.stringify(result);
       return text !== undefined && isSameValue(JSON.parse(text), result)
-        ? Uint8Array.of(asJson, ...new TextEncoder().encode(text))
-        : Uint8Array.of(asClone, ...serialize(result));
+        ? Uint8Array.of(jsonTag, ...new TextEncoder().encode(text))
+        : Uint8Array.of(v8Tag, ...serialize(result));
     },
     decode(data) {
       const content = data.slice(1);
-      if (data[0] === asClone) return deserialize(content);
+      if (data[0] === v8Tag) return deserialize(content);
       return JSON.parse(new TextDecoder().decode(content));
     },
   };
@@ -228,18 +228,18 @@ function defaultResultFormat<Result>(): SnapshotFormat<Result> {
 function defaultSnapshotFormat<Snapshot>(): SnapshotFormat<Snapshot> {
   return {
     encode(snapshot) {
-      if (isUint8Array(snapshot)) return Uint8Array.of(asBytes, ...snapshot);
+      if (isUint8Array(snapshot)) return Uint8Array.of(bytesTag, ...snapshot);
       const text = JSON.stringify(snapshot);
       if (text === undefined || !isSameValue(JSON.parse(text), snapshot)) {
         throw new TypeError(
           'snapshotFormat is required for a snapshot that is neither bytes nor a JSON value',
         );
       }
-      return Uint8Array.of(asJson, ...new TextEncoder().encode(text));
+      return Uint8Array.of(jsonTag, ...new TextEncoder().encode(text));
     },
     decode(data) {
       const content = data.slice(1);
-      if (data[0] === asBytes) return content as Snapshot;
+      if (data[0] === bytesTag) return content as Snapshot;
       return JSON.parse(new TextDecoder().decode(content));
     },
   };

@@ -19,7 +19,7 @@ import type { Recorder } from '../../ground/workload/load.ts';
 import type {
   NumberedCommand,
   NumberedOperation,
-  OperationEnding,
+  OperationCompletion,
 } from '../../ground/workload/numbered-operation.ts';
 import {
   type EffectiveCommand,
@@ -29,23 +29,23 @@ import {
 import { showValue } from './show-value.ts';
 import type { HistoryVerdict } from './system.ts';
 
-interface Recorded<C, Q, R> {
+interface RecordedOperation<C, Q, R> {
   readonly number: number;
   readonly operation: NumberedOperation<C, Q>['operation'];
   /** Position in the sequence of all invocations and completions. */
   readonly invoked: number;
   completed: number;
-  ending: OperationEnding<R> | null;
+  completion: OperationCompletion<R> | null;
 }
 
-type Query<C, Q, R> = Recorded<C, Q, R> & {
+type Query<C, Q, R> = RecordedOperation<C, Q, R> & {
   readonly query: Q;
   readonly result: R;
   /** The log indexes at which the state machine returns this result, in ascending order. */
-  readonly places: number[];
+  readonly logIndexes: number[];
 };
 
-class Contradiction extends Error {
+class HistoryViolationError extends Error {
   readonly rule: string;
 
   constructor(rule: string, detail: string) {
@@ -55,11 +55,11 @@ class Contradiction extends Error {
 }
 
 export class OperationRecord<C, Q, R>
-  implements Recorder<NumberedOperation<C, Q>, OperationEnding<R>>
+  implements Recorder<NumberedOperation<C, Q>, OperationCompletion<R>>
 {
   readonly #createMachine: () => StateMachine<C, Q, R, unknown>;
   readonly #limits: SessionModelLimits;
-  readonly #operations = new Map<number, Recorded<C, Q, R>>();
+  readonly #operations = new Map<number, RecordedOperation<C, Q, R>>();
   #events = 0;
 
   constructor(createMachine: () => StateMachine<C, Q, R, unknown>, limits: SessionModelLimits) {
@@ -70,72 +70,74 @@ export class OperationRecord<C, Q, R>
   invoke(_timeMs: number, _process: number, { number, operation }: NumberedOperation<C, Q>): void {
     const invoked = this.#events++;
     const completed = Number.POSITIVE_INFINITY;
-    this.#operations.set(number, { number, operation, invoked, completed, ending: null });
+    this.#operations.set(number, { number, operation, invoked, completed, completion: null });
   }
 
   complete(
     _timeMs: number,
     _process: number,
     { number }: NumberedOperation<C, Q>,
-    ending: OperationEnding<R>,
+    completion: OperationCompletion<R>,
   ): void {
     const operation = this.#operations.get(number);
     if (operation === undefined) throw new Error(`operation ${number} was never invoked`);
     operation.completed = this.#events++;
-    operation.ending = ending;
+    operation.completion = completion;
   }
 
   /** Checks the recorded client operations against `committed`, the complete log from index 1. */
   check(committed: readonly LogEntry[]): HistoryVerdict {
     try {
       const effective = effectiveCommands<NumberedCommand<C>>(committed, this.#limits);
-      const places = this.#placeCommands(effective);
+      const logIndexes = this.#indexCommands(effective);
       const queries = this.#queries();
-      this.#replay(committed.length, effective, places, queries);
-      this.#checkRealTime(places, queries);
+      this.#replay(committed.length, effective, logIndexes, queries);
+      this.#checkRealTime(logIndexes, queries);
       return { verdict: 'valid' };
     } catch (error) {
-      if (!(error instanceof Contradiction)) throw error;
+      if (!(error instanceof HistoryViolationError)) throw error;
       return { verdict: 'invalid', rule: error.rule, detail: error.message };
     }
   }
 
   /** Maps each operation number to the log index at which its command takes effect, and checks the client's outcome. */
-  #placeCommands(effective: readonly EffectiveCommand<NumberedCommand<C>>[]): Map<number, number> {
-    const places = new Map<number, number>();
+  #indexCommands(effective: readonly EffectiveCommand<NumberedCommand<C>>[]): Map<number, number> {
+    const logIndexes = new Map<number, number>();
     for (const { index, command } of effective) {
       const { operation } = command;
-      if (places.has(operation)) {
-        const detail = `operation ${operation} takes effect twice, at indexes ${places.get(operation)} and ${index}`;
-        throw new Contradiction('a command takes effect once', detail);
+      if (logIndexes.has(operation)) {
+        const detail = `operation ${operation} takes effect twice, at indexes ${logIndexes.get(operation)} and ${index}`;
+        throw new HistoryViolationError('a command takes effect once', detail);
       }
-      places.set(operation, index);
+      logIndexes.set(operation, index);
     }
-    for (const { number, operation, ending } of this.#operations.values()) {
-      if (operation.kind !== 'command' || ending === null) continue;
-      const place = places.get(number);
-      if (ending.type === 'fail' && place !== undefined) {
-        const detail = `operation ${number} was refused, but takes effect at index ${place}`;
-        throw new Contradiction('what was refused never takes effect', detail);
+    for (const { number, operation, completion } of this.#operations.values()) {
+      if (operation.kind !== 'command' || completion === null) continue;
+      const logIndex = logIndexes.get(number);
+      if (completion.type === 'fail' && logIndex !== undefined) {
+        const detail = `operation ${number} was refused, but takes effect at index ${logIndex}`;
+        throw new HistoryViolationError('what was refused never takes effect', detail);
       }
-      if (ending.outcome?.kind !== 'done') continue;
+      if (completion.outcome?.kind !== 'done') continue;
       // The acknowledged index may be higher than the effective one, because a retry appends a duplicate entry.
-      if (place === undefined || ending.outcome.index < place) {
+      if (logIndex === undefined || completion.outcome.index < logIndex) {
         const detail =
-          `operation ${number} was acknowledged at index ${ending.outcome.index}, ` +
-          `but takes effect at ${place}`;
-        throw new Contradiction('an acknowledged command is committed', detail);
+          `operation ${number} was acknowledged at index ${completion.outcome.index}, ` +
+          `but takes effect at ${logIndex}`;
+        throw new HistoryViolationError('an acknowledged command is committed', detail);
       }
     }
-    return places;
+    return logIndexes;
   }
 
   /** The queries that were answered, in order of invocation. */
   #queries(): Query<C, Q, R>[] {
     return [...this.#operations.values()].flatMap((recorded) => {
-      const { operation, ending } = recorded;
-      if (operation.kind !== 'query' || ending?.outcome?.kind !== 'done') return [];
-      return [{ ...recorded, query: operation.query, result: ending.outcome.result, places: [] }];
+      const { operation, completion } = recorded;
+      if (operation.kind !== 'query' || completion?.outcome?.kind !== 'done') return [];
+      return [
+        { ...recorded, query: operation.query, result: completion.outcome.result, logIndexes: [] },
+      ];
     });
   }
 
@@ -143,11 +145,11 @@ export class OperationRecord<C, Q, R>
   #replay(
     last: number,
     effective: readonly EffectiveCommand<NumberedCommand<C>>[],
-    places: ReadonlyMap<number, number>,
+    logIndexes: ReadonlyMap<number, number>,
     queries: readonly Query<C, Q, R>[],
   ): void {
     const machine = this.#createMachine();
-    const bounds = this.#bounds(queries, places);
+    const bounds = this.#bounds(queries, logIndexes);
     // The queries are sorted by their lowest allowed index, so one pass over the log finds the indexes that match each.
     const open = new Set<number>();
     let next = 0;
@@ -162,7 +164,8 @@ export class OperationRecord<C, Q, R>
       for (const at of open) {
         const query = queries[at];
         if (query === undefined || (bounds[at]?.to ?? -1) < index) open.delete(at);
-        else if (isSameValue(machine.query(query.query), query.result)) query.places.push(index);
+        else if (isSameValue(machine.query(query.query), query.result))
+          query.logIndexes.push(index);
       }
     }
   }
@@ -172,10 +175,10 @@ export class OperationRecord<C, Q, R>
     { index, command: { operation, command } }: EffectiveCommand<NumberedCommand<C>>,
   ): void {
     const result = machine.apply(command);
-    const outcome = this.#operations.get(operation)?.ending?.outcome;
+    const outcome = this.#operations.get(operation)?.completion?.outcome;
     if (outcome?.kind !== 'done' || isSameValue(outcome.result, result)) return;
     const detail = `operation ${operation} at index ${index} returned ${showValue(outcome.result)}, expected ${showValue(result)}`;
-    throw new Contradiction('results match those of the state machine', detail);
+    throw new HistoryViolationError('results match those of the state machine', detail);
   }
 
   /**
@@ -184,19 +187,19 @@ export class OperationRecord<C, Q, R>
    */
   #bounds(
     queries: readonly Query<C, Q, R>[],
-    places: ReadonlyMap<number, number>,
+    logIndexes: ReadonlyMap<number, number>,
   ): { readonly from: number; readonly to: number }[] {
     const commands = [...this.#operations.values()].flatMap((recorded) => {
-      const place = places.get(recorded.number);
-      return place === undefined ? [] : [{ ...recorded, place }];
+      const logIndex = logIndexes.get(recorded.number);
+      return logIndex === undefined ? [] : [{ ...recorded, logIndex }];
     });
-    const answered = commands.filter(({ ending }) => ending?.type === 'ok');
+    const answered = commands.filter(({ completion }) => completion?.type === 'ok');
     answered.sort((a, b) => a.completed - b.completed);
     let from = 0;
     let next = 0;
     const floors = queries.map(({ invoked }) => {
       for (; (answered[next]?.completed ?? Number.POSITIVE_INFINITY) < invoked; next++) {
-        from = Math.max(from, answered[next]?.place ?? 0);
+        from = Math.max(from, answered[next]?.logIndex ?? 0);
       }
       return from;
     });
@@ -206,7 +209,7 @@ export class OperationRecord<C, Q, R>
     let last = commands.length - 1;
     for (const { number, completed } of [...queries].sort((a, b) => b.completed - a.completed)) {
       for (; (commands[last]?.invoked ?? -1) > completed; last--) {
-        to = Math.min(to, (commands[last]?.place ?? to) - 1);
+        to = Math.min(to, (commands[last]?.logIndex ?? to) - 1);
       }
       ceilings.set(number, to);
     }
@@ -217,9 +220,12 @@ export class OperationRecord<C, Q, R>
   }
 
   /** Checks real-time order: an operation that completed before another was invoked must precede it in the log. */
-  #checkRealTime(places: ReadonlyMap<number, number>, queries: readonly Query<C, Q, R>[]): void {
+  #checkRealTime(
+    logIndexes: ReadonlyMap<number, number>,
+    queries: readonly Query<C, Q, R>[],
+  ): void {
     const byNumber = new Map(queries.map((query) => [query.number, query]));
-    const ok = [...this.#operations.values()].filter(({ ending }) => ending?.type === 'ok');
+    const ok = [...this.#operations.values()].filter(({ completion }) => completion?.type === 'ok');
     const completions = [...ok].sort((a, b) => a.completed - b.completed);
     const chosen = new Map<number, number>();
     let floor = 0;
@@ -232,26 +238,26 @@ export class OperationRecord<C, Q, R>
         next++
       ) {
         const { number } = completions[next] ?? recorded;
-        floor = Math.max(floor, places.get(number) ?? chosen.get(number) ?? 0);
+        floor = Math.max(floor, logIndexes.get(number) ?? chosen.get(number) ?? 0);
       }
       const query = byNumber.get(recorded.number);
       if (query !== undefined) {
-        const place = query.places.find((candidate) => candidate >= floor);
-        if (place === undefined) {
+        const logIndex = query.logIndexes.find((candidate) => candidate >= floor);
+        if (logIndex === undefined) {
           const detail =
             `query ${showValue(query.query)} of operation ${query.number} returned ${showValue(query.result)}, ` +
             `which matches no state at index ${floor} or later`;
-          throw new Contradiction('what clients saw is linearizable', detail);
+          throw new HistoryViolationError('what clients saw is linearizable', detail);
         }
-        chosen.set(recorded.number, place);
+        chosen.set(recorded.number, logIndex);
         continue;
       }
-      const place = places.get(recorded.number);
-      if (place === undefined || place > floor) continue;
+      const logIndex = logIndexes.get(recorded.number);
+      if (logIndex === undefined || logIndex > floor) continue;
       const detail =
-        `operation ${recorded.number} takes effect at index ${place}, ` +
+        `operation ${recorded.number} takes effect at index ${logIndex}, ` +
         `but was invoked after an operation at index ${floor} had completed`;
-      throw new Contradiction('what clients saw is linearizable', detail);
+      throw new HistoryViolationError('what clients saw is linearizable', detail);
     }
   }
 }

@@ -5,17 +5,17 @@
 
 import type { RaftView } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { OnBroken } from '../../check/invariants/cluster-invariants.ts';
+import type { OnViolation } from '../../check/invariants/cluster-invariants.ts';
 import type { Plan } from './plan.ts';
 
-interface Parts {
+interface Dependencies {
   readonly clock: Clock;
   readonly network: { readonly congestion: number; readonly sentAmongServers: number };
   readonly nodes: readonly { readonly view: RaftView | null }[];
 }
 
 /** The part of `Recovery` that the overload check uses. */
-interface Recovering {
+interface RecoveryStatus {
   readonly isServing: boolean;
   readonly isOver: boolean;
   describeNodes(): string;
@@ -27,7 +27,7 @@ const pollIntervalMs = 100;
 const maxBacklogMs = 5000;
 
 /** A cluster is idle when it has sent only heartbeats and their responses for this long. */
-const calmMs = 2000;
+const idleWindowMs = 2000;
 
 /**
  * The time limit for recovering from an overload. It allows for responding to the queued messages, and for one failed
@@ -43,57 +43,57 @@ export class OverloadCheck {
    * would exhaust memory.
    */
   hasFailed = false;
-  isCalm = false;
+  isIdle = false;
   readonly #plan: Plan;
-  readonly #parts: Parts;
-  readonly #onBroken: OnBroken;
+  readonly #dependencies: Dependencies;
+  readonly #onBroken: OnViolation;
   /** The time that the cluster has to serve clients again. It then has the same time to become idle. */
   readonly #limitMs: number;
-  #recovery: Recovering | null = null;
+  #recovery: RecoveryStatus | null = null;
   #recoveringMs = 0;
   #hasRecovered = false;
   /** The total message count at each poll since the cluster converged. */
   readonly #sent: number[] = [];
 
-  constructor(plan: Plan, parts: Parts, onBroken: OnBroken) {
+  constructor(plan: Plan, dependencies: Dependencies, onBroken: OnViolation) {
     this.#plan = plan;
-    this.#parts = parts;
+    this.#dependencies = dependencies;
     this.#onBroken = onBroken;
     const { capacity } = plan.faults;
     this.#limitMs = recoveryLimitMs(plan);
-    if (capacity) parts.clock.every(pollIntervalMs, () => this.#poll(capacity));
+    if (capacity) dependencies.clock.every(pollIntervalMs, () => this.#poll(capacity));
   }
 
   /** Starts the recovery deadline. Called when the faults end. */
-  expect(recovery: Recovering): void {
+  startRecoveryDeadline(recovery: RecoveryStatus): void {
     this.#recovery = recovery;
     // Extend the deadline by the time that the network needs to deliver the queued messages.
     this.#recoveringMs = -this.#backlogMs;
   }
 
   get #backlogMs(): number {
-    return (1000 * this.#parts.network.congestion) / (this.#plan.faults.capacity || 1);
+    return (1000 * this.#dependencies.network.congestion) / (this.#plan.faults.capacity || 1);
   }
 
   #poll(capacity: number): void {
-    const { congestion } = this.#parts.network;
+    const { congestion } = this.#dependencies.network;
     const backlogMs = this.#backlogMs;
     if (backlogMs > maxBacklogMs) {
       const detail = `${congestion} messages are queued, and the network delivers ${capacity} per second`;
       return this.#fail('network delay does not cause a message storm', detail);
     }
-    if (this.#recovery === null || this.isCalm) return;
+    if (this.#recovery === null || this.isIdle) return;
     if (!this.#hasRecovered) this.#expectRecovery(this.#recovery, backlogMs);
-    else if (this.#sent.length > 0 || this.#recovery.isOver) this.#expectCalm();
+    else if (this.#sent.length > 0 || this.#recovery.isOver) this.#expectIdle();
   }
 
-  #expectRecovery(recovery: Recovering, backlogMs: number): void {
+  #expectRecovery(recovery: RecoveryStatus, backlogMs: number): void {
     // Tolerate a short backlog, which also occurs whenever a healthy leader broadcasts a message.
     this.#hasRecovered = recovery.isServing && backlogMs <= pollIntervalMs;
     if (this.#hasRecovered || this.#isSendingSnapshot()) return;
     this.#recoveringMs += pollIntervalMs;
     if (this.#recoveringMs <= this.#limitMs) return;
-    const waiting = `${this.#parts.network.congestion} messages are queued`;
+    const waiting = `${this.#dependencies.network.congestion} messages are queued`;
     const serving = `${recovery.isServing ? 'every' : 'not every'} node has served a client`;
     const detail = `${waiting}, and ${serving}\n${recovery.describeNodes()}`;
     this.#fail('a cluster recovers from an overload within seconds', detail);
@@ -104,24 +104,25 @@ export class OverloadCheck {
    * which make the transfer very slow.
    */
   #isSendingSnapshot(): boolean {
-    return this.#parts.nodes.some(
+    return this.#dependencies.nodes.some(
       ({ view }) =>
         view?.role.kind === 'leader' &&
         view.role.progress.some(({ mode }) => mode.kind === 'snapshot'),
     );
   }
 
-  #expectCalm(): void {
+  #expectIdle(): void {
     const { nodes, settings, tickMs, faults } = this.#plan;
-    const now = this.#parts.network.sentAmongServers;
+    const now = this.#dependencies.network.sentAmongServers;
     const idleMs = pollIntervalMs * (this.#sent.push(now) - 1);
-    const before = this.#sent.at(-1 - calmMs / pollIntervalMs);
+    const before = this.#sent.at(-1 - idleWindowMs / pollIntervalMs);
     if (before === undefined) return;
-    const heartbeats = (calmMs * (1 + faults.clockSpread)) / (settings.heartbeatTicks * tickMs);
+    const heartbeats =
+      (idleWindowMs * (1 + faults.clockSpread)) / (settings.heartbeatTicks * tickMs);
     const maxMessages = 2 * (nodes - 1) * Math.ceil(heartbeats + 1);
-    this.isCalm = now - before <= maxMessages;
-    if (this.isCalm || idleMs <= this.#limitMs) return;
-    const detail = `${now - before} messages were sent in ${calmMs} ms, but heartbeats need at most ${maxMessages}`;
+    this.isIdle = now - before <= maxMessages;
+    if (this.isIdle || idleMs <= this.#limitMs) return;
+    const detail = `${now - before} messages were sent in ${idleWindowMs} ms, but heartbeats need at most ${maxMessages}`;
     this.#fail('an idle cluster sends only heartbeats and their responses', detail);
   }
 

@@ -6,7 +6,7 @@ import { type Faults, noFaults } from './faults.ts';
 import { drawPlan, maxNodes, type Plan, type PlanChanges } from './plan.ts';
 
 /** Thrown for a plan override that cannot be parsed. */
-export class BadChange extends Error {
+export class PlanChangeError extends Error {
   override readonly name: string = 'PlanChangeError';
 }
 
@@ -16,7 +16,7 @@ interface Range {
   readonly isWhole: boolean;
 }
 
-const whole = (min: number, max: number = Number.MAX_SAFE_INTEGER): Range => ({
+const integer = (min: number, max: number = Number.MAX_SAFE_INTEGER): Range => ({
   min,
   max,
   isWhole: true,
@@ -30,26 +30,26 @@ const chance = fraction(0, 1);
 type PlanNumber = Exclude<keyof Plan, 'seed' | 'settings' | 'faults'>;
 
 const planRanges: { readonly [name in PlanNumber]: Range } = {
-  nodes: whole(1, maxNodes),
-  clientsPerNode: whole(1, 1000),
+  nodes: integer(1, maxNodes),
+  clientsPerNode: integer(1, 1000),
   rate: fraction(0, 100_000),
   faultyMs: time,
   tickMs: fraction(0.001, 1e6),
   requestTimeoutMs: time,
   clientTimeoutMs: time,
-  preferredNodes: whole(0, maxNodes),
-  relaying: whole(0, 1),
-  maxSessions: whole(1),
-  maxResults: whole(1),
-  maxResultBytes: whole(0),
+  preferredNodes: integer(0, maxNodes),
+  relaying: integer(0, 1),
+  maxSessions: integer(1),
+  maxResults: integer(1),
+  maxResultBytes: integer(0),
 };
 
 const faultRanges: { readonly [name in keyof Faults]-?: Range } = {
   latencyMs: time,
-  latencySpread: whole(0, 2),
+  latencySpread: integer(0, 2),
   loss: chance,
   duplication: chance,
-  reordering: whole(0, 1),
+  reordering: integer(0, 1),
   spikes: chance,
   spikeMs: time,
   partitionEveryMs: time,
@@ -66,26 +66,26 @@ const faultRanges: { readonly [name in keyof Faults]-?: Range } = {
   membershipEveryMs: time,
   transferEveryMs: time,
   deferMs: time,
-  textWire: whole(0, 1),
-  files: whole(0, 1),
+  textWire: integer(0, 1),
+  files: integer(0, 1),
   kills: chance,
-  segmentBytes: whole(0, 2 ** 30),
+  segmentBytes: integer(0, 2 ** 30),
   syncFailure: chance,
   looseSectors: chance,
-  diskRoomBytes: whole(0),
-  capacity: whole(0, 1_000_000),
+  diskRoomBytes: integer(0),
+  capacity: integer(0, 1_000_000),
   // In a much longer overload, heartbeats alone would exceed the backlog limit.
-  overloadMs: whole(0, 10_000),
-  overloadCapacity: whole(0, 1_000_000),
-  stallMs: whole(0, 60_000),
-  capacityAfterStall: whole(0, 1_000_000),
+  overloadMs: integer(0, 10_000),
+  overloadCapacity: integer(0, 1_000_000),
+  stallMs: integer(0, 60_000),
+  capacityAfterStall: integer(0, 1_000_000),
 };
 
 /** Settings that may be 0. */
 const mayBeZero: readonly string[] = ['priority', 'trailingEntries'];
 
 /** Overrides that replace all faults or all settings with a preset. Later overrides apply on top of the preset. */
-const bases: { readonly [text: string]: PlanChanges } = {
+const presets: { readonly [text: string]: PlanChanges } = {
   'faults=none': { faults: noFaults },
   'settings=default': { settings: defaultSettings },
   // The short timeouts that scenario scripts use, so that a failure can be replayed as a short script.
@@ -96,25 +96,25 @@ const bases: { readonly [text: string]: PlanChanges } = {
  * Parses a plan override of the form `NAME=VALUE`, where NAME is a numeric field of the plan, `settings.NAME` or
  * `faults.NAME`. Also accepts the presets `faults=none`, `settings=default` and `settings=short`.
  *
- * @throws BadChange
+ * @throws PlanChangeError
  */
 export function parseChange(text: string): PlanChanges {
-  const base = bases[text];
-  if (base !== undefined) return base;
+  const preset = presets[text];
+  if (preset !== undefined) return preset;
   const [, group, name = '', value = ''] = /^(?:(settings|faults)\.)?(\w+)=(.*)$/.exec(text) ?? [];
   if (name === '')
-    throw new BadChange(
+    throw new PlanChangeError(
       `invalid override "${text}": expected NAME=VALUE, such as nodes=3 or faults.loss=0.1`,
     );
   if (group === 'settings') return { settings: parseSetting(name, value) };
   const ranges: { readonly [name: string]: Range } = group === 'faults' ? faultRanges : planRanges;
   const range = Object.hasOwn(ranges, name) ? ranges[name] : undefined;
-  if (range === undefined) throw unknown(group, name, Object.keys(ranges));
+  if (range === undefined) throw unknownParameterError(group, name, Object.keys(ranges));
   const change = { [name]: parseNumber(text, value, range) };
   return group === 'faults' ? { faults: change } : change;
 }
 
-/** Parses several changes and merges them in order. @throws BadChange */
+/** Parses several changes and merges them in order. @throws PlanChangeError */
 export function parseChanges(texts: readonly string[]): PlanChanges {
   return texts.map(parseChange).reduce(mergeChanges, {});
 }
@@ -131,40 +131,44 @@ export function mergeChanges(first: PlanChanges, later: PlanChanges): PlanChange
 
 function parseSetting(name: string, value: string): Partial<Settings> {
   if (!Object.hasOwn(defaultSettings, name)) {
-    throw unknown('settings', name, Object.keys(defaultSettings));
+    throw unknownParameterError('settings', name, Object.keys(defaultSettings));
   }
   const text = `settings.${name}=${value}`;
   if (name === 'leaseReads') {
     if (value !== 'true' && value !== 'false')
-      throw new BadChange(`${text}: must be true or false`);
+      throw new PlanChangeError(`${text}: must be true or false`);
     return { leaseReads: value === 'true' };
   }
   if (name !== 'electionTimeoutTicks') {
-    return { [name]: parseNumber(text, value, whole(mayBeZero.includes(name) ? 0 : 1)) };
+    return { [name]: parseNumber(text, value, integer(mayBeZero.includes(name) ? 0 : 1)) };
   }
   const [, min = '', max = ''] = /^(\d+)\.\.(\d+)$/.exec(value) ?? [];
-  if (min === '') throw new BadChange(`${text}: must be MIN..MAX, such as 10..20`);
+  if (min === '') throw new PlanChangeError(`${text}: must be MIN..MAX, such as 10..20`);
   const ticks = { min: Number(min), max: Number(max) };
   if (ticks.min < 2 || ticks.max < 2 * ticks.min) {
-    throw new BadChange(`${text}: MIN must be at least 2, and MAX at least twice MIN`);
+    throw new PlanChangeError(`${text}: MIN must be at least 2, and MAX at least twice MIN`);
   }
   return { electionTimeoutTicks: ticks };
 }
 
-function unknown(group: string | undefined, name: string, known: readonly string[]): BadChange {
+function unknownParameterError(
+  group: string | undefined,
+  name: string,
+  known: readonly string[],
+): PlanChangeError {
   const prefix = group === undefined ? '' : `${group}.`;
   const rest = group === undefined ? ' settings.NAME faults.NAME' : '';
-  return new BadChange(
+  return new PlanChangeError(
     `unknown parameter "${prefix}${name}"; known: ${prefix}${known.join(` ${prefix}`)}${rest}`,
   );
 }
 
 function parseNumber(text: string, value: string, { min, max, isWhole }: Range): number {
   const number = Number(value);
-  const isIn = value.trim() !== '' && number >= min && number <= max;
-  if (isIn && (!isWhole || Number.isInteger(number))) return number;
+  const isInRange = value.trim() !== '' && number >= min && number <= max;
+  if (isInRange && (!isWhole || Number.isInteger(number))) return number;
   const what = isWhole ? 'an integer' : 'a number';
-  throw new BadChange(`${text}: must be ${what} from ${min} to ${max}`);
+  throw new PlanChangeError(`${text}: must be ${what} from ${min} to ${max}`);
 }
 
 /**
@@ -192,16 +196,16 @@ export function listChanges(plan: Plan): readonly string[] {
   // A plan that was saved by an older version may lack fault parameters that were added later.
   const faults = { ...noFaults, ...plan.faults };
   // Generate the baseline with the same faults and cluster size, because lease reads and other values depend on them.
-  const drawn = drawPlan(seed, { nodes, faults });
+  const baseline = drawPlan(seed, { nodes, faults });
   return [
     ...(nodes === drawPlan(seed).nodes ? [] : [`nodes=${nodes}`]),
-    ...listDifferences('', numbersOf(plan), numbersOf(drawn)),
-    ...fewest(
-      listDifferences('settings.', plan.settings, drawn.settings),
+    ...listDifferences('', numbersOf(plan), numbersOf(baseline)),
+    ...shortest(
+      listDifferences('settings.', plan.settings, baseline.settings),
       ['settings=short', ...listDifferences('settings.', plan.settings, scenarioSettings)],
       ['settings=default', ...listDifferences('settings.', plan.settings, defaultSettings)],
     ),
-    ...fewest(listDifferences('faults.', faults, drawPlan(seed, { nodes }).faults), [
+    ...shortest(listDifferences('faults.', faults, drawPlan(seed, { nodes }).faults), [
       'faults=none',
       ...listDifferences('faults.', faults, noFaults),
     ]),
@@ -214,7 +218,7 @@ export function describePlan(plan: Plan): string {
   return `raftwright simulate --seed ${plan.seed}${changes.join('')}`;
 }
 
-function fewest(...choices: readonly (readonly string[])[]): readonly string[] {
+function shortest(...choices: readonly (readonly string[])[]): readonly string[] {
   return choices.reduce((best, choice) => (choice.length < best.length ? choice : best));
 }
 
@@ -228,9 +232,11 @@ function numbersOf({
 }
 
 function listDifferences(prefix: string, actual: object, base: object): string[] {
-  const usual = new Map(Object.entries(base).map(([name, value]) => [name, formatValue(value)]));
+  const baseValues = new Map(
+    Object.entries(base).map(([name, value]) => [name, formatValue(value)]),
+  );
   return Object.entries(actual)
-    .filter(([name, value]) => formatValue(value) !== usual.get(name))
+    .filter(([name, value]) => formatValue(value) !== baseValues.get(name))
     .map(([name, value]) => `${prefix}${name}=${formatValue(value)}`);
 }
 

@@ -1,7 +1,7 @@
 /** The parameters of a simulated run, as plain data. */
 
 import { interned } from '../../../common/interned.ts';
-import { checkOptionalsOf, kindsLike } from '../../../common/options.ts';
+import { checkOptionalOptions, inferOptionKinds } from '../../../common/options.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../../machine/sessions.ts';
 import {
   createRandom,
@@ -14,7 +14,7 @@ import {
 } from '../../../raft/index.ts';
 import { clusterScale, smallClusterSize } from '../../../raft/settings.ts';
 import type { Latency } from '../../ground/network/latency.ts';
-import { drawFaults, drawFileFaults, drawOverloads, type Faults } from './faults.ts';
+import { type Faults, generateFaults, generateFileFaults, generateOverloads } from './faults.ts';
 
 /**
  * The parameters of a simulated run. The same plan always gives the same run. Fields that end in `Ms` are milliseconds
@@ -67,10 +67,10 @@ export function latencyOf({ faults }: Plan): Latency {
 }
 
 /** The approximate number of `deferMs` delays that one request incurs when there are no faults. */
-const stepsOfRequest = 20;
+const stepsPerRequest = 20;
 
 /** The additional `deferMs` delays for each entry ahead of a request, if entries are replicated one at a time. */
-const stepsOfEntry = 7;
+const stepsPerEntry = 7;
 
 /**
  * The minimum request timeout on a limited network or in a large cluster. With a shorter one, client retries alone
@@ -105,34 +105,34 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995);
   const chance = (probability: number): boolean => nextFraction(random) < probability;
   const fewNodes = chance(0.35) ? 5 : chance(0.75) ? 3 : nextInteger(random, 1, 8);
-  const { size, overloads } = drawSizeAndOverloads(seed, changes.nodes);
+  const { size, overloads } = generateSizeAndOverloads(seed, changes.nodes);
   const nodes = size ?? fewNodes;
   const isCoarse = chance(0.5);
-  const settings = drawSettings(random, isCoarse);
+  const settings = generateSettings(random, isCoarse);
   const tickMs = isCoarse ? 30 : 10;
-  const faults = drawFaults(random, settings.electionTimeoutTicks.min * tickMs);
-  const drawnTimeoutMs = chance(0.7) ? 950 : nextInteger(random, 50, 3000);
+  const faults = generateFaults(random, settings.electionTimeoutTicks.min * tickMs);
+  const randomTimeoutMs = chance(0.7) ? 950 : nextInteger(random, 50, 3000);
   const wantsLeases = chance(0.2);
-  const { settings: givenSettings, faults: givenFaults, ...given } = changes;
-  const fileFaults = drawFileFaults(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x1b873593));
-  const sizedSettings = forSize(settings, nodes);
-  const stall = drawStall(seed, {
+  const { settings: settingOverrides, faults: faultOverrides, ...overrides } = changes;
+  const fileFaults = generateFileFaults(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x1b873593));
+  const sizedSettings = scaleSettings(settings, nodes);
+  const stall = generateStall(seed, {
     nodes,
     tickMs,
-    ...given,
-    settings: { ...sizedSettings, ...givenSettings },
-    faults: { ...overloads, ...givenFaults },
+    ...overrides,
+    settings: { ...sizedSettings, ...settingOverrides },
+    faults: { ...overloads, ...faultOverrides },
   });
-  const allFaults = Object.assign(faults, fileFaults, overloads, stall, givenFaults);
-  const limits = drawLimits(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
+  const allFaults = Object.assign(faults, fileFaults, overloads, stall, faultOverrides);
+  const limits = generateLimits(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
   const leaseReads = wantsLeases && mayTrustClocks(allFaults);
   // The request timeout must allow for the processing delay `deferMs`, which still applies during recovery. In that
   // phase, all nodes receive a request at once, so a request may have to wait for one entry per node.
   const isOneByOne = settings.maxInflightAppends === 1 || settings.maxInflightBytes === 1;
-  const steps = stepsOfRequest + (isOneByOne ? nodes * stepsOfEntry : 0);
+  const steps = stepsPerRequest + (isOneByOne ? nodes * stepsPerEntry : 0);
   const isCongested = size !== null || Boolean(allFaults.capacity);
   const minTimeoutMs = Math.max(steps * allFaults.deferMs, isCongested ? minCongestedTimeoutMs : 0);
-  const requestTimeoutMs = Math.max(drawnTimeoutMs, minTimeoutMs);
+  const requestTimeoutMs = Math.max(randomTimeoutMs, minTimeoutMs);
   const shortClientTimeoutMs = Math.max(Math.ceil(requestTimeoutMs / 2), minTimeoutMs);
   return {
     seed,
@@ -146,12 +146,12 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
     clientTimeoutMs: chance(0.8) ? requestTimeoutMs + 100 : shortClientTimeoutMs,
     relaying: chance(0.5) ? 1 : 0,
     ...limits.plan,
-    ...given,
+    ...overrides,
     settings: {
       ...sizedSettings,
       ...limits.settings,
       leaseReads,
-      ...givenSettings,
+      ...settingOverrides,
     },
     faults: allFaults,
   };
@@ -161,17 +161,17 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
  * Chooses the network overloads and whether the cluster is large, using a separate random stream. `size` is null for a
  * small cluster.
  */
-function drawSizeAndOverloads(
+function generateSizeAndOverloads(
   seed: number,
-  givenNodes: number | undefined,
+  requestedNodes: number | undefined,
 ): { readonly size: number | null; readonly overloads: Partial<Faults> } {
   const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x61000be2);
   const sample = nextFraction(random);
   // Clamping gives about a third of the large clusters exactly `maxNodes` nodes.
-  const drawn = Math.min(maxNodes, nextInteger(random, smallClusterSize + 1, maxNodes + 8));
-  const size = givenNodes ?? (sample < largeShare ? drawn : 0);
+  const randomSize = Math.min(maxNodes, nextInteger(random, smallClusterSize + 1, maxNodes + 8));
+  const size = requestedNodes ?? (sample < largeShare ? randomSize : 0);
   const isLarge = size > smallClusterSize;
-  const overloads = drawOverloads(random);
+  const overloads = generateOverloads(random);
   // Large clusters get the throughput of Maelstrom's network, because one unbatched entry takes 48 messages on 25
   // nodes.
   if (isLarge) return { size, overloads: { ...overloads, capacity: 4000 } };
@@ -183,7 +183,7 @@ function drawSizeAndOverloads(
  * Chooses the length of the network stall and the capacity after it, using a separate random stream. That capacity is
  * 1.5 to 3 times the heartbeat traffic, which is one request and one response per follower every `heartbeatTicks`.
  */
-function drawStall(
+function generateStall(
   seed: number,
   plan: Pick<Plan, 'nodes' | 'tickMs' | 'settings'> & { readonly faults: Partial<Faults> },
 ): Partial<Faults> {
@@ -201,7 +201,7 @@ function drawStall(
  * Scales the settings for a large cluster, and restores the default batch limits. Such a cluster sends only about a
  * dozen batches per second, so with one or two entries per batch, requests would time out even without faults.
  */
-function forSize(settings: Settings, nodes: number): Settings {
+function scaleSettings(settings: Settings, nodes: number): Settings {
   if (nodes <= smallClusterSize) return settings;
   const { maxAppendEntries, maxAppendBytes, maxInflightBytes, maxUncommittedEntries } =
     defaultSettings;
@@ -213,7 +213,7 @@ function forSize(settings: Settings, nodes: number): Settings {
  * Chooses leadership priorities, and sometimes lowers limits that a short run would otherwise not reach: the number of
  * sessions, the size of their result cache, and the log bytes between snapshots.
  */
-function drawLimits(
+function generateLimits(
   random: Random,
   nodes: number,
 ): {
@@ -241,7 +241,7 @@ function mayTrustClocks({ clockSpread }: Faults): boolean {
 }
 
 /** Chooses random Raft settings that favour edge cases, such as single-entry batches and tiny snapshot chunks. */
-function drawSettings(random: Random, isCoarse: boolean): Settings {
+function generateSettings(random: Random, isCoarse: boolean): Settings {
   const chance = (probability: number): boolean => nextFraction(random) < probability;
   const oneOf = (...values: readonly number[]): number =>
     values[nextInteger(random, 0, values.length)] ?? 0;
@@ -278,7 +278,7 @@ function drawSettings(random: Random, isCoarse: boolean): Settings {
 /** @throws TypeError if a plan override has an unknown name or a value of the wrong type */
 function checkChanges(changes: PlanChanges, template: Plan): void {
   const { settings, faults } = changes;
-  checkOptionalsOf<PlanChanges>('plan', changes, kindsLike(template));
-  if (settings) checkOptionalsOf('settings', settings, kindsLike(defaultSettings));
-  if (faults) checkOptionalsOf('faults', faults, kindsLike(template.faults));
+  checkOptionalOptions<PlanChanges>('plan', changes, inferOptionKinds(template));
+  if (settings) checkOptionalOptions('settings', settings, inferOptionKinds(defaultSettings));
+  if (faults) checkOptionalOptions('faults', faults, inferOptionKinds(template.faults));
 }

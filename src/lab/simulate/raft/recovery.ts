@@ -7,12 +7,17 @@ import { asNodeId } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { AnyBody, MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
 import { Client } from '../../ground/workload/client.ts';
-import type { Ending } from '../../ground/workload/workload.ts';
+import type { CompletionBase } from '../../ground/workload/workload.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { Clients } from './system.ts';
 import type { Violation } from './violation.ts';
 
-export interface RecoveryOptions<Command, Operation, Completion extends Ending, B extends AnyBody> {
+export interface RecoveryOptions<
+  Command,
+  Operation,
+  Completion extends CompletionBase,
+  B extends AnyBody,
+> {
   readonly clock: Clock;
   readonly network: MaelstromNetwork<B>;
   readonly nodes: readonly SimulatedNode<Command, B>[];
@@ -24,9 +29,9 @@ export interface RecoveryOptions<Command, Operation, Completion extends Ending, 
 type RecoveryFailure = Pick<Violation, 'net' | 'rule' | 'detail'>;
 
 /** The first process number of the clients that probe each node after the faults have ended. */
-const firstProbe = 1_000_000;
+const firstProbeProcess = 1_000_000;
 
-export class Recovery<Command, Operation, Completion extends Ending, B extends AnyBody> {
+export class Recovery<Command, Operation, Completion extends CompletionBase, B extends AnyBody> {
   readonly #options: RecoveryOptions<Command, Operation, Completion, B>;
   readonly #served = new Set<string>();
   #isLoadOver = false;
@@ -77,7 +82,7 @@ export class Recovery<Command, Operation, Completion extends Ending, B extends A
     const { clock, network, clients, clientTimeoutMs, onCompletion } = this.#options;
     const { protocol, history } = clients;
     const client = new Client(network, clock, `p${position}`);
-    for (let process = firstProbe + position; ; process += this.#nodes.length) {
+    for (let process = firstProbeProcess + position; ; process += this.#nodes.length) {
       const operation = clients.probe();
       history.invoke(clock.now(), process, operation, client.name);
       const reply = await client.call(node, protocol.toRequest(operation), clientTimeoutMs);

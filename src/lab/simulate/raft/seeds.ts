@@ -31,33 +31,35 @@ export async function runSeeds<Task, Result>(
 ): Promise<void> {
   let next = from;
   let failures = 0;
-  const take = (): Task | null => {
+  const nextTask = (): Task | null => {
     const isOver = next > to || failures >= maxFailures || interrupt?.aborted === true;
     return isOver ? null : simulator.taskOf(next++);
   };
-  const note = (result: Result): void => {
+  const handleResult = (result: Result): void => {
     if (simulator.isFailure(result)) failures++;
     onResult(result);
   };
   const count = Math.min(jobs, to - from + 1);
   if (count > 1) {
-    await Promise.all(Array.from({ length: count }, () => work(simulator.worker, take, note)));
+    await Promise.all(
+      Array.from({ length: count }, () => runWorker(simulator.worker, nextTask, handleResult)),
+    );
     return;
   }
-  for (let task = take(); task !== null; task = take()) {
-    note(await simulator.run(task));
+  for (let task = nextTask(); task !== null; task = nextTask()) {
+    handleResult(await simulator.run(task));
     // Lets signals be handled between seeds.
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
 /** Runs seeds sequentially on one worker thread. */
-function work<Task, Result>(
+function runWorker<Task, Result>(
   program: URL,
-  take: () => Task | null,
-  note: (result: Result) => void,
+  nextTask: () => Task | null,
+  handleResult: (result: Result) => void,
 ): Promise<void> {
-  const first = take();
+  const first = nextTask();
   if (first === null) return Promise.resolve();
   const worker = new Worker(program);
   worker.postMessage(first);
@@ -65,8 +67,8 @@ function work<Task, Result>(
     worker.on('error', reject);
     worker.on('exit', () => resolve());
     worker.on('message', (result: Result) => {
-      note(result);
-      const task = take();
+      handleResult(result);
+      const task = nextTask();
       if (task === null) void worker.terminate();
       else worker.postMessage(task);
     });

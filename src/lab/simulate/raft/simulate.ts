@@ -1,9 +1,9 @@
 /** Runs a cluster on virtual time with faults, and checks it. */
 
 import {
-  checkOptionalsOf,
-  checkOptionsOf,
-  kindsLike,
+  checkOptionalOptions,
+  checkOptionTypes,
+  inferOptionKinds,
   type OptionKinds,
 } from '../../../common/options.ts';
 import type { SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
@@ -63,7 +63,7 @@ const optionKinds: OptionKinds<SimulateOptions<never, never, never, never>> = {
 export async function simulate<Command, Query, Result, Snapshot>(
   options: SimulateOptions<Command, Query, Result, Snapshot>,
 ): Promise<SimulationResult> {
-  checkOptionsOf<SimulateOptions<Command, Query, Result, Snapshot>>(
+  checkOptionTypes<SimulateOptions<Command, Query, Result, Snapshot>>(
     'simulate',
     options,
     optionKinds,
@@ -93,7 +93,7 @@ export async function runPlan(
   plan: Plan,
   options: SimulationOptions = {},
 ): Promise<SimulationResult> {
-  checkOptionsOf('runPlan', options, runKinds);
+  checkOptionTypes('runPlan', options, runKinds);
   return await new Simulation(plan, linKvSystem, options).run();
 }
 
@@ -105,12 +105,15 @@ function planOf({
   if (!Number.isInteger(seed) || seed < 0 || seed > maxSeed) {
     throw new TypeError(`seed must be an integer from 0 to ${maxSeed}, got ${seed}`);
   }
-  checkOptionalsOf<PlanChanges>('plan', plan, kindsLike(drawPlan(seed)));
-  if (faults !== 'none') checkOptionsOf('faults', faults, kindsLike(noFaults));
-  const given = faults === 'none' ? noFaults : faults;
+  checkOptionalOptions<PlanChanges>('plan', plan, inferOptionKinds(drawPlan(seed)));
+  if (faults !== 'none') checkOptionTypes('faults', faults, inferOptionKinds(noFaults));
+  const faultOverrides = faults === 'none' ? noFaults : faults;
   // If the caller passes a complete saved plan, disable any faults that were added after it was saved.
-  const isWhole = 'faults' in plan && plan.faults === faults;
-  const drawn = drawPlan(seed, { ...plan, faults: isWhole ? { ...noFaults, ...given } : given });
-  checkNumbers(drawn);
-  return drawn;
+  const isSavedPlan = 'faults' in plan && plan.faults === faults;
+  const generated = drawPlan(seed, {
+    ...plan,
+    faults: isSavedPlan ? { ...noFaults, ...faultOverrides } : faultOverrides,
+  });
+  checkNumbers(generated);
+  return generated;
 }

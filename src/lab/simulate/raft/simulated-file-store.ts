@@ -26,7 +26,7 @@ export interface SimulatedFileStoreOptions<Command> {
   readonly node: string;
   readonly clock: Clock;
   readonly random: Random;
-  readonly witness: DiskObserver<Command>;
+  readonly observer: DiskObserver<Command>;
   readonly format: FileStoreOptions<Command>['format'];
   readonly faults: FileFaults;
   /** Called when the store violates its contract, or fails although no fault was injected. */
@@ -63,7 +63,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     const { node, format, onTurn } = this.#options;
     const { segmentBytes, diskRoomBytes } = this.#faults;
     const disk = this.#disk;
-    if (diskRoomBytes > 0) disk.makeRoom(2 * diskRoomBytes);
+    if (diskRoomBytes > 0) disk.limitFreeSpace(2 * diskRoomBytes);
     const store = new FileStore<Command>({
       disk: mountDisk(disk, mayAct),
       node,
@@ -98,12 +98,12 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
 
   /** Checks that the loaded data includes every acknowledged write. It may also include unacknowledged writes. */
   #checkLoaded(loaded: StoredState<Command>): void {
-    const { witness, onBroken } = this.#options;
-    const found = this.#model.find(loaded);
+    const { observer, onBroken } = this.#options;
+    const found = this.#model.checkLoaded(loaded);
     if (found.kind === 'wrong') {
       return onBroken('a store recovers every acknowledged write', found.problem);
     }
-    for (const part of found.parts) witness.onDurable(part);
+    for (const part of found.parts) observer.onDurable(part);
     this.#model.restart(loaded, found.parts);
   }
 
@@ -112,25 +112,25 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
     this.#open().write(
       write,
       this.#inThisIncarnation((failure) => {
-        if (failure !== null) return done(this.#explain(failure));
+        if (failure !== null) return done(this.#checkFailure(failure));
         if (this.#model.acknowledge() !== write) {
           this.#options.onBroken('writes are acknowledged in order', '');
         }
-        this.#options.witness.onDurable(write);
+        this.#options.observer.onDurable(write);
         done(null);
       }),
     );
   }
 
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array, done: Done): void {
-    this.#options.witness.onSnapshot(meta.index, data.length);
+    this.#options.observer.onSnapshot(meta.index, data.length);
     const acknowledge = this.#model.saveSnapshot(meta, data);
     this.#open().saveSnapshot(
       meta,
       data,
       this.#inThisIncarnation((failure) => {
         if (failure === null) acknowledge();
-        done(failure === null ? null : this.#explain(failure));
+        done(failure === null ? null : this.#checkFailure(failure));
       }),
     );
   }
@@ -150,7 +150,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   }
 
   corrupt(): void {
-    if (this.#disk.rot(() => true) !== null) this.#isCorrupted = true;
+    if (this.#disk.flipRandomBit(() => true) !== null) this.#isCorrupted = true;
   }
 
   get isCorrupted(): boolean {
@@ -186,7 +186,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   }
 
   /** Reports a violation unless an injected disk fault explains the error. */
-  #explain(failure: Error): Error {
+  #checkFailure(failure: Error): Error {
     if (this.#disk.hasFailed || this.#isCorrupted) return new Error(writeFailure);
     this.#options.onBroken('a store fails only after a disk fault', failure.message);
     return failure;

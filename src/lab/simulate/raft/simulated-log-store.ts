@@ -36,7 +36,7 @@ export interface DiskObserver<Command> {
 /** The error message of an injected write failure. Halting with this error is not a violation. */
 export const writeFailure = 'simulated disk write failure';
 
-interface Pending<Command> {
+interface PendingWrite<Command> {
   readonly write: StoreWrite<Command>;
   readonly done: (failure: Error | null) => void;
 }
@@ -44,21 +44,21 @@ interface Pending<Command> {
 export class SimulatedLogStore<Command> implements LogStore<Command> {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #witness: DiskObserver<Command>;
+  readonly #observer: DiskObserver<Command>;
   readonly #medium = new MemoryStore<Command>();
   #faults: DiskFaults;
-  readonly #pending: Pending<Command>[] = [];
+  readonly #pending: PendingWrite<Command>[] = [];
   #isSyncing = false;
   #hasFailed = false;
   #isCorrupted = false;
   /** Incremented at each crash, so that operations of earlier incarnations are dropped. */
   #incarnation = 0;
 
-  constructor(clock: Clock, random: Random, faults: DiskFaults, witness: DiskObserver<Command>) {
+  constructor(clock: Clock, random: Random, faults: DiskFaults, observer: DiskObserver<Command>) {
     this.#clock = clock;
     this.#random = random;
     this.#faults = faults;
-    this.#witness = witness;
+    this.#observer = observer;
   }
 
   /** Replaces the fault settings. */
@@ -101,7 +101,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
 
   #commit(write: StoreWrite<Command>): void {
     this.#medium.write(write, () => {});
-    this.#witness.onDurable(write);
+    this.#observer.onDurable(write);
   }
 
   /** Fails all pending writes. Some of them may still turn out to be durable after a crash. */
@@ -113,7 +113,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   }
 
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array, done: (failure: Error | null) => void): void {
-    this.#witness.onSnapshot(meta.index, data.length);
+    this.#observer.onSnapshot(meta.index, data.length);
     this.#soon(() => {
       if (nextFraction(this.#random) < this.#faults.diskFailure) {
         return done(new Error('the disk is full'));
@@ -156,8 +156,8 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     this.#isSyncing = false;
     const unsynced = this.#pending.splice(0).flatMap(({ write }) => partsOf(write));
     if (unsynced.length === 0 || nextFraction(this.#random) < this.#faults.lostWrites) return;
-    const kept = nextInteger(this.#random, 0, unsynced.length + 1);
-    for (const part of unsynced.slice(0, kept)) this.#commit(part);
+    const survivingCount = nextInteger(this.#random, 0, unsynced.length + 1);
+    for (const part of unsynced.slice(0, survivingCount)) this.#commit(part);
   }
 
   #soon(action: () => void): void {

@@ -19,7 +19,7 @@ import type { NodeContext, NodeProcess } from './system.ts';
 export interface NodeListener {
   observer(name: string): Observer;
   onApplied(name: string, ordinal: number, command: unknown, result: unknown): void;
-  onFault(name: string, rule: string, detail: string): void;
+  onViolation(name: string, rule: string, detail: string): void;
   onCrashed(name: string): void;
 }
 
@@ -114,8 +114,9 @@ export class SimulatedNode<Command, B extends AnyBody> {
         if (this.#mayAct(incarnation))
           this.#options.listener.onApplied(name, ordinal, command, result);
       },
-      onFault: (rule, detail) => {
-        if (this.#incarnation === incarnation) this.#options.listener.onFault(name, rule, detail);
+      onViolation: (rule, detail) => {
+        if (this.#incarnation === incarnation)
+          this.#options.listener.onViolation(name, rule, detail);
       },
       send: (message) => {
         if (this.#mayAct(incarnation)) this.#options.send(message);
@@ -148,7 +149,7 @@ export class SimulatedNode<Command, B extends AnyBody> {
     if (incarnation === null) return;
     this.#incarnation = null;
     incarnation.clock.end();
-    this.openRequests.forget();
+    this.openRequests.clear();
     incarnation.process?.replica?.stop();
     this.#options.store.crash();
     this.#options.listener.onCrashed(this.name);
@@ -225,7 +226,7 @@ class OpenRequests {
   }
 
   /** Discards all open requests, after a crash. */
-  forget(): void {
+  clear(): void {
     this.#open.length = 0;
   }
 }
@@ -238,7 +239,7 @@ interface CreateNodeStoreOptions<Command> extends SimulatedFileStoreOptions<Comm
 export function createNodeStore<Command>(
   options: CreateNodeStoreOptions<Command>,
 ): NodeLogStore<Command> {
-  const { clock, random, faults, witness } = options;
+  const { clock, random, faults, observer } = options;
   if (faults.files === 1) return new SimulatedFileStore(options);
-  return new SimulatedLogStore(clock, random, faults, witness);
+  return new SimulatedLogStore(clock, random, faults, observer);
 }

@@ -5,7 +5,7 @@ import { checkHistory } from '../../check/checker/index.ts';
 import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
 import { completedOperations, computeStatistics } from '../../ground/history/statistics.ts';
-import { TraceReading } from '../../show/pages/report/from-trace.ts';
+import { TraceSummarizer } from '../../show/pages/report/from-trace.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { TraceHistory } from '../../show/runs/trace-history.ts';
 import { nodesOf, type Plan } from './plan.ts';
@@ -19,7 +19,7 @@ const maxEvents = 400_000;
 /** Accumulates the trace events of a run. */
 export class SimulationListener {
   readonly #plan: Plan;
-  readonly #reading: TraceReading;
+  readonly #reader: TraceSummarizer;
   readonly #history: TraceHistory;
   #events: TraceEvent[] = [];
   #dropped = 0;
@@ -27,7 +27,7 @@ export class SimulationListener {
   constructor(plan: Plan) {
     const nodes = nodesOf(plan);
     this.#plan = plan;
-    this.#reading = new TraceReading(nodes);
+    this.#reader = new TraceSummarizer(nodes);
     this.#history = new TraceHistory(
       nodes,
       2 * nodes.length * plan.clientsPerNode,
@@ -35,9 +35,9 @@ export class SimulationListener {
     );
   }
 
-  note(event: TraceEvent): void {
-    this.#reading.note(event);
-    this.#history.note(event);
+  add(event: TraceEvent): void {
+    this.#reader.record(event);
+    this.#history.record(event);
     this.#events.push(event);
     if (this.#events.length < 2 * maxEvents) return;
     this.#dropped += maxEvents;
@@ -48,8 +48,8 @@ export class SimulationListener {
   record(result: SimulationResult): RunRecord {
     const plan = this.#plan;
     const nodes = nodesOf(plan);
-    const durationMs = Math.max(result.simulatedMs, this.#reading.endMs);
-    const findings = this.#reading.finish(durationMs);
+    const durationMs = Math.max(result.simulatedMs, this.#reader.endMs);
+    const findings = this.#reader.finish(durationMs);
     const { events } = this.#history;
     const messages = findings.sends?.timesMs.length ?? 0;
     const counts = { servers: messages, clients: 0, lost: findings.lost, overflowed: 0 };
@@ -60,7 +60,7 @@ export class SimulationListener {
       verdict: result.verdict,
       reasons: reasonsOf(result),
       warnings: [],
-      facts: factsOf(plan, result),
+      settings: summaryRowsOf(plan, result),
       nodes,
       durationMs,
       events,
@@ -70,8 +70,8 @@ export class SimulationListener {
         faults: { ...statistics.faults, kills: result.counts.crashes, pauses },
       },
       bound: null,
-      figures: {},
-      validWord: 'linearizable',
+      checkerStatistics: {},
+      validLabel: 'linearizable',
       answersAlone: false,
       checked:
         events.length === 0 ? null : checkHistory(asCheckerHistory(events), { strict: true }),
@@ -106,7 +106,7 @@ function reasonsOf({ violation, verdict }: SimulationResult): string[] {
   return ['The linearizability check did not finish in time. All other checks passed.'];
 }
 
-function factsOf(plan: Plan, result: SimulationResult): (readonly [string, string])[] {
+function summaryRowsOf(plan: Plan, result: SimulationResult): (readonly [string, string])[] {
   const { counts, simulatedMs, traceHash } = result;
   return [
     ['seed', String(plan.seed)],

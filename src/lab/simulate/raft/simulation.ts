@@ -6,7 +6,7 @@
 
 import { createRandom } from '../../../raft/index.ts';
 import type { Observer } from '../../../replica/index.ts';
-import { ClusterInvariants, type OnBroken } from '../../check/invariants/cluster-invariants.ts';
+import { ClusterInvariants, type OnViolation } from '../../check/invariants/cluster-invariants.ts';
 import { SpecificationChecker } from '../../check/invariants/specification-checker.ts';
 import {
   type AnyBody,
@@ -15,7 +15,7 @@ import {
 } from '../../ground/network/maelstrom-network.ts';
 import { settled, VirtualClock } from '../../ground/time/virtual-clock.ts';
 import { Load } from '../../ground/workload/load.ts';
-import type { Ending } from '../../ground/workload/workload.ts';
+import type { CompletionBase } from '../../ground/workload/workload.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { disturbanceOf, noFaults } from './faults.ts';
 import { MachineComparison } from './machine-comparison.ts';
@@ -28,7 +28,7 @@ import { createNodeStore, SimulatedNode } from './simulated-node.ts';
 import type { SimulationCounts, SimulationOptions, SimulationResult } from './simulation-result.ts';
 import { StallCheck } from './stall-check.ts';
 import type { Clients, System } from './system.ts';
-import { Timeliness } from './timeliness.ts';
+import { TimeoutChecker } from './timeliness.ts';
 import { RunTrace } from './trace.ts';
 import { hashStep, TraceHash } from './trace-hash.ts';
 import { allDetectors, type Net, type Violation } from './violation.ts';
@@ -38,7 +38,7 @@ export type { SimulationCounts, SimulationOptions, SimulationResult };
 /**
  * The number of microtask turns to run before the next event. No promise chain in the simulation is longer.
  */
-const reactionTurns = 8;
+const microtaskTurns = 8;
 
 const resolved = Promise.resolve();
 
@@ -48,13 +48,13 @@ const maxDrainsAtOnce = 10_000;
 /** The time limit for recovery, in units of the longest election timeout. */
 const recoveryTimeouts = 20;
 
-export class Simulation<Command, Operation, Completion extends Ending, B extends AnyBody> {
+export class Simulation<Command, Operation, Completion extends CompletionBase, B extends AnyBody> {
   readonly #plan: Plan;
   readonly #system: System<Command, Operation, Completion, B>;
   readonly #clock = new VirtualClock();
   /** The clock of clients and operators, whose code uses promises. */
   readonly #clientClock = new PromiseClock(this.#clock, () => {
-    this.#isTurnDue = true;
+    this.#hasPendingMicrotasks = true;
   });
   readonly #network: MaelstromNetwork<B>;
   readonly #nodes: SimulatedNode<Command, B>[];
@@ -62,7 +62,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   readonly #load: Load<Operation, Completion, B>;
   readonly #injector: FaultInjector<Command, B>;
   readonly #invariants: ClusterInvariants;
-  readonly #timeliness: Timeliness;
+  readonly #timeoutChecker: TimeoutChecker;
   readonly #overload: OverloadCheck;
   readonly #specification: SpecificationChecker | null;
   readonly #machines: MachineComparison;
@@ -71,7 +71,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   readonly #detectors: readonly Net[];
   #violation: Violation | null = null;
   /** Whether promise callbacks may be pending. If so, they must run before the next simulated event. */
-  #isTurnDue = true;
+  #hasPendingMicrotasks = true;
   #steps = 0;
   #messages = 0;
   #crashes = 0;
@@ -87,12 +87,12 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     const names = nodesOf(plan);
     this.#trace = onEvent === null ? null : new RunTrace(onEvent, this.#clock, names);
     const broken =
-      (net: Net): OnBroken =>
+      (net: Net): OnViolation =>
       (rule, node, detail) =>
-        this.#broken(net, rule, node, detail);
+        this.#reportViolation(net, rule, node, detail);
     this.#invariants = new ClusterInvariants(names, broken('invariants'));
-    this.#machines = new MachineComparison(broken('machine'), (command) => system.nameOf(command));
-    this.#timeliness = new Timeliness(plan.settings, broken('invariants'));
+    this.#machines = new MachineComparison(broken('machine'), (command) => system.idOf(command));
+    this.#timeoutChecker = new TimeoutChecker(plan.settings, broken('invariants'));
     this.#specification = hasSpecification
       ? new SpecificationChecker(names, plan.settings, broken('specification'))
       : null;
@@ -103,7 +103,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
       onEvent: (kind, envelope) => this.#trace?.message(kind, envelope),
       mayDuplicate: (body) => system.mayDuplicate(body),
     });
-    this.#network.disturb(latencyOf(plan), disturbanceOf(plan.faults));
+    this.#network.setFaults(latencyOf(plan), disturbanceOf(plan.faults));
     this.#nodes = names.map((name, position) => this.#createNode(name, names, position));
     this.#clients = system.createClients(plan, names);
     this.#injector = new FaultInjector({
@@ -130,7 +130,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
       random: createRandom(seed + 100 + position),
       faults,
       format: this.#system.commandFormat,
-      witness: {
+      observer: {
         onDurable: (write) => {
           this.#trace?.emit({ kind: 'durable', node: name, write });
           this.#invariants.durable(name, write);
@@ -138,10 +138,10 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         onSnapshot: (index, bytes) =>
           this.#trace?.emit({ kind: 'snapshot', node: name, index, bytes }),
       },
-      onBroken: (rule, detail) => this.#broken('node', rule, name, detail),
+      onBroken: (rule, detail) => this.#reportViolation('node', rule, name, detail),
       onFailedStart: () => node.crash(),
       onTurn: () => {
-        this.#isTurnDue = true;
+        this.#hasPendingMicrotasks = true;
       },
     });
     const node = new SimulatedNode<Command, B>({
@@ -151,21 +151,21 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
       clock: this.#clock,
       store,
       start: (context) => {
-        this.#isTurnDue = true;
+        this.#hasPendingMicrotasks = true;
         return this.#system.start(context);
       },
       send: (message) => this.#send(node, message),
       listener: {
         observer: () => this.#observe(name, position),
-        onApplied: (...applied) => this.#machines.note(...applied),
-        onFault: (_node, rule, detail) => {
+        onApplied: (...applied) => this.#machines.record(...applied),
+        onViolation: (_node, rule, detail) => {
           // A node that refuses to start on a corrupted disk behaves correctly.
-          if (!node.isLost) this.#broken('node', rule, name, detail);
+          if (!node.isLost) this.#reportViolation('node', rule, name, detail);
         },
         onCrashed: () => {
           this.#crashes++;
           this.#trace?.crash(name);
-          this.#isTurnDue = true;
+          this.#hasPendingMicrotasks = true;
           this.#invariants.crashed(name);
           this.#specification?.crashed(name);
           this.#injector.startLater(node);
@@ -174,7 +174,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     });
     this.#network.add(name, 'server', ({ message }) => {
       if (this.#network.kindOf(message.src) === 'client') {
-        this.#isTurnDue = true;
+        this.#hasPendingMicrotasks = true;
         if (node.isUp) node.openRequests.received(message);
       }
       node.receive(message);
@@ -202,17 +202,17 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
           history.invoke(...event);
         },
         complete: (...event) => {
-          this.#noteAnswer(event[3]);
+          this.#hashCompletion(event[3]);
           clientTrace?.complete(...event);
           history.complete(...event);
         },
       },
       onMalformedReply: (node, fault) =>
-        this.#broken('node', 'a reply matches its request', node, fault),
+        this.#reportViolation('node', 'a reply matches its request', node, fault),
     });
   }
 
-  #noteAnswer(completion: Completion): void {
+  #hashCompletion(completion: Completion): void {
     this.#hash.add(Math.round(this.#clock.now() * 1000));
     this.#hash.addValue(completion);
   }
@@ -230,7 +230,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   async #recover(): Promise<void> {
     const { settings, tickMs } = this.#plan;
     this.#trace?.faultsEnd();
-    this.#network.disturb({ meanMs: 1, distribution: 'constant' }, null);
+    this.#network.setFaults({ meanMs: 1, distribution: 'constant' }, null);
     for (const node of this.#nodes) node.disk = noFaults;
     this.#injector.end();
     const recovery = new Recovery({
@@ -239,44 +239,47 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
       nodes: this.#nodes,
       clients: this.#clients,
       clientTimeoutMs: this.#plan.clientTimeoutMs,
-      onCompletion: (completion) => this.#noteAnswer(completion),
+      onCompletion: (completion) => this.#hashCompletion(completion),
     });
     recovery.start(this.#load.finish());
-    this.#overload.expect(recovery);
+    this.#overload.startRecoveryDeadline(recovery);
     const limitMs =
       this.#clock.now() + recoveryTimeouts * settings.electionTimeoutTicks.max * tickMs;
     await this.#runUntil(limitMs, () => recovery.isOver);
     if (this.#violation !== null) return;
     // The last responses may still be waiting in promise callbacks.
     await this.#runMicrotasks();
-    for (const { net, rule, detail } of recovery.failures()) this.#broken(net, rule, '', detail);
+    for (const { net, rule, detail } of recovery.failures())
+      this.#reportViolation(net, rule, '', detail);
     if (!this.#plan.faults.capacity || !recovery.isOver) return;
-    await this.#runUntil(Number.POSITIVE_INFINITY, () => this.#overload.isCalm);
-    if (this.#overload.isCalm && this.#violation === null) await this.#stall(recovery);
+    await this.#runUntil(Number.POSITIVE_INFINITY, () => this.#overload.isIdle);
+    if (this.#overload.isIdle && this.#violation === null) await this.#stall(recovery);
   }
 
   /** Stalls the network of an idle cluster, and waits for the cluster to recover again. */
   async #stall(recovery: Recovery<Command, Operation, Completion, B>): Promise<void> {
     const { stallMs, capacityAfterStall, capacity = 0 } = this.#plan.faults;
     if (!stallMs) return;
-    this.#injector.limit('overload', 0);
+    this.#injector.setCapacity('overload', 0);
     await this.#runUntil(this.#clock.now() + stallMs);
     if (this.#violation !== null) return;
-    this.#injector.limit('relief', capacityAfterStall || capacity);
+    this.#injector.setCapacity('relief', capacityAfterStall || capacity);
     const parts = {
       clock: this.#clock,
       network: this.#network,
       nodes: this.#nodes.filter(({ isLost }) => !isLost),
       describeNodes: () => recovery.describeNodes(),
     };
-    const check = new StallCheck(this.#plan, parts, (...rule) => this.#broken('liveness', ...rule));
+    const check = new StallCheck(this.#plan, parts, (...rule) =>
+      this.#reportViolation('liveness', ...rule),
+    );
     await this.#runUntil(Number.POSITIVE_INFINITY, () => check.isOver);
   }
 
   async #runUntil(untilMs: number, isDone: () => boolean = () => false): Promise<void> {
     while (this.#violation === null) {
-      if (this.#isTurnDue) {
-        this.#isTurnDue = false;
+      if (this.#hasPendingMicrotasks) {
+        this.#hasPendingMicrotasks = false;
         await this.#runMicrotasks();
       }
       if (!this.#runEvents(untilMs, isDone)) return;
@@ -287,12 +290,12 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   #runEvents(untilMs: number, isDone: () => boolean): boolean {
     do {
       if (!this.#clock.runNext(untilMs) || isDone() || this.#overload.hasFailed) return false;
-    } while (!this.#isTurnDue && this.#violation === null);
+    } while (!this.#hasPendingMicrotasks && this.#violation === null);
     return true;
   }
 
   async #runMicrotasks(): Promise<void> {
-    for (let turn = 0; turn < reactionTurns; turn++) await resolved;
+    for (let turn = 0; turn < microtaskTurns; turn++) await resolved;
   }
 
   #send(node: SimulatedNode<Command, B>, message: NetworkMessage<B>): void {
@@ -301,10 +304,10 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
     const receiver = this.#network.kindOf(dest);
     if (receiver === null) return;
     if (receiver === 'client') {
-      this.#isTurnDue = true;
+      this.#hasPendingMicrotasks = true;
       if (!node.openRequests.answered(message)) {
         const rule = 'a node answers each request once';
-        this.#broken('node', rule, node.name, `${body.type} to ${dest}`);
+        this.#reportViolation('node', rule, node.name, `${body.type} to ${dest}`);
       }
     }
     const isText = this.#plan.faults.textWire === 1;
@@ -322,7 +325,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
       onLoaded: (core, beginning) => {
         trace?.started(name, core, beginning);
         invariants.loaded(name, core);
-        this.#timeliness.loaded(name, core);
+        this.#timeoutChecker.loaded(name, core);
         specification?.started(name, core);
       },
       onStep: (input, core) => {
@@ -330,7 +333,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         hashStep(this.#hash, this.#clock.now(), position, input, core);
         trace?.stepped(name, input, core);
         invariants.stepped(name, input, core);
-        this.#timeliness.stepped(name, input, core);
+        this.#timeoutChecker.stepped(name, input, core);
         specification?.stepped(name, input, core);
       },
       onDrain: (effects, core) => {
@@ -338,7 +341,7 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
         drains = nowMs === drainedMs ? drains + 1 : 1;
         drainedMs = nowMs;
         if (drains > maxDrainsAtOnce) {
-          this.#broken('liveness', 'a node does not loop forever', name, '');
+          this.#reportViolation('liveness', 'a node does not loop forever', name, '');
           // Throwing halts the replica, which ends the loop.
           throw new Error(`${name} drained its effects ${drains} times without time advancing`);
         }
@@ -349,26 +352,26 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
       ...(trace === null ? {} : { onIdle: () => trace.idle(name) }),
       onSent: (message) => invariants.sent(message),
       onAnswered: () => {
-        this.#isTurnDue = true;
+        this.#hasPendingMicrotasks = true;
       },
       onHalted: (reason, input) => {
         trace?.emit({ kind: 'halt', node: name, reason, input });
-        this.#halted(name, reason);
+        this.#handleHalt(name, reason);
       },
     };
   }
 
   /** Handles a halted node. After an injected write failure, it is restarted. An unexpected halt is a violation. */
-  #halted(name: string, reason: string): void {
+  #handleHalt(name: string, reason: string): void {
     const node = this.#nodes.find((it) => it.name === name);
     if (reason === writeFailure) return this.#clock.defer(() => node?.crash());
     // A node that refuses to run on a corrupted disk behaves correctly.
     if (node?.isLost) return;
     const [firstLine = ''] = reason.split('\n');
-    this.#broken('node', 'no node stops by itself', name, firstLine);
+    this.#reportViolation('node', 'no node stops by itself', name, firstLine);
   }
 
-  #broken(net: Net, rule: string, node: string, detail: string): void {
+  #reportViolation(net: Net, rule: string, node: string, detail: string): void {
     if (!this.#detectors.includes(net)) return;
     if (this.#violation === null) this.#trace?.broken(rule, node, detail);
     this.#violation ??= {
@@ -383,10 +386,10 @@ export class Simulation<Command, Operation, Completion extends Ending, B extends
   #result(): SimulationResult {
     let verdict: SimulationResult['verdict'] = 'valid';
     if (this.#violation === null && this.#detectors.includes('linearizability')) {
-      const specification = this.#clients.check(this.#invariants.committed);
-      verdict = specification.verdict;
-      if (specification.verdict === 'invalid') {
-        this.#broken('linearizability', specification.rule, '', specification.detail);
+      const historyVerdict = this.#clients.check(this.#invariants.committed);
+      verdict = historyVerdict.verdict;
+      if (historyVerdict.verdict === 'invalid') {
+        this.#reportViolation('linearizability', historyVerdict.rule, '', historyVerdict.detail);
       }
     }
     if (this.#violation !== null) verdict = 'invalid';

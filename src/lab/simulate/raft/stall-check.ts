@@ -5,11 +5,11 @@
 
 import type { RaftView } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { OnBroken } from '../../check/invariants/cluster-invariants.ts';
+import type { OnViolation } from '../../check/invariants/cluster-invariants.ts';
 import { recoveryLimitMs } from './overload-check.ts';
 import type { Plan } from './plan.ts';
 
-interface Parts {
+interface Dependencies {
   readonly clock: Clock;
   readonly network: { readonly congestion: number };
   readonly nodes: readonly { readonly view: RaftView | null }[];
@@ -24,12 +24,12 @@ const steadyMs = 2000;
 export class StallCheck {
   /** Whether the cluster has recovered, or the deadline has passed. */
   isOver = false;
-  readonly #parts: Parts;
+  readonly #dependencies: Dependencies;
 
   /** Starts the check, at the end of the stall. */
-  constructor(plan: Plan, parts: Parts, onBroken: OnBroken) {
-    this.#parts = parts;
-    const { clock, network, describeNodes } = parts;
+  constructor(plan: Plan, dependencies: Dependencies, onBroken: OnViolation) {
+    this.#dependencies = dependencies;
+    const { clock, network, describeNodes } = dependencies;
     // Allow twice the stall's length, because nodes may send at full capacity during it, and each message has a reply.
     // The deadline ignores the actual backlog, so that flooding the network does not extend it.
     const deadlineMs = clock.now() + 2 * (plan.faults.stallMs ?? 0) + recoveryLimitMs(plan);
@@ -45,14 +45,14 @@ export class StallCheck {
 
   /** Whether all nodes follow a leader that has committed an entry, and few messages are queued. */
   #isHealthy(): boolean {
-    const { nodes, network } = this.#parts;
+    const { nodes, network } = this.#dependencies;
     const leader = nodes.find(({ view }) => view?.role.kind === 'leader')?.view;
     if (leader?.role.kind !== 'leader') return false;
     const { termStart } = leader.role;
-    const isLed = nodes.every(
+    const allFollowLeader = nodes.every(
       ({ view }) => view?.termLeader === leader.id && view.commitIndex >= termStart,
     );
     // Allow two queued messages per node, which a single broadcast and its responses can cause.
-    return isLed && network.congestion <= 2 * nodes.length;
+    return allFollowLeader && network.congestion <= 2 * nodes.length;
   }
 }

@@ -10,7 +10,7 @@ import type { Clock, ControlOutcome, Observer } from '../../../replica/index.ts'
 import type { LogEntry } from '../../check/invariants/node-watch.ts';
 import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
 import type { Recorder } from '../../ground/workload/load.ts';
-import type { Ending, Protocol, Workload } from '../../ground/workload/workload.ts';
+import type { CompletionBase, Protocol, Workload } from '../../ground/workload/workload.ts';
 import type { OnApplied } from './observed-machine.ts';
 import type { Plan } from './plan.ts';
 
@@ -26,7 +26,7 @@ export interface NodeContext<Command, B extends AnyBody> {
   readonly observer: Observer;
   readonly onApplied: OnApplied;
   /** Called when the node has failed, or sent a message that no node may send. */
-  readonly onFault: (rule: string, detail: string) => void;
+  readonly onViolation: (rule: string, detail: string) => void;
   send(message: NetworkMessage<B>): void;
 }
 
@@ -57,7 +57,7 @@ export type HistoryVerdict =
   | { readonly verdict: 'invalid' | 'unknown'; readonly rule: string; readonly detail: string };
 
 /** The clients of one run, with a record of their results. */
-export interface Clients<Operation, Completion extends Ending, B extends AnyBody> {
+export interface Clients<Operation, Completion extends CompletionBase, B extends AnyBody> {
   readonly concurrency: number;
   readonly workload: Workload<Operation, Completion>;
   readonly protocol: Protocol<Operation, Completion, B>;
@@ -68,13 +68,13 @@ export interface Clients<Operation, Completion extends Ending, B extends AnyBody
   check(committed: readonly LogEntry[]): HistoryVerdict;
 }
 
-export interface System<Command, Operation, Completion extends Ending, B extends AnyBody> {
+export interface System<Command, Operation, Completion extends CompletionBase, B extends AnyBody> {
   start(context: NodeContext<Command, B>): NodeProcess<B>;
   /** The format of commands in files. */
   readonly commandFormat: CommandFormat<Command>;
   createClients(plan: Plan, nodes: readonly string[]): Clients<Operation, Completion, B>;
   /** Returns the unique ID of a state machine command, or null if commands have no IDs. */
-  nameOf(command: unknown): unknown;
+  idOf(command: unknown): unknown;
   /** Copies a message by serializing and parsing it, as a real network would. */
   copy(body: B): B;
   /** Whether the network may deliver a message twice; see Transport. */

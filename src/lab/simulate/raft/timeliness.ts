@@ -6,32 +6,32 @@
  */
 
 import type { Input, Message, RaftView, Settings } from '../../../raft/index.ts';
-import type { OnBroken } from '../../check/invariants/cluster-invariants.ts';
+import type { OnViolation } from '../../check/invariants/cluster-invariants.ts';
 
 interface Observation {
   /** The last tick at which the node had a valid reason to reset its election timer. */
   waitingSince: number;
   leaderSince: number;
   /** For a leader, the tick at which it last heard from each peer in its term. */
-  readonly heard: Map<string, number>;
+  readonly lastContactTicks: Map<string, number>;
   term: number;
   votedFor: string | null;
   hasCampaigned: boolean;
   role: RaftView['role']['kind'];
 }
 
-export class Timeliness {
+export class TimeoutChecker {
   readonly #limitTicks: number;
   /**
    * The longest time that a leader may remain leader without hearing from a quorum. It probes a peer after
    * `quietTicks` of silence, and then waits for two election timeouts.
    */
   readonly #silenceTicks: number;
-  readonly #onBroken: OnBroken;
+  readonly #onBroken: OnViolation;
   readonly #observations = new Map<string, Observation>();
 
   /** Derives the time limits from the Raft settings. No election timer may exceed the maximum election timeout. */
-  constructor({ electionTimeoutTicks, quietTicks }: Settings, onBroken: OnBroken) {
+  constructor({ electionTimeoutTicks, quietTicks }: Settings, onBroken: OnViolation) {
     const { min, max } = electionTimeoutTicks;
     this.#limitTicks = max + 1;
     this.#silenceTicks = this.#limitTicks + Math.ceil((quietTicks * max) / (2 * min));
@@ -43,7 +43,7 @@ export class Timeliness {
     this.#observations.set(node, {
       waitingSince: ticks,
       leaderSince: ticks,
-      heard: new Map(),
+      lastContactTicks: new Map(),
       term: currentTerm,
       votedFor,
       hasCampaigned: false,
@@ -54,13 +54,13 @@ export class Timeliness {
   stepped(node: string, input: Input<unknown>, view: RaftView): void {
     const observation = this.#observations.get(node);
     if (observation === undefined) return;
-    if (input.kind === 'receive') this.#noteMessage(observation, input.message, view);
+    if (input.kind === 'receive') this.#recordMessage(observation, input.message, view);
     observation.hasCampaigned = view.campaigns > 0;
-    this.#noteChange(observation, view);
-    if (input.kind === 'tick') this.#expectInTime(node, observation, view);
+    this.#recordChange(observation, view);
+    if (input.kind === 'tick') this.#checkTimeouts(node, observation, view);
   }
 
-  #noteMessage(
+  #recordMessage(
     observation: Observation,
     { kind, from, term }: Message<unknown>,
     view: RaftView,
@@ -69,13 +69,13 @@ export class Timeliness {
     const isYielded = kind === 'preVoteRequest' && view.campaigns > 0 && !observation.hasCampaigned;
     if (isYielded) observation.waitingSince = view.ticks;
     if (term !== view.currentTerm) return;
-    if (view.role.kind === 'leader') observation.heard.set(from, view.ticks);
+    if (view.role.kind === 'leader') observation.lastContactTicks.set(from, view.ticks);
     // Granting the same vote again, in response to a retransmitted request, also resets the election timer.
     const isGranted = kind === 'voteRequest' && from === view.votedFor;
     if (isGranted || from === view.termLeader) observation.waitingSince = view.ticks;
   }
 
-  #noteChange(observation: Observation, { role, currentTerm, votedFor, ticks }: RaftView): void {
+  #recordChange(observation: Observation, { role, currentTerm, votedFor, ticks }: RaftView): void {
     const isSame =
       role.kind === observation.role &&
       currentTerm === observation.term &&
@@ -85,22 +85,23 @@ export class Timeliness {
     observation.waitingSince = ticks;
     if (role.kind === 'leader') {
       observation.leaderSince = ticks;
-      observation.heard.clear();
+      observation.lastContactTicks.clear();
     }
     observation.role = role.kind;
     observation.term = currentTerm;
     observation.votedFor = votedFor;
   }
 
-  #expectInTime(node: string, observation: Observation, view: RaftView): void {
+  #checkTimeouts(node: string, observation: Observation, view: RaftView): void {
     const { ticks, role } = view;
     const { voters = [], outgoing = [] } = view.memberships.at(-1)?.membership ?? {};
     if (role.kind === 'leader') {
       if (ticks - observation.leaderSince <= this.#silenceTicks) return;
-      const isHeard = (voter: string): boolean =>
-        voter === node || ticks - (observation.heard.get(voter) ?? 0) <= this.#silenceTicks;
+      const hasRecentContact = (voter: string): boolean =>
+        voter === node ||
+        ticks - (observation.lastContactTicks.get(voter) ?? 0) <= this.#silenceTicks;
       const hasQuorum = [voters, outgoing].every(
-        (side) => side.length === 0 || 2 * side.filter(isHeard).length > side.length,
+        (side) => side.length === 0 || 2 * side.filter(hasRecentContact).length > side.length,
       );
       if (hasQuorum) return;
       const detail = `the node has remained leader for ${ticks - observation.leaderSince} ticks`;

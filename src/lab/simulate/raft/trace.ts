@@ -15,7 +15,7 @@ import type { Input, RaftView } from '../../../raft/index.ts';
 import type { Beginning, Clock } from '../../../replica/index.ts';
 import type { AnyBody, Envelope, NetworkEvent } from '../../ground/network/maelstrom-network.ts';
 import { ClientTrace } from '../../ground/workload/client-trace.ts';
-import type { Ending } from '../../ground/workload/workload.ts';
+import type { CompletionBase } from '../../ground/workload/workload.ts';
 import type { FaultEvent } from './fault-injector.ts';
 import { nodesOf, type Plan } from './plan.ts';
 import { describePlan } from './plan-changes.ts';
@@ -81,7 +81,7 @@ export class RunTrace {
     this.emit({ kind, id, from: src, to: dest, body: plain });
   }
 
-  clients<Operation, Completion extends Ending>(
+  clients<Operation, Completion extends CompletionBase>(
     concurrency: number,
   ): ClientTrace<Operation, Completion> {
     const emit = (event: Happening): void => this.emit(event);

@@ -33,7 +33,7 @@ export class ScenarioChecker {
   readonly #invariants: ClusterInvariants;
   readonly #specification: SpecificationChecker;
   readonly #recorder: ScenarioRecorder | null;
-  #breach: ScenarioViolation | null = null;
+  #violation: ScenarioViolation | null = null;
   #isOff = false;
 
   constructor(
@@ -43,20 +43,21 @@ export class ScenarioChecker {
     recorder: ScenarioRecorder | null = null,
   ) {
     this.#recorder = recorder;
-    const noted = (by: ScenarioViolation['by']) => (rule: string, node: string, detail: string) => {
-      // The detail repeats the node and the rule; remove them.
-      const rest = detail.replace(`${node}: ${rule}`, '').trim();
-      this.#report({ by, rule, node, detail: rest });
-      // Abort the command at the first violation, because later violations may only be its consequences.
-      throw new Error(rule);
-    };
-    this.#invariants = new ClusterInvariants(nodes, noted('invariants'));
+    const reporterFor =
+      (by: ScenarioViolation['by']) => (rule: string, node: string, detail: string) => {
+        // The detail repeats the node and the rule; remove them.
+        const rest = detail.replace(`${node}: ${rule}`, '').trim();
+        this.#report({ by, rule, node, detail: rest });
+        // Abort the command at the first violation, because later violations may only be its consequences.
+        throw new Error(rule);
+      };
+    this.#invariants = new ClusterInvariants(nodes, reporterFor('invariants'));
     // Scripts control each clock separately, so lease reads are not checked.
     const settings = { leaseReads: false };
     this.#specification = new SpecificationChecker(
       nodes,
       settings,
-      noted('specification'),
+      reporterFor('specification'),
       voters,
       learners,
     );
@@ -73,18 +74,18 @@ export class ScenarioChecker {
   }
 
   /** The first rule that was broken, or null. */
-  get breach(): ScenarioViolation | null {
-    return this.#breach;
+  get violation(): ScenarioViolation | null {
+    return this.#violation;
   }
 
-  #report(breach: ScenarioViolation): void {
-    if (this.#breach !== null) return;
-    this.#breach = breach;
-    this.#recorder?.broken(breach.rule, breach.node, breach.detail);
+  #report(violation: ScenarioViolation): void {
+    if (this.#violation !== null) return;
+    this.#violation = violation;
+    this.#recorder?.broken(violation.rule, violation.node, violation.detail);
   }
 
   /** Reports a safety violation between two nodes, which counts even if the initial state was preset. */
-  contradicted(how: string): void {
+  reportSafetyViolation(how: string): void {
     this.#report({ by: 'safety', rule: how, node: '', detail: '' });
   }
 

@@ -4,12 +4,12 @@ import type { PeerStatus, RaftStatus } from '../../../raft/index.ts';
 import type { ScenarioNode } from './node.ts';
 import { formatMembership, formatPosition } from './notation.ts';
 
-function drawPeer({ peer, mode, matchIndex, nextIndex, inflightAppends }: PeerStatus): string {
+function formatPeer({ peer, mode, matchIndex, nextIndex, inflightAppends }: PeerStatus): string {
   const inflight = inflightAppends === 0 ? '' : ` inflight=${inflightAppends}`;
   return `  ${peer} ${mode} match=${matchIndex} next=${nextIndex}${inflight}`;
 }
 
-function drawRole({ role, leader, haltReason }: RaftStatus): string {
+function formatRole({ role, leader, haltReason }: RaftStatus): string {
   if (haltReason !== null) return 'halted';
   return role === 'follower' && leader !== null ? `follower of ${leader}` : role;
 }
@@ -22,7 +22,7 @@ export function drawStatus(node: ScenarioNode): readonly string[] {
   const membership = formatMembership(status.membership);
   const words = [
     node.id,
-    drawRole(status),
+    formatRole(status),
     `term=${status.currentTerm}`,
     `vote=${status.votedFor ?? 'nobody'}`,
     `last=${formatPosition(lastIndex, lastTerm)}`,
@@ -30,9 +30,9 @@ export function drawStatus(node: ScenarioNode): readonly string[] {
     `commit=${commitIndex}`,
     ...(pendingReads === 0 ? [] : [`reads=${pendingReads}`]),
     ...(status.snapshotIndex === 0 ? [] : [`snapshot=${status.snapshotIndex}`]),
-    ...(membership === formatMembership(node.firstMembership) ? [] : [`members=${membership}`]),
+    ...(membership === formatMembership(node.initialMembership) ? [] : [`members=${membership}`]),
   ];
-  return [words.join(' '), ...status.peers.map(drawPeer)];
+  return [words.join(' '), ...status.peers.map(formatPeer)];
 }
 
 /**

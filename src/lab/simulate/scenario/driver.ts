@@ -109,9 +109,9 @@ export class Driver<Command> {
   /** Completes the pending snapshot read at `position`. With `isLost`, reports that the snapshot no longer exists. */
   read(position = 0, isLost = false): void {
     const { disk, step } = this.#options;
-    const [wanted] = disk.reading.splice(position, 1);
-    if (wanted === undefined) return;
-    const { peer, snapshotIndex, offset, maxBytes } = wanted;
+    const [request] = disk.reading.splice(position, 1);
+    if (request === undefined) return;
+    const { peer, snapshotIndex, offset, maxBytes } = request;
     const part = isLost ? null : disk.readSnapshot(snapshotIndex, offset, maxBytes);
     if (part === null) step({ kind: 'snapshotLost', peer, snapshotIndex });
     else step({ kind: 'snapshotRead', peer, chunk: { snapshotIndex, offset, ...part } });

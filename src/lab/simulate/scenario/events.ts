@@ -31,37 +31,37 @@ export type EventData =
   | { readonly kind: 'note'; readonly topic: string; readonly text: string };
 
 export interface Event {
-  readonly what: EventData;
-  readonly inside: readonly Event[];
+  readonly data: EventData;
+  readonly children: readonly Event[];
 }
 
 /** Records events while commands run. */
 export class Journal {
   readonly #onEvent: (what: EventData) => void;
   #events: Event[] = [];
-  readonly #leftOut: Event[] = [];
+  readonly #omitted: Event[] = [];
 
   /** @param onEvent called for each event when it happens, before the events nested inside */
   constructor(onEvent: (what: EventData) => void = () => {}) {
     this.#onEvent = onEvent;
   }
 
-  record(what: EventData): void {
-    this.#events.push({ what, inside: [] });
-    this.#onEvent(what);
+  record(data: EventData): void {
+    this.#events.push({ data, children: [] });
+    this.#onEvent(data);
   }
 
-  note(topic: string, text: string): void {
+  recordNote(topic: string, text: string): void {
     this.record({ kind: 'note', topic, text });
   }
 
   /** Records an event and runs `act`. Events recorded during `act` become children of that event. */
-  enclose(what: EventData, act: () => void): void {
+  recordNested(data: EventData, act: () => void): void {
     const outside = this.#events;
-    const inside: Event[] = [];
-    outside.push({ what, inside });
-    this.#onEvent(what);
-    this.#events = inside;
+    const children: Event[] = [];
+    outside.push({ data, children });
+    this.#onEvent(data);
+    this.#events = children;
     try {
       act();
     } finally {
@@ -75,12 +75,12 @@ export class Journal {
   }
 
   /** Excludes all events recorded since the last `take` from the printed trace. */
-  leaveOut(): void {
-    this.#leftOut.push(...this.take());
+  omitRecorded(): void {
+    this.#omitted.push(...this.take());
   }
 
   /** Removes and returns the events that `leaveOut` has excluded from the trace. */
-  takeLeftOut(): readonly Event[] {
-    return this.#leftOut.splice(0);
+  takeOmitted(): readonly Event[] {
+    return this.#omitted.splice(0);
   }
 }

@@ -8,33 +8,33 @@ import type { ScenarioNode } from './node.ts';
 import { formatEntries, formatMembership, formatSnapshot } from './notation.ts';
 import { matches, parsePattern } from './pattern.ts';
 import type { Outcome } from './requests.ts';
-import { ensure, entryOf } from './script-error.ts';
+import { ensure, lookUp } from './script-error.ts';
 import { Words } from './words.ts';
 import type { World } from './world.ts';
 
 /** The actual and the expected value, in the notation of scripts. */
 interface Comparison {
-  readonly wanted: string;
+  readonly expected: string;
   readonly actual: string;
 }
 
-export interface Finding extends Comparison {
+export interface ExpectationResult extends Comparison {
   /** The node or thing that was checked. */
   readonly subject: string;
 }
 
 interface Expectation {
   readonly usage: string;
-  find(world: World, words: Words): Comparison;
+  evaluate(world: World, words: Words): Comparison;
 }
 
-type NodeFact = (node: ScenarioNode) => string;
+type NodeProperty = (node: ScenarioNode) => string;
 
 const terms = (entries: readonly { readonly term: number }[]): string =>
   entries.map(({ term }) => `${term}`).join(' ');
 
 /** The most common node properties that a script can check, as in `expect n1 term 2`. */
-const usualFacts: { readonly [name: string]: NodeFact } = {
+const commonProperties: { readonly [name: string]: NodeProperty } = {
   term: (node) => `${node.status.currentTerm}`,
   vote: (node) => node.status.votedFor ?? 'nobody',
   follows: (node) => node.status.leader ?? 'nobody',
@@ -51,7 +51,7 @@ const usualFacts: { readonly [name: string]: NodeFact } = {
   },
 };
 
-const otherFacts: { readonly [name: string]: NodeFact } = {
+const otherProperties: { readonly [name: string]: NodeProperty } = {
   membership: (node) => formatMembership(node.status.membership),
   snapshot: (node) => `${node.status.snapshotIndex}`,
   first: (node) => `${node.status.firstIndex}`,
@@ -59,7 +59,10 @@ const otherFacts: { readonly [name: string]: NodeFact } = {
   electionTicks: (node) => `${node.status.electionTicks}`,
 };
 
-const facts: { readonly [name: string]: NodeFact } = { ...usualFacts, ...otherFacts };
+const nodeProperties: { readonly [name: string]: NodeProperty } = {
+  ...commonProperties,
+  ...otherProperties,
+};
 
 /** Returns the node's role, `halted` or `down`, for expectations such as `expect n1 leader`. */
 function roleOf(node: ScenarioNode): string {
@@ -69,29 +72,29 @@ function roleOf(node: ScenarioNode): string {
 
 const roles = ['follower', 'preCandidate', 'candidate', 'leader', 'halted', 'down'];
 
-function findAboutNode(node: ScenarioNode, words: Words): Comparison {
+function evaluateNodeExpectation(node: ScenarioNode, words: Words): Comparison {
   const name = words.next('FACT');
-  if (name === 'peer') return findAboutPeer(node, words);
+  if (name === 'peer') return evaluatePeerExpectation(node, words);
   if (name === 'no') {
     ensure(words.skip('peer'), 'expected "no peer"');
     const id = words.next('NODE');
     const isPeer = node.status.peers.some(({ peer }) => peer === id);
-    return { wanted: `no peer ${id}`, actual: `${isPeer ? '' : 'no '}peer ${id}` };
+    return { expected: `no peer ${id}`, actual: `${isPeer ? '' : 'no '}peer ${id}` };
   }
   if (roles.includes(name)) {
     words.end();
-    return { wanted: name, actual: roleOf(node) };
+    return { expected: name, actual: roleOf(node) };
   }
-  const fact = entryOf(facts, name);
-  const known = [...roles, ...Object.keys(facts), 'peer'].join(' ');
-  ensure(fact !== undefined, `unknown property "${name}"; known: ${known}`);
-  const wanted = words.rest().join(' ');
-  ensure(wanted !== '', 'the expected value is missing');
-  return { wanted, actual: fact(node) };
+  const property = lookUp(nodeProperties, name);
+  const known = [...roles, ...Object.keys(nodeProperties), 'peer'].join(' ');
+  ensure(property !== undefined, `unknown property "${name}"; known: ${known}`);
+  const expected = words.rest().join(' ');
+  ensure(expected !== '', 'the expected value is missing');
+  return { expected, actual: property(node) };
 }
 
 /** Compares a leader's progress for one follower, using only the fields that the script names. */
-function findAboutPeer(node: ScenarioNode, words: Words): Comparison {
+function evaluatePeerExpectation(node: ScenarioNode, words: Words): Comparison {
   const id = words.next('NODE');
   const peer = node.status.peers.find((candidate) => candidate.peer === id);
   ensure(peer !== undefined, `${node.id} is not the leader of ${id}`);
@@ -102,15 +105,15 @@ function findAboutPeer(node: ScenarioNode, words: Words): Comparison {
   if (sending && sending.kind === 'snapshot') {
     all.push(`snapshot=${formatSnapshot(sending.snapshot)}`, `offset=${sending.offset}`);
   }
-  const wanted = words.rest();
-  ensure(wanted.length > 0, `the expected value is missing; for example: ${all.join(' ')}`);
+  const expected = words.rest();
+  ensure(expected.length > 0, `the expected value is missing; for example: ${all.join(' ')}`);
   return {
-    wanted: wanted.join(' '),
-    actual: wanted.every((word) => all.includes(word)) ? wanted.join(' ') : all.join(' '),
+    expected: expected.join(' '),
+    actual: expected.every((word) => all.includes(word)) ? expected.join(' ') : all.join(' '),
   };
 }
 
-const diskFacts: { readonly [name: string]: NodeFact } = {
+const diskProperties: { readonly [name: string]: NodeProperty } = {
   term: ({ disk }) => `${disk.hardState.currentTerm}`,
   vote: ({ disk }) => disk.hardState.votedFor ?? 'nobody',
   log: ({ disk }) => terms(disk.entries) || 'empty',
@@ -140,56 +143,56 @@ function leadersOf(world: World): string {
 export const expectations: { readonly [name: string]: Expectation } = {
   leaders: {
     usage: 'leaders NODE...|none',
-    find: (world, words) => ({ wanted: words.rest().join(' '), actual: leadersOf(world) }),
+    evaluate: (world, words) => ({ expected: words.rest().join(' '), actual: leadersOf(world) }),
   },
   disk: {
     usage: 'disk NODE term|vote|log|pending|snapshot VALUE...',
-    find(world, words) {
+    evaluate(world, words) {
       const node = takeNode(world, words);
       const name = words.next('FACT');
-      const fact = entryOf(diskFacts, name);
-      const known = Object.keys(diskFacts).join(' ');
-      ensure(fact !== undefined, `unknown disk property "${name}"; known: ${known}`);
-      return { wanted: words.rest().join(' '), actual: fact(node) };
+      const property = lookUp(diskProperties, name);
+      const known = Object.keys(diskProperties).join(' ');
+      ensure(property !== undefined, `unknown disk property "${name}"; known: ${known}`);
+      return { expected: words.rest().join(' '), actual: property(node) };
     },
   },
   request: {
     usage: 'request NAME undecided|applied INDEX|ready INDEX|transferred|refused REASON',
-    find(world, words) {
-      const { outcome } = world.requests.named(words.next('NAME'));
-      return { wanted: words.rest().join(' '), actual: formatOutcome(outcome) };
+    evaluate(world, words) {
+      const { outcome } = world.requests.byName(words.next('NAME'));
+      return { expected: words.rest().join(' '), actual: formatOutcome(outcome) };
     },
   },
   broken: {
     usage: 'broken RULE...',
-    find: (world, words) => ({
-      wanted: words.rest().join(' '),
-      actual: world.checker.breach?.rule ?? 'nothing',
+    evaluate: (world, words) => ({
+      expected: words.rest().join(' '),
+      actual: world.checker.violation?.rule ?? 'nothing',
     }),
   },
   message: {
     usage: 'message [KIND] [from NODE] [to NODE] [FIELD...]',
-    find(world, words) {
+    evaluate(world, words) {
       const found = world.network.find(parsePattern(words)).length;
-      return { wanted: 'in flight', actual: found > 0 ? 'in flight' : 'not in flight' };
+      return { expected: 'in flight', actual: found > 0 ? 'in flight' : 'not in flight' };
     },
   },
   no: {
     usage: 'no message [KIND] [from NODE] [to NODE] [FIELD...]',
-    find(world, words) {
+    evaluate(world, words) {
       ensure(words.skip('message'), 'expected "no message"');
       const found = world.network.find(parsePattern(words)).length;
-      return { wanted: '0 in flight', actual: `${found} in flight` };
+      return { expected: '0 in flight', actual: `${found} in flight` };
     },
   },
   count: {
     usage: 'count N [KIND] [from NODE] [to NODE] [FIELD...]',
-    find(world, words) {
-      const wanted = words.count('N');
+    evaluate(world, words) {
+      const expected = words.count('N');
       const pattern = parsePattern(words);
       const sent = world.network.sent.slice(world.countFrom);
       const actual = sent.filter((message) => matches(pattern, message)).length;
-      return { wanted: `${wanted}`, actual: `${actual}` };
+      return { expected: `${expected}`, actual: `${actual}` };
     },
   },
 };
@@ -197,8 +200,8 @@ export const expectations: { readonly [name: string]: Expectation } = {
 /** The syntax of expectations about nodes, for the documentation. */
 export const nodeExpectations: readonly string[] = [
   `NODE... ${roles.join('|')}`,
-  `NODE... ${Object.keys(usualFacts).join('|')} VALUE...`,
-  `NODE... ${Object.keys(otherFacts).join('|')} VALUE...`,
+  `NODE... ${Object.keys(commonProperties).join('|')} VALUE...`,
+  `NODE... ${Object.keys(otherProperties).join('|')} VALUE...`,
   'NODE peer NODE [probe|replicate] [match=N] [next=N] [inflight=N]',
   'NODE peer NODE snapshot [snapshot=INDEX@TERM] [offset=N]',
   'NODE no peer NODE',
@@ -209,21 +212,24 @@ export const nodeExpectations: readonly string[] = [
  *
  * @throws ScriptError when the script asks about something unknown
  */
-export function findExpected(world: World, text: readonly string[]): readonly Finding[] {
+export function evaluateExpectation(
+  world: World,
+  text: readonly string[],
+): readonly ExpectationResult[] {
   const words = new Words(text);
   if (world.isNode(words.peek())) {
     const nodes = takeNodes(world, words);
     const rest = words.rest();
     return nodes.map((node) => ({
       subject: node.id,
-      ...findAboutNode(node, new Words(rest)),
+      ...evaluateNodeExpectation(node, new Words(rest)),
     }));
   }
   const first = words.next('NODE or WORD');
-  const expectation = entryOf(expectations, first);
+  const expectation = lookUp(expectations, first);
   const known = [...world.ids, ...Object.keys(expectations)].join(' ');
   ensure(expectation !== undefined, `unknown expectation "${first}"; known: ${known}`);
-  const found = expectation.find(world, words);
+  const found = expectation.evaluate(world, words);
   words.end();
   return [{ subject: 'it', ...found }];
 }

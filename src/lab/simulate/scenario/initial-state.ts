@@ -27,13 +27,13 @@ export interface InitialState {
 export function snapshotOf(
   log: readonly Entry<Command>[],
   snapshotIndex: number,
-  firstMembership: Membership,
+  initialMembership: Membership,
 ): StoredSnapshot | null {
   if (snapshotIndex === 0) return null;
   const covered = log.slice(0, snapshotIndex);
   const last = covered.at(-1);
   ensure(last?.index === snapshotIndex, `snapshot index ${snapshotIndex} is not in the log`);
-  let membership: MembershipAt = { index: asLogIndex(0), membership: firstMembership };
+  let membership: MembershipAt = { index: asLogIndex(0), membership: initialMembership };
   for (const entry of covered) {
     if (entry.kind === 'membership') membership = entry;
   }

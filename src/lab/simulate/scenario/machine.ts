@@ -8,7 +8,7 @@ import type { Command } from './notation.ts';
 import { ensure } from './script-error.ts';
 
 /** The index and commands that a state machine restored from a snapshot. The index is 0 if there was no snapshot. */
-export interface Restored {
+export interface RestoredSnapshot {
   readonly index: number;
   readonly commands: readonly Command[];
 }
@@ -44,7 +44,7 @@ export class StateMachine {
   readonly #contents: SnapshotContents;
   /** The size of the next snapshot, if the script sets it. */
   snapshotBytes: number | null = null;
-  restored: Restored = { index: 0, commands: [] };
+  restored: RestoredSnapshot = { index: 0, commands: [] };
   /** The entries applied since the snapshot was restored. */
   readonly applied: Entry<Command>[] = [];
 

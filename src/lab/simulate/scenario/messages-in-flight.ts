@@ -7,7 +7,7 @@ import { formatPattern, matches, type Pattern } from './pattern.ts';
 import { ScriptError } from './script-error.ts';
 
 /** The maximum number of in-flight messages that an error lists. */
-const shownMessages = 50;
+const maxListedMessages = 50;
 
 export class MessagesInFlight {
   /** The undelivered messages, in the order in which they were sent. */
@@ -42,7 +42,7 @@ export class MessagesInFlight {
     const found = this.find(pattern);
     if (found.length > 0) return found;
     const inFlight = this.#inFlight
-      .slice(0, shownMessages)
+      .slice(0, maxListedMessages)
       .map((message) => `\n  ${message.from} → ${message.to} ${formatMessage(message)}`);
     throw new ScriptError(
       `no ${formatPattern(pattern)} in flight; currently in flight:${inFlight.join('') || ' nothing'}`,
@@ -50,7 +50,7 @@ export class MessagesInFlight {
   }
 
   /** Returns the in-flight messages that no `hold` command is holding back. */
-  findFree(): Message<Command>[] {
+  findDeliverable(): Message<Command>[] {
     return this.#inFlight.filter(
       (message) => !this.#held.some((pattern) => matches(pattern, message)),
     );

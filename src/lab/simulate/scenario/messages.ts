@@ -146,11 +146,11 @@ const appendResult: Field = {
 };
 
 /** A number that is shown only when it differs from the default. */
-function unusualField(name: string, property: string, usual: number): Field {
+function optionalField(name: string, property: string, defaultValue: number): Field {
   return {
     usage: `[${name}=N]`,
-    print: (values) => (values[property] === usual ? '' : `${name}=${values[property]}`),
-    parse: (words) => ({ [property]: words.count(name) ?? usual }),
+    print: (values) => (values[property] === defaultValue ? '' : `${name}=${values[property]}`),
+    parse: (words) => ({ [property]: words.count(name) ?? defaultValue }),
   };
 }
 
@@ -203,7 +203,7 @@ const snapshotResult: Field = {
 
 const offset: Field = numberField('offset', 'offset', () => 0);
 
-const timeout: Field = unusualField('timeout', 'electionTicks', 10);
+const timeout: Field = optionalField('timeout', 'electionTicks', 10);
 
 const fields: { readonly [kind in MessageKind]?: readonly Field[] } = {
   preVoteRequest: [nextTerm, preVoteRound, last],
@@ -214,7 +214,7 @@ const fields: { readonly [kind in MessageKind]?: readonly Field[] } = {
   appendRequest: [term, prevAndEntries, commit, round, timeout],
   appendResponse: [term, appendResult, round],
   heartbeatRequest: [term, commit, round, timeout],
-  heartbeatResponse: [term, match, round, unusualField('priority', 'priority', 0)],
+  heartbeatResponse: [term, match, round, optionalField('priority', 'priority', 0)],
   commitHint: [term, commit, timeout],
   snapshotRequest: [term, snapshot, offset, data, round],
   snapshotResponse: [

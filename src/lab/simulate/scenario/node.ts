@@ -21,7 +21,7 @@ import { Disk } from './disk.ts';
 import { Driver, type StoredSnapshot } from './driver.ts';
 import type { Journal } from './events.ts';
 import { type InitialState, snapshotOf } from './initial-state.ts';
-import { type Restored, type SnapshotContents, StateMachine } from './machine.ts';
+import { type RestoredSnapshot, type SnapshotContents, StateMachine } from './machine.ts';
 import { type Command, formatSnapshot } from './notation.ts';
 import type { Requests } from './requests.ts';
 import { ensure } from './script-error.ts';
@@ -76,7 +76,7 @@ export class ScenarioNode {
     const { hardState, snapshot, entries } = this.#disk;
     const index = snapshot?.meta.index ?? 0;
     this.#machine.restore(snapshot === null ? null : { index, data: snapshot.data });
-    const beginning = {
+    const options = {
       id: this.id,
       membership: this.#world.membership,
       seed: this.#seed + 1000 * this.#restarts,
@@ -85,8 +85,8 @@ export class ScenarioNode {
       snapshot: snapshot?.meta ?? null,
       entries: [...entries],
     };
-    const raft = Raft.create<Command>(beginning);
-    this.#world.checker.loaded(this.id, raft.view, beginning);
+    const raft = Raft.create<Command>(options);
+    this.#world.checker.loaded(this.id, raft.view, options);
     return raft;
   }
 
@@ -103,7 +103,7 @@ export class ScenarioNode {
     const { checker } = this.#world;
     return new Driver({
       disk: this.#disk,
-      step: (input) => this.#take(input),
+      step: (input) => this.#stepCore(input),
       drain: () => {
         const effects = checker.watch(this.id, () => this.raft.drain());
         checker.drained(this.id, effects, this.raft.view);
@@ -111,7 +111,7 @@ export class ScenarioNode {
       },
       isInstant: (work) => this.#disk.isInstant(work),
       send: (message) => this.#send(message),
-      onEffect: (effect) => this.#note(effect),
+      onEffect: (effect) => this.#recordEffect(effect),
       snapshot: () => this.#machine.snapshot(),
     });
   }
@@ -121,7 +121,7 @@ export class ScenarioNode {
   }
 
   /** The snapshot from which the state machine was last restored. */
-  get restored(): Restored {
+  get restored(): RestoredSnapshot {
     return this.#machine.restored;
   }
 
@@ -136,7 +136,7 @@ export class ScenarioNode {
   }
 
   /** The initial membership of the cluster, with which this node was started. */
-  get firstMembership(): Membership {
+  get initialMembership(): Membership {
     return this.#world.membership;
   }
 
@@ -158,7 +158,7 @@ export class ScenarioNode {
   }
 
   /** Whether the node would ignore a vote request because it has recently heard from a leader. (roles.ts) */
-  get hearsLeader(): boolean {
+  get hasRecentLeaderContact(): boolean {
     const { role, electionTicks, ticks, leaderHeardTicks } = this.raft.save();
     const { leaseReads, electionTimeoutTicks } = this.#settings;
     if (leaseReads && ticks - leaderHeardTicks < electionTimeoutTicks.min) return true;
@@ -174,37 +174,37 @@ export class ScenarioNode {
   }
 
   /** Sets the node's initial settings, log, snapshot, term and vote. Must be called before its first input. */
-  prepare(given: InitialState): void {
+  setInitialState(initial: InitialState): void {
     ensure(
       !this.#hasRun,
       `${this.id} has already run: set its initial state before its first input`,
     );
     const { hardState } = this.#disk;
-    const vote = given.vote === undefined ? hardState.votedFor : given.vote;
-    const { log } = given;
-    if (log !== undefined || given.term !== undefined) this.#world.checker.turnOff();
+    const vote = initial.vote === undefined ? hardState.votedFor : initial.vote;
+    const { log } = initial;
+    if (log !== undefined || initial.term !== undefined) this.#world.checker.turnOff();
     const snapshot =
       log === undefined
         ? this.#disk.snapshot
-        : snapshotOf(log, given.snapshotIndex ?? 0, this.firstMembership);
-    const firstIndex = given.firstIndex ?? (snapshot?.meta.index ?? 0) + 1;
+        : snapshotOf(log, initial.snapshotIndex ?? 0, this.initialMembership);
+    const firstIndex = initial.firstIndex ?? (snapshot?.meta.index ?? 0) + 1;
     const entries = (log ?? this.#disk.entries).filter(({ index }) => index >= firstIndex);
     const lastTerm = Math.max(entries.at(-1)?.term ?? 0, snapshot?.meta.term ?? 0);
-    const currentTerm = asTerm(Math.max(given.term ?? hardState.currentTerm, lastTerm));
+    const currentTerm = asTerm(Math.max(initial.term ?? hardState.currentTerm, lastTerm));
     const votedFor = vote === null ? null : asNodeId(vote);
     this.#disk = this.#createDisk({ currentTerm, votedFor }, entries, snapshot);
     this.#driver = this.#createDriver();
-    this.#settings = given.settings ?? this.#settings;
+    this.#settings = initial.settings ?? this.#settings;
     this.#raft = this.#boot();
   }
 
   step(input: Input<Command>): void {
     this.#hasRun = true;
-    this.#take(input);
+    this.#stepCore(input);
     if (!this.#isBatching) this.drain();
   }
 
-  #take(input: Input<Command>): void {
+  #stepCore(input: Input<Command>): void {
     const { checker } = this.#world;
     checker.watch(this.id, () => this.raft.step(input));
     checker.stepped(this.id, input, this.raft.view);
@@ -243,7 +243,7 @@ export class ScenarioNode {
     return true;
   }
 
-  #note(effect: Effect<Command>): void {
+  #recordEffect(effect: Effect<Command>): void {
     const { journal } = this.#world;
     if (effect.kind === 'persist') {
       const isDurable = this.#disk.isInstant(effect.kind);
@@ -296,7 +296,10 @@ export class ScenarioNode {
     const [taken] = this.#disk.saving;
     ensure(taken !== undefined, `${this.id} has no pending snapshot to save`);
     const how = isFailing ? 'cannot save' : 'saves';
-    this.#world.journal.note('disk', `${this.id} ${how} snapshot ${formatSnapshot(taken.meta)}`);
+    this.#world.journal.recordNote(
+      'disk',
+      `${this.id} ${how} snapshot ${formatSnapshot(taken.meta)}`,
+    );
     this.#driver.save(isFailing);
     if (!this.#isBatching) this.drain();
   }
@@ -330,7 +333,7 @@ export class ScenarioNode {
     const [write] = this.#disk.pending;
     ensure(write !== undefined, `${this.id} has no pending write to sync`);
     if (this.#disk.mode === 'failing') return this.failDisk('the write failed');
-    this.#world.journal.enclose({ kind: 'synced', node: this.id, write }, () => {
+    this.#world.journal.recordNested({ kind: 'synced', node: this.id, write }, () => {
       this.#driver.sync();
       if (!this.#isBatching) this.drain();
     });

@@ -129,10 +129,10 @@ export function parseEntries(text: string, prevIndex: number): Entry<Command>[] 
 
 function entryOf(index: number, term: number, content: string | undefined): Entry<Command> {
   if (content === undefined) return plainEntry(index, term);
-  const place = { index: asLogIndex(index), term: asTerm(term), bytes: 0 } as const;
-  if (content === 'noop') return { kind: 'noop', ...place };
+  const fields = { index: asLogIndex(index), term: asTerm(term), bytes: 0 } as const;
+  if (content === 'noop') return { kind: 'noop', ...fields };
   if (content.startsWith('{')) {
-    return { kind: 'membership', ...place, membership: parseMembership(content) };
+    return { kind: 'membership', ...fields, membership: parseMembership(content) };
   }
   return commandEntry(index, term, content);
 }

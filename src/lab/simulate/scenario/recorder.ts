@@ -14,7 +14,7 @@ import {
 import { summaryOf } from '../../../observe/trace/summary.ts';
 import type { StoreWrite } from '../../../persistence/log-store.ts';
 import type { Effect, Input, Message, RaftOptions, RaftView } from '../../../raft/index.ts';
-import { isolatedBy } from '../../ground/network/reach.ts';
+import { isolatedNodes } from '../../ground/network/reach.ts';
 import type { EventData } from './events.ts';
 import type { Command } from './notation.ts';
 
@@ -99,7 +99,7 @@ export class ScenarioRecorder {
     this.#emit({ kind: 'broken', rule, node: node === '' ? null : node, detail });
   }
 
-  happened(what: EventData): void {
+  recordEvent(what: EventData): void {
     switch (what.kind) {
       case 'sent':
         this.#idOf(what.message);
@@ -121,7 +121,7 @@ export class ScenarioRecorder {
   }
 
   /** Records the currently cut links, each given as `n1>n2`, and emits partition events if they have changed. */
-  linksAre(links: readonly string[]): void {
+  setCutLinks(links: readonly string[]): void {
     const text = links.join(' ');
     if (text === this.#cut) return;
     const nodes = [...this.#nodes];
@@ -130,14 +130,21 @@ export class ScenarioRecorder {
     }
     this.#cut = text;
     if (text === '') return;
-    const deaf = nodes.filter((node) => links.some((link) => link.endsWith(`>${node}`)));
-    const grudge = new Map(deaf.map((node) => [node, new Set<string>()]));
+    const receivers = nodes.filter((node) => links.some((link) => link.endsWith(`>${node}`)));
+    const grudge = new Map(receivers.map((node) => [node, new Set<string>()]));
     for (const link of links) {
       const [sender = '', receiver = ''] = link.split('>');
       grudge.get(receiver)?.add(sender);
     }
-    const isolated = isolatedBy(grudge, nodes);
-    this.#emit({ kind: 'fault', fault: 'partition', phase: 'begin', nodes: deaf, isolated, text });
+    const isolated = isolatedNodes(grudge, nodes);
+    this.#emit({
+      kind: 'fault',
+      fault: 'partition',
+      phase: 'begin',
+      nodes: receivers,
+      isolated,
+      text,
+    });
   }
 
   #idOf(message: Message<Command>): number {

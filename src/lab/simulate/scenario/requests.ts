@@ -36,14 +36,14 @@ export class Requests {
   }
 
   /** Returns an unused request name: `name` itself, or `name` with a numeric suffix. */
-  freeName(name: string): string {
+  unusedName(name: string): string {
     const isTaken = (candidate: string) => this.#all.some((it) => it.name === candidate);
     let free = name;
     for (let number = 2; isTaken(free); number++) free = `${name}${number}`;
     return free;
   }
 
-  named(name: string): Request {
+  byName(name: string): Request {
     const request = this.#all.find((candidate) => candidate.name === name);
     const known = this.#all.map((candidate) => candidate.name).join(' ');
     ensure(request !== undefined, `unknown request "${name}"; known: ${known}`);

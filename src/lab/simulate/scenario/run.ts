@@ -2,7 +2,7 @@
 
 import type { ScenarioViolation } from './checker.ts';
 import type { Commands, ScenarioState } from './command.ts';
-import { clients } from './commands/clients.ts';
+import { clientCommands } from './commands/clients.ts';
 import { network } from './commands/delivery.ts';
 import { disks } from './commands/disks.ts';
 import { elections } from './commands/elections.ts';
@@ -10,10 +10,10 @@ import { inspection } from './commands/inspection.ts';
 import { setup } from './commands/setup.ts';
 import { time } from './commands/time.ts';
 import type { Event } from './events.ts';
-import { type Finding, findExpected } from './expectations.ts';
+import { type ExpectationResult, evaluateExpectation } from './expectations.ts';
 import type { ScenarioRecorder } from './recorder.ts';
 import { renderScenario, type Scenario, type Step } from './script.ts';
-import { entryOf, ScriptError } from './script-error.ts';
+import { lookUp, ScriptError } from './script-error.ts';
 import { printTrace } from './trace.ts';
 import { Words } from './words.ts';
 import { World } from './world.ts';
@@ -23,7 +23,7 @@ export const commands: Commands = {
   ...time,
   ...network,
   ...elections,
-  ...clients,
+  ...clientCommands,
   ...disks,
   ...inspection,
 };
@@ -48,7 +48,7 @@ export interface Outcome {
    * The violation that ended the run, with its file and line. Null if there was none, or if the script expects it with
    * `expect broken`, the only command that may follow a violation.
    */
-  readonly breach: (ScenarioViolation & { readonly place: string }) | null;
+  readonly violation: (ScenarioViolation & { readonly location: string }) | null;
   /** Expectations that failed, with file and line. */
   readonly failures: readonly string[];
   readonly expectations: number;
@@ -61,9 +61,9 @@ export interface StepResult {
   /** All events, including those that the trace hides. */
   readonly events: readonly Event[];
   /** The actual values, when the command is `expect`. */
-  readonly findings: readonly Finding[];
+  readonly expectationResults: readonly ExpectationResult[];
   /** The first broken rule so far. */
-  readonly breach: ScenarioViolation | null;
+  readonly violation: ScenarioViolation | null;
 }
 
 /** A running scenario, which executes commands one at a time. */
@@ -85,23 +85,28 @@ export class ScenarioRun {
   play(step: Step): StepResult {
     const { world } = this;
     if (step.command === 'expect') {
-      const findings = findExpected(world, step.words);
-      return { trace: [], events: [], findings, breach: world.checker.breach };
+      const expectationResults = evaluateExpectation(world, step.words);
+      return { trace: [], events: [], expectationResults, violation: world.checker.violation };
     }
     const lines = performStep(this.#state, step) ?? [];
-    this.#recorder?.linksAre(world.network.cutLinks);
+    this.#recorder?.setCutLinks(world.network.cutLinks);
     const printed = world.journal.take();
-    const events = [...world.journal.takeLeftOut(), ...printed];
+    const events = [...world.journal.takeOmitted(), ...printed];
     const trace = [...printTrace(printed, world.requests, this.#state.hidden), ...lines];
-    if (world.checker.breach === null) world.checkSafety();
-    const { breach } = world.checker;
-    if (breach !== null) {
-      return { trace: [...trace, formatBreach(breach)], events, findings: [], breach };
+    if (world.checker.violation === null) world.checkSafety();
+    const { violation } = world.checker;
+    if (violation !== null) {
+      return {
+        trace: [...trace, formatViolation(violation)],
+        events,
+        expectationResults: [],
+        violation,
+      };
     }
-    return { trace: this.#shown(step, trace), events, findings: [], breach };
+    return { trace: this.#visibleTrace(step, trace), events, expectationResults: [], violation };
   }
 
-  #shown(step: Step, trace: readonly string[]): readonly string[] {
+  #visibleTrace(step: Step, trace: readonly string[]): readonly string[] {
     if (step.isQuiet) return [];
     const { hidden } = this.#state;
     const isNothing =
@@ -122,42 +127,43 @@ export function playScenario(
   const traces = new Map<Step, readonly string[]>();
   const failures: string[] = [];
   let expectations = 0;
-  let breach: Outcome['breach'] = null;
+  let violation: Outcome['violation'] = null;
   let isExpected = false;
   for (const { text, step } of scenario.lines) {
     if (step === null) continue;
-    const isAboutBreach = step.command === 'expect' && step.words[0] === 'broken';
-    if (breach !== null && !isAboutBreach) break;
-    const place = `${scenario.path}:${step.line}`;
+    const expectsViolation = step.command === 'expect' && step.words[0] === 'broken';
+    if (violation !== null && !expectsViolation) break;
+    const location = `${scenario.path}:${step.line}`;
     let played: StepResult;
     try {
       played = run.play(step);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      throw new ScriptError(`${place}: ${text}\n  ${reason}`, { cause: error });
+      throw new ScriptError(`${location}: ${text}\n  ${reason}`, { cause: error });
     }
     if (step.command === 'expect') expectations++;
-    for (const { subject, wanted, actual } of played.findings) {
-      if (wanted !== actual) failures.push(`${place}: ${text}\n  but ${subject}: ${actual}`);
+    for (const { subject, expected, actual } of played.expectationResults) {
+      if (expected !== actual) failures.push(`${location}: ${text}\n  but ${subject}: ${actual}`);
     }
     traces.set(step, played.trace);
-    if (isAboutBreach && breach !== null) isExpected = true;
-    if (played.breach !== null) breach ??= { ...played.breach, place };
+    if (expectsViolation && violation !== null) isExpected = true;
+    if (played.violation !== null) violation ??= { ...played.violation, location };
   }
-  if (isExpected) breach = null;
+  if (isExpected) violation = null;
   const rendered = renderScenario(scenario, (step) => traces.get(step) ?? []);
-  return { text: rendered, failures, expectations, breach };
+  return { text: rendered, failures, expectations, violation };
 }
 
 /** Like `playScenario`, but also throws a `ScriptError` for an unexpected invariant violation. */
 export function runScenario(scenario: Scenario): Outcome {
   const outcome = playScenario(scenario);
-  const { breach } = outcome;
-  if (breach !== null) throw new ScriptError(`${breach.place}: ${formatBreach(breach)}`);
+  const { violation } = outcome;
+  if (violation !== null)
+    throw new ScriptError(`${violation.location}: ${formatViolation(violation)}`);
   return outcome;
 }
 
-export function formatBreach({ by, rule, node, detail }: ScenarioViolation): string {
+export function formatViolation({ by, rule, node, detail }: ScenarioViolation): string {
   if (by === 'safety') return `UNSAFE: ${rule}`;
   const nodeSuffix = node === '' ? '' : ` (${node}${by === 'core' ? ', internal assertion' : ''})`;
   return `BROKEN: ${rule}${nodeSuffix}${detail === '' ? '' : `: ${detail}`}`;
@@ -169,7 +175,7 @@ export function formatBreach({ by, rule, node, detail }: ScenarioViolation): str
  * @throws ScriptError when the command fails
  */
 export function performStep(state: ScenarioState, step: Step): readonly string[] | undefined {
-  const command = entryOf(commands, step.command);
+  const command = lookUp(commands, step.command);
   if (command === undefined) {
     const known = [...Object.keys(commands), 'expect', 'quiet'].sort().join(' ');
     throw new ScriptError(`unknown command "${step.command}"; known: ${known}`);
@@ -181,7 +187,7 @@ export function performStep(state: ScenarioState, step: Step): readonly string[]
     return lines;
   } catch (error) {
     // If an invariant was violated, the exception is a consequence of that violation, and not a script error.
-    if (state.world.checker.breach !== null) return undefined;
+    if (state.world.checker.violation !== null) return undefined;
     if (!(error instanceof ScriptError)) throw error;
     throw new ScriptError(`${error.message}\n  usage: ${command.usage}`, { cause: error });
   }

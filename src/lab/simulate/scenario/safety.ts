@@ -12,16 +12,16 @@ import { type Command, formatEntries } from './notation.ts';
 export type CheckedNode = Pick<ScenarioNode, 'id' | 'roleChanges' | 'applied' | 'restored'>;
 
 /** How much of a node's history has already been checked. */
-interface Seen {
+interface CheckProgress {
   readonly roleChanges: number;
   readonly applied: number;
   readonly restored: CheckedNode['restored'];
 }
 
-export class Safety {
+export class SafetyChecker {
   readonly #leaderOfTerm = new Map<number, string>();
   readonly #committed: Entry<Command>[] = [];
-  readonly #seen = new Map<string, Seen>();
+  readonly #seen = new Map<string, CheckProgress>();
   /** Disables the check. Set when the script forges a message, because forged messages can violate safety. */
   isOff = false;
 
@@ -29,13 +29,13 @@ export class Safety {
   check(nodes: readonly CheckedNode[]): string | null {
     if (this.isOff) return null;
     for (const node of nodes) {
-      const [contradiction] = this.#contradictions(node);
-      if (contradiction !== undefined) return contradiction;
+      const [violation] = this.#violations(node);
+      if (violation !== undefined) return violation;
     }
     return null;
   }
 
-  *#contradictions(node: CheckedNode): Generator<string, void, undefined> {
+  *#violations(node: CheckedNode): Generator<string, void, undefined> {
     const { id, roleChanges, applied, restored } = node;
     const seen = this.#seen.get(id);
     const isSameIncarnation = seen?.restored === restored;
@@ -54,9 +54,9 @@ export class Safety {
   *#checkRestored(id: string, { index, commands }: CheckedNode['restored']): Generator<string> {
     const known = this.#committed.slice(0, index).filter((entry) => entry !== undefined);
     if (known.length < index) return;
-    const wanted = commandsIn(known).join(' ');
+    const expected = commandsIn(known).join(' ');
     const actual = commands.join(' ');
-    if (wanted !== actual) yield `${id} restores ${actual} where ${wanted} is committed`;
+    if (expected !== actual) yield `${id} restores ${actual} where ${expected} is committed`;
   }
 
   *#checkLeader(id: string, term: number): Generator<string> {
@@ -67,8 +67,8 @@ export class Safety {
 
   *#checkCommitted(id: string, entry: Entry<Command>, at: number): Generator<string> {
     const known = this.#committed[at] ?? entry;
-    const [wanted, actual] = [formatEntries([known]), formatEntries([entry])];
-    if (wanted !== actual) yield `${id} commits ${actual} where ${wanted} is committed`;
+    const [expected, actual] = [formatEntries([known]), formatEntries([entry])];
+    if (expected !== actual) yield `${id} commits ${actual} where ${expected} is committed`;
     this.#committed[at] = entry;
   }
 }

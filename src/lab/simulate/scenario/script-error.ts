@@ -4,7 +4,7 @@ export class ScriptError extends Error {
 }
 
 /** Looks up a word of a script in a table. Ignores inherited properties such as `toString`. */
-export function entryOf<T>(table: { readonly [name: string]: T }, name: string): T | undefined {
+export function lookUp<T>(table: { readonly [name: string]: T }, name: string): T | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 

@@ -50,11 +50,11 @@ export interface Scenario {
 
 const headerNames = ['rule', 'source', 'code'];
 
-const knownSources: readonly { readonly form: RegExp; readonly usage: string }[] = [
-  { form: /^paper \d|^paper Figure \d/, usage: 'paper 5.4.1' },
-  { form: /^dissertation (\d|Figure \d)/, usage: 'dissertation 9.6' },
-  { form: /^report .*https?:\/\//, usage: 'report of NAME, https://...' },
-  { form: /^docs\/\S+\.md/, usage: 'docs/internals/protocol/README.md' },
+const knownSources: readonly { readonly pattern: RegExp; readonly usage: string }[] = [
+  { pattern: /^paper \d|^paper Figure \d/, usage: 'paper 5.4.1' },
+  { pattern: /^dissertation (\d|Figure \d)/, usage: 'dissertation 9.6' },
+  { pattern: /^report .*https?:\/\//, usage: 'report of NAME, https://...' },
+  { pattern: /^docs\/\S+\.md/, usage: 'docs/internals/protocol/README.md' },
 ];
 
 /** @throws ScriptError with file and line of the error */
@@ -77,10 +77,10 @@ export function parseScenario(path: string, text: string): Scenario {
 
 /** Parses a script without requiring a header. */
 export function parseScript(path: string, text: string): Scenario {
-  const rows = withoutMargin(text.replace(/\n$/, '').split('\n'));
+  const rows = dedent(text.replace(/\n$/, '').split('\n'));
   return {
     path,
-    ...placeOf(path),
+    ...splitPath(path),
     rule: '',
     sources: [],
     code: [],
@@ -90,15 +90,15 @@ export function parseScript(path: string, text: string): Scenario {
 }
 
 /** Removes the indentation that all lines have in common. */
-export function withoutMargin(rows: readonly string[]): readonly string[] {
-  const written = rows.filter((row) => row.trim() !== '');
-  const [first = ''] = written;
+export function dedent(rows: readonly string[]): readonly string[] {
+  const nonBlank = rows.filter((row) => row.trim() !== '');
+  const [first = ''] = nonBlank;
   let width = first.length - first.trimStart().length;
-  while (!written.every((row) => row.startsWith(first.slice(0, width)))) width--;
+  while (!nonBlank.every((row) => row.startsWith(first.slice(0, width)))) width--;
   return width === 0 ? rows : rows.map((row) => row.slice(width));
 }
 
-function placeOf(path: string): { readonly topic: string; readonly name: string } {
+function splitPath(path: string): { readonly topic: string; readonly name: string } {
   const end = path.lastIndexOf('/');
   const name = path.slice(end + 1).replace(/\.txt$/, '');
   return { topic: end < 0 ? '.' : path.slice(0, end), name };
@@ -130,7 +130,7 @@ function parseHeader(path: string, rows: readonly string[]): Map<string, string[
 
 function parseSources(path: string, values: readonly string[]): readonly string[] {
   const sources = values.flatMap((value) => value.split(';')).map((source) => source.trim());
-  const wrong = sources.find((source) => !knownSources.some(({ form }) => form.test(source)));
+  const wrong = sources.find((source) => !knownSources.some(({ pattern }) => pattern.test(source)));
   if (sources.length === 0 || wrong !== undefined) {
     const forms = knownSources.map(({ usage }) => `"${usage}"`).join(', ');
     throw new ScriptError(

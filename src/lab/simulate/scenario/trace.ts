@@ -147,27 +147,27 @@ export const effectTopics: readonly string[] = Object.keys(effects);
 
 function arrivalsIn(events: readonly Event[]): Set<Message<Command>> {
   const arrivals = new Set<Message<Command>>();
-  for (const { what, inside } of events) {
-    if (what.kind === 'delivered' || what.kind === 'lost') arrivals.add(what.message);
-    for (const message of arrivalsIn(inside)) arrivals.add(message);
+  for (const { data, children } of events) {
+    if (data.kind === 'delivered' || data.kind === 'lost') arrivals.add(data.message);
+    for (const message of arrivalsIn(children)) arrivals.add(message);
   }
   return arrivals;
 }
 
-interface Joined extends Event {
+interface JoinedEvent extends Event {
   /** All receivers of the message. */
   readonly to: readonly NodeId[];
 }
 
 /** Joins consecutive messages from one node to several others into one line. */
-function joinSends(events: readonly Event[]): readonly Joined[] {
-  const joined: Joined[] = [];
+function joinSends(events: readonly Event[]): readonly JoinedEvent[] {
+  const joined: JoinedEvent[] = [];
   let previous = '';
   for (const event of events) {
-    const { what } = event;
+    const { data } = event;
     const content =
-      what.kind === 'sent' ? `${what.message.from} ${formatMessage(what.message)}` : '';
-    const to = what.kind === 'sent' ? [what.message.to] : [];
+      data.kind === 'sent' ? `${data.message.from} ${formatMessage(data.message)}` : '';
+    const to = data.kind === 'sent' ? [data.message.to] : [];
     const last = joined.at(-1);
     if (content !== '' && content === previous && last !== undefined) {
       joined[joined.length - 1] = { ...last, to: [...last.to, ...to] };
@@ -192,12 +192,12 @@ export function printTrace(
   const arrivals = arrivalsIn(events);
   const print = (list: readonly Event[], indent: string): string[] =>
     joinSends(
-      list.filter(({ what }) => what.kind !== 'sent' || !arrivals.has(what.message)),
-    ).flatMap(({ what, to, inside }) => {
-      const isHidden = hidden.has(topicOf(what));
-      const text = isHidden ? null : printEvent(what, to, requests);
-      const below = print(inside, text === null ? indent : `${indent}  `);
-      const isEmptyTick = what.kind === 'tick' && below.length === 0;
+      list.filter(({ data }) => data.kind !== 'sent' || !arrivals.has(data.message)),
+    ).flatMap(({ data, to, children }) => {
+      const isHidden = hidden.has(topicOf(data));
+      const text = isHidden ? null : printEvent(data, to, requests);
+      const below = print(children, text === null ? indent : `${indent}  `);
+      const isEmptyTick = data.kind === 'tick' && below.length === 0;
       return text === null || isEmptyTick ? below : [indent + text, ...below];
     });
   return print(events, '');

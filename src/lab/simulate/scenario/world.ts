@@ -16,7 +16,7 @@ import { maxLoopIterations, ScenarioNode } from './node.ts';
 import type { Command } from './notation.ts';
 import type { ScenarioRecorder } from './recorder.ts';
 import { Requests } from './requests.ts';
-import { Safety } from './safety.ts';
+import { SafetyChecker } from './safety.ts';
 import { ensure } from './script-error.ts';
 
 /** Short timeouts keep scenarios short. */
@@ -42,7 +42,7 @@ export class World {
   readonly recorder: ScenarioRecorder | null;
   network: MessagesInFlight = new MessagesInFlight();
   requests: Requests = new Requests();
-  safety: Safety = new Safety();
+  safety: SafetyChecker = new SafetyChecker();
   checker: ScenarioChecker = new ScenarioChecker([]);
   settings: Settings = scenarioSettings;
   #nodes: readonly ScenarioNode[] = [];
@@ -51,7 +51,7 @@ export class World {
 
   constructor(recorder: ScenarioRecorder | null = null) {
     this.recorder = recorder;
-    this.journal = new Journal((what) => recorder?.happened(what));
+    this.journal = new Journal((what) => recorder?.recordEvent(what));
   }
 
   /** Replaces the cluster by a new one. */
@@ -59,7 +59,7 @@ export class World {
     this.recorder?.created();
     this.network = new MessagesInFlight();
     this.requests = new Requests();
-    this.safety = new Safety();
+    this.safety = new SafetyChecker();
     const ids = [...voters, ...learners, ...outside];
     this.checker = new ScenarioChecker(ids, voters, learners, this.recorder);
     this.settings = settings;
@@ -86,7 +86,7 @@ export class World {
   /** Reports any safety violation between two nodes to the checker. */
   checkSafety(): void {
     const contradiction = this.safety.check(this.#nodes);
-    if (contradiction !== null) this.checker.contradicted(contradiction);
+    if (contradiction !== null) this.checker.reportSafetyViolation(contradiction);
   }
 
   get ids(): readonly NodeId[] {
@@ -121,7 +121,7 @@ export class World {
     else if (receiver === undefined) this.#lose(message, `there is no ${to}`);
     else if (!receiver.isUp) this.#lose(message, `${to} is down`);
     else {
-      this.journal.enclose({ kind: 'delivered', message }, () => {
+      this.journal.recordNested({ kind: 'delivered', message }, () => {
         receiver.step({ kind: 'receive', message: structuredClone(message) });
       });
     }
@@ -135,7 +135,7 @@ export class World {
   settle(isSelected: (message: Message<Command>) => boolean = () => true): void {
     let delivered = 0;
     for (;;) {
-      const messages = this.network.findFree().filter(isSelected);
+      const messages = this.network.findDeliverable().filter(isSelected);
       if (messages.length === 0) return;
       for (const message of messages) {
         ensure(

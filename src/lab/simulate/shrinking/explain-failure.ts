@@ -1,6 +1,6 @@
 /** Shrinks a failing run to a readable size, and describes it. */
 
-import { checkOptionalsOf } from '../../../common/options.ts';
+import { checkOptionalOptions } from '../../../common/options.ts';
 import type { Plan } from '../raft/plan.ts';
 import { describePlan } from '../raft/plan-changes.ts';
 import type { SimulationResult } from '../raft/simulation.ts';
@@ -40,7 +40,7 @@ export interface ExplainOptions extends ShrinkOptions {
 }
 
 /** The number of events shown when a run cannot be converted to a scenario. */
-const lastEvents = 100;
+const shownEventCount = 100;
 
 /**
  * Shrinks a failing plan, and converts it to a short script if possible.
@@ -54,7 +54,7 @@ export async function explainFailure(
   options: ExplainOptions = {},
 ): Promise<FailureReport> {
   const kinds = { maxRuns: 'number', seedsPerPlan: 'number', maxScriptLines: 'number' } as const;
-  checkOptionalsOf('explainFailure', options, kinds);
+  checkOptionalOptions('explainFailure', options, kinds);
   const failure = await run(plan);
   if (failure.violation === null) throw new RangeError('cannot explain a plan that does not fail');
   const shrunk = await shrinkPlan(failure, run, options);
@@ -63,18 +63,18 @@ export async function explainFailure(
   const command = describePlan(shrunk.plan);
   const report = { ...shrunk, command, runs: shrunk.runs + 2 };
 
-  const { script, breach } = convertToScript(shrunk.plan, recording.events);
-  if (breach === null) {
-    const trace = formatEvents(recording.events, lastEvents);
+  const { script, violation } = convertToScript(shrunk.plan, recording.events);
+  if (violation === null) {
+    const trace = formatEvents(recording.events, shownEventCount);
     return { ...report, script: null, trace, scriptRuns: 0 };
   }
-  const short = shrinkScript(script, breach, options.maxScriptLines);
-  const text = `${[...introduction(shrunk.result, command), ...short.lines].join('\n')}\n`;
+  const short = shrinkScript(script, violation, options.maxScriptLines);
+  const text = `${[...headerLines(shrunk.result, command), ...short.lines].join('\n')}\n`;
   const trace = playScenario(parseScript('the script', text)).text;
   return { ...report, script: text, trace, scriptRuns: short.runs };
 }
 
-function introduction({ violation }: SimulationResult, command: string): readonly string[] {
+function headerLines({ violation }: SimulationResult, command: string): readonly string[] {
   return [...(violation === null ? [] : [`# ${headline(violation)}`]), `# ${command}`, ''];
 }
 

@@ -18,9 +18,9 @@ import { ScriptWriter } from './script-writer.ts';
 export interface ConvertedRun {
   readonly script: readonly string[];
   /** The violation at the last line, or null if the script does not reproduce one. */
-  readonly breach: ScenarioViolation | null;
+  readonly violation: ScenarioViolation | null;
   /** The first divergence of the scenario from the run, or null. */
-  readonly difference: string | null;
+  readonly divergence: string | null;
 }
 
 interface PendingInput {
@@ -36,7 +36,7 @@ interface NodeState {
   /** Ticks that had no effect, and are not yet written to the script. */
   ticks: number;
   /** Inputs whose effects have not been drained, and that are not yet written to the script. */
-  readonly open: PendingInput[];
+  readonly pendingInputs: PendingInput[];
   isBatching: boolean;
   /** The time of the oldest input whose effects have not been drained. */
   sinceMs: number | null;
@@ -51,7 +51,7 @@ interface NodeState {
 }
 
 /** When the effects of pending inputs are drained: after each input, after the last one, later, or never. */
-type Drained = 'each' | 'together' | 'later' | 'never';
+type DrainMode = 'each' | 'together' | 'later' | 'never';
 
 /** With a chunk limit of at least this size, every snapshot fits in one chunk. */
 const singleChunkBytes = 100_000;
@@ -75,7 +75,7 @@ class RunConverter {
     this.#nodes = Array.from({ length: plan.nodes }, (_, position) => ({
       name: `n${position + 1}`,
       ticks: 0,
-      open: [],
+      pendingInputs: [],
       isBatching: false,
       sinceMs: null,
       isDiskSlow: plan.faults.diskMs > 0,
@@ -91,17 +91,17 @@ class RunConverter {
   convert(): ConvertedRun {
     const writer = this.#writer;
     for (const [at, event] of this.#events.entries()) {
-      if (writer.breach !== null) break;
+      if (writer.violation !== null) break;
       this.#convertEvent(event, at);
     }
     for (const node of this.#nodes) {
-      if (writer.breach !== null) break;
+      if (writer.violation !== null) break;
       this.#write(node, 'each');
       this.#writeTicks(node);
       this.#compare(node);
     }
-    const { lines, breach, difference } = writer;
-    return { script: lines, breach, difference };
+    const { lines, violation, divergence } = writer;
+    return { script: lines, violation, divergence };
   }
 
   #convertEvent(event: TraceEvent, at: number): void {
@@ -111,7 +111,7 @@ class RunConverter {
         return this.#start(this.#node(event.node), event.state);
       case 'step': {
         const node = this.#node(event.node);
-        this.#take(node, { input: event.input, timeMs, at });
+        this.#addInput(node, { input: event.input, timeMs, at });
         node.state = event.state;
         node.stateMs = timeMs;
         return;
@@ -124,7 +124,7 @@ class RunConverter {
       case 'halt': {
         const node = this.#node(event.node);
         const { input } = event;
-        if (input !== null) this.#take(node, { input, timeMs, at });
+        if (input !== null) this.#addInput(node, { input, timeMs, at });
         this.#write(node, 'together');
         return;
       }
@@ -156,16 +156,19 @@ class RunConverter {
     if (!this.#writer.node(node.name).isUp) this.#writer.write(`restart ${node.name}`);
   }
 
-  #take(node: NodeState, taken: PendingInput): void {
-    if (!this.#needsScriptLine(node, taken.input)) return;
-    if (this.#isDrainedBy(node, taken.timeMs)) this.#write(node, 'each');
+  #addInput(node: NodeState, pendingInput: PendingInput): void {
+    if (!this.#needsScriptLine(node, pendingInput.input)) return;
+    if (this.#isDrainedBy(node, pendingInput.timeMs)) this.#write(node, 'each');
     // Compare states only once time has advanced, because executing effects may give the core more inputs at once.
-    if (node.sinceMs === null && taken.timeMs > node.stateMs) this.#compare(node);
-    node.sinceMs ??= taken.timeMs;
-    node.open.push(taken);
+    if (node.sinceMs === null && pendingInput.timeMs > node.stateMs) this.#compare(node);
+    node.sinceMs ??= pendingInput.timeMs;
+    node.pendingInputs.push(pendingInput);
     // Emit a `persisted` input immediately, because the messages that it releases may arrive before the next drain.
-    if (taken.input.kind !== 'persisted') return;
-    const isAlone = node.open.length === 1 && !node.isBatching && this.#isAlone(node.name, taken);
+    if (pendingInput.input.kind !== 'persisted') return;
+    const isAlone =
+      node.pendingInputs.length === 1 &&
+      !node.isBatching &&
+      this.#drainsBeforeNextInput(node.name, pendingInput);
     this.#write(node, isAlone ? 'each' : 'later');
   }
 
@@ -178,7 +181,7 @@ class RunConverter {
   }
 
   /** Whether the node drains its effects before it receives another input. */
-  #isAlone(name: string, { at: from, timeMs }: PendingInput): boolean {
+  #drainsBeforeNextInput(name: string, { at: from, timeMs }: PendingInput): boolean {
     const untilMs = timeMs + this.#plan.faults.deferMs + 1e-6;
     for (let at = from + 1; (this.#events[at]?.timeMs ?? untilMs + 1) <= untilMs; at++) {
       const event = this.#events[at];
@@ -193,7 +196,7 @@ class RunConverter {
   #needsScriptLine(node: NodeState, input: Input<unknown>): boolean {
     const { disk } = this.#writer.node(node.name);
     const count = (kind: Input<unknown>['kind']): number =>
-      node.open.filter((taken) => taken.input.kind === kind).length;
+      node.pendingInputs.filter((pendingInput) => pendingInput.input.kind === kind).length;
     switch (input.kind) {
       case 'applied':
       case 'storageFailed':
@@ -215,7 +218,7 @@ class RunConverter {
     for (const effect of effects) {
       if (effect.kind === 'persist') node.partsSubmitted += partsOf(effect).length;
     }
-    if (node.open.length === 0 && !node.isBatching) return;
+    if (node.pendingInputs.length === 0 && !node.isBatching) return;
     const isSlow =
       (this.#plan.faults.diskMs > 0 && timeMs < this.#plan.faultyMs) ||
       this.#hasPendingDiskWork(node.name, at);
@@ -242,25 +245,26 @@ class RunConverter {
 
   /** Whether the node starts a disk operation at the instant of event `from` that does not complete in that instant. */
   #hasPendingDiskWork(name: string, from: number): boolean {
-    const undone = new Set<string>();
+    const pendingWork = new Set<string>();
     const timeMs = this.#events[from]?.timeMs;
     for (let at = from; this.#events[at]?.timeMs === timeMs; at++) {
       const event = this.#events[at];
       if (event === undefined || !('node' in event) || event.node !== name) continue;
       if (event.kind === 'crash') break;
-      if (event.kind === 'drain') for (const effect of event.effects) noteAsked(undone, effect);
-      if (event.kind === 'step') noteDone(undone, event.input);
+      if (event.kind === 'drain')
+        for (const effect of event.effects) addPendingDiskWork(pendingWork, effect);
+      if (event.kind === 'step') removeCompletedDiskWork(pendingWork, event.input);
     }
-    return undone.size > 0;
+    return pendingWork.size > 0;
   }
 
   /** Writes the pending inputs to the script. */
-  #write(node: NodeState, drained: Drained): void {
+  #write(node: NodeState, drainMode: DrainMode): void {
     const writer = this.#writer;
-    const open = node.open.splice(0);
+    const open = node.pendingInputs.splice(0);
     if (open[0] !== undefined) this.#writeSnapshotSize(node.name, open[0]);
-    if (drained !== 'later') node.sinceMs = null;
-    const isBatchBegun = drained === 'later' || (drained !== 'each' && open.length > 1);
+    if (drainMode !== 'later') node.sinceMs = null;
+    const isBatchBegun = drainMode === 'later' || (drainMode !== 'each' && open.length > 1);
     if (isBatchBegun && !node.isBatching) {
       this.#writeTicks(node);
       writer.write(`batch ${node.name}`);
@@ -269,14 +273,14 @@ class RunConverter {
     for (const [position, { input, at }] of open.entries()) {
       if (input.kind === 'tick') {
         node.ticks++;
-        if (drained !== 'together' || position < open.length - 1) continue;
+        if (drainMode !== 'together' || position < open.length - 1) continue;
       }
       this.#writeTicks(node);
       if (input.kind === 'tick') continue;
       writer.writeInput(node.name, input, this.#deliveredAgain.has(at));
     }
-    if (!node.isBatching || drained === 'later') return;
-    if (drained !== 'never') {
+    if (!node.isBatching || drainMode === 'later') return;
+    if (drainMode !== 'never') {
       this.#writeTicks(node);
       writer.write(`drain ${node.name}`);
     }
@@ -314,15 +318,15 @@ class RunConverter {
   /** Records a divergence if the node's state in the scenario differs from its state in the run. */
   #compare({ name, state }: NodeState): void {
     const node = this.#writer.node(name);
-    if (state === null || !node.isUp || this.#writer.breach !== null) return;
+    if (state === null || !node.isUp || this.#writer.violation !== null) return;
     const { view } = node.raft;
     const actual = [view.role.kind, view.currentTerm, view.votedFor, view.commitIndex].join(' ');
-    const wanted = [state.role, state.term, state.votedFor, state.commitIndex].join(' ');
+    const expected = [state.role, state.term, state.votedFor, state.commitIndex].join(' ');
     const last = view.log.baseIndex + view.log.entries.length;
-    if (actual === wanted && last === state.lastIndex) return;
-    this.#writer.differs(
+    if (actual === expected && last === state.lastIndex) return;
+    this.#writer.recordDivergence(
       `line ${this.#writer.lines.length}: ${name} is ${actual} with last index ${last} in the script, ` +
-        `but was ${wanted} with last index ${state.lastIndex} in the simulation`,
+        `but was ${expected} with last index ${state.lastIndex} in the simulation`,
     );
   }
 }
@@ -331,16 +335,16 @@ function isElectionWin(effect: Effect<unknown>): boolean {
   return effect.kind === 'roleChange' && effect.role === 'leader';
 }
 
-function noteAsked(undone: Set<string>, effect: Effect<unknown>): void {
-  if (effect.kind === 'persist') undone.add(`write ${effect.token}`);
-  if (effect.kind === 'takeSnapshot') undone.add(`snapshot ${effect.snapshot.index}`);
-  if (effect.kind === 'readSnapshot') undone.add(`part for ${effect.peer}`);
+function addPendingDiskWork(pendingWork: Set<string>, effect: Effect<unknown>): void {
+  if (effect.kind === 'persist') pendingWork.add(`write ${effect.token}`);
+  if (effect.kind === 'takeSnapshot') pendingWork.add(`snapshot ${effect.snapshot.index}`);
+  if (effect.kind === 'readSnapshot') pendingWork.add(`part for ${effect.peer}`);
 }
 
-function noteDone(undone: Set<string>, input: Input<unknown>): void {
-  if (input.kind === 'persisted') undone.delete(`write ${input.token}`);
-  if (input.kind === 'snapshotTaken') undone.delete(`snapshot ${input.index}`);
-  if (input.kind === 'snapshotRead') undone.delete(`part for ${input.peer}`);
+function removeCompletedDiskWork(pendingWork: Set<string>, input: Input<unknown>): void {
+  if (input.kind === 'persisted') pendingWork.delete(`write ${input.token}`);
+  if (input.kind === 'snapshotTaken') pendingWork.delete(`snapshot ${input.index}`);
+  if (input.kind === 'snapshotRead') pendingWork.delete(`part for ${input.peer}`);
 }
 
 /** Returns the event indexes of the deliveries whose message arrives again later, because the network duplicated it. */

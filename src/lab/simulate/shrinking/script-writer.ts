@@ -21,7 +21,7 @@ export class ScriptWriter {
   readonly #state: ScenarioState = { world: new World(), hidden: new Set() };
   readonly #messageKeys = new WeakMap<Message<Command>, string>();
   readonly #counts = new Map<string, number>();
-  #difference: string | null = null;
+  #divergence: string | null = null;
 
   constructor(plan: Plan) {
     this.write(clusterLine(plan));
@@ -29,13 +29,13 @@ export class ScriptWriter {
       this.write(`setting n${position + 1} priority=${settingsOf(plan, position).priority}`);
   }
 
-  get breach(): ScenarioViolation | null {
-    return this.#state.world.checker.breach;
+  get violation(): ScenarioViolation | null {
+    return this.#state.world.checker.violation;
   }
 
   /** The first divergence of this cluster from the original run, or null. */
-  get difference(): string | null {
-    return this.#difference;
+  get divergence(): string | null {
+    return this.#divergence;
   }
 
   node(name: string): ScenarioNode {
@@ -44,20 +44,20 @@ export class ScriptWriter {
 
   /** Executes a line and appends it to the script. If it fails, records a divergence instead. */
   write(line: string): void {
-    if (this.breach !== null) return;
+    if (this.violation !== null) return;
     const { step } = parseLine(line, this.lines.length + 1);
     try {
       if (step !== null) performStep(this.#state, step);
       this.lines.push(line);
     } catch (error) {
       if (!(error instanceof ScriptError)) throw error;
-      this.differs(`${line}: ${error.message.split('\n')[0]}`);
+      this.recordDivergence(`${line}: ${error.message.split('\n')[0]}`);
     }
     this.#state.world.journal.take();
   }
 
-  differs(what: string): void {
-    this.#difference ??= what;
+  recordDivergence(what: string): void {
+    this.#divergence ??= what;
   }
 
   /** Writes the script line for one input of a core. */
@@ -116,11 +116,11 @@ export class ScriptWriter {
 
   #writeDelivery(message: Message<unknown>, isDeliveredAgain: boolean): void {
     const { kind, from, to } = message;
-    const wanted = messageKey(message);
+    const key = messageKey(message);
     const similar = this.#state.world.network.find({ kind, from, to, fields: [] });
-    const matching = similar.filter((other) => this.#keyOf(other) === wanted);
+    const matching = similar.filter((other) => this.#keyOf(other) === key);
     const [first] = matching;
-    if (first === undefined) return this.differs(`message not in flight: ${wanted}`);
+    if (first === undefined) return this.recordDivergence(`message not in flight: ${key}`);
     const others = similar.filter((other) => !matching.includes(other));
     const what = [`${kind} from ${from} to ${to}`, ...distinguishingFields(first, others)].join(
       ' ',
@@ -139,10 +139,10 @@ export class ScriptWriter {
 /** Returns the script's `cluster` command, listing only the settings that differ from the scenario defaults. */
 function clusterLine({ seed, nodes, settings }: Plan): string {
   const names = Array.from({ length: nodes }, (_, position) => `n${position + 1}`);
-  const unusual = Object.entries(settings).filter(
+  const nonDefault = Object.entries(settings).filter(
     ([name, value]) => !isSameValue(value, scenarioSettings[name as keyof typeof settings]),
   );
-  const words = unusual.map(([name, value]) =>
+  const words = nonDefault.map(([name, value]) =>
     typeof value === 'object' ? `${name}=${value.min}..${value.max}` : `${name}=${value}`,
   );
   return ['cluster', ...names, `seed=${seed}`, ...words].join(' ');

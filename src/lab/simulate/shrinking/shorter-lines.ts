@@ -9,12 +9,12 @@ export const shortenings: readonly Shortening[] = [
   eachLine(withoutKeptParts),
   smallerCluster,
   joinTicks,
-  eachLine(timeouts),
+  eachLine(ticksToTimeout),
   eachLine(fewerTicks),
   eachLine(withoutCommandSize),
   eachLine(smallerChange),
-  settling,
-  elections,
+  collapseDeliveries,
+  collapseElection,
 ];
 
 function eachLine(shorter: (line: string) => readonly string[]): Shortening {
@@ -49,7 +49,7 @@ function smallerCluster(lines: readonly string[], at: number): readonly (readonl
 const electionLines = 10;
 
 /** Replaces a sequence of lines that ends in an election with a single `elect` or `win` command. */
-function elections(lines: readonly string[], at: number): readonly (readonly string[])[] {
+function collapseElection(lines: readonly string[], at: number): readonly (readonly string[])[] {
   const [, to] = /^(?:sync|deliver voteResponse.* to|settle) (\w+)/.exec(lines[at] ?? '') ?? [];
   if (to === undefined) return [];
   const scripts: (readonly string[])[] = [];
@@ -82,11 +82,11 @@ function joinTicks(lines: readonly string[], at: number): readonly (readonly str
   if (more === undefined) return [];
   const joined = `tick ${node} ${Number(count) + Number(more)}`;
   const without = lines.filter((_, position) => position !== at && position !== next);
-  return [at, next - 1].map((place) => without.toSpliced(place, 0, joined));
+  return [at, next - 1].map((index) => without.toSpliced(index, 0, joined));
 }
 
 /** Replaces a line of several ticks with a `timeout` or `heartbeat` command. */
-function timeouts(line: string): readonly string[] {
+function ticksToTimeout(line: string): readonly string[] {
   const [, node, count] = /^tick (\w+) (\d+)$/.exec(line) ?? [];
   return node === undefined || Number(count) < 2 ? [] : [`timeout ${node}`, `heartbeat ${node}`];
 }
@@ -115,7 +115,7 @@ function smallerChange(line: string): readonly string[] {
 }
 
 /** Replaces consecutive `deliver` lines with one `settle` command. */
-function settling(lines: readonly string[], at: number): readonly (readonly string[])[] {
+function collapseDeliveries(lines: readonly string[], at: number): readonly (readonly string[])[] {
   if (!lines[at]?.startsWith('deliver ')) return [];
   let end = at;
   const nodes = new Set<string>();

@@ -29,7 +29,7 @@ export interface ShrinkOptions {
   readonly seedsPerPlan?: number;
 }
 
-export interface Shrunk {
+export interface ShrunkPlan {
   readonly plan: Plan;
   readonly result: SimulationResult;
   /** The number of simulation runs that shrinking needed. */
@@ -52,14 +52,14 @@ export async function shrinkPlan(
   failure: SimulationResult,
   run: RunPlan,
   { maxRuns = 800, seedsPerPlan = 4 }: ShrinkOptions = {},
-): Promise<Shrunk> {
+): Promise<ShrunkPlan> {
   let best = failure;
   let runs = 0;
   const tried = new Set<string>();
 
   const attempt = async (plan: Plan, seeds: number): Promise<boolean> => {
-    for (let more = 0; more < seeds && runs < maxRuns; more++) {
-      const candidate = { ...plan, seed: plan.seed + more };
+    for (let seedOffset = 0; seedOffset < seeds && runs < maxRuns; seedOffset++) {
+      const candidate = { ...plan, seed: plan.seed + seedOffset };
       const key = JSON.stringify(candidate);
       if (tried.has(key)) continue;
       tried.add(key);
@@ -163,12 +163,12 @@ function withoutFaults(faults: Faults): Faults[] {
 
 /** Returns plans that reset the priorities and session limits to their defaults: first all at once, then one by one. */
 function withDefaultLimits(plan: Plan): Plan[] {
-  const usual = { ...defaultSessionLimits, preferredNodes: 0 };
-  const names = (Object.keys(usual) as (keyof typeof usual)[]).filter(
-    (name) => plan[name] !== usual[name],
+  const defaults = { ...defaultSessionLimits, preferredNodes: 0 };
+  const names = (Object.keys(defaults) as (keyof typeof defaults)[]).filter(
+    (name) => plan[name] !== defaults[name],
   );
   if (names.length === 0) return [];
-  return [{ ...plan, ...usual }, ...names.map((name) => ({ ...plan, [name]: usual[name] }))];
+  return [{ ...plan, ...defaults }, ...names.map((name) => ({ ...plan, [name]: defaults[name] }))];
 }
 
 /** Returns plans with simpler Raft settings: first the scenario settings, then all defaults, then one at a time. */

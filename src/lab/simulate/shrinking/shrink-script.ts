@@ -14,7 +14,7 @@ import { shortenings } from './shorter-lines.ts';
 
 export interface ShrunkScript {
   readonly lines: readonly string[];
-  readonly breach: ScenarioViolation;
+  readonly violation: ScenarioViolation;
   /** How many scripts were run. */
   readonly runs: number;
 }
@@ -23,7 +23,7 @@ export interface ShrunkScript {
 export interface Attempt {
   /** The lines that ran successfully, up to the violation. */
   readonly lines: readonly string[];
-  readonly breach: ScenarioViolation | null;
+  readonly violation: ScenarioViolation | null;
 }
 
 /** Runs a script until a rule is violated, skipping the lines that cannot run. */
@@ -41,31 +41,32 @@ export function attemptScript(lines: readonly string[]): Attempt {
     }
     const { world } = state;
     world.journal.take();
-    if (world.checker.breach !== null) return { lines: done, breach: world.checker.breach };
+    if (world.checker.violation !== null)
+      return { lines: done, violation: world.checker.violation };
   }
-  return { lines: done, breach: null };
+  return { lines: done, violation: null };
 }
 
 /** @param maxLines the maximum number of lines to run, over all attempts. Default: 1,000,000 */
 export function shrinkScript(
   lines: readonly string[],
-  breach: ScenarioViolation,
+  violation: ScenarioViolation,
   maxLines = 1_000_000,
 ): ShrunkScript {
-  const shrinker = new ScriptShrinker(lines, breach, maxLines);
+  const shrinker = new ScriptShrinker(lines, violation, maxLines);
   shrinker.shrink();
   return shrinker;
 }
 
 class ScriptShrinker implements ShrunkScript {
   lines: readonly string[];
-  breach: ScenarioViolation;
+  violation: ScenarioViolation;
   runs = 0;
   #linesLeft: number;
 
-  constructor(lines: readonly string[], breach: ScenarioViolation, maxLines: number) {
+  constructor(lines: readonly string[], violation: ScenarioViolation, maxLines: number) {
     this.lines = lines;
-    this.breach = breach;
+    this.violation = violation;
     this.#linesLeft = maxLines;
   }
 
@@ -95,11 +96,11 @@ class ScriptShrinker implements ShrunkScript {
       }
       return line.replaceAll(/\b[ncr]\d+\b/g, (word) => names.get(word) ?? word);
     });
-    const { breach, lines } = this.#attempt(renamed);
-    if (breach === null || lines.length < renamed.length) return false;
-    if (!isSameViolation(breach, this.breach)) return false;
+    const { violation, lines } = this.#attempt(renamed);
+    if (violation === null || lines.length < renamed.length) return false;
+    if (!isSameViolation(violation, this.violation)) return false;
     this.lines = renamed;
-    this.breach = breach;
+    this.violation = violation;
     return true;
   }
 
@@ -140,11 +141,11 @@ class ScriptShrinker implements ShrunkScript {
     let attempt = this.#attempt(candidate);
     // A skipped line may have had a partial effect, so run the script again without it.
     if (attempt.lines.length < candidate.length) attempt = this.#attempt(attempt.lines);
-    const { breach, lines } = attempt;
-    if (breach === null || !isSameViolation(breach, this.breach)) return false;
+    const { violation, lines } = attempt;
+    if (violation === null || !isSameViolation(violation, this.violation)) return false;
     if (weightOf(lines) >= this.#weight()) return false;
     this.lines = lines;
-    this.breach = breach;
+    this.violation = violation;
     return true;
   }
 

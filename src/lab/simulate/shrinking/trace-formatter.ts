@@ -137,7 +137,7 @@ export class TraceFormatter {
   format(event: TraceEvent): readonly string[] {
     try {
       const lines = this.#format(event);
-      return this.#options.isAll ? lines : lines.map(shortened);
+      return this.#options.isAll ? lines : lines.map(truncateLine);
     } catch {
       // Fall back to the raw encoding for a malformed event.
       return [`${event.kind} ${encodeEvent(event)}`];
@@ -162,13 +162,13 @@ export class TraceFormatter {
       }
       case 'complete': {
         const invoked = this.#operations.get(event.operation);
-        const asked =
+        const request =
           invoked === undefined
             ? 'unknown client'
             : `${invoked.client} ${describeRequest(invoked)}`;
         const { type, value, error } = event;
-        const why = type === 'ok' ? ` → ${wordOf(value)}` : `: ${wordOf(error)}`;
-        return [`${asked}: ${type}${why} (operation ${event.operation})`];
+        const why = type === 'ok' ? ` → ${formatWord(value)}` : `: ${formatWord(error)}`;
+        return [`${request}: ${type}${why} (operation ${event.operation})`];
       }
       case 'step':
         return isAll
@@ -223,7 +223,7 @@ export class TraceFormatter {
 /** Longer lines are truncated for readability. */
 const maxLineLength = 300;
 
-function shortened(line: string): string {
+function truncateLine(line: string): string {
   return line.length > maxLineLength ? `${line.slice(0, maxLineLength)}…` : line;
 }
 
@@ -276,10 +276,10 @@ function describeBody({ id, body }: Extract<NetworkEvent, { kind: 'send' }>): st
 function describeRequest({ f, key, value }: Extract<ClientEvent, { kind: 'invoke' }>): string {
   return [f, key, value]
     .filter((word) => word !== null)
-    .map(wordOf)
+    .map(formatWord)
     .join(' ');
 }
 
-function wordOf(value: unknown): string {
+function formatWord(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }

@@ -4,13 +4,13 @@ import type { Clock } from '../../../replica/index.ts';
 
 export class ActiveFaults {
   readonly #clock: Clock;
-  readonly #aftermathMs: number;
+  readonly #gracePeriodMs: number;
   readonly #faults = new Set<{ readonly name: string; untilMs: number }>();
 
-  /** @param aftermathMs how long a fault still counts after its end */
-  constructor(clock: Clock, aftermathMs: number) {
+  /** @param gracePeriodMs how long a fault still counts after its end */
+  constructor(clock: Clock, gracePeriodMs: number) {
     this.#clock = clock;
-    this.#aftermathMs = aftermathMs;
+    this.#gracePeriodMs = gracePeriodMs;
   }
 
   /** Records a fault of a member, and returns a function that ends it. */
@@ -18,7 +18,7 @@ export class ActiveFaults {
     const fault = { name, untilMs: Number.POSITIVE_INFINITY };
     this.#faults.add(fault);
     return () => {
-      fault.untilMs = Math.min(fault.untilMs, this.#clock.now() + this.#aftermathMs);
+      fault.untilMs = Math.min(fault.untilMs, this.#clock.now() + this.#gracePeriodMs);
     };
   }
 

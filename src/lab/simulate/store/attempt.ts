@@ -3,16 +3,20 @@
 import { Client, type RunContext } from './client.ts';
 import { Connection } from './connection.ts';
 import type { Machine } from './machine.ts';
-import { asRoot } from './workload.ts';
+import { rootCredentials } from './workload.ts';
 
 /** Sends some requests to a member. Resolves to true if they succeeded. */
 export type Attempt = (root: Client) => Promise<boolean>;
 
 /** Connects to a member as root. Returns null if the member is not serving clients. */
-export function rootAt(context: RunContext, { process }: Machine, what: string): Client | null {
+export function connectAsRoot(
+  context: RunContext,
+  { process }: Machine,
+  what: string,
+): Client | null {
   if (!process?.frontend || !process.isReady) return null;
   const connection = new Connection(process, process.frontend, 1e9);
-  const credentials = context.plan.hasUsers ? asRoot : null;
+  const credentials = context.plan.hasUsers ? rootCredentials : null;
   return connection.isOpen ? new Client(context, connection, credentials, what) : null;
 }
 
@@ -23,7 +27,7 @@ export async function attemptAt(
   what: string,
   attempt: Attempt,
 ): Promise<boolean> {
-  const root = rootAt(context, machine, what);
+  const root = connectAsRoot(context, machine, what);
   const isDone = root !== null && (await attempt(root));
   root?.connection.destroy();
   return isDone;

@@ -12,36 +12,41 @@ import { watchCreateRequest } from '../../../store/api/watch.ts';
 import { everything } from '../../../store/mvcc/ordered-map.ts';
 import { commandKinds } from '../../../store/server/machine/commands.ts';
 import { EngineVersions } from '../../../store/server/state/engine-versions.ts';
-import { type Attempt, attemptAt, rootAt } from './attempt.ts';
+import { type Attempt, attemptAt, connectAsRoot } from './attempt.ts';
 import { isNoSpace, type RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
-import { aftermathMs, transferMs } from './network.ts';
+import { gracePeriodMs, transferMs } from './network.ts';
 import { NetworkLivenessTest } from './network-liveness.ts';
 import {
-  type Answer,
   compaction,
   deletion,
   type Operation,
   put,
+  type RpcResponse,
   range,
   revocation,
   transaction,
 } from './operations.ts';
-import { addMember, askStatus, disarm, hasNoAlarm, plainCall } from './other-calls.ts';
-import { hasNetwork } from './plan.ts';
-import { Recovery } from './recovery.ts';
+import { addMember, checkStatus, disarmNoSpace, hasNoAlarm, uncheckedCall } from './other-calls.ts';
+import { hasSlowNetwork } from './plan.ts';
+import { RecoveryTest } from './recovery.ts';
 import { Requests } from './requests.ts';
 import { Rng } from './rng.ts';
 import { checkSizeEstimate } from './size-estimate.ts';
-import { clear, clearAndPut, clearWithLeases, startSpaceOperator } from './space-operator.ts';
-import { strandWatches } from './stranded-watches.ts';
+import {
+  clearAndPut,
+  clearWithLeases,
+  deleteAllKeys,
+  startSpaceOperator,
+} from './space-operator.ts';
+import { checkStalledWatches } from './stranded-watches.ts';
 import { WatchStream } from './watch-stream.ts';
 import { allKeys as all, type Workload } from './workload.ts';
 import { show } from './world.ts';
 
 /** Returns the operation's response codec, changed so that comparisons ignore these fields. */
-const ignoring = <Response extends Answer>(
+const ignoring = <Response extends RpcResponse>(
   { response }: Operation<Response>,
   fields: Partial<Response>,
 ): Operation<Response>['response'] => ({
@@ -51,7 +56,7 @@ const ignoring = <Response extends Answer>(
 
 /** The value of `AlarmType.CORRUPT` in etcd's API. */
 const corruptAlarm = 2;
-const defragmentation = plainCall('Maintenance/Defragment', new Uint8Array(0), headerResponse);
+const defragmentation = uncheckedCall('Maintenance/Defragment', new Uint8Array(0), headerResponse);
 
 export class Audit {
   readonly #context: RunContext;
@@ -70,16 +75,16 @@ export class Audit {
     const { world, modelHistory, plan, openCalls } = this.#context;
     world.log('the faults end');
     world.endWorkload();
-    this.#cluster.heal();
+    this.#cluster.endAllFaults();
     if (plan.capacities !== null) startSpaceOperator(this.#context, this.#cluster);
     await this.#startHeldMember();
-    this.#releaseLocks().catch((error) => world.noteThrown(error));
+    this.#releaseLocks().catch((error) => world.recordException(error));
     await this.#waitFor(
       () => openCalls.size === 0,
       () => `no response to ${[...openCalls][0]?.text}`,
     );
     if (plan.victims === 'majority') return await this.#checkCorruptMajority();
-    if (plan.victims !== 'none') await this.#awaitHealing();
+    if (plan.victims !== 'none') await this.#awaitRepairs();
     await this.#checkMembers();
     const isShort = (ttl: number): boolean => ttl < 60;
     await this.#waitFor(
@@ -89,9 +94,9 @@ export class Audit {
     await this.#checkWatches(this.#workload.streams);
     world.log('all members restart');
     for (const machine of this.#cluster.machines) machine.kill(this.#rng.chance(0.5));
-    this.#cluster.heal();
+    this.#cluster.endAllFaults();
     await this.#checkMembers();
-    if (plan.strandsWatches) await this.#strandWatches();
+    if (plan.strandsWatches) await this.#testStalledWatches();
     if (plan.capacities === null) await this.#testTransientFaults();
     await this.#checkSizeEstimates(this.#rng.pick(this.#cluster.machines));
     if (plan.capacities !== null) await this.#testFullDisk();
@@ -100,7 +105,7 @@ export class Audit {
     await this.#checkNoGarbage();
     // The clients that run during transient faults need free space for their puts.
     if (plan.capacities !== null) await this.#testTransientFaults();
-    if (hasNetwork(plan)) await this.#testNetworkLiveness();
+    if (hasSlowNetwork(plan)) await this.#testNetworkLiveness();
     if (modelHistory.reportedCorrupt.size > 0)
       world.fail('the hash check reports no intact member', `${[...modelHistory.reportedCorrupt]}`);
     if (plan.comparesHashes) await this.#testHashCheck();
@@ -112,21 +117,21 @@ export class Audit {
    */
   async #startHeldMember(): Promise<void> {
     const { machines } = this.#cluster;
-    const [first, last] = [machines[0], machines.find(({ isHeld }) => isHeld)];
+    const [first, last] = [machines[0], machines.find(({ isKeptDown }) => isKeptDown)];
     if (!first || !last) return;
     if (this.#cluster.isMinority([last])) {
       await this.#checkSizeEstimates(first);
       if (this.#context.plan.capacities !== null && this.#rng.chance(0.7))
         await this.#retryAt(first, 'freeing space at a low feature level', clearAndPut);
     }
-    last.isHeld = false;
+    last.isKeptDown = false;
     last.start();
   }
 
   async #checkSizeEstimates(machine: Machine): Promise<void> {
     const { plan, modelHistory } = this.#context;
     const requests = new Requests(this.#rng, plan, modelHistory.model);
-    const draws = [
+    const generators = [
       () => put(requests.put()),
       () => transaction(requests.fill()),
       () => deletion(requests.deletion()),
@@ -134,7 +139,7 @@ export class Audit {
     ];
     for (let left = plan.sizeCheckedWrites; left > 0; left--)
       await this.#retryAt(machine, 'the size estimate check', (root) =>
-        checkSizeEstimate(root, this.#rng.pick(draws)()).then(() => true),
+        checkSizeEstimate(root, this.#rng.pick(generators)()).then(() => true),
       );
   }
 
@@ -159,7 +164,7 @@ export class Audit {
     // The timeout allows for sending the whole log to a member, and for many sequential RPCs.
     const timeoutMs =
       40_000 +
-      4 * aftermathMs(plan.network) +
+      4 * gracePeriodMs(plan.network) +
       2 * transferMs(plan.network, modelHistory.loggedBytes);
     if (await world.until(isOver, timeoutMs)) return;
     for (const { name, process } of this.#cluster.machines) {
@@ -179,7 +184,7 @@ export class Audit {
       isDone = await attemptAt(this.#context, machine, what, attempt);
       if (!isDone) cancel = world.clock.after(100, begin);
     };
-    const begin = (): void => void tryNow().catch((error: unknown) => world.noteThrown(error));
+    const begin = (): void => void tryNow().catch((error: unknown) => world.recordException(error));
     if (world.violation === null) begin();
     await this.#waitFor(
       () => isDone,
@@ -189,11 +194,11 @@ export class Audit {
   }
 
   /** Waits until all corrupted members have repaired themselves and cleared their alarms, without an operator. */
-  async #awaitHealing(): Promise<void> {
+  async #awaitRepairs(): Promise<void> {
     const { world } = this.#context;
     const { machines } = this.#cluster;
     const isWaiting = ({ health }: Machine): boolean =>
-      health.hasHealedTooOften && !health.isHealthy;
+      health.hasReachedRepairLimit && !health.isHealthy;
     const unhealthy = (): Machine[] => machines.filter(({ health }) => !health.isHealthy);
     if (machines.some(isWaiting)) {
       await world.until(() => unhealthy().length === 0, 10_000);
@@ -209,7 +214,7 @@ export class Audit {
       await this.#retryAt(machine, 'the check for a CORRUPT alarm', (root) =>
         hasNoAlarm(root, corruptAlarm),
       );
-    if (machines.every(({ health }) => health.hasHealed)) world.reach('all members have healed');
+    if (machines.every(({ health }) => health.wasRepaired)) world.reach('all members have healed');
   }
 
   async #testTransientFaults(): Promise<void> {
@@ -227,9 +232,9 @@ export class Audit {
       await addMember(root, spare.peerUrl, true);
       return false;
     });
-    const recovery = new Recovery(this.#context, this.#cluster, new Rng(seed + 4));
+    const recovery = new RecoveryTest(this.#context, this.#cluster, new Rng(seed + 4));
     for (const fault of transientFaults) {
-      await recovery.try(fault);
+      await recovery.run(fault);
       for (const machine of machines) await this.#retryAt(machine, 'the alarm check', hasNoAlarm);
     }
     await this.#checkMembers();
@@ -242,15 +247,16 @@ export class Audit {
   async #checkCorruptMajority(): Promise<void> {
     const { world } = this.#context;
     const { machines } = this.#cluster;
-    world.excuse('damagedMajority');
+    world.recordExemption('damagedMajority');
     for (let round = 0; round < 20; round++) {
-      if (round === 10) for (const machine of machines) this.#cluster.interrupt(machine, this.#rng);
+      if (round === 10)
+        for (const machine of machines) this.#cluster.killAndRestart(machine, this.#rng);
       for (const kind of ['put', 'range', 'range'] as const)
-        this.#workload.take({ number: 0, kind, seed: this.#rng.seed() });
+        this.#workload.runStep({ number: 0, kind, seed: this.#rng.seed() });
       await world.until(() => false, 1000);
     }
-    const damaged = machines.filter(({ health }) => health.reportedMs !== null);
-    if (damaged.length > 1) world.reach('a damaged majority keeps its files');
+    const corrupted = machines.filter(({ health }) => health.reportedMs !== null);
+    if (corrupted.length > 1) world.reach('a damaged majority keeps its files');
   }
 
   async #checkMembers(): Promise<void> {
@@ -265,10 +271,10 @@ export class Audit {
           if (error) return false;
         }
         for (const id of leases.keys()) await this.#workload.leases.timeToLive(root, id);
-        await askStatus(root);
+        await checkStatus(root);
         const request = hashKvRequest.encode({ revision });
         const { answer } = await root.call(
-          plainCall('Maintenance/HashKV', request, hashKvResponse),
+          uncheckedCall('Maintenance/HashKV', request, hashKvResponse),
         );
         if (answer && answer.hash !== (hashes.get(revision) ?? answer.hash))
           world.fail(
@@ -282,16 +288,16 @@ export class Audit {
     }
   }
 
-  async #strandWatches(): Promise<void> {
+  async #testStalledWatches(): Promise<void> {
     const { machines, leader } = this.#cluster;
     const follower = machines.find((machine) => machine !== leader);
     if (!leader || !follower) return;
     const what = 'the stalled watch check';
     await this.#retryAt(leader, what, async (writer) => {
-      const stalled = rootAt(this.#context, follower, what);
-      const reader = rootAt(this.#context, follower, what);
+      const stalled = connectAsRoot(this.#context, follower, what);
+      const reader = connectAsRoot(this.#context, follower, what);
       if (stalled && reader)
-        await strandWatches([stalled, reader, writer], () => this.#cluster.cutOff(follower));
+        await checkStalledWatches([stalled, reader, writer], () => this.#cluster.isolate(follower));
       for (const client of [stalled, reader]) client?.connection.destroy();
       return true;
     });
@@ -350,7 +356,7 @@ export class Audit {
     machine.start();
     await this.#retryAt(machine, 'a deletion on a full disk', async (root) => {
       const { error } = await root.read(range(rangeRequest.create(all)));
-      return error === undefined && (await clear(root));
+      return error === undefined && (await deleteAllKeys(root));
     });
     world.reach('a member starts and deletes on a disk without a free byte');
     release();
@@ -366,10 +372,10 @@ export class Audit {
         const replies = [
           await root.read(range(rangeRequest.create(all))),
           await root.call(defragmentation),
-          await disarm(root),
+          await disarmNoSpace(root),
         ];
         if (replies.some(({ error }) => error)) return false;
-        await askStatus(root);
+        await checkStatus(root);
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
         if (!/space/.test(error?.message ?? '')) return error === undefined;
         if (plan.capacities === null) world.fail('an operator can clear NOSPACE', machine.name);
@@ -414,7 +420,7 @@ export class Audit {
       () => {
         isOver = true;
       },
-      (error: unknown) => world.noteThrown(error),
+      (error: unknown) => world.recordException(error),
     );
     await world.until(() => isOver, Number.POSITIVE_INFINITY);
   }
@@ -435,10 +441,10 @@ export class Audit {
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
     // A write that the member has acknowledged but not applied yet could overwrite the corrupted key.
     await this.#waitFor(
-      () => member.hasAcknowledged,
+      () => member.hasAppliedAcknowledged,
       () => `${machine.name} does not apply its writes`,
     );
-    machine.health.noteDivergence();
+    machine.health.recordDivergence();
     // A corrupted leader transfers leadership, so an election is expected.
     this.#cluster.activeFaults.begin(machine.name);
     const pair = {
@@ -464,10 +470,10 @@ export class Audit {
     if (this.#context.plan.victims === 'none') return;
     // A member that was added but never started keeps the feature level too low for this repair.
     if (!member.supports(commandKinds.renewal) && !machines.includes(spare)) {
-      world.excuse('absentMember');
+      world.recordExemption('absentMember');
       this.#cluster.startSpare();
     }
-    await this.#awaitHealing();
+    await this.#awaitRepairs();
     await this.#checkMembers();
     world.reach('a member with other keys heals');
   }

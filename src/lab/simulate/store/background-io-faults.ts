@@ -6,7 +6,7 @@
 
 import { AuxiliaryVolume } from '../../../common/auxiliary-volume.ts';
 import { BackgroundIo, shortTaskLane } from '../../../common/background-io.ts';
-import { Lookups } from '../../../common/host-names.ts';
+import { HostResolver } from '../../../common/host-names.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { wait } from '../../../store/server/pauses.ts';
 
@@ -56,12 +56,12 @@ class Pool {
 }
 
 /** A model of the libuv thread pool of one member process. */
-export class Threads {
+export class ThreadPoolModel {
   readonly budget: BackgroundIo;
   readonly #pool = new Pool(4);
   /** Limits DNS lookups to half of the thread pool, as libuv does. */
-  readonly #forLookups = new Pool(2);
-  readonly #lookups: Lookups;
+  readonly #lookupPool = new Pool(2);
+  readonly #lookups: HostResolver;
   readonly #clock: Clock;
   readonly #fault: () => BackgroundIoFault | null;
 
@@ -72,7 +72,7 @@ export class Threads {
     onDelay: (what: string) => void,
   ) {
     this.budget = new BackgroundIo(clock);
-    this.#lookups = new Lookups(this.budget, clock);
+    this.#lookups = new HostResolver(this.budget, clock);
     this.#clock = clock;
     this.#fault = fault;
     const expectInTime = (what: string, work: Promise<unknown>): void =>
@@ -84,9 +84,9 @@ export class Threads {
       hadFault = fault() !== null;
       if (!hadFault) return;
       for (const path of auxiliaryFiles) void this.#write(path);
-      for (const name of unresolvableNames) void this.#find(name);
+      for (const name of unresolvableNames) void this.#lookUp(name);
       expectInTime('another volume', this.#write('/sound/log'));
-      expectInTime('the DNS lookup of another name', this.#find('near'));
+      expectInTime('the DNS lookup of another name', this.#lookUp('near'));
       expectInTime(
         'a password hash',
         this.budget.run(shortTaskLane, () => this.#pool.run(() => wait(clock, 50))),
@@ -104,27 +104,27 @@ export class Threads {
   /** Calls `connect` after a simulated DNS lookup, which completes immediately unless a fault is active. */
   afterLookup(name: string, connect: () => void): void {
     if (this.#fault() === null) connect();
-    else void this.#find(name).then(connect);
+    else void this.#lookUp(name).then(connect);
   }
 
-  #find(name: string): Promise<unknown> {
+  #lookUp(name: string): Promise<unknown> {
     const isSilent = (): boolean =>
       this.#fault() === 'DNS timeouts' && unresolvableNames.includes(name);
     const ask = () => wait(this.#clock, isSilent() ? dnsTimeoutMs : 1);
     const answer = async () => (isSilent() ? Promise.reject(new Error('EAI_AGAIN')) : [name]);
-    const system = () => this.#forLookups.run(() => this.#pool.run(ask)).then(answer);
+    const system = () => this.#lookupPool.run(() => this.#pool.run(ask)).then(answer);
     return this.#lookups.find(name, system, () => ask().then(answer)).catch(() => {});
   }
 
   #write(path: string): Promise<void> {
-    const [clock, isSide] = [this.#clock, auxiliaryFiles.includes(path)];
+    const [clock, isAuxiliary] = [this.#clock, auxiliaryFiles.includes(path)];
     const volume = new AuxiliaryVolume(path, {
       clock,
       budget: this.budget,
-      deviceOf: async () => Number(isSide),
+      deviceOf: async () => Number(isAuxiliary),
     });
     const call = async (): Promise<void> => {
-      while (isSide && this.#fault() === 'a hung backup volume') await wait(clock, 100);
+      while (isAuxiliary && this.#fault() === 'a hung backup volume') await wait(clock, 100);
     };
     return volume.run(() => this.#pool.run(call));
   }

@@ -13,9 +13,9 @@ import type { CallError, Connection, Credentials } from './connection.ts';
 import { type State, sizeOf } from './model.ts';
 import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from './model-history.ts';
 import { responseLimitMs, transferMs } from './network.ts';
-import { type Answer, type Operation, type Read, tagField, type Write } from './operations.ts';
+import { type Operation, type Read, type RpcResponse, tagField, type Write } from './operations.ts';
 import type { Plan } from './plan.ts';
-import type { Refusable, SpaceRules } from './space-rules.ts';
+import type { RejectableWrite, SpaceRules } from './space-rules.ts';
 import { show, type World } from './world.ts';
 
 /** The response or error of an RPC. */
@@ -37,7 +37,7 @@ export interface CompletedCall<Response> {
 }
 
 /** Returns the model states during the RPC whose revision matches the response header. Empty if the RPC failed. */
-export const statesRead = ({ reply, since }: CompletedCall<Answer>): State[] =>
+export const statesRead = ({ reply, since }: CompletedCall<RpcResponse>): State[] =>
   since.filter(({ revision }) => revision === reply.answer?.header?.revision);
 
 export interface RunContext {
@@ -59,7 +59,7 @@ const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
 export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
   message === apiError(name).message;
 
-const needsSpace = ({ takesSpace, changes, revokes }: Refusable): boolean =>
+const needsSpace = ({ takesSpace, changes, revokes }: RejectableWrite): boolean =>
   Boolean(takesSpace || changes) || revokes !== undefined;
 
 /** Whether an error is NOSPACE. Only the prefix is compared, because advice may be appended to the message. */
@@ -86,28 +86,34 @@ export class Client {
   }
 
   /** The index of the earliest history entry that matches the member's current state. */
-  get localMoment(): number {
+  get localHistoryIndex(): number {
     const { revision, compactRevision } = this.connection.frontend.machine.keyspace;
     return this.context.modelHistory.entries.findIndex(
       ({ state }) => state.revision >= revision && state.compactRevision >= compactRevision,
     );
   }
 
-  statesFrom(moment: number): State[] {
-    return this.context.modelHistory.entries.slice(Math.max(0, moment)).map(({ state }) => state);
+  statesFrom(historyIndex: number): State[] {
+    return this.context.modelHistory.entries
+      .slice(Math.max(0, historyIndex))
+      .map(({ state }) => state);
   }
 
   /**
    * Makes an RPC, and merges its response messages into one. Calls `check` when the RPC ends, unless it may have failed
    * for a reason that the model does not cover.
    */
-  call<Response extends Answer>(
+  call<Response extends RpcResponse>(
     operation: Operation<Response>,
-    check: (ended: CompletedCall<Response>) => void = () => {},
+    check: (completed: CompletedCall<Response>) => void = () => {},
     request: Uint8Array = operation.request,
   ): Promise<Reply<Response>> {
     const { world, modelHistory, openCalls } = this.context;
-    const [first, firstLocal, startMs] = [modelHistory.now, this.localMoment, world.clock.now()];
+    const [first, firstLocal, startMs] = [
+      modelHistory.lastIndex,
+      this.localHistoryIndex,
+      world.clock.now(),
+    ];
     const open = { text: `${this.name}: ${operation.text}` };
     const messages: Buffer[] = [];
     world.log(open.text);
@@ -125,7 +131,7 @@ export class Client {
         const summary = error?.message ?? `ok, revision ${reply.answer?.header?.revision ?? 0}`;
         world.log(`  ${this.name}: ${summary}`);
         resolve(reply);
-        if (error !== null && this.#isUnknown(open.text, error)) return;
+        if (error !== null && this.#hasUnknownOutcome(open.text, error)) return;
         const hasWaited =
           world.clock.now() - startMs > this.connection.process.thresholds.sizeWaitMs - 1 ||
           this.connection.process.isFaulty();
@@ -134,7 +140,7 @@ export class Client {
           if (reply.answer) this.checkHeader(operation, reply.answer, local);
           check({ reply, since, local, logged: modelHistory.entries.slice(first + 1), hasWaited });
         } catch (thrown) {
-          world.noteThrown(thrown);
+          world.recordException(thrown);
         }
       };
       const { credentials } = this;
@@ -151,7 +157,7 @@ export class Client {
    */
   checkHeader(
     { method, text }: Pick<Operation, 'method' | 'text'>,
-    { header }: Answer,
+    { header }: RpcResponse,
     states: readonly State[],
   ): void {
     const revision = header?.revision ?? 0;
@@ -163,58 +169,60 @@ export class Client {
     this.context.world.fail('each response header has the correct revision', detail);
   }
 
-  #isUnknown(text: string, { code, message }: CallError): boolean {
+  #hasUnknownOutcome(text: string, { code, message }: CallError): boolean {
     const { world } = this.context;
-    if (code === codes.unavailable) return world.excuse('unavailable');
+    if (code === codes.unavailable) return world.recordExemption('unavailable');
     if (code !== codes.internal) return false;
-    if (this.connection.process.isFaulty()) return world.excuse('troubled');
+    if (this.connection.process.isFaulty()) return world.recordExemption('troubled');
     world.fail('no call has an internal error', `${text}: ${message}`);
     return true;
   }
 
-  read<Response extends Answer>(read: Read<Response>): Promise<Reply<Response>> {
+  read<Response extends RpcResponse>(read: Read<Response>): Promise<Reply<Response>> {
     const { model } = this.context.modelHistory;
-    return this.call(read, (ended) => {
-      const { reply, since, local } = ended;
-      if (this.isRefusedEarly(read, ended)) return;
+    return this.call(read, (completed) => {
+      const { reply, since, local } = completed;
+      if (this.isRejectedLocally(read, completed)) return;
       const window = read.isSerializable ? local : since;
       const revision = reply.answer?.header?.revision;
       const states = window.filter((state) => reply.error || state.revision === revision);
-      const outcomeIn = (state: State): Outcome => outcomeOf(() => read.answer(model, state));
+      const outcomeIn = (state: State): Outcome =>
+        outcomeOf(() => read.expectedResponse(model, state));
       if (!this.mayBePermitted(read, local))
         this.#reportMismatch(read, reply, 'its user lacks permission');
       else if (states[0] === undefined) {
         this.#reportMismatch(read, reply, `the store was at ${window[0]?.revision} or later`);
-      } else if (!states.some((state) => agrees(read, reply, outcomeIn(state))))
-        this.#reportMismatch(read, reply, difference(read, reply, outcomeIn(states[0])));
+      } else if (!states.some((state) => matchesOutcome(read, reply, outcomeIn(state))))
+        this.#reportMismatch(read, reply, describeDifference(read, reply, outcomeIn(states[0])));
     });
   }
 
-  write<Response extends Answer>(write: Write<Response>): Promise<Reply<Response>> {
+  write<Response extends RpcResponse>(write: Write<Response>): Promise<Reply<Response>> {
     const { world, modelHistory, plan } = this.context;
     const { process, frontend } = this.connection;
-    const tag = modelHistory.expect(write, this.credentials?.user ?? null);
+    const tag = modelHistory.registerWrite(write, this.credentials?.user ?? null);
     // A member does not enforce the quota while it is still measuring its database size.
     const { measurements } = process.counts;
     const wasMeasured = frontend.machine.keyspace.sizes.isMeasured;
-    const isExcused = (): boolean =>
-      (!wasMeasured || process.counts.measurements > measurements) && world.excuse('unmeasured');
-    const check = (ended: CompletedCall<Response>): void => {
-      const { reply, local } = ended;
+    const isExempt = (): boolean =>
+      (!wasMeasured || process.counts.measurements > measurements) &&
+      world.recordExemption('unmeasured');
+    const check = (completed: CompletedCall<Response>): void => {
+      const { reply, local } = completed;
       const name = write.name ?? `write ${tag}`;
-      const logged = ended.logged.filter((moment) => moment.name === name);
+      const logged = completed.logged.filter((entry) => entry.name === name);
       const isCorrect = ({ state, outcome }: HistoryEntry): boolean =>
         outcome !== undefined &&
-        agrees(write, reply, outcome) &&
+        matchesOutcome(write, reply, outcome) &&
         (reply.error !== undefined || reply.answer.header?.revision === state.revision);
       if (logged.some(isCorrect)) {
         const wasWithinQuota = local.some((state) => sizeOf(state) <= plan.quotaBytes);
-        if (write.takesSpace && reply.answer && !wasWithinQuota && !isExcused())
+        if (write.takesSpace && reply.answer && !wasWithinQuota && !isExempt())
           this.#reportMismatch(write, reply, 'the quota was used up');
         if (reply.answer && write.faults?.length)
           this.#reportMismatch(write, reply, `it should fail with ${write.faults}`);
-      } else if ((logged.length === 0 || write.name) && this.isRefusedEarly(write, ended)) {
-        modelHistory.noteRefused(tag);
+      } else if ((logged.length === 0 || write.name) && this.isRejectedLocally(write, completed)) {
+        modelHistory.recordRejected(tag);
       } else if (logged[0]?.outcome === undefined)
         this.#reportMismatch(write, reply, 'it is not in the log');
       else {
@@ -222,7 +230,7 @@ export class Client {
         this.#reportMismatch(
           write,
           reply,
-          `at revision ${state.revision}, ${difference(write, reply, outcome)}`,
+          `at revision ${state.revision}, ${describeDifference(write, reply, outcome)}`,
         );
       }
     };
@@ -230,8 +238,8 @@ export class Client {
   }
 
   /** Whether the call failed with an error that a member may return locally, without going through the log. */
-  isRefusedEarly(
-    operation: Refusable & Pick<Write, 'isPermitted' | 'faults'>,
+  isRejectedLocally(
+    operation: RejectableWrite & Pick<Write, 'isPermitted' | 'faults'>,
     {
       reply: { error },
       local,
@@ -240,7 +248,7 @@ export class Client {
   ): boolean {
     const { world, plan, space } = this.context;
     if (error === undefined) return false;
-    if (isNoSpace(error)) return this.#isRefusedForSpace(operation, local, hasWaited);
+    if (isNoSpace(error)) return this.#isRejectedForSpace(operation, local, hasWaited);
     // Allow 30 bytes for the simulator's request tag and etcd's overhead, which count towards the size limit.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
@@ -248,16 +256,20 @@ export class Client {
       space.checkLongWait(this.connection.process.name, operation, local);
     if (error.code === codes.resourceExhausted) {
       world.reach('a request is refused for memory');
-      return world.excuse('overloaded');
+      return world.recordExemption('overloaded');
     }
-    if (this.#isRefusedForUser(operation, error, local)) {
+    if (this.#isRejectedForUser(operation, error, local)) {
       world.reach('a request is refused for its user');
       return true;
     }
     return operation.faults?.some((fault) => isError(error, fault)) ?? false;
   }
 
-  #isRefusedForSpace(write: Refusable, states: readonly State[], hasWaited: boolean): boolean {
+  #isRejectedForSpace(
+    write: RejectableWrite,
+    states: readonly State[],
+    hasWaited: boolean,
+  ): boolean {
     const { world, plan, space, modelHistory } = this.context;
     const isOverQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
     if (write.takesSpace && states.some(isOverQuota)) {
@@ -269,14 +281,14 @@ export class Client {
       hasWaited &&
       modelHistory.entries.some(({ state }) => isOverQuota(state))
     )
-      return world.excuse('unmeasured');
+      return world.recordExemption('unmeasured');
     if (!needsSpace(write)) return false;
     world.reach('a write is refused for a disk');
     space.checkRejection(this.connection.process.name, write, states);
     return true;
   }
 
-  #isRefusedForUser(
+  #isRejectedForUser(
     operation: Pick<Operation, 'isPermitted'>,
     error: CallError,
     states: readonly State[],
@@ -302,7 +314,7 @@ export class Client {
     );
   }
 
-  #reportMismatch<Response extends Answer>(
+  #reportMismatch<Response extends RpcResponse>(
     operation: Operation<Response>,
     reply: Reply<Response>,
     why: string,
@@ -315,12 +327,12 @@ export class Client {
   }
 }
 
-const bodyOf = <Response extends Answer>(
+const bodyOf = <Response extends RpcResponse>(
   { response }: Operation<Response>,
-  answer: Answer,
+  answer: RpcResponse,
 ): Uint8Array => response.encode({ ...answer, header: undefined } as Partial<Response>);
 
-function agrees<Response extends Answer>(
+function matchesOutcome<Response extends RpcResponse>(
   operation: Operation<Response>,
   reply: Reply<Response>,
   outcome: Outcome,
@@ -332,13 +344,13 @@ function agrees<Response extends Answer>(
 }
 
 /** Formats the actual and the expected response, starting shortly before their first difference. */
-function difference<Response extends Answer>(
+function describeDifference<Response extends RpcResponse>(
   operation: Operation<Response>,
   reply: Reply<Response>,
   outcome: Outcome,
 ): string {
   if ('refusal' in outcome) return `the model expects "${apiError(outcome.refusal).message}"`;
-  const shown = (answer: Answer): string =>
+  const shown = (answer: RpcResponse): string =>
     show(operation.response.decode(bodyOf(operation, answer)));
   const [actual, expected] = [shown(reply.answer ?? {}), shown(outcome.answer)];
   let at = 0;

@@ -1,19 +1,19 @@
 /** The hosts of a simulated store cluster, and the faults that can be injected into them. */
 
-import { ownLevel } from '../../../store/server/config/version.ts';
+import { maxSupportedLevel } from '../../../store/server/config/version.ts';
 import { Hosts } from '../../ground/network/hosts.ts';
 import { perfectLink } from '../../ground/network/wire.ts';
 import { ActiveFaults } from './active-faults.ts';
-import { Elections } from './elections.ts';
+import { ElectionChecker } from './elections.ts';
 import { Machine } from './machine.ts';
 import type { ModelHistory } from './model-history.ts';
-import { aftermathMs, linkName } from './network.ts';
-import { hasNetwork, nameOf, type Plan, promisedFiles } from './plan.ts';
+import { gracePeriodMs, linkName } from './network.ts';
+import { hasSlowNetwork, memberNameAt, minSupportedDiskFiles, type Plan } from './plan.ts';
 import { RetransmissionCheck } from './retransmissions.ts';
 import { Rng } from './rng.ts';
 import type { World } from './world.ts';
 
-const clusterOf = (machines: readonly Machine[]): string =>
+const initialClusterFlag = (machines: readonly Machine[]): string =>
   `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`;
 
 const nameAt = (address: string): string => address.replace(/^tcp:\/\/|(\.new)*:\d+$/g, '');
@@ -24,12 +24,12 @@ export class Cluster {
   /** An extra host, which is started only after a client has added it to the cluster. */
   readonly spare: Machine;
   readonly activeFaults: ActiveFaults;
-  readonly elections: Elections;
+  readonly elections: ElectionChecker;
   readonly #world: World;
   readonly #plan: Plan;
   readonly #hosts: Hosts;
   /** The functions that end the active faults. */
-  readonly #endings = new Set<() => void>();
+  readonly #faultEnders = new Set<() => void>();
   readonly #sentBytes = new Map<string, number>();
   #hasWiped = false;
 
@@ -37,10 +37,10 @@ export class Cluster {
     const rng = new Rng(plan.seed);
     this.#world = world;
     this.#plan = plan;
-    this.activeFaults = new ActiveFaults(world.clock, aftermathMs(plan.network));
-    this.elections = new Elections(world, this.activeFaults);
+    this.activeFaults = new ActiveFaults(world.clock, gracePeriodMs(plan.network));
+    this.elections = new ElectionChecker(world, this.activeFaults);
     // Check for retransmissions only in slow-network runs. In other runs, tiny limits make members drop large messages.
-    const copies = hasNetwork(plan) ? new RetransmissionCheck(world) : null;
+    const retransmissions = hasSlowNetwork(plan) ? new RetransmissionCheck(world) : null;
     this.#hosts = new Hosts(world.clock, rng.random, plan.latencyMs, {
       linkOf: (from, to) =>
         plan.network.links.get(linkName(nameAt(from), nameAt(to))) ?? perfectLink,
@@ -48,13 +48,13 @@ export class Cluster {
         const { address } = sent.connection;
         this.#sentBytes.set(address, this.bytesTo({ address }) + sent.message.length);
         const receiver = this.machines.find(({ name }) => name === nameAt(address));
-        copies?.follow(sent, receiver?.ignoredMs ?? Number.NEGATIVE_INFINITY);
+        retransmissions?.inspect(sent, receiver?.lastDropMs ?? Number.NEGATIVE_INFINITY);
       },
       onPacketLost: () => world.reach('a packet is lost'),
     });
     this.machines = plan.thresholds.map((thresholds, at) => {
       const machine: Machine = new Machine({
-        name: nameOf(at),
+        name: memberNameAt(at),
         activeFaults: this.activeFaults,
         world,
         thresholds,
@@ -62,25 +62,26 @@ export class Cluster {
         seed: rng.seed(),
         diskMs: plan.diskMs,
         flags: plan.flags,
-        onAdmitted: (cluster) => modelHistory.noteCluster(cluster),
+        onAdmitted: (cluster) => modelHistory.recordClusterId(cluster),
         onEffects: (effects) => {
-          modelHistory.follow(effects);
+          modelHistory.applyEffects(effects);
           for (const effect of effects)
-            if (effect.kind === 'roleChange') this.elections.follow(machine, effect, this.machines);
+            if (effect.kind === 'roleChange')
+              this.elections.recordRoleChange(machine, effect, this.machines);
         },
       });
       machine.volume.capacityBytes = plan.capacities?.[at] ?? machine.volume.capacityBytes;
       machine.volume.isTiny =
-        machine.volume.capacityBytes < promisedFiles * machine.thresholds.leastFileBytes;
-      machine.isHeld = plan.firstLevel < ownLevel && at === plan.initialMembers - 1;
+        machine.volume.capacityBytes < minSupportedDiskFiles * machine.thresholds.leastFileBytes;
+      machine.isKeptDown = plan.firstLevel < maxSupportedLevel && at === plan.initialMembers - 1;
       return machine;
     });
-    const all = clusterOf(this.machines);
+    const all = initialClusterFlag(this.machines);
     this.spare = this.machines.pop() as Machine;
     this.spare.isVoter = false;
-    this.spare.ownFlags = [all, '--initial-cluster-state=existing'];
+    this.spare.extraFlags = [all, '--initial-cluster-state=existing'];
     for (const machine of this.machines) {
-      machine.ownFlags = [clusterOf(this.machines)];
+      machine.extraFlags = [initialClusterFlag(this.machines)];
       this.#later(rng.below(plan.spreadMs), () => machine.start());
     }
   }
@@ -96,32 +97,34 @@ export class Cluster {
   }
 
   /** Whether a majority would stay intact if this member lost its data. Always true in runs without corruption. */
-  mayLose(machine: Machine): boolean {
+  mayLoseData(machine: Machine): boolean {
     const { victims, initialMembers } = this.#plan;
     const others = [...new Set([...this.machines, this.spare])].filter(
       (other) => other !== machine,
     );
-    const lacking = others.filter(({ isVoter, health }) => isVoter && !health.isHealthy);
-    return victims === 'none' || 2 * (lacking.length + 1) < initialMembers;
+    const unhealthyVoters = others.filter(({ isVoter, health }) => isVoter && !health.isHealthy);
+    return victims === 'none' || 2 * (unhealthyVoters.length + 1) < initialMembers;
   }
 
   /** Whether the cluster would still have a quorum of running voters without the members in `excluded`. */
-  isMinority(some: readonly Machine[]): boolean {
+  isMinority(excluded: readonly Machine[]): boolean {
     const voters = [...new Set([...this.machines, this.spare])].filter(({ isVoter }) => isVoter);
-    const others = this.machines.filter((it) => it.isVoter && !it.isHeld && !some.includes(it));
+    const others = this.machines.filter(
+      (it) => it.isVoter && !it.isKeptDown && !excluded.includes(it),
+    );
     return 2 * others.length > voters.length;
   }
 
   #later(ms: number, action: () => void): void {
     const end = (): void => {
-      if (this.#endings.delete(end)) action();
+      if (this.#faultEnders.delete(end)) action();
     };
-    this.#endings.add(end);
+    this.#faultEnders.add(end);
     this.#world.clock.after(ms, end);
   }
 
   /** Runs `action` after a random delay. Most delays are short, so that a run has time for other faults. */
-  #afterAWhile(rng: Rng, action: () => void): void {
+  #afterRandomDelay(rng: Rng, action: () => void): void {
     this.#later(rng.between(10, 3000), action);
   }
 
@@ -130,15 +133,15 @@ export class Cluster {
     for (const machine of rng.chance(0.15) ? this.machines : [rng.pick(this.machines)]) {
       if (machine.process === null) continue;
       machine.kill(isPowerCut);
-      this.#afterAWhile(rng, () => machine.start());
+      this.#afterRandomDelay(rng, () => machine.start());
     }
   }
 
   /** Kills a running member, and restarts it after a random delay. */
-  interrupt(machine: Machine, rng: Rng): void {
+  killAndRestart(machine: Machine, rng: Rng): void {
     if (machine.process === null) return;
     machine.kill(rng.chance(0.4));
-    this.#afterAWhile(rng, () => machine.start());
+    this.#afterRandomDelay(rng, () => machine.start());
   }
 
   stop(rng: Rng): void {
@@ -149,7 +152,7 @@ export class Cluster {
   move(machine: Machine, peerUrl: string): void {
     this.#world.log(`${machine.name} moves to ${peerUrl}`);
     for (const each of [...this.machines, this.spare])
-      each.ownFlags = each.ownFlags.map((flag) => flag.replace(machine.peerUrl, peerUrl));
+      each.extraFlags = each.extraFlags.map((flag) => flag.replace(machine.peerUrl, peerUrl));
     machine.peerUrl = peerUrl;
   }
 
@@ -158,18 +161,18 @@ export class Cluster {
     this.#world.log(`${name} pauses`);
     process?.clock.pause();
     const endFault = this.activeFaults.begin(name);
-    this.#afterAWhile(rng, () => {
+    this.#afterRandomDelay(rng, () => {
       process?.clock.resume();
       endFault();
     });
   }
 
   partition(rng: Rng): void {
-    this.#afterAWhile(rng, this.cutOff(rng.pick(this.machines)));
+    this.#afterRandomDelay(rng, this.isolate(rng.pick(this.machines)));
   }
 
   /** Isolates a member from all others. Returns a function that heals the partition. */
-  cutOff({ name, address }: Machine): () => void {
+  isolate({ name, address }: Machine): () => void {
     const endFault = this.activeFaults.begin(name);
     this.#world.log(`${name} is cut off`);
     this.#hosts.partition([address]);
@@ -184,7 +187,7 @@ export class Cluster {
     const machine = rng.pick(this.machines);
     const fault = rng.pick(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);
     if (fault === 'full')
-      return this.#afterAWhile(rng, this.fillDisk(machine, rng.chance(0.3), rng.chance(0.3)));
+      return this.#afterRandomDelay(rng, this.fillDisk(machine, rng.chance(0.3), rng.chance(0.3)));
     const { name, volume } = machine;
     const part = fault === 'readFailure' ? 'files' : rng.chance(0.7) ? 'tables' : 'log';
     const code = part !== 'files' && rng.chance(0.5) ? 'ENOSPC' : 'EIO';
@@ -192,9 +195,9 @@ export class Cluster {
     if (part === 'files') volume.failReads(rng.pick([0.02, 0.2, 1]));
     else volume[part].faults = { ...volume[part].faults, [fault]: 0.2, code };
     const endFault = this.activeFaults.begin(name);
-    this.#afterAWhile(rng, () => {
+    this.#afterRandomDelay(rng, () => {
       volume.failReads(0);
-      volume.repair();
+      volume.resetFaults();
       endFault();
     });
   }
@@ -224,10 +227,11 @@ export class Cluster {
       ({ process }) => process?.isReady && process.frontend?.member.isParticipating,
     );
     const machine = rng.pick(initialMembers);
-    if (this.#hasWiped || initialMembers.length < 3 || !isHealthy || !this.mayLose(machine)) return;
+    if (this.#hasWiped || initialMembers.length < 3 || !isHealthy || !this.mayLoseData(machine))
+      return;
     this.#hasWiped = true;
     machine.loseDirectory();
-    this.#afterAWhile(rng, () => machine.start());
+    this.#afterRandomDelay(rng, () => machine.start());
   }
 
   startSpare(): void {
@@ -246,9 +250,9 @@ export class Cluster {
   }
 
   /** Ends all faults. */
-  heal(): void {
+  endAllFaults(): void {
     for (const machine of [...this.machines, this.spare]) machine.isBusy = false;
-    for (const end of this.#endings) end();
+    for (const end of this.#faultEnders) end();
     for (const machine of this.machines) machine.start();
   }
 }

@@ -2,9 +2,9 @@
  * A simulated client connection, which calls a member's gRPC handlers directly instead of using a socket and HTTP/2.
  */
 
-import type { LongReply, MessageReceiver, StreamCall } from '../../../rpc/grpc/server.ts';
+import type { ChunkedReply, MessageReceiver, StreamCall } from '../../../rpc/grpc/server.ts';
 import { codes } from '../../../rpc/grpc/status.ts';
-import { type Account, unlimited } from '../../../rpc/memory-shares.ts';
+import { type MemoryAccount, unlimitedAccount } from '../../../rpc/memory-shares.ts';
 import type { ClientSocket } from '../../../store/server/net/client.ts';
 import { grpcErrorOf } from '../../../store/server/net/unary.ts';
 import type { FrontendContext } from '../../../store/server/start/setup.ts';
@@ -34,7 +34,10 @@ export interface Sender {
   send(message: Uint8Array, isLast?: boolean): void;
 }
 
-const broken: CallError = { code: codes.unavailable, message: 'the connection is closed' };
+const connectionClosed: CallError = {
+  code: codes.unavailable,
+  message: 'the connection is closed',
+};
 
 export const deadlineExceeded: CallError = {
   code: codes.deadlineExceeded,
@@ -47,7 +50,7 @@ export class Connection implements ClientSocket {
   bytesWritten = 0;
   readonly process: MemberProcess;
   readonly frontend: FrontendContext;
-  readonly #account: Account | null;
+  readonly #account: MemoryAccount | null;
   readonly #calls = new Set<Call>();
   readonly #bytesPerMs: number;
   /** The time at which the client will have finished reading all data that the member has sent so far. */
@@ -78,7 +81,7 @@ export class Connection implements ClientSocket {
     this.#readAtMs = this.#stalledUntilMs + unreadBytes / this.#bytesPerMs;
   }
 
-  noteSent(bytes: number): void {
+  recordSent(bytes: number): void {
     this.bytesWritten += bytes;
     this.#readAtMs = Math.max(this.#readAtMs, this.process.clock.now()) + bytes / this.#bytesPerMs;
     this.#account?.sent(bytes);
@@ -92,33 +95,33 @@ export class Connection implements ClientSocket {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.process.closers.delete(this.destroy);
-    for (const call of this.#calls) call.abort(broken);
+    for (const call of this.#calls) call.abort(connectionClosed);
     this.#onClose();
   };
 
   call(path: string, options: CallOptions): Sender {
     const method = this.frontend.services.methods.get(path);
     if (method === undefined) throw new Error(`unknown method ${path}`);
-    const call: Call = new Call(this, this.#account ?? unlimited, options, () =>
+    const call: Call = new Call(this, this.#account ?? unlimitedAccount, options, () =>
       this.#calls.delete(call),
     );
     this.#calls.add(call);
-    if (!this.isOpen) call.abort(broken);
+    if (!this.isOpen) call.abort(connectionClosed);
     let receiver: MessageReceiver | null = null;
     const deliver = (message: Uint8Array, isLast: boolean): void => {
-      const lent = Buffer.from(message);
+      const buffer = Buffer.from(message);
       try {
-        if (method.kind === 'unary') method.handle(lent, call);
+        if (method.kind === 'unary') method.handle(buffer, call);
         else {
           receiver ??= method.handle(call);
-          receiver.onMessage(lent);
+          receiver.onMessage(buffer);
           if (isLast) receiver.onEnd();
         }
       } catch (error) {
         call.abort(grpcErrorOf(error));
       }
       // Overwrite the buffer, because a real socket reuses it.
-      lent.fill(0xff);
+      buffer.fill(0xff);
     };
     return {
       send: (message, isLast = false) =>
@@ -130,18 +133,23 @@ export class Connection implements ClientSocket {
 class Call implements StreamCall {
   readonly #connection: Connection;
   readonly #options: CallOptions;
-  readonly #forget: () => void;
-  readonly account: Account;
+  readonly #unregister: () => void;
+  readonly account: MemoryAccount;
   readonly timeoutMs: number;
   readonly certificateName: string | undefined;
   isOver = false;
   onCancel: (() => void) | null = null;
 
-  constructor(connection: Connection, account: Account, options: CallOptions, forget: () => void) {
+  constructor(
+    connection: Connection,
+    account: MemoryAccount,
+    options: CallOptions,
+    unregister: () => void,
+  ) {
     const { credentials, timeoutMs } = options;
     this.#connection = connection;
     this.#options = options;
-    this.#forget = forget;
+    this.#unregister = unregister;
     this.account = account;
     this.timeoutMs = timeoutMs;
     this.certificateName = credentials?.token === undefined ? credentials?.user : undefined;
@@ -165,7 +173,7 @@ class Call implements StreamCall {
   send(...parts: readonly Uint8Array[]): void {
     if (this.isOver) return;
     const message = Buffer.concat(parts);
-    this.#connection.noteSent(message.length);
+    this.#connection.recordSent(message.length);
     this.#options.onMessage(message);
   }
 
@@ -174,12 +182,12 @@ class Call implements StreamCall {
     this.end();
   }
 
-  beginReply(length: number): LongReply {
+  beginReply(length: number): ChunkedReply {
     const parts: Buffer[] = [];
     return {
       add: (part) => {
         parts.push(Buffer.from(part));
-        this.#connection.noteSent(part.length);
+        this.#connection.recordSent(part.length);
       },
       end: () => {
         const message = Buffer.concat(parts);
@@ -208,7 +216,7 @@ class Call implements StreamCall {
   #finish(error: CallError | null): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.#forget();
+    this.#unregister();
     this.#options.onEnd(error);
   }
 }

@@ -46,21 +46,21 @@ export function corruptFile(
   // Find the end of the data, because a preallocated WAL segment ends with unused zeros.
   const usedBytes = contentsOf(file).findLastIndex((byte) => byte !== 0) + 1;
   const at = rng.below(usedBytes > 0 && rng.chance(0.9) ? usedBytes : file.durableLength);
-  const way = rng.pick(['flip', 'flip', 'cut', 'remove']);
-  if (way === 'remove') {
+  const corruptionKind = rng.pick(['flip', 'flip', 'cut', 'remove']);
+  if (corruptionKind === 'remove') {
     volume.remove(path);
     return { text: `${path} is removed`, isCertain: () => false };
   }
-  if (way === 'cut') {
-    file.cut(at);
+  if (corruptionKind === 'cut') {
+    file.truncate(at);
     return { text: `${path} is truncated at byte ${at} of ${usedBytes}`, isCertain: () => false };
   }
-  const [right] = file.read(at, 1);
+  const [originalByte] = file.read(at, 1);
   file.flip(8 * at + rng.below(8));
-  const [wrong] = file.read(at, 1);
+  const [corruptedByte] = file.read(at, 1);
   // The corruption is uncertain if the file has unsynced writes, because they may overwrite the flipped bit.
   const wasNeeded =
-    wrong !== right &&
+    corruptedByte !== originalByte &&
     at < usedBytes &&
     file.length === file.durableLength &&
     isNeeded(volume, path);
@@ -69,7 +69,7 @@ export function corruptFile(
     isCertain: () =>
       wasNeeded &&
       volume.file(path) === file &&
-      file.read(at, 1)[0] === wrong &&
+      file.read(at, 1)[0] === corruptedByte &&
       isNeeded(volume, path),
   };
 }

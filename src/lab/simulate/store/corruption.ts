@@ -9,12 +9,12 @@ import { Rng } from './rng.ts';
 /** How often to check for members that have been repaired, in milliseconds. */
 const pollIntervalMs = 20;
 
-export class Corruption {
+export class CorruptionInjector {
   readonly #context: RunContext;
   readonly #cluster: Cluster;
   readonly #rng: Rng;
   /** For each corrupted member, the function that marks its fault as ended in `ActiveFaults`. */
-  readonly #endings = new Map<Machine, () => void>();
+  readonly #faultEnders = new Map<Machine, () => void>();
   #last: Machine | null = null;
 
   constructor(context: RunContext, cluster: Cluster) {
@@ -40,35 +40,36 @@ export class Corruption {
     if (victims === 'majority')
       return this.#last !== null || machines.every(({ health }) => health.isHealthy);
     const healthy = machines.filter(({ health }) => health.isHealthy);
-    if (machines.some(({ health }) => health.hasHealedTooOften && health.reportedMs)) return true;
+    if (machines.some(({ health }) => health.hasReachedRepairLimit && health.reportedMs))
+      return true;
     if (victims === 'same') return healthy.length === machines.length;
-    return healthy.some((machine) => this.#cluster.mayLose(machine));
+    return healthy.some((machine) => this.#cluster.mayLoseData(machine));
   }
 
   inject(rng: Rng): void {
     const { world, plan } = this.#context;
     const isMajority = plan.victims === 'majority';
-    for (const machine of isMajority ? this.#majority(rng) : this.#victim(rng)) {
+    for (const machine of isMajority ? this.#pickMajority(rng) : this.#pickVictim(rng)) {
       const { health, process, volume } = machine;
       const isStopped = process === null || rng.chance(0.3);
-      if (isStopped) this.#cluster.interrupt(machine, rng);
+      if (isStopped) this.#cluster.killAndRestart(machine, rng);
       // Skip the JSON identity files where automatic repair is impossible. A member needs an operator if it loses
       // several of them, or any before it has joined. A single-member cluster without cluster.json is mistaken for a
       // directory of release 0.2.0, and gets a new identity.
       const skipsJsonFiles = !health.isHealthy || this.#cluster.machines.length === 1;
-      if (skipsJsonFiles) world.excuse('sparedJson');
-      const done = corruptFile(volume, rng, skipsJsonFiles);
-      if (done === null) continue;
+      if (skipsJsonFiles) world.recordExemption('sparedJson');
+      const corruption = corruptFile(volume, rng, skipsJsonFiles);
+      if (corruption === null) continue;
       if (machine === this.#cluster.leader && !isStopped) world.reach('a leader is damaged');
       if (!health.isHealthy && !health.isCorrupted)
         world.reach('a member is damaged while it joins');
-      health.noteCorruption(done);
+      health.recordCorruption(corruption);
       this.#last = machine;
     }
     this.#poll();
   }
 
-  #majority(rng: Rng): Machine[] {
+  #pickMajority(rng: Rng): Machine[] {
     const { machines } = this.#cluster;
     const first = rng.below(machines.length);
     // Wait until all members have joined. Otherwise an empty member could bootstrap a new cluster with the corrupted
@@ -77,14 +78,14 @@ export class Corruption {
     return [...machines, ...machines].slice(first, first + Math.floor(machines.length / 2) + 1);
   }
 
-  #victim(rng: Rng): Machine[] {
-    const allowed = this.#cluster.machines.filter((machine) => this.#cluster.mayLose(machine));
-    const wanted = this.#wanted(rng);
-    if (wanted && allowed.includes(wanted)) return [wanted];
+  #pickVictim(rng: Rng): Machine[] {
+    const allowed = this.#cluster.machines.filter((machine) => this.#cluster.mayLoseData(machine));
+    const preferred = this.#preferredVictim(rng);
+    if (preferred && allowed.includes(preferred)) return [preferred];
     return allowed.length === 0 ? [] : [rng.pick(allowed)];
   }
 
-  #wanted(rng: Rng): Machine | null | undefined {
+  #preferredVictim(rng: Rng): Machine | null | undefined {
     const { machines, leader } = this.#cluster;
     const { victims } = this.#context.plan;
     const last = this.#last;
@@ -96,12 +97,12 @@ export class Corruption {
     for (const machine of this.#cluster.machines) {
       const { name, health } = machine;
       if (!health.isHealthy && machine.isFullyOperational && !health.isCorrupted)
-        health.noteHealthy();
+        health.markHealthy();
       if (health.isHealthy) {
-        this.#endings.get(machine)?.();
-        this.#endings.delete(machine);
-      } else if (!this.#endings.has(machine))
-        this.#endings.set(machine, this.#cluster.activeFaults.begin(name));
+        this.#faultEnders.get(machine)?.();
+        this.#faultEnders.delete(machine);
+      } else if (!this.#faultEnders.has(machine))
+        this.#faultEnders.set(machine, this.#cluster.activeFaults.begin(name));
     }
   }
 
@@ -113,7 +114,7 @@ export class Corruption {
     world.clock.after(rng.between(0, 300), () => {
       if (!machine.isBusy) return;
       if (machine.health.isCorrupted) world.reach('a crash interrupts a healing');
-      this.#cluster.interrupt(machine, rng);
+      this.#cluster.killAndRestart(machine, rng);
     });
   }
 

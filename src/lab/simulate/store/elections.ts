@@ -8,12 +8,12 @@ import type { ActiveFaults } from './active-faults.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 
-export class Elections {
+export class ElectionChecker {
   /** The leader of the newest term; null while it has none. */
   leader: Machine | null = null;
   term = 0;
   /** How many terms have had a leader. */
-  won = 0;
+  electionsWon = 0;
   /** Whether a member is so low on disk space that it may transfer leadership. */
   isFull: (machine: Machine) => boolean = () => false;
   readonly #world: World;
@@ -28,7 +28,11 @@ export class Elections {
   }
 
   /** Records a member's role change, and checks that any new term is justified. `machines` are all cluster members. */
-  follow(machine: Machine, { role, term, leader }: RoleChange, machines: readonly Machine[]): void {
+  recordRoleChange(
+    machine: Machine,
+    { role, term, leader }: RoleChange,
+    machines: readonly Machine[],
+  ): void {
     if (term > this.term) {
       if (this.leader !== null) this.#check(this.leader, machine, term, machines);
       this.term = term;
@@ -39,19 +43,20 @@ export class Elections {
     if (term === this.term && leader !== null) this.#informed.add(machine);
     if (role !== 'leader' || term !== this.term) return;
     this.leader = machine;
-    this.won++;
+    this.electionsWon++;
   }
 
   #check(leader: Machine, first: Machine, term: number, machines: readonly Machine[]): void {
     const { voters = [], outgoing = [] } =
       leader.process?.frontend?.member.replica.status().membership ?? {};
-    const fewestVoters = Math.min(voters.length, outgoing.length || voters.length);
+    const minVoters = Math.min(voters.length, outgoing.length || voters.length);
     const faulty = machines.filter(({ name, isVoter }) => isVoter && this.#activeFaults.has(name));
-    if (this.#activeFaults.has(leader.name) || 2 * faulty.length >= fewestVoters) return;
-    if (this.isFull(leader)) return void this.#world.excuse('fullLeader');
+    if (this.#activeFaults.has(leader.name) || 2 * faulty.length >= minVoters) return;
+    if (this.isFull(leader)) return void this.#world.recordExemption('fullLeader');
     const isFailover =
       this.#formerLeader !== null && this.#activeFaults.has(this.#formerLeader.name);
-    if (isFailover && !this.#informed.has(first)) return void this.#world.excuse('unheardWinner');
+    if (isFailover && !this.#informed.has(first))
+      return void this.#world.recordExemption('unheardWinner');
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
     this.#world.fail('no unnecessary election is held', detail);
   }

@@ -5,7 +5,7 @@
 
 import { rangeRequest } from '../../../store/api/kv.ts';
 import { watchCreateRequest } from '../../../store/api/watch.ts';
-import { attemptAt, rootAt } from './attempt.ts';
+import { attemptAt, connectAsRoot } from './attempt.ts';
 import type { Client, RunContext } from './client.ts';
 import type { Machine } from './machine.ts';
 import { range } from './operations.ts';
@@ -41,13 +41,13 @@ export class FailoverClient {
     const { world, modelHistory } = this.#context;
     if (!this.#stream?.isOpen) {
       this.#stream?.client.connection.destroy();
-      const root = rootAt(this.#context, next, name);
+      const root = connectAsRoot(this.#context, next, name);
       if (root === null) return false;
       this.#stream = new WatchStream(root, [watchCreateRequest.create({ key })]);
     }
     const { revision } = modelHistory.model.state;
     while (!this.#stream.hasAllUntil(revision)) {
-      this.#stream.askProgress();
+      this.#stream.requestProgress();
       await world.sleep(pauseMs);
     }
     return this.#stream.isOpen;

@@ -32,11 +32,11 @@ export class Health {
     return this.#corruptions.length > 0 || this.#hasDiverged;
   }
 
-  get hasHealed(): boolean {
+  get wasRepaired(): boolean {
     return this.#repairTimes.length > 0;
   }
 
-  get hasHealedTooOften(): boolean {
+  get hasReachedRepairLimit(): boolean {
     const recent = this.#repairTimes.filter((ms) => this.#world.timeOfDayMs - ms < dayMs - 1000);
     return recent.length >= maxRepairsPerDay;
   }
@@ -46,7 +46,7 @@ export class Health {
     return this.#corruptions.find(({ atMs, isCertain }) => atMs <= sinceMs && isCertain());
   }
 
-  noteCorruption(corruption: FileCorruption): void {
+  recordCorruption(corruption: FileCorruption): void {
     this.#world.log(corruption.text);
     this.#corruptions.push({ ...corruption, atMs: this.#world.clock.now() });
     this.#scrubs = 0;
@@ -54,20 +54,20 @@ export class Health {
   }
 
   /** Records that a key was changed on this member only. File checksums cannot detect such a divergence. */
-  noteDivergence(): void {
+  recordDivergence(): void {
     this.#world.log(`a key of ${this.#name} is corrupted`);
     this.#hasDiverged = true;
     this.isHealthy = false;
   }
 
-  noteWipe(): void {
+  recordWipe(): void {
     this.#corruptions = [];
     this.#repairTimes = [];
     this.hasJoined = false;
     this.isHealthy = false;
   }
 
-  noteHealthy(): void {
+  markHealthy(): void {
     this.#world.log(`${this.#name} is healthy`);
     this.isHealthy = true;
     this.hasJoined = true;
@@ -78,14 +78,14 @@ export class Health {
    * Records a scrub (a checksum scan of all files) that found no corruption. The first scrub after a corruption is
    * ignored, because it may have started earlier.
    */
-  noteScrub(): void {
+  recordScrub(): void {
     if (++this.#scrubs < 2) return;
     const missed = this.certainCorruption(this.#world.clock.now());
     if (missed) this.#world.fail('a scrub detects all corruption', missed.text);
     this.#corruptions = [];
   }
 
-  noteReport(text: string): void {
+  recordCorruptionReport(text: string): void {
     if (!this.isCorrupted)
       this.#world.fail('no intact member reports corruption', `${this.#name}: ${text}`);
     this.isHealthy = false;
@@ -96,11 +96,11 @@ export class Health {
    * Runs `quarantine`, which moves the member's corrupted files aside, and records the repair. The member counts as
    * corrupted until that completes, because a crash would leave its directory incomplete.
    */
-  async follow<Result>(quarantine: () => Promise<Result>): Promise<Result> {
+  async trackRepair<Result>(quarantine: () => Promise<Result>): Promise<Result> {
     const world = this.#world;
-    if (this.hasHealedTooOften)
+    if (this.hasReachedRepairLimit)
       world.fail('a member repairs itself at most three times a day', this.#name);
-    this.noteCorruption({
+    this.recordCorruption({
       text: `${this.#name} begins to quarantine its files`,
       isCertain: () => false,
     });

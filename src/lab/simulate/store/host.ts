@@ -1,8 +1,8 @@
 /** The simulated environment of one member process: its clock, event loop, disk and network. */
 
 import { dirname } from 'node:path';
-import { addressText } from '../../../common/socket-address.ts';
-import { ReadFailure } from '../../../persistence/read-failure.ts';
+import { formatAddress } from '../../../common/socket-address.ts';
+import { ReadError } from '../../../persistence/read-failure.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Folders } from '../../../startup/folders.ts';
 import { dialAddressOf } from '../../../store/server/config/urls.ts';
@@ -10,7 +10,7 @@ import { damagedFilesOf } from '../../../store/server/directory/damaged-files.ts
 import type { TextFiles } from '../../../store/server/directory/text-files.ts';
 import type { Host } from '../../../store/server/host.ts';
 import type { Hosts } from '../../ground/network/hosts.ts';
-import type { Threads } from './background-io-faults.ts';
+import type { ThreadPoolModel } from './background-io-faults.ts';
 import { type Mount, mountFolder, mountTables } from './member-disk.ts';
 import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';
@@ -21,13 +21,13 @@ export interface HostOptions {
   readonly hosts: Hosts;
   /** The clock of the member's process. */
   readonly clock: Clock;
-  readonly threads: Threads;
+  readonly threads: ThreadPoolModel;
   readonly rng: Rng;
   /** Whether to simulate a busy event loop, with long turns. False once the fault phase has ended. */
   readonly isBusy: () => boolean;
   readonly timeOfDayMs: () => number;
   /** Wraps the step that moves corrupted files aside, so that the simulator can track it. Must call `quarantine`. */
-  readonly followHealing: (quarantine: () => Promise<string>) => Promise<string>;
+  readonly trackRepair: (quarantine: () => Promise<string>) => Promise<string>;
 }
 
 export function simulatedHost({
@@ -39,7 +39,7 @@ export function simulatedHost({
   rng,
   isBusy,
   timeOfDayMs,
-  followHealing,
+  trackRepair,
 }: HostOptions): Host {
   const later = <Value>(value: Value): Promise<Value> =>
     new Promise((resolve) => void clock.after(rng.below(50), () => resolve(value)));
@@ -81,7 +81,7 @@ export function simulatedHost({
       const files = damagedFilesOf(flags, folders);
       return {
         ...files,
-        quarantine: (...parts) => followHealing(() => files.quarantine(...parts)),
+        quarantine: (...parts) => trackRepair(() => files.quarantine(...parts)),
       };
     },
     disk: (path, observer) =>
@@ -102,7 +102,7 @@ export function simulatedHost({
     ask: (request) =>
       hosts.ask(
         address,
-        dialAddressOf(`http://${addressText(request.address)}`),
+        dialAddressOf(`http://${formatAddress(request.address)}`),
         clock,
         request.timeoutMs,
       ),
@@ -117,11 +117,11 @@ function textFiles(volume: Volume): TextFiles {
       try {
         return file ? Buffer.from(volume.read(file.read(0, file.length))).toString() : null;
       } catch (error) {
-        throw new ReadFailure(path, error as Error);
+        throw new ReadError(path, error as Error);
       }
     },
     replace,
-    replaceSoon: async (path, text) => replace(path, text),
+    replaceUnsynced: async (path, text) => replace(path, text),
     createDirectory: async () => {},
   };
 }

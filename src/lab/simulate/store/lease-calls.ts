@@ -3,22 +3,25 @@
 import * as api from '../../../store/api/lease.ts';
 import { type Client, type Reply, type RunContext, statesRead } from './client.ts';
 import type { State } from './model.ts';
-import { byLease, grant, type Operation } from './operations.ts';
+import { grant, type Operation, requiresLeaseAccess } from './operations.ts';
 import { show } from './world.ts';
 
 /** A guarantee to a client that a lease lasts until `untilMs`. */
 interface LeaseGuarantee {
   readonly id: bigint;
   /** The index in the model history at which the guarantee begins. */
-  readonly moment: number;
+  readonly historyIndex: number;
   readonly untilMs: number;
 }
 
 export class LeaseCalls {
   readonly #context: RunContext;
   readonly #guarantees: LeaseGuarantee[] = [];
-  readonly #expiries: { readonly id: bigint; readonly moment: number; readonly atMs: number }[] =
-    [];
+  readonly #expiries: {
+    readonly id: bigint;
+    readonly historyIndex: number;
+    readonly atMs: number;
+  }[] = [];
 
   constructor(context: RunContext) {
     const { world, modelHistory } = context;
@@ -26,7 +29,7 @@ export class LeaseCalls {
     modelHistory.onExpired = (id) => {
       world.log(`  lease ${id} expires`);
       world.reach('a lease expires');
-      this.#expiries.push({ id, moment: modelHistory.now, atMs: world.clock.now() });
+      this.#expiries.push({ id, historyIndex: modelHistory.lastIndex, atMs: world.clock.now() });
       this.#checkExpiries();
     };
   }
@@ -37,54 +40,57 @@ export class LeaseCalls {
     const { answer } = reply;
     if (answer && answer.TTL < Math.max(2, ttl))
       this.#reportMismatch(client, grant(id, ttl), answer);
-    if (answer) this.#noteGrant(answer, startMs);
+    if (answer) this.#recordGrant(answer, startMs);
     return reply;
   }
 
-  #noteGrant(answer: { readonly ID: bigint; readonly TTL: number }, startMs: number): void {
+  #recordGrant(answer: { readonly ID: bigint; readonly TTL: number }, startMs: number): void {
     // Find the history entry of the last grant of this ID.
     const has = this.#context.modelHistory.entries.map(({ state }) => state.leases.has(answer.ID));
-    const moment = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
+    const historyIndex = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
     // Record no guarantee if the lease ID has since been granted again with a different TTL, which may be shorter.
-    if (this.#context.modelHistory.entries[moment]?.state.leases.get(answer.ID) !== answer.TTL)
+    if (
+      this.#context.modelHistory.entries[historyIndex]?.state.leases.get(answer.ID) !== answer.TTL
+    )
       return;
-    this.#addGuarantee({ id: answer.ID, moment, untilMs: startMs + 1000 * answer.TTL });
+    this.#addGuarantee({ id: answer.ID, historyIndex, untilMs: startMs + 1000 * answer.TTL });
   }
 
   renew(client: Client, id: bigint): Promise<Reply<api.LeaseKeepAliveResponse>> {
     const { world, modelHistory } = this.#context;
-    const [moment, startMs] = [modelHistory.now, world.clock.now()];
+    const [historyIndex, startMs] = [modelHistory.lastIndex, world.clock.now()];
     const operation: Operation<api.LeaseKeepAliveResponse> = {
       method: 'Lease/LeaseKeepAlive',
       request: api.leaseRequest.encode({ ID: id }),
       text: `Lease/LeaseKeepAlive ${id}`,
       response: api.leaseKeepAliveResponse,
-      isPermitted: byLease(id, true),
+      isPermitted: requiresLeaseAccess(id, true),
     };
-    return client.call(operation, (ended) => {
-      const { reply, since } = ended;
-      if (client.isRefusedEarly(operation, ended)) return;
+    return client.call(operation, (completed) => {
+      const { reply, since } = completed;
+      if (client.isRejectedLocally(operation, completed)) return;
       const ttl = reply.answer?.TTL;
       const wasGone = since.some(({ leases }) => !leases.has(id));
       // A renewal may fail for an existing lease that is about to expire, but not while an earlier TTL still covers it.
       const isGuaranteed = this.#guarantees.some(
         (each) =>
           each.id === id &&
-          this.#lasts(id, each.moment, modelHistory.now) &&
+          this.#existsThroughout(id, each.historyIndex, modelHistory.lastIndex) &&
           each.untilMs > world.clock.now(),
       );
       // A long lease may be renewed with a reduced TTL, if the renewal is not yet committed to the log.
       const minLongTtl = Math.floor(client.connection.process.thresholds.longLeaseMs / 1000);
       const isGranted = ({ leases }: State): boolean =>
         ttl === minLongTtl ? (leases.get(id) ?? 0) >= ttl : leases.get(id) === ttl;
-      const read = statesRead(ended);
+      const read = statesRead(completed);
       const isCorrect =
         ttl === 0
           ? read.some(({ leases }) => !leases.has(id) || !isGuaranteed)
           : read.some(isGranted);
       if (!isCorrect) this.#reportMismatch(client, operation, reply);
-      else if (ttl && !wasGone) this.#addGuarantee({ id, moment, untilMs: startMs + 1000 * ttl });
-      else if (ttl) this.#checkLateRenewal(id, moment, startMs + 1000 * ttl, since);
+      else if (ttl && !wasGone)
+        this.#addGuarantee({ id, historyIndex, untilMs: startMs + 1000 * ttl });
+      else if (ttl) this.#checkLateRenewal(id, historyIndex, startMs + 1000 * ttl, since);
     });
   }
 
@@ -92,9 +98,15 @@ export class LeaseCalls {
    * Handles a lease that ended while a successful renewal was in flight. It must not have expired before the renewed
    * TTL ran out. The check is skipped if the same lease ID was granted again.
    */
-  #checkLateRenewal(id: bigint, moment: number, untilMs: number, since: readonly State[]): void {
+  #checkLateRenewal(
+    id: bigint,
+    historyIndex: number,
+    untilMs: number,
+    since: readonly State[],
+  ): void {
     const has = since.map(({ leases }) => leases.has(id));
-    if (has.lastIndexOf(true) < has.indexOf(false)) this.#addGuarantee({ id, moment, untilMs });
+    if (has.lastIndexOf(true) < has.indexOf(false))
+      this.#addGuarantee({ id, historyIndex, untilMs });
   }
 
   timeToLive(client: Client, id: bigint, hasKeys = true): Promise<unknown> {
@@ -104,18 +116,18 @@ export class LeaseCalls {
       request: api.leaseTimeToLiveRequest.encode({ ID: id, keys: hasKeys }),
       text: `Lease/LeaseTimeToLive ${id}${hasKeys ? ' with its keys' : ''}`,
       response: api.leaseTimeToLiveResponse,
-      isPermitted: byLease(id, false),
+      isPermitted: requiresLeaseAccess(id, false),
     };
-    return client.call(operation, (ended) => {
-      const { reply } = ended;
-      if (client.isRefusedEarly(operation, ended)) return;
+    return client.call(operation, (completed) => {
+      const { reply } = completed;
+      if (client.isRejectedLocally(operation, completed)) return;
       const { TTL, grantedTTL, keys = [] } = reply.answer ?? {};
       const isCorrect = (state: State): boolean =>
         TTL === -1
           ? !state.leases.has(id)
           : state.leases.get(id) === grantedTTL &&
             `${keys.toSorted()}` === `${hasKeys ? model.keysOf(id, state) : []}`;
-      if (!statesRead(ended).some(isCorrect)) this.#reportMismatch(client, operation, reply);
+      if (!statesRead(completed).some(isCorrect)) this.#reportMismatch(client, operation, reply);
     });
   }
 
@@ -126,13 +138,14 @@ export class LeaseCalls {
       text: 'Lease/LeaseLeases',
       response: api.leaseLeasesResponse,
       isPermitted: (model, state, user) =>
-        [...state.leases.keys()].every((id) => byLease(id, false)(model, state, user)),
+        [...state.leases.keys()].every((id) => requiresLeaseAccess(id, false)(model, state, user)),
     };
-    return client.call(operation, (ended) => {
-      if (client.isRefusedEarly(operation, ended)) return;
-      const ids = ended.reply.answer?.leases.map(({ ID }) => ID).sort();
+    return client.call(operation, (completed) => {
+      if (client.isRejectedLocally(operation, completed)) return;
+      const ids = completed.reply.answer?.leases.map(({ ID }) => ID).sort();
       const isCorrect = ({ leases }: State): boolean => `${[...leases.keys()].sort()}` === `${ids}`;
-      if (!statesRead(ended).some(isCorrect)) this.#reportMismatch(client, operation, ended.reply);
+      if (!statesRead(completed).some(isCorrect))
+        this.#reportMismatch(client, operation, completed.reply);
     });
   }
 
@@ -142,15 +155,18 @@ export class LeaseCalls {
   }
 
   /** Whether a lease exists in every history entry from `first` to `last`. */
-  #lasts(id: bigint, first: number, last: number): boolean {
-    const moments = this.#context.modelHistory.entries.slice(first, last + 1);
-    return first <= last && moments.every(({ state }) => state.leases.has(id));
+  #existsThroughout(id: bigint, first: number, last: number): boolean {
+    const entries = this.#context.modelHistory.entries.slice(first, last + 1);
+    return first <= last && entries.every(({ state }) => state.leases.has(id));
   }
 
   #checkExpiries(): void {
-    for (const { id, moment, atMs } of this.#expiries) {
+    for (const { id, historyIndex, atMs } of this.#expiries) {
       const broken = this.#guarantees.find(
-        (each) => each.id === id && each.untilMs > atMs && this.#lasts(id, each.moment, moment),
+        (each) =>
+          each.id === id &&
+          each.untilMs > atMs &&
+          this.#existsThroughout(id, each.historyIndex, historyIndex),
       );
       if (broken === undefined) continue;
       const detail = `lease ${id} expires ${Math.ceil(broken.untilMs - atMs)} ms too early`;

@@ -9,12 +9,12 @@ import { deadlineExceeded } from './connection.ts';
 import { lockNames, lockWriteName, ownerOf } from './locks-model.ts';
 import type { State } from './model.ts';
 import type { HistoryEntry } from './model-history.ts';
-import { type Answer, deletion, type Operation, transaction } from './operations.ts';
+import { deletion, type Operation, type RpcResponse, transaction } from './operations.ts';
 import type { Rng } from './rng.ts';
 import { show } from './world.ts';
 
 /** A lock or election RPC. `needs` lists the equivalent KV operations, which determine the required permissions. */
-interface Call<Response extends Answer>
+interface Call<Response extends RpcResponse>
   extends Pick<Operation<Response>, 'method' | 'request' | 'response' | 'timeoutMs'> {
   readonly fields: object;
   readonly needs: readonly Partial<kv.RequestOp>[];
@@ -28,26 +28,29 @@ const rule = 'locks and elections match the model';
 const keyOf = ({ name, lease }: LockRequest): string =>
   `${name}/${BigInt.asUintN(64, lease).toString(16)}`;
 
-const reading = (name: string): Partial<kv.RequestOp> => ({
+const readOp = (name: string): Partial<kv.RequestOp> => ({
   requestRange: kv.rangeRequest.create({
     key: `${name}/`,
     rangeEnd: afterPrefix(`${name}/`) ?? '',
   }),
 });
 
-const writing = (key: string, lease = 0n): Partial<kv.RequestOp> => ({
+const putOp = (key: string, lease = 0n): Partial<kv.RequestOp> => ({
   requestPut: kv.putRequest.create({ key, lease }),
 });
 
 /** Finds the model history entry of the write that this RPC made, by its name and the response header's revision. */
-const ownWrite = (
-  { reply, logged }: CompletedCall<Answer>,
+const findWrite = (
+  { reply, logged }: CompletedCall<RpcResponse>,
   name: string,
 ): HistoryEntry | undefined =>
   logged.find((it) => it.name === name && it.state.revision === reply.answer?.header?.revision);
 
 /** Whether the RPC failed for lack of a user because authentication was enabled while it was running. */
-const isOvertaken = ({ reply: { error }, local }: CompletedCall<Answer>): boolean =>
+const wasAuthEnabledDuringCall = ({
+  reply: { error },
+  local,
+}: CompletedCall<RpcResponse>): boolean =>
   error !== undefined &&
   isError(error, 'userEmpty') &&
   new Set(local.map(({ users }) => users.isEnabled)).size > 1;
@@ -55,7 +58,7 @@ const isOvertaken = ({ reply: { error }, local }: CompletedCall<Answer>): boolea
 /** Whether a lease was granted during the call, and has a key that this client may not write. */
 function isNewLeaseDenied(client: Client, key: string, since: readonly State[]): boolean {
   const putWith = (lease: bigint) =>
-    transaction(kv.txnRequest.create({ success: [kv.requestOp.create(writing(key, lease))] }));
+    transaction(kv.txnRequest.create({ success: [kv.requestOp.create(putOp(key, lease))] }));
   return since.some((state) =>
     [...state.leases.keys()].some(
       (lease) => !since[0]?.leases.has(lease) && !client.mayBePermitted(putWith(lease), [state]),
@@ -110,8 +113,8 @@ export class LockCalls {
       { ...lockRequest, value: '' },
       rng,
       call,
-      (answer, ended) =>
-        statesRead(ended).some(
+      (answer, completed) =>
+        statesRead(completed).some(
           (state) => this.#ownerOf(lockRequest.name, state)?.key === answer.key,
         )
           ? answer.key
@@ -124,13 +127,13 @@ export class LockCalls {
       fields: { key },
       request: api.unlockRequest.encode({ key }),
       response: kv.headerResponse,
-      needs: [writing(key)],
+      needs: [putOp(key)],
     };
-    await this.#later(
+    await this.#callAfterDelay(
       rng,
       next,
       unlock,
-      (ended) => ownWrite(ended, lockWriteName('unlock', key)) !== undefined,
+      (completed) => findWrite(completed, lockWriteName('unlock', key)) !== undefined,
     );
   }
 
@@ -147,21 +150,21 @@ export class LockCalls {
       response: api.campaignResponse,
     };
     const { leader } =
-      (await this.#acquire(client, lockRequest, rng, call, ({ leader }, ended) => {
+      (await this.#acquire(client, lockRequest, rng, call, ({ leader }, completed) => {
         // As in etcd, the header has the revision at which the candidate entered the queue.
-        const written = leader && ownWrite(ended, lockWriteName('put', leader.key))?.state;
+        const written = leader && findWrite(completed, lockWriteName('put', leader.key))?.state;
         if (!leader || !written || this.#pairOf(leader, written)?.value !== lockRequest.value)
           return null;
         const leads = (state: State): boolean =>
           state.revision >= written.revision &&
           this.#ownerOf(lockRequest.name, state)?.createRevision === leader.rev;
-        return ended.since.some(leads) ? leader.key : null;
+        return completed.since.some(leads) ? leader.key : null;
       })) ?? {};
     if (leader === undefined) return;
     for (let left = rng.below(3); left > 0; left--) await this.#proclaim(leader, rng, next);
     if (rng.chance(0.1)) return;
-    await this.#later(rng, next, this.#changeOf('Resign', leader, ''), (ended) => {
-      const written = ownWrite(ended, lockWriteName('resign', leader.key));
+    await this.#callAfterDelay(rng, next, this.#changeOf('Resign', leader, ''), (completed) => {
+      const written = findWrite(completed, lockWriteName('resign', leader.key));
       return written !== undefined && this.#pairOf(leader, written.state) === null;
     });
     if (rng.chance(0.2)) await this.#proclaim(leader, rng, next);
@@ -169,44 +172,51 @@ export class LockCalls {
 
   #proclaim(leader: api.LeaderKey, rng: Rng, next: () => Client | null): Promise<void> {
     const value = `value ${rng.below(1000)}`;
-    return this.#later(rng, next, this.#changeOf('Proclaim', leader, value), (ended) => {
-      const { reply, since } = ended;
-      if (reply.error)
-        return (
-          reply.error.message === 'election: not leader' &&
-          since.some((state) => this.#pairOf(leader, state) === null)
-        );
-      const written = ownWrite(ended, lockWriteName('put', leader.key))?.state;
-      const pair = written && this.#pairOf(leader, written);
-      return pair?.value === value && pair.modRevision === written?.revision;
-    });
+    return this.#callAfterDelay(
+      rng,
+      next,
+      this.#changeOf('Proclaim', leader, value),
+      (completed) => {
+        const { reply, since } = completed;
+        if (reply.error)
+          return (
+            reply.error.message === 'election: not leader' &&
+            since.some((state) => this.#pairOf(leader, state) === null)
+          );
+        const written = findWrite(completed, lockWriteName('put', leader.key))?.state;
+        const pair = written && this.#pairOf(leader, written);
+        return pair?.value === value && pair.modRevision === written?.revision;
+      },
+    );
   }
 
-  #changeOf(method: string, leader: api.LeaderKey, value: string): Call<Answer> {
+  #changeOf(method: string, leader: api.LeaderKey, value: string): Call<RpcResponse> {
     return {
       method: `v3electionpb.Election/${method}`,
       fields: { leader, value },
       request: api.proclaimRequest.encode({ leader, value }),
       response: kv.headerResponse,
-      needs: [reading(leader.name), writing(leader.key, method === 'Proclaim' ? leader.lease : 0n)],
+      needs: [readOp(leader.name), putOp(leader.key, method === 'Proclaim' ? leader.lease : 0n)],
     };
   }
 
-  askLeader(client: Client, name: string): Promise<unknown> {
+  queryLeader(client: Client, name: string): Promise<unknown> {
     const call = {
       method: 'v3electionpb.Election/Leader',
       fields: { name },
       request: api.leaderRequest.encode({ name }),
       response: api.leaderResponse,
-      needs: [reading(name)],
+      needs: [readOp(name)],
     };
-    return this.#call(client, call, (ended) => {
-      const { answer, error } = ended.reply;
+    return this.#call(client, call, (completed) => {
+      const { answer, error } = completed.reply;
       if (answer)
-        return statesRead(ended).some((state) => isSamePair(answer.kv, this.#ownerOf(name, state)));
+        return statesRead(completed).some((state) =>
+          isSamePair(answer.kv, this.#ownerOf(name, state)),
+        );
       return (
         error.message === 'election: no leader' &&
-        ended.since.some((state) => !this.#ownerOf(name, state))
+        completed.since.some((state) => !this.#ownerOf(name, state))
       );
     });
   }
@@ -242,44 +252,44 @@ export class LockCalls {
    *
    * @param wonKey returns the owner's key if the response is correct, and otherwise null
    */
-  async #acquire<Response extends Answer>(
+  async #acquire<Response extends RpcResponse>(
     client: Client,
     lockRequest: LockRequest,
     rng: Rng,
     call: Pick<Call<Response>, 'method' | 'request' | 'response'>,
-    wonKey: (answer: Response, ended: CompletedCall<Response>) => string | null,
+    wonKey: (answer: Response, completed: CompletedCall<Response>) => string | null,
   ): Promise<Response | undefined> {
     const { world, modelHistory, plan } = this.#context;
     const { name, lease } = lockRequest;
-    const own = keyOf(lockRequest);
+    const lockKey = keyOf(lockRequest);
     // Always set a deadline in runs that corrupt a majority, because the lock might never be released.
     const hasNoDeadline = lease !== 0n && plan.victims !== 'majority' && rng.chance(0.7);
     if (hasNoDeadline) this.#waiting.add(lockRequest);
     const timeoutMs = hasNoDeadline ? Number.POSITIVE_INFINITY : rng.between(1, 3000);
-    const needs = [reading(name), writing(own, lease)];
+    const needs = [readOp(name), putOp(lockKey, lease)];
     const isTaken = this.#ownerOf(name, modelHistory.model.state) !== undefined;
     const answer = await this.#call(
       client,
       { ...call, fields: lockRequest, needs, timeoutMs },
-      (ended) => {
-        const { reply } = ended;
+      (completed) => {
+        const { reply } = completed;
         if (reply.error === undefined) {
-          const key = wonKey(reply.answer, ended);
-          return key !== null && (lease === 0n || key === own);
+          const key = wonKey(reply.answer, completed);
+          return key !== null && (lease === 0n || key === lockKey);
         }
         const { error } = reply;
         if (error.message === deadlineExceeded.message) return !hasNoDeadline;
         if (isError(error, 'permissionDenied'))
-          return lease === 0n && isNewLeaseDenied(client, own, ended.since);
+          return lease === 0n && isNewLeaseDenied(client, lockKey, completed.since);
         const isLost = ['mutex: session is expired', 'election: not leader'].includes(
           error.message,
         );
         if (!isLost && !isError(error, 'leaseNotFound')) return false;
         // The client does not know the ID of an implicitly granted lease, so it cannot check this error.
-        if (lease === 0n) return world.excuse('ownLease');
+        if (lease === 0n) return world.recordExemption('ownLease');
         return isLost
-          ? this.#wasDeleted(own, ended.since)
-          : ended.since.some(({ leases }) => !leases.has(lease));
+          ? this.#wasDeleted(lockKey, completed.since)
+          : completed.since.some(({ leases }) => !leases.has(lease));
       },
     );
     this.#waiting.delete(lockRequest);
@@ -288,11 +298,11 @@ export class LockCalls {
   }
 
   /** Makes a call to a random member, after a random delay. */
-  async #later(
+  async #callAfterDelay(
     rng: Rng,
     next: () => Client | null,
-    call: Call<Answer>,
-    isCorrect: (ended: CompletedCall<Answer>) => boolean,
+    call: Call<RpcResponse>,
+    isCorrect: (completed: CompletedCall<RpcResponse>) => boolean,
   ): Promise<void> {
     const { world } = this.#context;
     await world.sleep(rng.between(0, 500));
@@ -300,21 +310,22 @@ export class LockCalls {
     if (client) await this.#call(client, call, isCorrect);
   }
 
-  async #call<Response extends Answer>(
+  async #call<Response extends RpcResponse>(
     client: Client,
     { fields, needs, ...call }: Call<Response>,
-    isCorrect: (ended: CompletedCall<Response>) => boolean,
+    isCorrect: (completed: CompletedCall<Response>) => boolean,
   ): Promise<Response | undefined> {
     const success = needs.map((need) => kv.requestOp.create(need));
     const { isPermitted } = transaction(kv.txnRequest.create({ success }));
     const text = `${call.method} ${show(fields)}`;
     const operation = { ...call, text, isPermitted, takesSpace: true };
-    const { answer } = await client.call(operation, (ended) => {
-      if (client.isRefusedEarly(operation, ended) || isCorrect(ended)) return;
-      if (isOvertaken(ended)) return void this.#context.world.excuse('overtaken');
+    const { answer } = await client.call(operation, (completed) => {
+      if (client.isRejectedLocally(operation, completed) || isCorrect(completed)) return;
+      if (wasAuthEnabledDuringCall(completed))
+        return void this.#context.world.recordExemption('overtaken');
       this.#context.world.fail(
         rule,
-        `${client.name} called ${text}, and received ${ended.reply.error?.message ?? show(ended.reply.answer)}`,
+        `${client.name} called ${text}, and received ${completed.reply.error?.message ?? show(completed.reply.answer)}`,
       );
     });
     return answer;

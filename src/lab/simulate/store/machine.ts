@@ -13,17 +13,17 @@ import { storeFilesAmong } from '../../../store/server/directory/files.ts';
 import type { Log } from '../../../store/server/log/logger.ts';
 import type { OpenProblem } from '../../../store/server/log/problems.ts';
 import { type Incarnations, startIncarnations } from '../../../store/server/start/incarnations.ts';
-import { type Running, startMember } from '../../../store/server/start/running.ts';
+import { type Incarnation, startMember } from '../../../store/server/start/running.ts';
 import type { FrontendContext, Setup } from '../../../store/server/start/setup.ts';
 import { defaultThresholds, type Thresholds } from '../../../store/tuning/thresholds.ts';
 import type { Hosts } from '../../ground/network/hosts.ts';
 import { NodeClock } from '../../ground/time/node-clock.ts';
 import type { ActiveFaults } from './active-faults.ts';
-import { type BackgroundIoFault, Threads } from './background-io-faults.ts';
+import { type BackgroundIoFault, ThreadPoolModel } from './background-io-faults.ts';
 import { Health } from './health.ts';
 import { simulatedHost } from './host.ts';
 import { Rng } from './rng.ts';
-import type { DrawnThresholds } from './thresholds.ts';
+import type { RandomThresholds } from './thresholds.ts';
 import { Volume } from './volume.ts';
 import { show, type World } from './world.ts';
 
@@ -35,7 +35,7 @@ export interface MachineOptions {
   readonly seed: number;
   readonly diskMs: number;
   readonly flags: readonly string[];
-  readonly thresholds: DrawnThresholds;
+  readonly thresholds: RandomThresholds;
   /** Called with the effects that the replica is about to execute. */
   readonly onEffects: (effects: readonly Effect<unknown>[]) => void;
   /** Called with the cluster's ID when the cluster accepts this member. */
@@ -47,7 +47,7 @@ export interface MemberProcess {
   readonly name: string;
   readonly clock: NodeClock;
   readonly thresholds: Thresholds;
-  running: Incarnations | null;
+  incarnations: Incarnations | null;
   /** The running member, or null until its components have started. */
   member: FrontendContext['member'] | null;
   /** The services that the member offers to clients, or null while it does not accept RPCs. */
@@ -68,7 +68,7 @@ export interface MemberProcess {
 export const peerUrlOf = (name: string): string => `http://${name}:2380`;
 
 /** The delay before a member that has exited is restarted, in milliseconds. */
-const restartMs = 500;
+const restartDelayMs = 500;
 
 export class Machine {
   readonly name: string;
@@ -78,7 +78,7 @@ export class Machine {
   readonly volume: Volume;
   readonly thresholds: Thresholds;
   /** Additional command-line flags for this member, used from its next start on. */
-  ownFlags: readonly string[] = [];
+  extraFlags: readonly string[] = [];
   process: MemberProcess | null = null;
   readonly health: Health;
   /** Whether the member should be a voter. */
@@ -89,9 +89,9 @@ export class Machine {
   backgroundIoFault: BackgroundIoFault | null = null;
   isBusy = true;
   /** While true, `start` does nothing, so the member stays down. */
-  isHeld = false;
+  isKeptDown = false;
   /** When the member last dropped a message for lack of disk space. */
-  ignoredMs: number = Number.NEGATIVE_INFINITY;
+  lastDropMs: number = Number.NEGATIVE_INFINITY;
   /** How often the member has given up leadership to wait for its disk to recover. */
   haltsAsLeader = 0;
   /** Marks the member's downtime as ended in `ActiveFaults`. Called once the member has joined its cluster. */
@@ -118,7 +118,7 @@ export class Machine {
   }
 
   get conditions(): readonly OpenProblem[] {
-    return this.process?.running?.running.problems.open ?? [];
+    return this.process?.incarnations?.running.problems.open ?? [];
   }
 
   /** Whether the member serves clients, has its intended role in the membership, and knows of no corruption. */
@@ -131,7 +131,7 @@ export class Machine {
   }
 
   /** Whether the member reports that it lags or cannot write for lack of space. */
-  get asksForSpace(): boolean {
+  get reportsLowSpace(): boolean {
     return this.process?.awaitsSpace || this.conditions.some(({ key }) => key === 'space');
   }
 
@@ -144,7 +144,7 @@ export class Machine {
   }
 
   start(): void {
-    if (this.process !== null || this.isHeld) return;
+    if (this.process !== null || this.isKeptDown) return;
     const { name, world } = this.#options;
     world.log(`${name} starts`);
     const process: MemberProcess = {
@@ -155,14 +155,14 @@ export class Machine {
         onMode: (mode) => {
           if (mode === 'a revision is too large for a watch') process.counts.largeRevisions++;
           if (mode === 'the size is measured') process.counts.measurements++;
-          if (mode === 'a message finds no space') this.ignoredMs = world.clock.now();
+          if (mode === 'a message finds no space') this.lastDropMs = world.clock.now();
           if (mode === 'the member waits for space') this.onNoSpace();
           if (/^rewritten keys|finds no place/.test(mode)) process.counts.hastyCopies++;
-          if (mode === 'a scrub finds all files intact') this.health.noteScrub();
+          if (mode === 'a scrub finds all files intact') this.health.recordScrub();
           world.reach(mode);
         },
       },
-      running: null,
+      incarnations: null,
       member: null,
       frontend: null,
       isReady: false,
@@ -178,8 +178,8 @@ export class Machine {
     };
     this.process = process;
     this.#run(process).then(
-      (failure) => this.#noteEnd(process, failure),
-      (error) => this.#noteEnd(process, `${messageOf(error)}`),
+      (failure) => this.#handleExit(process, failure),
+      (error) => this.#handleExit(process, `${messageOf(error)}`),
     );
   }
 
@@ -194,7 +194,7 @@ export class Machine {
       hosts,
       clock: process.clock,
       rng,
-      threads: new Threads(
+      threads: new ThreadPoolModel(
         process.clock,
         () => this.backgroundIoFault,
         (what) =>
@@ -205,14 +205,14 @@ export class Machine {
       ),
       isBusy: () => this.isBusy,
       timeOfDayMs: () => world.timeOfDayMs,
-      followHealing: (quarantine) => {
+      trackRepair: (quarantine) => {
         this.onQuarantine();
         world.reach(
-          process.running?.running.next.kind === 'setAside'
+          process.incarnations?.running.next.kind === 'setAside'
             ? 'a running member heals'
             : 'a member heals at its start',
         );
-        return this.health.follow(quarantine);
+        return this.health.trackRepair(quarantine);
       },
     });
     const args = [
@@ -221,35 +221,35 @@ export class Machine {
       `--initial-advertise-peer-urls=${this.peerUrl}`,
       `--listen-peer-urls=${this.peerUrl}`,
     ];
-    const parsed = parseMemberFlags([...args, ...this.#options.flags, ...this.ownFlags], {});
+    const parsed = parseMemberFlags([...args, ...this.#options.flags, ...this.extraFlags], {});
     const flags = { ...parsed, thresholds: process.thresholds };
-    const log: Log = (...line) => this.#noteLine(process, ...line);
-    process.running = await startIncarnations({
+    const log: Log = (...line) => this.#handleLogLine(process, ...line);
+    process.incarnations = await startIncarnations({
       flags,
       host,
       log,
-      start: (callers) => this.#runIncarnation(process, { flags, host, log }, callers),
+      start: (inboundPeers) => this.#runIncarnation(process, { flags, host, log }, inboundPeers),
       readPeerTls: async () => null,
       discard: () => {
         for (const file of storeFilesAmong(volume.namesIn(volume.dataDir)))
           volume.remove(join(volume.dataDir, file));
       },
     });
-    return await process.running.ended;
+    return await process.incarnations.ended;
   }
 
   async #runIncarnation(
     process: MemberProcess,
     { flags, host, log }: Pick<Setup, 'flags' | 'host' | 'log'>,
-    callers: readonly string[],
-  ): Promise<Running> {
+    inboundPeers: readonly string[],
+  ): Promise<Incarnation> {
     const { name, world, onEffects } = this.#options;
     let isOpen = true;
     return await startMember({
       flags,
       host,
       log,
-      bootstrap: await findBootstrap(flags, null, host, log, callers),
+      bootstrap: await findBootstrap(flags, null, host, log, inboundPeers),
       registry: new Registry(),
       maxFiles: 10_000,
       peerTls: null,
@@ -285,11 +285,11 @@ export class Machine {
     });
   }
 
-  #noteLine(process: MemberProcess, ...[level, message, fields]: Parameters<Log>): void {
+  #handleLogLine(process: MemberProcess, ...[level, message, fields]: Parameters<Log>): void {
     const { name, world } = this.#options;
     if (this.process !== process) return;
     const isFailure = /has failed|cannot be read|malformed/.test(message);
-    if (isFailure && process.isFaulty()) world.excuse('troubled');
+    if (isFailure && process.isFaulty()) world.recordExemption('troubled');
     else if (isFailure)
       world.fail('no task of a member fails', `${name}: ${message}: ${JSON.stringify(fields)}`);
     if (message === 'this member has replaced its previous incarnation')
@@ -306,7 +306,7 @@ export class Machine {
     if (message === 'this member is admitted to its cluster')
       this.#options.onAdmitted?.(`${fields?.['identity']}`);
     if (/member is damaged|damaged file is/.test(message))
-      this.health.noteReport(`${message}: ${fields?.['cause']}`);
+      this.health.recordCorruptionReport(`${message}: ${fields?.['cause']}`);
     if (/damaged.*written again/.test(message)) world.reach('a member writes a damaged file again');
     if (/do not prove that it belongs/.test(`${fields?.['cause']}`) && !this.health.hasJoined)
       world.clock.defer(() => this.#restartEmpty(process));
@@ -320,29 +320,30 @@ export class Machine {
   #restartEmpty(process: MemberProcess): void {
     if (this.process !== process) return;
     this.#options.world.log(`an operator moves the directory of ${this.name} away`);
-    this.#options.world.excuse('unknownDirectory');
+    this.#options.world.recordExemption('unknownDirectory');
     this.wipe();
     this.start();
   }
 
-  #noteEnd(process: MemberProcess, failure: string | null): void {
+  #handleExit(process: MemberProcess, failure: string | null): void {
     const { world } = this.#options;
     if (this.process !== process) return;
     if (failure !== null) this.#checkFailure(process, failure);
     // After a failure, reboot the host, because a failed fsync can leave data in the page cache that is not on disk.
     this.kill(failure !== null);
-    this.volume.repair();
-    world.clock.after(restartMs, () => this.start());
+    this.volume.resetFaults();
+    world.clock.after(restartDelayMs, () => this.start());
   }
 
   #checkFailure(process: MemberProcess, failure: string): void {
     const { name, world } = this.#options;
     world.log(`  ${name} fails: ${failure}`);
-    if (/ is damaged/.test(failure)) this.health.noteReport(failure);
+    if (/ is damaged/.test(failure)) this.health.recordCorruptionReport(failure);
     else if (/ENOSPC/.test(failure))
       world.fail('no member exits for lack of space', `${name}: ${failure}`);
-    else if (this.volume.hasFailedWrite) world.excuse('failedWrite');
-    else if (process.running === null && this.volume.hasFailedRead) world.excuse('failedRead');
+    else if (this.volume.hasFailedWrite) world.recordExemption('failedWrite');
+    else if (process.incarnations === null && this.volume.hasFailedRead)
+      world.recordExemption('failedRead');
     else world.fail('a running member exits only after a failed write', `${name}: ${failure}`);
   }
 
@@ -353,7 +354,7 @@ export class Machine {
     this.#options.world.log(`${name} receives SIGTERM`);
     process.isStopping = true;
     process.closers.add(this.#options.activeFaults.begin(name));
-    process.clock.perform(() => void process.running?.stop());
+    process.clock.perform(() => void process.incarnations?.stop());
   }
 
   kill(isPowerCut: boolean): void {
@@ -367,7 +368,7 @@ export class Machine {
     process.clock.end();
     process.frontend = null;
     for (const close of process.closers) close();
-    hosts.leave(this.address, isPowerCut);
+    hosts.removeHost(this.address, isPowerCut);
     this.volume.kill(isPowerCut);
   }
 
@@ -375,13 +376,13 @@ export class Machine {
   loseDirectory(): void {
     this.wipe();
     this.#options.world.log(`${this.name} gets an empty directory`);
-    this.ownFlags = [...this.ownFlags, '--rejoin'];
+    this.extraFlags = [...this.extraFlags, '--rejoin'];
   }
 
   wipe(): void {
     this.kill(false);
     this.volume.remove(this.volume.dataDir);
-    this.health.noteWipe();
+    this.health.recordWipe();
   }
 }
 

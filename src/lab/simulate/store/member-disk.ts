@@ -7,7 +7,7 @@ import type { Disk, DiskFile, ReadableFile } from '../../../persistence/disk.ts'
 import type { DiskObserver } from '../../../persistence/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { mountDisk } from '../../ground/disk/mounted-disk.ts';
-import type { Threads } from './background-io-faults.ts';
+import type { ThreadPoolModel } from './background-io-faults.ts';
 import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';
 
@@ -15,7 +15,7 @@ export interface Mount {
   readonly volume: Volume;
   /** The clock of the process, so that no disk operation completes after a crash. */
   readonly clock: Clock;
-  readonly threads: Threads;
+  readonly threads: ThreadPoolModel;
   readonly rng: Rng;
   /** The duration of one event loop turn. An SSTable read takes several turns. */
   readonly turnMs: () => number;

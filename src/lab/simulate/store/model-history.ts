@@ -15,12 +15,12 @@ import { commandKinds } from '../../../store/server/machine/commands.ts';
 import { leaseExpiry } from '../../../store/server/machine/lease-expiry.ts';
 import { decodeUserCommand, type UserCommand } from '../../../store/server/machine/user-command.ts';
 import { lockWriteIn } from './locks-model.ts';
-import { Model, Refused, type State } from './model.ts';
-import { type Answer, grant, tagField, usersChange, type Write } from './operations.ts';
+import { Model, RejectedError, type State } from './model.ts';
+import { grant, type RpcResponse, tagField, usersChange, type Write } from './operations.ts';
 import { SessionsModel } from './sessions-model.ts';
 import type { World } from './world.ts';
 
-export type Outcome = { readonly refusal: ApiErrorName } | { readonly answer: Answer };
+export type Outcome = { readonly refusal: ApiErrorName } | { readonly answer: RpcResponse };
 
 /** A state, and the client write that produced it, if any. */
 export interface HistoryEntry {
@@ -29,7 +29,7 @@ export interface HistoryEntry {
   readonly outcome?: Outcome;
 }
 
-interface Sent {
+interface SentWrite {
   readonly write: Write;
   readonly user: string | null;
   /** Whether the client received an error that guarantees that the write has no effect. */
@@ -37,11 +37,11 @@ interface Sent {
   isApplied: boolean;
 }
 
-export function outcomeOf(evaluate: () => Answer): Outcome {
+export function outcomeOf(evaluate: () => RpcResponse): Outcome {
   try {
     return { answer: evaluate() };
   } catch (error) {
-    if (error instanceof Refused) return { refusal: error.refusal };
+    if (error instanceof RejectedError) return { refusal: error.refusal };
     throw error;
   }
 }
@@ -56,7 +56,7 @@ export class ModelHistory {
   loggedBytes = 0;
   onExpired: (lease: bigint) => void = () => {};
   readonly #world: World;
-  readonly #sent: Sent[] = [];
+  readonly #sent: SentWrite[] = [];
   readonly #sessions = new SessionsModel();
   /** The term of each applied entry, by its index. */
   readonly #terms = new Map<number, number>();
@@ -67,27 +67,27 @@ export class ModelHistory {
   }
 
   /** The index of the newest history entry. */
-  get now(): number {
+  get lastIndex(): number {
     return this.entries.length - 1;
   }
 
   /** Registers a write that a client is about to send. Returns the tag that identifies the write in the log. */
-  expect(write: Write, user: string | null): number {
+  registerWrite(write: Write, user: string | null): number {
     return this.#sent.push({ write, user, isRefused: false, isApplied: false });
   }
 
-  noteRefused(tag: number): void {
-    (this.#sent[tag - 1] as Sent).isRefused = true;
+  recordRejected(tag: number): void {
+    (this.#sent[tag - 1] as SentWrite).isRefused = true;
   }
 
   /** Records the ID of the cluster that a member has joined, and checks that all members join the same cluster. */
-  noteCluster(cluster: string): void {
+  recordClusterId(cluster: string): void {
     this.#cluster ??= cluster;
     if (cluster !== this.#cluster) this.#world.fail('no second cluster is bootstrapped', cluster);
   }
 
   /** Applies each entry to the model when the first member applies it. */
-  follow(effects: readonly Effect<unknown>[]): void {
+  applyEffects(effects: readonly Effect<unknown>[]): void {
     for (const entry of effects.flatMap((effect) =>
       effect.kind === 'apply' ? effect.entries : [],
     )) {
@@ -101,7 +101,7 @@ export class ModelHistory {
       this.#terms.set(entry.index, entry.term);
       if (entry.kind !== 'command') continue;
       this.loggedBytes += entry.bytes;
-      const command = this.#sessions.follow(entry.command as SessionCommand<Uint8Array>);
+      const command = this.#sessions.apply(entry.command as SessionCommand<Uint8Array>);
       if (command !== null) for (const write of commandsIn(command)) this.#apply(write);
     }
   }
@@ -133,7 +133,7 @@ export class ModelHistory {
         const method = ['UserAdd', 'UserChangePassword'].find(
           (each) => accessChanges[each]?.kind === command[1],
         );
-        if (method === undefined) return this.#tagged(command.subarray(2), user);
+        if (method === undefined) return this.#findTaggedWrite(command.subarray(2), user);
         return named(usersChange(method, { user: nameRequest.decode(command, 2).name }));
       }
       case commandKinds.put:
@@ -141,15 +141,15 @@ export class ModelHistory {
       case commandKinds.txn:
       case commandKinds.compact:
       case commandKinds.leaseRevoke: {
-        const ofLock = tagField.decode(command, 1).tag === 0 && lockWriteIn(command);
-        return ofLock ? named(ofLock) : this.#tagged(command.subarray(1), user);
+        const lockWrite = tagField.decode(command, 1).tag === 0 && lockWriteIn(command);
+        return lockWrite ? named(lockWrite) : this.#findTaggedWrite(command.subarray(1), user);
       }
       default:
         return null;
     }
   }
 
-  #tagged(request: Uint8Array, user: string | undefined): readonly [string, Write] {
+  #findTaggedWrite(request: Uint8Array, user: string | undefined): readonly [string, Write] {
     const { tag } = tagField.decode(request);
     const sent = this.#sent[tag - 1];
     if (sent === undefined) throw new Error('the log contains a write that no client sent');
@@ -169,11 +169,11 @@ export class ModelHistory {
   #checkPermissions(write: Write, identity: UserCommand['identity'] | null): void {
     const { state } = this.model;
     if (!state.users.isEnabled) return;
-    if (identity === null) throw new Refused('userEmpty');
+    if (identity === null) throw new RejectedError('userEmpty');
     const { user, since } = identity;
     if (since !== null && since !== state.users.users.get(user)?.since)
-      throw new Refused('invalidToken');
-    if (!write.isPermitted(this.model, state, user)) throw new Refused('permissionDenied');
+      throw new RejectedError('invalidToken');
+    if (!write.isPermitted(this.model, state, user)) throw new RejectedError('permissionDenied');
   }
 
   /** Applies an internal command, which a member proposed without a client request. */

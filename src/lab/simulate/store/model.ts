@@ -10,7 +10,7 @@ import { type Pair, type StoreEvent, Timeline, type Write } from '../../check/st
 import { noUsers, type Users } from './users-model.ts';
 
 /** Thrown by the model when the store must reject a request. `refusal` names the expected error. */
-export class Refused extends Error {
+export class RejectedError extends Error {
   readonly refusal: ApiErrorName;
 
   constructor(refusal: ApiErrorName) {
@@ -54,14 +54,15 @@ export class Model {
   /** Returns a transaction's response and writes in a given state, without applying them. @throws RejectedError */
   evaluate(request: TxnRequest, state: State): ReturnType<typeof transact> {
     const outcome = transact(request, this.timeline, state.revision + 1);
-    for (const { requestRange, requestPut } of outcome.taken) {
-      const wanted = requestRange?.revision ?? 0;
-      if (wanted > state.revision) throw new Refused('futureRevision');
-      if (wanted > 0 && wanted < state.compactRevision) throw new Refused('compacted');
+    for (const { requestRange, requestPut } of outcome.executedOperations) {
+      const readRevision = requestRange?.revision ?? 0;
+      if (readRevision > state.revision) throw new RejectedError('futureRevision');
+      if (readRevision > 0 && readRevision < state.compactRevision)
+        throw new RejectedError('compacted');
       if (requestPut === undefined) continue;
       const { key, ignoreValue, ignoreLease } = requestPut;
       const isMissing = this.timeline.pairAt(key, state.revision) === null;
-      if (isMissing && (ignoreValue || ignoreLease)) throw new Refused('keyNotFound');
+      if (isMissing && (ignoreValue || ignoreLease)) throw new RejectedError('keyNotFound');
       this.checkLease(requestPut);
     }
     return outcome;
@@ -69,7 +70,7 @@ export class Model {
 
   /** @throws RejectedError if the put refers to a lease that does not exist */
   checkLease({ lease }: PutRequest): void {
-    if (lease !== 0n && !this.state.leases.has(lease)) throw new Refused('leaseNotFound');
+    if (lease !== 0n && !this.state.leases.has(lease)) throw new RejectedError('leaseNotFound');
   }
 
   /** Applies a transaction, and returns its response. @throws RejectedError if the store must reject it */
@@ -93,8 +94,8 @@ export class Model {
 
   /** Compacts the history. @throws RejectedError if the revision is already compacted, or in the future */
   compact(revision: number): void {
-    if (revision <= this.state.compactRevision) throw new Refused('compacted');
-    if (revision > this.state.revision) throw new Refused('futureRevision');
+    if (revision <= this.state.compactRevision) throw new RejectedError('compacted');
+    if (revision > this.state.revision) throw new RejectedError('futureRevision');
     const later = this.events.filter((event) => event.revision > revision);
     const kept = [...this.timeline.stateAt(revision), ...later];
     const pairsBytes = kept.reduce((sum, write) => sum + bytesOf(write), 0);
@@ -103,14 +104,14 @@ export class Model {
 
   /** Grants a lease. @throws RejectedError if the lease ID is in use */
   grant(id: bigint, ttl: number): void {
-    if (this.state.leases.has(id)) throw new Refused('leaseExists');
+    if (this.state.leases.has(id)) throw new RejectedError('leaseExists');
     this.state = { ...this.state, leases: new Map(this.state.leases).set(id, ttl) };
   }
 
   /** Revokes a lease, and deletes its keys. @throws RejectedError if the lease does not exist */
   revoke(id: bigint): void {
     const leases = new Map(this.state.leases);
-    if (!leases.delete(id)) throw new Refused('leaseNotFound');
+    if (!leases.delete(id)) throw new RejectedError('leaseNotFound');
     this.#commit(this.keysOf(id, this.state).map((key) => ({ key, value: null })));
     this.state = { ...this.state, leases };
   }
@@ -119,9 +120,9 @@ export class Model {
   expire(term: number, ids: readonly bigint[]): readonly bigint[] {
     if (term < this.state.leaseTerm) return [];
     this.state = { ...this.state, leaseTerm: term };
-    const ending = ids.filter((id) => this.state.leases.has(id));
-    for (const id of ending) this.revoke(id);
-    return ending;
+    const expired = ids.filter((id) => this.state.leases.has(id));
+    for (const id of expired) this.revoke(id);
+    return expired;
   }
 
   /** The keys attached to a lease, sorted. */
@@ -141,15 +142,15 @@ export const operationsIn = ({ success, failure }: TxnRequest): RequestOp[] =>
   );
 
 /** The validation errors of a request, which do not depend on the state. */
-export function faultsOf(request: TxnRequest): ApiErrorName[] {
-  const faults = operationsIn(request).flatMap((operation): ApiErrorName[] => {
+export function validationErrorsOf(request: TxnRequest): ApiErrorName[] {
+  const errors = operationsIn(request).flatMap((operation): ApiErrorName[] => {
     const { requestRange, requestPut: put, requestDeleteRange } = operation;
     if ((requestRange ?? put ?? requestDeleteRange)?.key === '') return ['keyNotProvided'];
     if (put?.ignoreValue && put.value !== '') return ['valueProvided'];
     return put?.ignoreLease && put.lease !== 0n ? ['leaseProvided'] : [];
   });
   const hasDuplicateWrite = writesTwice(request.success) || writesTwice(request.failure);
-  return hasDuplicateWrite ? [...faults, 'duplicateKey'] : faults;
+  return hasDuplicateWrite ? [...errors, 'duplicateKey'] : errors;
 }
 
 /**

@@ -10,8 +10,8 @@ import type { Cluster } from './cluster.ts';
 import type { LeaseCalls } from './lease-calls.ts';
 import { type Machine, peerUrlOf } from './machine.ts';
 import {
-  aftermathMs,
   failoverMs,
+  gracePeriodMs,
   linkName,
   type Network,
   relaySetupMs,
@@ -19,7 +19,7 @@ import {
   transferMs,
 } from './network.ts';
 import { put } from './operations.ts';
-import { plainCall } from './other-calls.ts';
+import { uncheckedCall } from './other-calls.ts';
 import { Rng } from './rng.ts';
 import { SteadyClients } from './steady-clients.ts';
 
@@ -53,13 +53,13 @@ export class NetworkLivenessTest {
     const { world, plan } = this.#context;
     await this.#restart();
     world.log('the liveness test begins');
-    await this.#missValues();
+    await this.#testFollowerCatchUp();
     if (
       !this.#cluster.machines.includes(this.#cluster.spare) &&
       !plan.steps.some(({ kind }) => kind === 'addMember')
     )
-      await this.#changeMembers();
-    await this.#loseLeader();
+      await this.#testMembershipChanges();
+    await this.#testFailover();
     if (plan.initialMembers === 5) world.reach('five members pass the trial');
     if (plan.network.electionMs > 0) world.reach('members with timer flags pass the trial');
   }
@@ -74,11 +74,11 @@ export class NetworkLivenessTest {
     world.log('all members restart for the liveness test');
     for (const machine of machines) machine.kill(false);
     for (const machine of new Set([...machines, spare]))
-      machine.ownFlags = [...machine.ownFlags, '--snapshot-count=100000'];
-    this.#cluster.heal();
+      machine.extraFlags = [...machine.extraFlags, '--snapshot-count=100000'];
+    this.#cluster.endAllFaults();
     const started = world.when(() => machines.every(isServing));
-    await world.within('the start', 2 * aftermathMs(this.#network), started);
-    await world.sleep(aftermathMs(this.#network));
+    await world.within('the start', 2 * gracePeriodMs(this.#network), started);
+    await world.sleep(gracePeriodMs(this.#network));
   }
 
   /** Runs `task` while clients use these members. `loadMs` is extra time for requests queued behind large values. */
@@ -98,7 +98,7 @@ export class NetworkLivenessTest {
   }
 
   /** Stops a follower, writes large values, and checks that the follower catches up after its restart. */
-  async #missValues(): Promise<void> {
+  async #testFollowerCatchUp(): Promise<void> {
     const { world, modelHistory, plan } = this.#context;
     const { machines, leader } = this.#cluster;
     const follower = this.#rng.pick(machines.filter((machine) => machine !== leader));
@@ -107,9 +107,9 @@ export class NetworkLivenessTest {
     follower.kill(false);
     // Allow for two transfers of each value: one to the leader, and one from the leader to the followers.
     const links = others.map(({ name }) => linkName(name, leader?.name ?? name));
-    const aroundMs = Math.max(...links.map((link) => relaySetupMs(this.#network, link)));
-    if (aroundMs > 0) world.excuse('newDetour');
-    const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes) + aroundMs;
+    const relayMs = Math.max(...links.map((link) => relaySetupMs(this.#network, link)));
+    if (relayMs > 0) world.recordExemption('newDetour');
+    const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes) + relayMs;
     // Double the allowance, because a small put may wait for one large value, and then be batched with the next.
     await this.#withClients(others, 2 * loadMs, async (clients) => {
       for (let count = 0; count < missedValues; count++) {
@@ -148,17 +148,19 @@ export class NetworkLivenessTest {
     const parts = Math.ceil(bytes / (snapshotChunkBytes ?? bytes));
     const network = this.#network;
     return (
-      aftermathMs(network) + transferMs(network, bytes) + (parts * responseLimitMs(network)) / 2
+      gracePeriodMs(network) + transferMs(network, bytes) + (parts * responseLimitMs(network)) / 2
     );
   }
 
   /** Adds a learner, promotes it, stops it and removes it, checking that each change finishes in time. */
-  async #changeMembers(): Promise<void> {
+  async #testMembershipChanges(): Promise<void> {
     const { machines, spare } = this.#cluster;
     await this.#withClients([...machines], 0, async (clients) => {
       const change = (method: string, request: Uint8Array): Promise<unknown> => {
         const at = this.#rng.pick(clients);
-        const call = at.root.call(plainCall(`Cluster/${method}`, request, api.memberListResponse));
+        const call = at.root.call(
+          uncheckedCall(`Cluster/${method}`, request, api.memberListResponse),
+        );
         // Allow for three commits: the member list update, and the two steps of joint consensus.
         return at.expectSuccess(method, 2 * responseLimitMs(this.#network), call);
       };
@@ -180,7 +182,7 @@ export class NetworkLivenessTest {
   }
 
   /** Isolates the leader, and checks that a retried put on another member succeeds within the failover time limit. */
-  async #loseLeader(): Promise<void> {
+  async #testFailover(): Promise<void> {
     const { world } = this.#context;
     const { machines, leader } = this.#cluster;
     if (leader === null) return world.fail('the cluster makes progress', 'there is no leader');
@@ -190,7 +192,7 @@ export class NetworkLivenessTest {
       const request = put(putRequest.create({ key: other.name }));
       while ((await clients.root.write(request)).error) await world.sleep(10);
     };
-    const reconnect = this.#cluster.cutOff(leader);
+    const reconnect = this.#cluster.isolate(leader);
     await world.within('a failover', failoverMs(this.#network), write());
     reconnect();
     await clients.stop();

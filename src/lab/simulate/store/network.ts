@@ -24,18 +24,20 @@ export const perfectNetwork: Network = { links: new Map(), electionMs: 0 };
 export const linkName = (one: string, other: string): string => [one, other].sort().join('-');
 
 /** Generates one of three topologies: identical links, one remote member, or different properties for each link. */
-export function drawNetwork(rng: Rng, names: readonly string[]): Network {
-  const drawLink = (): Link => ({
+export function generateNetwork(rng: Rng, names: readonly string[]): Network {
+  const generateLink = (): Link => ({
     roundTripMs: rng.pick([0, 0, 30, 100, 280, 600]),
     bitsPerSecond: 1e6 * rng.pick([1, 1, 4, 20, 100, 1000]),
     loss: rng.pick([0, 0, 0, 0.005, 0.02]),
   });
-  const [shape, remote, usual] = [rng.below(3), rng.pick(names.slice(0, -1)), drawLink()];
+  const [shape, remote, commonLink] = [rng.below(3), rng.pick(names.slice(0, -1)), generateLink()];
   const pairs = names
     .flatMap((one, at) => names.slice(at + 1).map((other) => [one, other] as const))
     .filter((pair) => shape !== 1 || pair.includes(remote));
   return {
-    links: new Map(pairs.map((pair) => [linkName(...pair), shape === 2 ? drawLink() : usual])),
+    links: new Map(
+      pairs.map((pair) => [linkName(...pair), shape === 2 ? generateLink() : commonLink]),
+    ),
     electionMs: rng.pick([0, 0, 0, 0, 1000, 5000]),
   };
 }
@@ -46,7 +48,7 @@ export const timerFlags = ({ electionMs }: Network): string[] =>
     : [`--heartbeat-interval=${electionMs / 10}`, `--election-timeout=${electionMs}`];
 
 /** Describes a network, with a line for each kind of link, and one for the timers. */
-export function describe(network: Network): string[] {
+export function describeNetwork(network: Network): string[] {
   const names = new Map<string, string[]>();
   for (const [name, { roundTripMs, bitsPerSecond, loss }] of network.links) {
     const kind = `${roundTripMs} ms round-trip time, ${bitsPerSecond / 1e6} Mbit/s, ${100 * loss}% packet loss`;
@@ -57,7 +59,7 @@ export function describe(network: Network): string[] {
 }
 
 /** The maximum of `measure` over all links. */
-export const worst = ({ links }: Network, measure: (link: Link) => number): number =>
+export const maxOverLinks = ({ links }: Network, measure: (link: Link) => number): number =>
   Math.max(...[perfectLink, ...links.values()].map(measure));
 
 /**
@@ -67,19 +69,19 @@ export const worst = ({ links }: Network, measure: (link: Link) => number): numb
  */
 export const responseLimitMs = (network: Network): number =>
   300 +
-  worst(network, (link) => 5 * link.roundTripMs + 10 * sendingMs(link, packetBytes)) +
-  worst(network, (link) => (link.loss > 0 ? 3 * retransmissionMs(link) : 0));
+  maxOverLinks(network, (link) => 5 * link.roundTripMs + 10 * sendingMs(link, packetBytes)) +
+  maxOverLinks(network, (link) => (link.loss > 0 ? 3 * retransmissionMs(link) : 0));
 
 /** The time limit for sending this many bytes over one link, without the round trips. */
 export const transferMs = (network: Network, bytes: number): number =>
-  worst(network, (link) => sendingMs(link, 1.2 * bytes));
+  maxOverLinks(network, (link) => sendingMs(link, 1.2 * bytes));
 
 /** Whether members may decide to relay around this link, after a lost packet or a slow transfer of a large value. */
-const mayBeAvoided = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
+const mayBeBypassed = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
 
 /** The time that a new relay route around the named link needs before it carries large messages. */
 export const relaySetupMs = ({ links }: Network, name: string): number =>
-  mayBeAvoided(links.get(name) ?? perfectLink) ? timeoutsToConnect * slowLinkTimeoutMs : 0;
+  mayBeBypassed(links.get(name) ?? perfectLink) ? timeoutsToConnect * slowLinkTimeoutMs : 0;
 
 /**
  * The time limit for the first write after the leader is lost. As in etcd, members wait for up to two election
@@ -95,5 +97,5 @@ export const outageMs = (network: Network): number =>
   3 * responseLimitMs(network);
 
 /** How long after a fault has ended it may still break connections and cause elections. */
-export const aftermathMs = (network: Network): number =>
+export const gracePeriodMs = (network: Network): number =>
   silenceMs + maxRetryMs + failoverMs(network);

@@ -6,15 +6,21 @@ import * as auth from '../../../store/api/auth.ts';
 import type { ApiErrorName } from '../../../store/api/errors.ts';
 import * as kv from '../../../store/api/kv.ts';
 import { leaseGrantRequest, leaseGrantResponse, leaseRequest } from '../../../store/api/lease.ts';
-import { faultsOf, type Model, operationsIn, Refused, type State } from './model.ts';
-import { changeUsers, isAllowed, isRoot, type Need, type UsersChange } from './users-model.ts';
+import {
+  type Model,
+  operationsIn,
+  RejectedError,
+  type State,
+  validationErrorsOf,
+} from './model.ts';
+import { changeUsers, isAllowed, isRoot, type KeyAccess, type UsersChange } from './users-model.ts';
 import { show } from './world.ts';
 
-export interface Answer {
+export interface RpcResponse {
   readonly header?: kv.ResponseHeader | undefined;
 }
 
-export interface Operation<Response extends Answer = Answer> {
+export interface Operation<Response extends RpcResponse = RpcResponse> {
   /** The method's name, without the package `etcdserverpb`. */
   readonly method: string;
   readonly request: Uint8Array;
@@ -33,13 +39,13 @@ export interface Operation<Response extends Answer = Answer> {
   isPermitted(model: Model, state: State, user: string): boolean;
 }
 
-export interface Read<Response extends Answer = Answer> extends Operation<Response> {
+export interface Read<Response extends RpcResponse = RpcResponse> extends Operation<Response> {
   readonly isSerializable: boolean;
   /** Returns the expected response in the given model state. @throws RejectedError if an error is expected */
-  answer(model: Model, state: State): Partial<Response>;
+  expectedResponse(model: Model, state: State): Partial<Response>;
 }
 
-export interface Write<Response extends Answer = Answer> extends Operation<Response> {
+export interface Write<Response extends RpcResponse = RpcResponse> extends Operation<Response> {
   /** Whether the write is rejected when the database exceeds its quota. */
   readonly takesSpace?: boolean;
   /**
@@ -60,13 +66,13 @@ export interface Write<Response extends Answer = Answer> extends Operation<Respo
  */
 export const tagField: MessageType<{ readonly tag: number }> = new MessageType({ tag: int(999) });
 
-const byRoot: Operation['isPermitted'] = (_, state, user) => isRoot(state.users, user);
+const requiresRoot: Operation['isPermitted'] = (_, state, user) => isRoot(state.users, user);
 
-const keysOfLease = (model: Model, state: State, id: bigint, isWrite: boolean): Need[] =>
+const keysOfLease = (model: Model, state: State, id: bigint, isWrite: boolean): KeyAccess[] =>
   id === 0n ? [] : model.keysOf(id, state).map((key) => ({ key, rangeEnd: '', isWrite }));
 
 /** Requires permission to read or write all keys of a lease. */
-export const byLease =
+export const requiresLeaseAccess =
   (id: bigint, isWrite: boolean): Operation['isPermitted'] =>
   (model, state, user) =>
     keysOfLease(model, state, id, isWrite).every((need) => isAllowed(state.users, user, need));
@@ -81,7 +87,7 @@ const comparisonsIn = ({ compare, success, failure }: kv.TxnRequest): kv.Compare
 /** Returns the validation errors and the permission check of a KV request, given as the equivalent transaction. */
 function asTransaction(request: kv.TxnRequest): Pick<Operation, 'faults' | 'isPermitted'> {
   const isPermitted: Operation['isPermitted'] = (model, state, user) => {
-    const needs = comparisonsIn(request).map((keys): Need => ({ ...keys, isWrite: false }));
+    const needs = comparisonsIn(request).map((keys): KeyAccess => ({ ...keys, isWrite: false }));
     for (const { requestRange, requestPut, requestDeleteRange } of operationsIn(request)) {
       const written = requestPut ? { ...requestPut, rangeEnd: '' } : requestDeleteRange;
       const read = written?.prevKv ? written : requestRange;
@@ -91,10 +97,10 @@ function asTransaction(request: kv.TxnRequest): Pick<Operation, 'faults' | 'isPe
     }
     return needs.every((need) => isAllowed(state.users, user, need));
   };
-  return { faults: faultsOf(request), isPermitted };
+  return { faults: validationErrorsOf(request), isPermitted };
 }
 
-const alone = (operation: Partial<kv.RequestOp>): kv.TxnRequest =>
+const singleOpTxn = (operation: Partial<kv.RequestOp>): kv.TxnRequest =>
   kv.txnRequest.create({ success: [kv.requestOp.create(operation)] });
 
 function callOf<Request extends object>(
@@ -106,13 +112,13 @@ function callOf<Request extends object>(
 }
 
 export function range(requestRange: kv.RangeRequest): Read<kv.RangeResponse> {
-  const request = alone({ requestRange });
+  const request = singleOpTxn({ requestRange });
   return {
     ...callOf('KV/Range', kv.rangeRequest, requestRange),
     ...asTransaction(request),
     response: kv.rangeResponse,
     isSerializable: requestRange.serializable,
-    answer: (model, state) =>
+    expectedResponse: (model, state) =>
       model.evaluate(request, state).response.responses[0]?.responseRange ?? {},
   };
 }
@@ -125,12 +131,12 @@ export function readInTransaction(request: kv.TxnRequest): Read<kv.TxnResponse> 
     response: kv.txnResponse,
     isSerializable:
       operations.length > 0 && operations.every(({ requestRange }) => requestRange?.serializable),
-    answer: (model, state) => model.evaluate(request, state).response,
+    expectedResponse: (model, state) => model.evaluate(request, state).response,
   };
 }
 
 export function put(requestPut: kv.PutRequest): Write<kv.PutResponse> {
-  const request = alone({ requestPut });
+  const request = singleOpTxn({ requestPut });
   return {
     ...callOf('KV/Put', kv.putRequest, requestPut),
     ...asTransaction(request),
@@ -146,7 +152,7 @@ export function put(requestPut: kv.PutRequest): Write<kv.PutResponse> {
 }
 
 export function deletion(requestDeleteRange: kv.DeleteRangeRequest): Write<kv.DeleteRangeResponse> {
-  const request = alone({ requestDeleteRange });
+  const request = singleOpTxn({ requestDeleteRange });
   return {
     ...callOf('KV/DeleteRange', kv.deleteRangeRequest, requestDeleteRange),
     ...asTransaction(request),
@@ -169,7 +175,7 @@ export const transaction = (request: kv.TxnRequest): Write<kv.TxnResponse> => ({
 export const compaction = (revision: number, physical: boolean): Write => ({
   ...callOf('KV/Compact', kv.compactionRequest, { revision, physical }),
   response: kv.headerResponse,
-  isPermitted: byRoot,
+  isPermitted: requiresRoot,
   apply(model) {
     model.compact(revision);
     return {};
@@ -177,7 +183,10 @@ export const compaction = (revision: number, physical: boolean): Write => ({
 });
 
 /** A LeaseGrant RPC. If `id` is 0, the member chooses the lease ID. */
-export const grant = (id: bigint, ttl: number): Write<Answer & { ID: bigint; TTL: number }> => ({
+export const grant = (
+  id: bigint,
+  ttl: number,
+): Write<RpcResponse & { ID: bigint; TTL: number }> => ({
   ...callOf('Lease/LeaseGrant', leaseGrantRequest, { ID: id, TTL: ttl }),
   response: leaseGrantResponse,
   takesSpace: true,
@@ -194,7 +203,7 @@ export const revocation = (id: bigint): Write => ({
   ...callOf('Lease/LeaseRevoke', leaseRequest, { ID: id }),
   response: kv.headerResponse,
   revokes: id,
-  isPermitted: byLease(id, true),
+  isPermitted: requiresLeaseAccess(id, true),
   apply(model) {
     model.revoke(id);
     return {};
@@ -232,10 +241,10 @@ export function usersChange(method: string, fields: Partial<UsersChange>): Write
     text: `Auth/${method} ${show(fields)}`,
     response: kv.headerResponse,
     ...(hasPassword && { name: `${method} ${change.user}` }),
-    isPermitted: byRoot,
+    isPermitted: requiresRoot,
     apply(model) {
       const users = changeUsers(model.state.users, change);
-      if (typeof users === 'string') throw new Refused(users);
+      if (typeof users === 'string') throw new RejectedError(users);
       model.state = { ...model.state, users };
       return {};
     },
@@ -248,6 +257,9 @@ export const authStatus: Read<auth.AuthStatusResponse> = {
   text: 'Auth/AuthStatus',
   response: auth.authStatusResponse,
   isSerializable: false,
-  isPermitted: byRoot,
-  answer: (_, { users }) => ({ enabled: users.isEnabled, authRevision: BigInt(users.revision) }),
+  isPermitted: requiresRoot,
+  expectedResponse: (_, { users }) => ({
+    enabled: users.isEnabled,
+    authRevision: BigInt(users.revision),
+  }),
 };

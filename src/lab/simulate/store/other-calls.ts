@@ -5,18 +5,18 @@ import * as kv from '../../../store/api/kv.ts';
 import * as api from '../../../store/api/maintenance.ts';
 import type { Client, Reply } from './client.ts';
 import { type State, sizeOf } from './model.ts';
-import { type Answer, type Operation, password, type Read, range } from './operations.ts';
+import { type Operation, password, type Read, type RpcResponse, range } from './operations.ts';
 
 /** A call that the model does not check. */
-export const plainCall = <Response extends Answer>(
+export const uncheckedCall = <Response extends RpcResponse>(
   method: string,
   request: Uint8Array,
   response: Operation<Response>['response'],
 ): Operation<Response> => ({ method, request, text: method, response, isPermitted: () => true });
 
 /** Requests the member's status, and checks its database size against the model. */
-export async function askStatus(client: Client): Promise<api.StatusResponse | undefined> {
-  const operation = plainCall('Maintenance/Status', new Uint8Array(0), api.statusResponse);
+export async function checkStatus(client: Client): Promise<api.StatusResponse | undefined> {
+  const operation = uncheckedCall('Maintenance/Status', new Uint8Array(0), api.statusResponse);
   const { machine } = client.connection.frontend;
   const { answer } = await client.call(operation, ({ reply: { answer }, local, hasWaited }) => {
     if (answer === undefined) return;
@@ -25,7 +25,7 @@ export async function askStatus(client: Client): Promise<api.StatusResponse | un
     if (sizes.includes(answer.dbSize)) return;
     // While a large command is being applied, the size already includes some of its puts.
     if (hasWaited || machine.keyspace.isChanging || machine.keyspace.deferred.isPostponed)
-      return void client.context.world.excuse('unmeasured');
+      return void client.context.world.recordExemption('unmeasured');
     const detail = `${client.name} received a database size of ${answer.dbSize} bytes at revision ${answer.header?.revision}, but the model has ${sizes.join(' or ')}`;
     client.context.world.fail('the database size matches the model', detail);
   });
@@ -33,19 +33,19 @@ export async function askStatus(client: Client): Promise<api.StatusResponse | un
 }
 
 /** Checks that the hash of the latest state belongs to the revision in the response header. */
-export async function askHash(client: Client, method: 'Hash' | 'HashKV'): Promise<void> {
-  const ask = (method: string, revision: number) =>
+export async function checkHash(client: Client, method: 'Hash' | 'HashKV'): Promise<void> {
+  const requestHash = (method: string, revision: number) =>
     client.call(
-      plainCall(
+      uncheckedCall(
         `Maintenance/${method}`,
         api.hashKvRequest.encode({ revision }),
         api.hashKvResponse,
       ),
     );
-  const { answer } = await ask(method, 0);
+  const { answer } = await requestHash(method, 0);
   const revision = answer?.header?.revision ?? 0;
   if (answer === undefined || !client.connection.isOpen) return;
-  const { answer: again } = await ask('HashKV', revision);
+  const { answer: again } = await requestHash('HashKV', revision);
   if (again === undefined || again.hash === answer.hash) return;
   const detail = `${client.name} received revision ${revision} with the hash of a different revision`;
   client.context.world.fail('each response header has the correct revision', detail);
@@ -53,7 +53,7 @@ export async function askHash(client: Client, method: 'Hash' | 'HashKV'): Promis
 
 /** Whether the cluster has no active alarm of the given type. Type 0 matches all alarms. */
 export async function hasNoAlarm(client: Client, alarm = 0): Promise<boolean> {
-  const listing = plainCall(
+  const listing = uncheckedCall(
     'Maintenance/Alarm',
     api.alarmRequest.encode({ alarm }),
     api.alarmResponse,
@@ -67,15 +67,15 @@ export function addMember(
   isLearner: boolean,
 ): Promise<Reply<unknown>> {
   const request = api.memberAddRequest.encode({ peerURLs: [peerUrl], isLearner });
-  return client.call(plainCall('Cluster/MemberAdd', request, api.memberAddResponse));
+  return client.call(uncheckedCall('Cluster/MemberAdd', request, api.memberAddResponse));
 }
 
 /** Disarms the NOSPACE alarm, if it is active. */
-export function disarm(client: Client): Promise<Reply<unknown>> {
+export function disarmNoSpace(client: Client): Promise<Reply<unknown>> {
   const memberID = client.connection.frontend.member.id;
   // In etcd's API, action 2 is DEACTIVATE, and alarm 1 is NOSPACE.
   const request = api.alarmRequest.encode({ action: 2, alarm: 1, memberID });
-  const operation = plainCall('Maintenance/Alarm', request, api.alarmResponse);
+  const operation = uncheckedCall('Maintenance/Alarm', request, api.alarmResponse);
   return client.call(operation, ({ reply: { answer }, since }) => {
     if (answer) client.checkHeader(operation, answer, since);
   });
@@ -101,7 +101,7 @@ export function streamedRange(request: kv.RangeRequest): Read<kv.RangeResponse> 
 /** Authenticates as the given user. Resolves to the auth token, or to undefined if authentication fails. */
 export async function logIn(client: Client, name: string): Promise<string | undefined> {
   const request = authenticateRequest.encode({ name, password });
-  const operation = plainCall('Auth/Authenticate', request, authenticateResponse);
+  const operation = uncheckedCall('Auth/Authenticate', request, authenticateResponse);
   const { answer } = await client.call(operation, ({ reply, local }) => {
     if (reply.answer === undefined) return;
     client.context.world.reach('a user logs in');

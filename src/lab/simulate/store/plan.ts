@@ -3,12 +3,18 @@
  * shrinker can remove steps without greatly changing what the others do.
  */
 
-import { ownLevel } from '../../../store/server/config/version.ts';
+import { maxSupportedLevel } from '../../../store/server/config/version.ts';
 import type { ThresholdName } from '../../../store/tuning/thresholds.ts';
-import { drawNetwork, type Network, perfectNetwork, timerFlags, worst } from './network.ts';
+import {
+  generateNetwork,
+  maxOverLinks,
+  type Network,
+  perfectNetwork,
+  timerFlags,
+} from './network.ts';
 import { Rng } from './rng.ts';
-import { alwaysDrawn, type DrawnThresholds, drawThresholds } from './thresholds.ts';
-import { drawTransientFault, type TransientFault } from './transient-faults.ts';
+import { alwaysRandomized, generateThresholds, type RandomThresholds } from './thresholds.ts';
+import { generateTransientFault, type TransientFault } from './transient-faults.ts';
 
 /** The kinds of steps, with their relative frequencies in runs that enable them. */
 const weights = {
@@ -89,7 +95,7 @@ export interface Plan {
    */
   readonly firstLevel: number;
   /** The internal limits, such as cache and batch sizes, of each initial member and of one member that may be added. */
-  readonly thresholds: readonly DrawnThresholds[];
+  readonly thresholds: readonly RandomThresholds[];
   /** The flags that all members get. */
   readonly flags: readonly string[];
   readonly quotaBytes: number;
@@ -132,10 +138,10 @@ export interface Selection {
 }
 
 /** Whether this is a slow-network run. That stays true even if shrinking has removed all slow links. */
-export const hasNetwork = ({ largeValueBytes }: Plan): boolean => largeValueBytes > 0;
+export const hasSlowNetwork = ({ largeValueBytes }: Plan): boolean => largeValueBytes > 0;
 
 /** The name of the member at a position. */
-export const nameOf = (at: number): string => `n${at + 1}`;
+export const memberNameAt = (at: number): string => `n${at + 1}`;
 
 /** Every Nth seed simulates a slow network. Such runs take longer, and cover fewer rare code paths. */
 const networkEvery = 5;
@@ -150,14 +156,14 @@ const smallDisksEvery = 4;
 const spaceModeEvery = 17;
 
 /** The smallest fully supported disk size, as a multiple of `leastFileBytes`. With the default, that is 256 MiB. */
-export const promisedFiles = 4096;
+export const minSupportedDiskFiles = 4096;
 
 /** The smallest fully supported disk size, scaled down so that a simulation can fill the disk quickly. */
-const promisedBytes = promisedFiles * 1000;
+const minSupportedDiskBytes = minSupportedDiskFiles * 1000;
 
 /** Chooses a minimum file size and reserved space that relate to the scaled-down disk as the defaults do to 256 MiB. */
-function drawScale(rng: Rng): DrawnThresholds {
-  const leastFileBytes = rng.between(500, promisedBytes / promisedFiles);
+function generateScaledThresholds(rng: Rng): RandomThresholds {
+  const leastFileBytes = rng.between(500, minSupportedDiskBytes / minSupportedDiskFiles);
   return { leastFileBytes, reserveBytes: 1024 * leastFileBytes };
 }
 
@@ -168,20 +174,22 @@ export function drawPlan(seed: number): Plan {
     seed % corruptionEvery === 0
       ? rng.pick(['any', 'any', 'inTurn', 'inTurn', 'same', 'majority'] as const)
       : 'none';
-  const heals = victims !== 'none' && victims !== 'majority';
+  const expectsRepairs = victims !== 'none' && victims !== 'majority';
   const initialMembers = rng.pick(
-    isSlow ? [3, 3, 5] : heals ? [3, 3, 3, 3, 3, 5] : [1, 1, 2, 3, 3, 3],
+    isSlow ? [3, 3, 5] : expectsRepairs ? [3, 3, 3, 3, 3, 5] : [1, 1, 2, 3, 3, 3],
   );
-  const names = Array.from({ length: initialMembers + 1 }, (_, at) => nameOf(at));
-  const network = isSlow ? drawNetwork(rng, names) : perfectNetwork;
+  const names = Array.from({ length: initialMembers + 1 }, (_, at) => memberNameAt(at));
+  const network = isSlow ? generateNetwork(rng, names) : perfectNetwork;
   // Steps are spaced further apart on high-latency links.
-  const pace = 1 + worst(network, ({ roundTripMs }) => roundTripMs) / 200;
+  const pace = 1 + maxOverLinks(network, ({ roundTripMs }) => roundTripMs) / 200;
   const hasSmallDisks = !isSlow && seed % smallDisksEvery === 0;
-  const isPromised = hasSmallDisks && rng.chance(0.5);
+  const isSupportedSize = hasSmallDisks && rng.chance(0.5);
   const quotaBytes =
     !isSlow && !hasSmallDisks && rng.chance(0.25) ? rng.between(5000, 300_000) : 2 ** 31;
-  const drawnRequestBytes = !isSlow && rng.chance(0.2) ? 3000 : 1_500_000;
-  const maxRequestBytes = isPromised ? Math.floor(promisedBytes / 170) : drawnRequestBytes;
+  const randomRequestBytes = !isSlow && rng.chance(0.2) ? 3000 : 1_500_000;
+  const maxRequestBytes = isSupportedSize
+    ? Math.floor(minSupportedDiskBytes / 170)
+    : randomRequestBytes;
   const comparesHashes = rng.chance(0.4);
   const hasUsers = rng.chance(0.2);
   // Delay an initial member only in runs without corruption, because both faults together could cost the quorum.
@@ -189,22 +197,22 @@ export function drawPlan(seed: number): Plan {
   const largeValueBytes = isSlow ? rng.pick([100_000, 300_000, 900_000]) : 0;
   // Sometimes limit the log to one large value, so that a follower that misses several needs a snapshot.
   const shortLog = isSlow && rng.chance(0.5) ? { logBytes: largeValueBytes } : {};
-  const ownSeed = rng.seed();
-  const thresholds = drawThresholds(rng, initialMembers + 1, {
+  const planSeed = rng.seed();
+  const thresholds = generateThresholds(rng, initialMembers + 1, {
     hasNetwork: isSlow,
     hasSmallDisks,
-  }).map((own) => ({
-    ...own,
+  }).map((memberThresholds) => ({
+    ...memberThresholds,
     ...shortLog,
-    ...(isPromised && drawScale(rng)),
-    ...(victims !== 'none' && drawQuickScrub(rng)),
+    ...(isSupportedSize && generateScaledThresholds(rng)),
+    ...(victims !== 'none' && generateQuickScrub(rng)),
   }));
   return {
-    seed: ownSeed,
+    seed: planSeed,
     initialMembers,
-    firstLevel: isLate ? rng.pick([0, rng.below(ownLevel)]) : ownLevel,
+    firstLevel: isLate ? rng.pick([0, rng.below(maxSupportedLevel)]) : maxSupportedLevel,
     thresholds,
-    capacities: hasSmallDisks ? drawCapacities(rng, initialMembers + 1, isPromised) : null,
+    capacities: hasSmallDisks ? generateCapacities(rng, initialMembers + 1, isSupportedSize) : null,
     flags: [
       `--quota-backend-bytes=${quotaBytes}`,
       `--max-request-bytes=${maxRequestBytes}`,
@@ -230,7 +238,7 @@ export function drawPlan(seed: number): Plan {
     largeValueBytes,
     diskMs: rng.pick([0, 0.5, 3]),
     spreadMs: rng.pick([10, 10, 10, 3000]),
-    steps: drawSteps(rng, {
+    steps: generateSteps(rng, {
       hasUsers,
       needsMember: comparesHashes && initialMembers === 1,
       floods: hasSmallDisks ? 2 : 0,
@@ -240,8 +248,8 @@ export function drawPlan(seed: number): Plan {
     transientFaults:
       quotaBytes < 2 ** 31
         ? []
-        : rng.some(rng.pick(hasSmallDisks ? [0, 0, 1] : [0, 1, 1, 2]), () =>
-            drawTransientFault(rng),
+        : rng.times(rng.pick(hasSmallDisks ? [0, 0, 1] : [0, 1, 1, 2]), () =>
+            generateTransientFault(rng),
           ),
     sizeCheckedWrites: isSlow ? 0 : rng.pick([0, 0, 8]),
     strandsWatches: initialMembers >= 3 && !isSlow && rng.chance(0.25),
@@ -249,17 +257,19 @@ export function drawPlan(seed: number): Plan {
 }
 
 /** Chooses the capacity of each member's disk. In half of all runs, the capacities are equal. */
-function drawCapacities(rng: Rng, count: number, isPromised: boolean): number[] {
-  const draw = (): number =>
-    isPromised ? rng.between(promisedBytes, 1.3 * promisedBytes) : rng.between(150_000, 1_000_000);
-  return rng.chance(0.5) ? rng.some(count, draw) : Array(count).fill(draw());
+function generateCapacities(rng: Rng, count: number, isSupportedSize: boolean): number[] {
+  const randomCapacity = (): number =>
+    isSupportedSize
+      ? rng.between(minSupportedDiskBytes, 1.3 * minSupportedDiskBytes)
+      : rng.between(150_000, 1_000_000);
+  return rng.chance(0.5) ? rng.times(count, randomCapacity) : Array(count).fill(randomCapacity());
 }
 
 /**
  * Chooses settings for frequent, fast scrubs (checksum scans). If a corruption hits only unused bytes, the run must
  * wait for two clean scrubs before it treats the member as intact.
  */
-const drawQuickScrub = (rng: Rng): DrawnThresholds => ({
+const generateQuickScrub = (rng: Rng): RandomThresholds => ({
   scrubPauseMs: rng.between(300, 3000),
   scrubBytesPerSecond: rng.between(2_000_000, 10_000_000),
 });
@@ -274,7 +284,7 @@ interface StepsOptions extends Record<'hasUsers' | 'needsMember', boolean> {
  * Generates the steps of a run. Each run omits some kinds of steps and favours others, as in swarm testing (Groce et
  * al., 2012).
  */
-function drawSteps(
+function generateSteps(
   rng: Rng,
   { hasUsers, needsMember, corruptions, floods }: StepsOptions,
 ): readonly Step[] {
@@ -282,27 +292,28 @@ function drawSteps(
   const weightedKinds = Object.entries(weights)
     .filter(([kind]) => isAllowed(kind))
     .flatMap(([kind, weight]) =>
-      rng.some(Math.round(10 * weight * rng.pick([0, 1, 1, 1, 1, 4])), () => kind as StepKind),
+      rng.times(Math.round(10 * weight * rng.pick([0, 1, 1, 1, 1, 4])), () => kind as StepKind),
     );
-  const longestGapMs = rng.pick([20, 100, 200]);
+  const maxGapMs = rng.pick([20, 100, 200]);
   const fixed = new Map<number, StepKind>();
   if (rng.chance(0.5)) fixed.set(0, 'grantLong');
   if (hasUsers) fixed.set(10, 'setUpUsers');
   if (needsMember) fixed.set(30, 'addMember');
   const length = rng.pick([60, 100, 200]);
   const scatter = (kind: StepKind, count: number): void => {
-    for (const at of rng.some(count, () => rng.below(length))) fixed.set(at, fixed.get(at) ?? kind);
+    for (const at of rng.times(count, () => rng.below(length)))
+      fixed.set(at, fixed.get(at) ?? kind);
   };
   scatter('corrupt', corruptions);
   scatter('flood', floods);
   let atMs = 0;
   const steps = Array.from({ length }, (_, at) => {
     // Give some steps the same time as the previous one, so that their requests are batched together.
-    if (rng.chance(0.6)) atMs += rng.between(1, longestGapMs);
+    if (rng.chance(0.6)) atMs += rng.between(1, maxGapMs);
     const kind = fixed.get(at) ?? rng.pick(weightedKinds);
     return { atMs, kind, seed: rng.seed() };
   });
-  const extraSteps = rng.some(rng.pick([0, 0, length / 10, length / 2]), () => ({
+  const extraSteps = rng.times(rng.pick([0, 0, length / 10, length / 2]), () => ({
     atMs: rng.pick(steps).atMs,
     kind: rng.pick(extraStepKinds),
     seed: rng.seed(),
@@ -314,7 +325,8 @@ function drawSteps(
 
 export function select(plan: Plan, { steps, thresholds, links }: Selection): Plan {
   const isKept = ([name]: readonly [string, unknown]): boolean =>
-    thresholds === undefined || [...thresholds, ...alwaysDrawn].includes(name as ThresholdName);
+    thresholds === undefined ||
+    [...thresholds, ...alwaysRandomized].includes(name as ThresholdName);
   return {
     ...plan,
     network: {
@@ -322,8 +334,8 @@ export function select(plan: Plan, { steps, thresholds, links }: Selection): Pla
       links: new Map([...plan.network.links].filter(([name]) => links?.includes(name) ?? true)),
     },
     steps: plan.steps.filter(({ number }) => steps?.includes(number) ?? true),
-    thresholds: plan.thresholds.map((own) =>
-      Object.fromEntries(Object.entries(own).filter(isKept)),
+    thresholds: plan.thresholds.map((memberThresholds) =>
+      Object.fromEntries(Object.entries(memberThresholds).filter(isKept)),
     ),
   };
 }

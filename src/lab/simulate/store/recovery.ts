@@ -11,9 +11,9 @@ import type { Client, RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { FailoverClient } from './failover-client.ts';
 import type { Machine } from './machine.ts';
-import { aftermathMs, outageMs, responseLimitMs, transferMs } from './network.ts';
+import { gracePeriodMs, outageMs, responseLimitMs, transferMs } from './network.ts';
 import { put, range } from './operations.ts';
-import { plainCall } from './other-calls.ts';
+import { uncheckedCall } from './other-calls.ts';
 import { Rng } from './rng.ts';
 import { type Fault, faults, type Replacement, type TransientFault } from './transient-faults.ts';
 import { show } from './world.ts';
@@ -29,61 +29,61 @@ const rules = {
 /** How long a member keeps reporting a health problem after the last event that caused it. */
 const lingeringMs = (key: string): number => (key === 'elections' ? 150_000 : 60_000);
 
-export class Recovery {
+export class RecoveryTest {
   readonly #context: RunContext;
   readonly #cluster: Cluster;
   readonly #rng: Rng;
-  readonly #aftermathMs: number;
+  readonly #gracePeriodMs: number;
 
   constructor(context: RunContext, cluster: Cluster, rng: Rng) {
     this.#context = context;
     this.#cluster = cluster;
     this.#rng = rng;
-    this.#aftermathMs = aftermathMs(context.plan.network);
+    this.#gracePeriodMs = gracePeriodMs(context.plan.network);
   }
 
-  async try(fault: TransientFault): Promise<void> {
+  async run(fault: TransientFault): Promise<void> {
     const { world } = this.#context;
     await this.#awaitReadiness();
     // Wait until earlier faults no longer count as active, so that they cannot justify an election during this test.
-    if (await world.until(() => false, this.#aftermathMs)) return;
+    if (await world.until(() => false, this.#gracePeriodMs)) return;
     world.log(`a transient fault begins: ${show(fault)}`);
     if (fault.kind === 'a rolling replacement') await this.#replaceAll(fault);
     else await this.#injectFault(fault);
-    await this.#awaitEndOfConditions();
+    await this.#awaitProblemsCleared();
   }
 
   async #injectFault({ kind, target, restarts }: Fault): Promise<void> {
     const { world, plan } = this.#context;
     const { machines, activeFaults, elections } = this.#cluster;
     const [victims, seed] = [this.#victims(target), this.#rng.seed()];
-    const { term, won } = elections;
+    const { term, electionsWon } = elections;
     for (const machine of machines) machine.haltsAsLeader = 0;
     // A background I/O fault does not affect the data, so it justifies no failure unless members restart.
-    const excused = isBackgroundIoFault(kind) && !restarts ? [] : victims;
-    const endings = victims.flatMap((machine) => {
+    const exempt = isBackgroundIoFault(kind) && !restarts ? [] : victims;
+    const faultEnders = victims.flatMap((machine) => {
       world.log(`${machine.name} has ${kind}`);
       const end =
         kind === 'a partition'
-          ? this.#cluster.cutOff(machine)
+          ? this.#cluster.isolate(machine)
           : faults[kind](machine, new Rng(seed));
-      return excused.includes(machine) ? [activeFaults.begin(machine.name), end] : end;
+      return exempt.includes(machine) ? [activeFaults.begin(machine.name), end] : end;
     });
-    if (restarts) for (const machine of victims) this.#cluster.interrupt(machine, this.#rng);
-    const failoverMs = target === 'leader' ? this.#aftermathMs + plan.network.electionMs : 0;
-    const lastingMs = this.#rng.pick([0.4, 3, 10]) * this.#aftermathMs;
+    if (restarts) for (const machine of victims) this.#cluster.killAndRestart(machine, this.#rng);
+    const failoverMs = target === 'leader' ? this.#gracePeriodMs + plan.network.electionMs : 0;
+    const durationMs = this.#rng.pick([0.4, 3, 10]) * this.#gracePeriodMs;
     const stopChecking = this.#checkService(victims, failoverMs);
-    await this.#runClients(rules.minority, excused, lastingMs, failoverMs);
+    await this.#runClients(rules.minority, exempt, durationMs, failoverMs);
     stopChecking();
     world.log('the transient fault ends');
-    for (const end of endings) end();
+    for (const end of faultEnders) end();
     await this.#awaitReadiness();
-    const [terms, leaders] = [elections.term - term, elections.won - won];
+    const [terms, leaders] = [elections.term - term, elections.electionsWon - electionsWon];
     // Allow one new leader for a restart, and one for failing reads. Count leaders instead of terms in those cases,
     // because an election on slow disks may take many terms.
     const halts = machines.reduce((sum, { haltsAsLeader }) => sum + haltsAsLeader, 0);
     const forReads = kind === 'failing reads' ? Math.max(1, halts) : 0;
-    if (forReads > 1) world.excuse('unreadableLeaders');
+    if (forReads > 1) world.recordExemption('unreadableLeaders');
     const needed = Number(restarts) + forReads;
     if (target === 'all' && machines.length > 1 && (needed > 0 ? leaders - needed : terms) > 1)
       world.fail(
@@ -127,11 +127,11 @@ export class Recovery {
     return 2 * votes(others) > votes(machines) ? others : [];
   }
 
-  /** Runs clients on all members for `lastingMs`. Clients of healthy members must wait no longer than a failover. */
+  /** Runs clients on all members for `durationMs`. Clients of healthy members must wait no longer than a failover. */
   async #runClients(
     rule: string,
     victims: readonly Machine[],
-    lastingMs: number,
+    durationMs: number,
     failoverMs: number,
   ): Promise<void> {
     const { world, plan } = this.#context;
@@ -147,7 +147,7 @@ export class Recovery {
           servedMs = world.clock.now();
       });
     });
-    await world.until(() => false, lastingMs);
+    await world.until(() => false, durationMs);
     for (const stop of stops) stop();
   }
 
@@ -161,25 +161,28 @@ export class Recovery {
     const { world } = this.#context;
     const [cluster, rng] = [this.#cluster, this.#rng];
     const rule = rules.replacement;
-    for (const left = [...cluster.machines]; left.length > 0 && world.violation === null; ) {
-      const [machine] = left.splice(rng.below(left.length), 1) as [Machine];
+    for (
+      const remaining = [...cluster.machines];
+      remaining.length > 0 && world.violation === null;
+    ) {
+      const [machine] = remaining.splice(rng.below(remaining.length), 1) as [Machine];
       // Wipe the disk only if the other members form a quorum, which a member without data needs in order to rejoin.
       const isWiped = !keepsDisks && this.#survivors([machine]).length > 0;
       const peerUrl = machine.peerUrl.replace(/:\d+$/, '.new$&');
       if (!keepsAddresses && !isWiped) await this.#announce(machine, peerUrl);
       if (isGraceful) machine.stop();
       else machine.kill(rng.chance(0.5));
-      machine.isHeld = true;
+      machine.isKeptDown = true;
       await this.#waitFor(rule, () => machine.process !== null && `${machine.name} does not stop`);
       if (isWiped) machine.loseDirectory();
       if (!keepsAddresses) cluster.move(machine, peerUrl);
       await this.#runClients(
         rule,
         [machine],
-        rng.pick([0, 2]) * this.#aftermathMs,
-        this.#aftermathMs,
+        rng.pick([0, 2]) * this.#gracePeriodMs,
+        this.#gracePeriodMs,
       );
-      machine.isHeld = false;
+      machine.isKeptDown = false;
       machine.start();
       await this.#waitFor(rule, () => !machine.process?.isReady && `${machine.name} is not ready`);
     }
@@ -194,7 +197,7 @@ export class Recovery {
   async #announce(machine: Machine, peerUrl: string): Promise<void> {
     const ID = machine.process?.member?.id ?? 0n;
     const request = memberUpdateRequest.encode({ ID, peerURLs: [peerUrl] });
-    const update = plainCall('Cluster/MemberUpdate', request, memberListResponse);
+    const update = uncheckedCall('Cluster/MemberUpdate', request, memberListResponse);
     let isDone = false;
     void attemptAt(this.#context, machine, 'the operator', async (root) => {
       isDone = !(await root.call(update)).error;
@@ -211,15 +214,15 @@ export class Recovery {
       if (this.#cluster.leader === null) return 'no leader is elected';
       const late = this.#cluster.machines.find(
         ({ isFullyOperational, process }) =>
-          !isFullyOperational || process?.frontend?.services.health.obstacles.length !== 0,
+          !isFullyOperational || process?.frontend?.services.health.readinessBlockers.length !== 0,
       );
       return late !== undefined && `${late.name} is not ready`;
     });
   }
 
-  async #awaitEndOfConditions(): Promise<void> {
+  async #awaitProblemsCleared(): Promise<void> {
     const { world } = this.#context;
-    const sinceMs = world.clock.now() + 2 * this.#aftermathMs;
+    const sinceMs = world.clock.now() + 2 * this.#gracePeriodMs;
     while (!(await world.until(() => false, 1000))) {
       const open = this.#cluster.machines.flatMap(({ name, conditions }) =>
         conditions.map(({ key, what, cause }) => ({ key, text: `${name}: ${what}: ${cause}` })),
@@ -233,7 +236,8 @@ export class Recovery {
   /** Waits until `problem` returns false, or fails the run. The timeout lets a member rejoin and receive all data. */
   async #waitFor(rule: string, problem: () => string | false): Promise<void> {
     const { world, plan, modelHistory } = this.#context;
-    const limitMs = 6 * this.#aftermathMs + 2 * transferMs(plan.network, modelHistory.loggedBytes);
+    const limitMs =
+      6 * this.#gracePeriodMs + 2 * transferMs(plan.network, modelHistory.loggedBytes);
     if (await world.until(() => problem() === false, limitMs)) return;
     world.fail(rule, `${problem()} within ${Math.round(limitMs)} ms`);
   }

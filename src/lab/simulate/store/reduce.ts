@@ -3,9 +3,9 @@
 import { deltaDebug } from '../../../common/delta-debug.ts';
 import { drawPlan, type Selection } from './plan.ts';
 import { type StoreResult, simulateStore } from './run.ts';
-import { alwaysDrawn, drawnNames } from './thresholds.ts';
+import { alwaysRandomized, randomizedNames } from './thresholds.ts';
 
-export interface Reduced {
+export interface ShrunkRun {
   readonly selection: Required<Selection>;
   readonly result: StoreResult;
 }
@@ -18,13 +18,13 @@ const maxRuns = 600;
  *
  * @param failed a failing run of the complete plan. The shrunk run violates the same rule
  */
-export async function reduce(failed: StoreResult): Promise<Reduced> {
+export async function shrinkRun(failed: StoreResult): Promise<ShrunkRun> {
   const { seed, violation } = failed;
   const plan = drawPlan(seed);
   const steps = plan.steps.map(({ number }) => number);
   const links = [...plan.network.links.keys()];
-  const thresholds = drawnNames.filter((name) => !alwaysDrawn.includes(name));
-  let best: Reduced = { selection: { steps, thresholds, links }, result: failed };
+  const thresholds = randomizedNames.filter((name) => !alwaysRandomized.includes(name));
+  let best: ShrunkRun = { selection: { steps, thresholds, links }, result: failed };
   let runs = 0;
   const stillFails = async (change: Selection): Promise<boolean> => {
     if (++runs > maxRuns) return false;
@@ -34,7 +34,7 @@ export async function reduce(failed: StoreResult): Promise<Reduced> {
     best = { selection, result };
     return true;
   };
-  for (let before: Reduced | null = null; before !== best; ) {
+  for (let before: ShrunkRun | null = null; before !== best; ) {
     before = best;
     await deltaDebug(
       () => best.selection.steps,

@@ -2,7 +2,7 @@
 
 import * as kv from '../../../store/api/kv.ts';
 import { type WatchCreateRequest, watchCreateRequest } from '../../../store/api/watch.ts';
-import { within } from '../../check/store/model.ts';
+import { filterByRange } from '../../check/store/model.ts';
 import type { Model } from './model.ts';
 import type { Plan } from './plan.ts';
 import type { Rng } from './rng.ts';
@@ -12,7 +12,7 @@ type Keys = Pick<kv.RangeRequest, 'key' | 'rangeEnd'>;
 const prefixes = ['a/', 'b/', 'c/'];
 
 /** Suffixes that make keys prefixes of each other, and contain the keyspace's escape and terminator bytes. */
-const oddEndings = ['\0', '\0\0', '\0\xff', '\xff', '\x01', '/'];
+const edgeCaseSuffixes = ['\0', '\0\0', '\0\xff', '\xff', '\x01', '/'];
 
 export class Requests {
   readonly #rng: Rng;
@@ -44,7 +44,7 @@ export class Requests {
     const rng = this.#rng;
     const key = this.#keyAt(this.#number());
     if (rng.chance(this.#plan.longChance)) return key.padEnd(rng.pick([1500, 20_000]), '.');
-    return rng.chance(0.1) ? key + rng.pick(oddEndings) : key;
+    return rng.chance(0.1) ? key + rng.pick(edgeCaseSuffixes) : key;
   }
 
   value(): string {
@@ -177,10 +177,10 @@ export class Requests {
     };
     const branch = (): kv.RequestOp[] =>
       (!isReadOnly && rng.chance(0.3)
-        ? this.#sameKeyAgain()
-        : rng.some(rng.below(4), operation)
+        ? this.#sameKeyBranch()
+        : rng.times(rng.below(4), operation)
       ).map((each) => kv.requestOp.create(each));
-    const compare = rng.some(rng.pick([0, 0, 1, 1, 2]), () => this.#comparison());
+    const compare = rng.times(rng.pick([0, 0, 1, 1, 2]), () => this.#comparison());
     return { compare, success: branch(), failure: branch() };
   }
 
@@ -188,7 +188,7 @@ export class Requests {
    * Generates a transaction branch that reads, deletes and puts the same key. The deletions are open-ended, because
    * etcd does not reject those as duplicate keys.
    */
-  #sameKeyAgain(): Partial<kv.RequestOp>[] {
+  #sameKeyBranch(): Partial<kv.RequestOp>[] {
     const rng = this.#rng;
     const key = [this.key(), this.key(), this.key()].sort()[2] as string;
     const deletion = (): Partial<kv.RequestOp> => {
@@ -199,7 +199,7 @@ export class Requests {
       requestRange: { ...this.range(), key, rangeEnd: rng.pick(['', '\0']) },
     });
     const others = (): Partial<kv.RequestOp>[] =>
-      rng.some(rng.below(3), () => (rng.chance(0.6) ? deletion() : read()));
+      rng.times(rng.below(3), () => (rng.chance(0.6) ? deletion() : read()));
     return [...others(), { requestPut: this.put(key) }, ...others()];
   }
 
@@ -207,9 +207,11 @@ export class Requests {
     const rng = this.#rng;
     const keys = rng.chance(0.5) ? { key: this.key(), rangeEnd: '' } : this.keys();
     // Compare with an existing key-value pair, so that the comparison holds for some keys in the range but not all.
-    const pair = rng.pick(within(this.#model.timeline.stateAt(this.#model.state.revision), keys));
+    const pair = rng.pick(
+      filterByRange(this.#model.timeline.stateAt(this.#model.state.revision), keys),
+    );
     const target = rng.below(5);
-    const wanted = [
+    const operands = [
       { version: pair?.version ?? 0 },
       { createRevision: pair?.createRevision ?? 0 },
       { modRevision: pair?.modRevision ?? 0 },
@@ -218,7 +220,7 @@ export class Requests {
     ];
     return kv.compare.create({
       ...keys,
-      ...wanted[target],
+      ...operands[target],
       target,
       result: rng.pick([0, 0, 1, 2, 3]),
     });
@@ -242,6 +244,6 @@ export class Requests {
     });
     const similar = (): WatchCreateRequest =>
       rng.pick([first, { ...first, prevKv: !first.prevKv }, { ...first, ...options() }]);
-    return [first, ...rng.some(rng.below(4), similar)];
+    return [first, ...rng.times(rng.below(4), similar)];
   }
 }

@@ -26,7 +26,7 @@ export class RetransmissionCheck {
   /**
    * Checks a sent message for repeated payloads. `ignoredMs` is when its receiver last dropped one for lack of space.
    */
-  follow({ connection, from, to, message }: SentMessage, ignoredMs: number): void {
+  inspect({ connection, from, to, message }: SentMessage, ignoredMs: number): void {
     const packet = decodePacket(message);
     // Skip link probes, and relayed messages before their last hop, which may be lost on a later hop and be resent.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
@@ -43,9 +43,9 @@ export class RetransmissionCheck {
       const sentMs = carried.get(name);
       if (!isSmallRelayed) carried.set(name, this.#world.clock.now());
       if (sentMs === undefined) continue;
-      if (isSmallRelayed) this.#world.excuse('shortDetour');
-      else if (this.#refused.delete(name)) this.#world.excuse('refusedCommand');
-      else if (ignoredMs > sentMs - gapMs) this.#world.excuse('ignoredMessage');
+      if (isSmallRelayed) this.#world.recordExemption('shortDetour');
+      else if (this.#refused.delete(name)) this.#world.recordExemption('refusedCommand');
+      else if (ignoredMs > sentMs - gapMs) this.#world.recordExemption('ignoredMessage');
       else
         this.#world.fail('no large payload is sent twice', `${from} sends ${name} to ${to} again`);
     }

@@ -27,8 +27,8 @@ export class Rng {
     return items[this.below(items.length)] as Item;
   }
 
-  some<Item>(count: number, draw: () => Item): Item[] {
-    return Array.from({ length: count }, draw);
+  times<Item>(count: number, generate: () => Item): Item[] {
+    return Array.from({ length: count }, generate);
   }
 
   /** A seed for an independent generator. */

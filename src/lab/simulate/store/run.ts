@@ -17,21 +17,21 @@
  *     exemptions.ts                                the exceptions to these checks
  */
 
-import { ownLevel } from '../../../store/server/config/version.ts';
+import { maxSupportedLevel } from '../../../store/server/config/version.ts';
 import { commandKinds } from '../../../store/server/machine/commands.ts';
 import { settled } from '../../ground/time/virtual-clock.ts';
 import { Audit } from './audit.ts';
 import type { RunContext } from './client.ts';
 import { Cluster } from './cluster.ts';
-import { Corruption } from './corruption.ts';
+import { CorruptionInjector } from './corruption.ts';
 import type { Exemption } from './exemptions.ts';
 import { ModelHistory } from './model-history.ts';
-import { aftermathMs, describe } from './network.ts';
+import { describeNetwork, gracePeriodMs } from './network.ts';
 import { drawPlan, type Plan, type Selection, select } from './plan.ts';
 import { Rng } from './rng.ts';
 import { SpaceRules } from './space-rules.ts';
 import { Workload } from './workload.ts';
-import { type Reached, type Violation, World } from './world.ts';
+import { type CoveragePoint, type Violation, World } from './world.ts';
 
 export interface StoreResult {
   readonly seed: number;
@@ -40,7 +40,7 @@ export interface StoreResult {
   /** The trace of the run, one line for each event. */
   readonly trace: readonly string[];
   /** How often the run reached each coverage point (a rare code path). */
-  readonly reached: ReadonlyMap<Reached, number>;
+  readonly reached: ReadonlyMap<CoveragePoint, number>;
   /** How often a check was waived, for each exemption in exemptions.ts. */
   readonly excused: ReadonlyMap<Exemption, number>;
   readonly revisions: number;
@@ -58,7 +58,7 @@ export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'
   const world = new World();
   const modelHistory = new ModelHistory(world);
   // An unhandled rejection would crash a real member. Node.js reports it only when the run returns to the event loop.
-  const onRejection = (error: unknown): void => world.noteThrown(error);
+  const onRejection = (error: unknown): void => world.recordException(error);
   process.on('unhandledRejection', onRejection);
   try {
     await run(world, modelHistory, plan);
@@ -71,16 +71,17 @@ export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'
 }
 
 async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promise<void> {
-  for (const line of describe(plan.network)) world.log(line);
+  for (const line of describeNetwork(plan.network)) world.log(line);
   const cluster = new Cluster(world, plan, modelHistory);
   const space = new SpaceRules(world, cluster, modelHistory.model);
   const context: RunContext = { world, modelHistory, plan, space, openCalls: new Set() };
-  const corruption = new Corruption(context, cluster);
+  const corruption = new CorruptionInjector(context, cluster);
   const workload = new Workload(context, cluster);
-  const serves = (): boolean => cluster.machines.some(({ process }) => process?.isReady);
-  await world.until(serves, 10_000 + aftermathMs(plan.network));
-  if (plan.firstLevel > 0 && plan.firstLevel < ownLevel) raiseLevel(cluster, plan.firstLevel);
-  await takeSteps(context, workload, corruption);
+  const isAnyServing = (): boolean => cluster.machines.some(({ process }) => process?.isReady);
+  await world.until(isAnyServing, 10_000 + gracePeriodMs(plan.network));
+  if (plan.firstLevel > 0 && plan.firstLevel < maxSupportedLevel)
+    raiseLevel(cluster, plan.firstLevel);
+  await runSteps(context, workload, corruption);
   await new Audit(context, cluster, workload).run();
 }
 
@@ -96,15 +97,15 @@ function raiseLevel({ leader }: Cluster, level: number): void {
  * Runs the plan's steps at their scheduled times. A `corrupt` step may first wait for an earlier repair, and a `flood`
  * step for an earlier flood, which delays all later steps.
  */
-async function takeSteps(
+async function runSteps(
   { world, plan }: RunContext,
   workload: Workload,
-  corruption: Corruption,
+  corruption: CorruptionInjector,
 ): Promise<void> {
   let sinceMs = 0;
   for (const step of plan.steps) {
     if (step.kind !== 'corrupt' && step.kind !== 'flood') {
-      world.clock.after(step.atMs - sinceMs, () => workload.take(step));
+      world.clock.after(step.atMs - sinceMs, () => workload.runStep(step));
       continue;
     }
     const rng = new Rng(step.seed);
@@ -112,11 +113,11 @@ async function takeSteps(
     sinceMs = step.atMs;
     if (step.kind === 'flood') {
       await world.until(() => workload.floods === 0, floodMs);
-      workload.take(step);
+      workload.runStep(step);
       continue;
     }
     if (!corruption.skipsWait(rng))
-      await world.until(() => corruption.isDue, 20_000 + aftermathMs(plan.network));
+      await world.until(() => corruption.isDue, 20_000 + gracePeriodMs(plan.network));
     corruption.inject(rng);
   }
   await world.until(() => false, (plan.steps.at(-1)?.atMs ?? 0) - sinceMs);

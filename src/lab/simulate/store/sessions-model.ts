@@ -15,7 +15,7 @@ export class SessionsModel {
   #nextId = 1;
 
   /** Processes the next log command. Returns the store command inside it, or null if there is none to apply. */
-  follow(logged: SessionCommand<Uint8Array>): Uint8Array | null {
+  apply(logged: SessionCommand<Uint8Array>): Uint8Array | null {
     if (logged.kind === 'openSession') {
       this.#open(logged.owner.node);
       return null;
@@ -32,8 +32,8 @@ export class SessionsModel {
 
   /** Opens a session for a node, and closes all of that node's other sessions except the most recently used one. */
   #open(node: string): void {
-    const own = [...this.#sessions].filter(([, session]) => session.node === node);
-    for (const [id] of own.slice(0, -1)) this.#sessions.delete(id);
+    const nodeSessions = [...this.#sessions].filter(([, session]) => session.node === node);
+    for (const [id] of nodeSessions.slice(0, -1)) this.#sessions.delete(id);
     this.#sessions.set(this.#nextId++, { node, floor: 1, applied: new Set() });
   }
 }

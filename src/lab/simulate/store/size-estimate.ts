@@ -20,7 +20,7 @@ export async function checkSizeEstimate(root: Client, write: Write): Promise<voi
   const { world, modelHistory } = root.context;
   const { machine } = root.connection.frontend;
   const { space } = root.connection.frontend.services;
-  const before = modelHistory.now;
+  const before = modelHistory.lastIndex;
   // After a linearizable read, the member has applied all earlier writes.
   if ((await root.read(authStatus)).error) return;
   const { keyspace } = machine;
@@ -55,13 +55,13 @@ export async function checkSizeEstimate(root: Client, write: Write): Promise<voi
   versions.write = store;
   space.holdCollector = holdCollector;
   // Skip the check if another write, such as a lease expiry, was applied meanwhile: its bytes were counted too.
-  if (modelHistory.now === before + 1) {
+  if (modelHistory.lastIndex === before + 1) {
     world.reach('a write is weighed');
     // The space for deleting a leased key was already reserved when the key was put.
     const reservedBytes = estimatedBytes + Math.max(0, keysBytes - keyspace.leases.keysBytes);
     const hitDeferralLimit = !isLowOnSpace && counts.hastyCopies > hastyCopies;
     const detail = `${root.name} reserves ${reservedBytes} bytes, but uses ${usedBytes} for ${write.text}`;
-    if (usedBytes > reservedBytes && hitDeferralLimit) world.excuse('hastyCopies');
+    if (usedBytes > reservedBytes && hitDeferralLimit) world.recordExemption('hastyCopies');
     else if (usedBytes > reservedBytes)
       world.fail('a write uses no more space than was reserved', detail);
   }

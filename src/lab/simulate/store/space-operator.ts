@@ -22,7 +22,7 @@ export function startSpaceOperator(context: RunContext, cluster: Cluster): void 
   const { machines } = cluster;
   const enlarge = ({ name, volume }: Machine, exemption: Exemption): void => {
     world.log(`an operator enlarges the disk of ${name}`);
-    world.excuse(exemption);
+    world.recordExemption(exemption);
     volume.capacityBytes *= 2;
     volume.release();
   };
@@ -30,21 +30,21 @@ export function startSpaceOperator(context: RunContext, cluster: Cluster): void 
     const other = machines.find((machine) => machine.process?.isReady && !behind.includes(machine));
     if (other !== undefined) await attemptAt(context, other, 'the operator', clearAndPut);
     await world.sleep(operatorDelayMs);
-    const left = behind.filter(({ asksForSpace }) => asksForSpace);
-    if (left.length === 0) world.reach('a member stays behind until keys are deleted');
-    if (!cluster.isMinority(left)) return;
+    const stillBehind = behind.filter(({ reportsLowSpace }) => reportsLowSpace);
+    if (stillBehind.length === 0) world.reach('a member stays behind until keys are deleted');
+    if (!cluster.isMinority(stillBehind)) return;
     const tableBytes = cluster.leader?.volume.tables.usedBytes ?? 0;
-    for (const machine of left)
+    for (const machine of stillBehind)
       if (availableBytes(machine) < tableBytes) enlarge(machine, 'staysBehind');
   };
-  let asking: readonly Machine[] = [];
+  let reporting: readonly Machine[] = [];
   let freeing: Promise<null> | null = null;
   world.clock.every(operatorDelayMs, () => {
-    const before = asking;
-    asking = machines.filter(
-      (it) => it.asksForSpace || (it.volume.isTiny && (it.hasAlarm || it.keepsGarbage)),
+    const before = reporting;
+    reporting = machines.filter(
+      (it) => it.reportsLowSpace || (it.volume.isTiny && (it.hasAlarm || it.keepsGarbage)),
     );
-    const stuck = asking.filter((machine) => before.includes(machine));
+    const stuck = reporting.filter((machine) => before.includes(machine));
     for (const machine of stuck) if (machine.volume.isTiny) enlarge(machine, 'tinyDiskGrows');
     const behind = stuck.filter(({ volume }) => !volume.isTiny);
     if (behind.length > 0) freeing ??= freeSpace(behind).then(() => (freeing = null));
@@ -59,7 +59,7 @@ async function compact(root: Client): Promise<boolean> {
 }
 
 /** Deletes all keys, and compacts after each batch. Halves the batch after NOSPACE. Resolves to true on success. */
-export async function clear(root: Client): Promise<boolean> {
+export async function deleteAllKeys(root: Client): Promise<boolean> {
   const { world, modelHistory } = root.context;
   for (let count = Number.POSITIVE_INFINITY; count >= 1; ) {
     const pairs = modelHistory.model.timeline.stateAt(modelHistory.model.state.revision);
@@ -77,7 +77,7 @@ export async function clear(root: Client): Promise<boolean> {
 export async function clearWithLeases(root: Client): Promise<boolean> {
   const { model } = root.context.modelHistory;
   for (const id of model.state.leases.keys()) await root.write(revocation(id));
-  return (await clear(root)) && model.state.leases.size === 0;
+  return (await deleteAllKeys(root)) && model.state.leases.size === 0;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Checks how members handle low disk space, based on the actual file sizes and not on the members' own estimates. */
 
 import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
-import { within } from '../../check/store/model.ts';
+import { filterByRange } from '../../check/store/model.ts';
 import type { Pair } from '../../check/store/timeline.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
@@ -18,10 +18,10 @@ const maxReportAgeMs = 6000;
 const copyBytesOf = (pairs: readonly Pair[]): number =>
   pairs.reduce((sum, { key, value }) => sum + 6 * (key.length + 50) + value.length, 0);
 
-export type Refusable = Pick<Write, 'request' | 'takesSpace' | 'changes' | 'revokes'>;
+export type RejectableWrite = Pick<Write, 'request' | 'takesSpace' | 'changes' | 'revokes'>;
 
 /** An upper bound on the disk space that a write needs. For a put, this includes the space to revoke all leases. */
-function neededBytes(write: Refusable, { timeline }: Model, { revision }: State): number {
+function neededBytes(write: RejectableWrite, { timeline }: Model, { revision }: State): number {
   const pairs = timeline.stateAt(revision);
   const leased = pairs.filter(({ lease }) => (write.takesSpace ? lease : lease === write.revokes));
   let bytes = 10 * write.request.length + copyBytesOf(leased);
@@ -29,7 +29,7 @@ function neededBytes(write: Refusable, { timeline }: Model, { revision }: State)
     ? operationsIn(write.changes)
     : []) {
     const keys = requestPut ? { ...requestPut, rangeEnd: '' } : requestDeleteRange;
-    if (keys) bytes += 1000 + copyBytesOf(within(pairs, keys));
+    if (keys) bytes += 1000 + copyBytesOf(filterByRange(pairs, keys));
   }
   return bytes;
 }
@@ -79,7 +79,7 @@ export class SpaceRules {
       machine.onNoSpace = () => this.#checkWait(machine);
     const put = { request: new Uint8Array(0), takesSpace: true };
     cluster.elections.isFull = (leader) =>
-      this.#lacks(leader, neededBytes(put, model, model.state));
+      this.#lacksSpace(leader, neededBytes(put, model, model.state));
     world.clock.every(pollIntervalMs, () => this.#poll());
   }
 
@@ -90,26 +90,27 @@ export class SpaceRules {
       samples.push(machine.volume.isLimited ? availableBytes(machine) : Number.POSITIVE_INFINITY);
       if (samples.length > maxReportAgeMs / pollIntervalMs) samples.shift();
       if (machine.keepsGarbage && !machine.volume.isTiny && longBoundsBytes(machine) > 0)
-        machine.volume.isTiny = this.#world.excuse('longKeys');
-      if (this.#world.clock.now() - machine.ignoredMs > maxReportAgeMs) continue;
+        machine.volume.isTiny = this.#world.recordExemption('longKeys');
+      if (this.#world.clock.now() - machine.lastDropMs > maxReportAgeMs) continue;
       if (availableBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
         this.#behindMs.set(machine, this.#world.clock.now());
     }
   }
 
   /** Whether a member has recently had fewer than `bytes` available. */
-  #lacks(machine: Machine, bytes: number): boolean {
+  #lacksSpace(machine: Machine, bytes: number): boolean {
     const minBytes = Math.min(availableBytes(machine), ...(this.#samples.get(machine) ?? []));
     if (minBytes < bytes) return true;
     const sinceMs = this.#world.clock.now() - maxReportAgeMs;
     const { filledUntilMs, unexpectedEnospcMs } = machine.volume;
     if (filledUntilMs > sinceMs) return true;
     if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
-      return this.#world.excuse('lacksTables');
-    if (minBytes - 32 * longBoundsBytes(machine) < bytes) return this.#world.excuse('longKeys');
+      return this.#world.recordExemption('lacksTables');
+    if (minBytes - 32 * longBoundsBytes(machine) < bytes)
+      return this.#world.recordExemption('longKeys');
     return (
       unexpectedEnospcMs > sinceMs - machine.thresholds.hiddenLimitMs &&
-      this.#world.excuse('hiddenLimit')
+      this.#world.recordExemption('hiddenLimit')
     );
   }
 
@@ -117,10 +118,10 @@ export class SpaceRules {
    * Checks that a NOSPACE error, which the quota does not explain, was justified.
    * @param states the states that the member may have had
    */
-  checkRejection(name: string, write: Refusable, states: readonly State[]): void {
+  checkRejection(name: string, write: RejectableWrite, states: readonly State[]): void {
     const { machines, activeFaults } = this.#cluster;
     const bytes = Math.max(...states.map((state) => neededBytes(write, this.#model, state)));
-    const short = machines.filter((machine) => this.#lacks(machine, bytes));
+    const short = machines.filter((machine) => this.#lacksSpace(machine, bytes));
     const unreachable = machines.filter(
       (machine) => activeFaults.has(machine.name) || activeFaults.has(name),
     );
@@ -139,7 +140,7 @@ export class SpaceRules {
   }
 
   /** Checks that a write timed out waiting for disk space only if space was really short, or a fault was active. */
-  checkLongWait(name: string, write: Refusable, states: readonly State[]): void {
+  checkLongWait(name: string, write: RejectableWrite, states: readonly State[]): void {
     const { machines, activeFaults } = this.#cluster;
     if (!machines.some((it) => activeFaults.has(it.name))) this.checkRejection(name, write, states);
   }
@@ -150,15 +151,15 @@ export class SpaceRules {
   #checkWait(machine: Machine): void {
     const world = this.#world;
     const { name, volume } = machine;
-    const waiting = this.#cluster.machines.filter((it) => it === machine || it.asksForSpace);
+    const waiting = this.#cluster.machines.filter((it) => it === machine || it.reportsLowSpace);
     if (
       Math.max(volume.filledUntilMs, volume.unexpectedEnospcMs) >
       world.clock.now() - maxReportAgeMs
     )
-      world.excuse('takenSpace');
-    else if (volume.isTiny) world.excuse('tinyDiskFull');
-    else if (this.#cluster.isMinority(waiting)) world.excuse('fullMinority');
-    else if (longBoundsBytes(machine) > 0) volume.isTiny = world.excuse('longKeys');
+      world.recordExemption('takenSpace');
+    else if (volume.isTiny) world.recordExemption('tinyDiskFull');
+    else if (this.#cluster.isMinority(waiting)) world.recordExemption('fullMinority');
+    else if (longBoundsBytes(machine) > 0) volume.isTiny = world.recordExemption('longKeys');
     else {
       const detail = `${name} waits for disk space with ${volume.usedBytes} of ${volume.capacityBytes} bytes in use`;
       world.fail('a member does not fill its disk', detail);

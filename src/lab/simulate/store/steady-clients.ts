@@ -9,7 +9,7 @@ import type { Machine } from './machine.ts';
 import { responseLimitMs } from './network.ts';
 import { put, range } from './operations.ts';
 import { WatchStream } from './watch-stream.ts';
-import { allKeys, asRoot } from './workload.ts';
+import { allKeys, rootCredentials } from './workload.ts';
 
 /** The interval at which a client repeats its put, watch check and read. */
 const roundMs = 1000;
@@ -31,7 +31,7 @@ export class SteadyClients {
     this.root = new Client(
       context,
       connection,
-      context.plan.hasUsers ? asRoot : null,
+      context.plan.hasUsers ? rootCredentials : null,
       'the liveness test',
     );
     this.#context = context;

@@ -18,11 +18,11 @@ const limitMs = 3000;
  * Checks that a stalled watch does not block another watch on the same follower.
  *
  * @param clients `stalled` and `reader` have separate connections to the follower, and `writer` uses the leader
- * @param cutOff isolates the follower, and returns a function that heals the partition
+ * @param isolate isolates the follower, and returns a function that heals the partition
  */
-export async function strandWatches(
+export async function checkStalledWatches(
   [stalled, reader, writer]: readonly [Client, Client, Client],
-  cutOff: () => () => void,
+  isolate: () => () => void,
 ): Promise<void> {
   const { world, modelHistory } = writer.context;
   const writeAndCompact = async (client: Client): Promise<void> => {
@@ -36,7 +36,7 @@ export async function strandWatches(
   new WatchStream(stalled, [watch]);
   const stream = new WatchStream(reader, [watch]);
   await writeAndCompact(reader);
-  const reconnect = cutOff();
+  const reconnect = isolate();
   await writeAndCompact(writer);
   // Wait until the peer connections break and drop their data, but less than the 3 s after which watches are cancelled.
   await world.sleep(2000);

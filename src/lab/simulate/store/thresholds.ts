@@ -3,7 +3,7 @@
 import type { ThresholdName, Thresholds } from '../../../store/tuning/thresholds.ts';
 import { Rng } from './rng.ts';
 
-export type DrawnThresholds = Partial<Pick<Thresholds, ThresholdName>>;
+export type RandomThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 
 type Range = readonly [min: number, max: number];
 
@@ -75,9 +75,9 @@ const ranges: { readonly [name in ThresholdName]: Range | null } = {
   liveEvents: [1, 30],
 };
 
-export const drawnNames: readonly ThresholdName[] = (Object.keys(ranges) as ThresholdName[]).filter(
-  (name) => ranges[name] !== null,
-);
+export const randomizedNames: readonly ThresholdName[] = (
+  Object.keys(ranges) as ThresholdName[]
+).filter((name) => ranges[name] !== null);
 
 /** The thresholds that must be equal on all members of a cluster. */
 const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
@@ -86,7 +86,7 @@ const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'lon
 const overloadNames: readonly ThresholdName[] = ['applyDelayMs', 'longReads', 'liveEvents'];
 
 /** Thresholds that are always scaled down, because with their defaults a run would mostly be zero-filling megabytes. */
-export const alwaysDrawn: readonly ThresholdName[] = [
+export const alwaysRandomized: readonly ThresholdName[] = [
   'segmentBytes',
   'memtableBytes',
   'reserveBytes',
@@ -94,7 +94,7 @@ export const alwaysDrawn: readonly ThresholdName[] = [
 ];
 
 /** Thresholds that keep their defaults in slow-network runs, because the checks of those runs rely on the defaults. */
-const keptForNetworks: readonly ThresholdName[] = [
+const defaultOnSlowNetworks: readonly ThresholdName[] = [
   // Small memory pools would reject large values and leases.
   'callsBytes',
   'requestsBytes',
@@ -113,30 +113,34 @@ const keptForNetworks: readonly ThresholdName[] = [
 ];
 
 /** Chooses random thresholds for each member. Thresholds that are absent from the result keep their defaults. */
-export function drawThresholds(
+export function generateThresholds(
   rng: Rng,
   memberCount: number,
   {
     hasNetwork = false,
     hasSmallDisks = false,
   }: { hasNetwork?: boolean; hasSmallDisks?: boolean } = {},
-): readonly DrawnThresholds[] {
-  const draw = (rng: Rng, names: readonly ThresholdName[]): DrawnThresholds => {
+): readonly RandomThresholds[] {
+  const generate = (rng: Rng, names: readonly ThresholdName[]): RandomThresholds => {
     // With small disks, randomize every threshold, because the defaults assume much larger disks.
     const share = hasSmallDisks ? 1 : rng.pick([0.3, 0.7, 1]);
     const chosen = names
-      .filter((name) => !hasNetwork || !keptForNetworks.includes(name))
-      .filter((name) => alwaysDrawn.includes(name) || rng.chance(share));
+      .filter((name) => !hasNetwork || !defaultOnSlowNetworks.includes(name))
+      .filter((name) => alwaysRandomized.includes(name) || rng.chance(share));
     return Object.fromEntries(
       chosen.map((name) => [name, rng.between(...(ranges[name] as Range))]),
     );
   };
-  const sharedValues = draw(rng, shared);
-  const others = drawnNames.filter(
+  const sharedValues = generate(rng, shared);
+  const others = randomizedNames.filter(
     (name) => !shared.includes(name) && !overloadNames.includes(name),
   );
-  return rng.some(memberCount, () => {
-    const own = draw(rng, others);
-    return { ...own, ...draw(new Rng(own.segmentBytes as number), overloadNames), ...sharedValues };
+  return rng.times(memberCount, () => {
+    const memberValues = generate(rng, others);
+    return {
+      ...memberValues,
+      ...generate(new Rng(memberValues.segmentBytes as number), overloadNames),
+      ...sharedValues,
+    };
   });
 }

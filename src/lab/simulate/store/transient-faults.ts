@@ -7,7 +7,7 @@ import type { Rng } from './rng.ts';
 /**
  * Begins a fault, and returns a function that ends it. All machines that share a fault get the same random sequence.
  */
-type Begin = (machine: Machine, rng: Rng) => () => void;
+type BeginFault = (machine: Machine, rng: Rng) => () => void;
 
 export type FaultKind =
   | 'failing reads'
@@ -23,7 +23,7 @@ function beginBackgroundIoFault(machine: Machine, fault: BackgroundIoFault): () 
   };
 }
 
-export const faults: { readonly [kind in FaultKind]: Begin } = {
+export const faults: { readonly [kind in FaultKind]: BeginFault } = {
   'failing reads': ({ volume }, rng) => volume.failReads(rng.pick([0.2, 1, 1])),
   'a slow disk': ({ volume }, rng) => volume.slowDown(rng.pick([200, 1000, 2500])),
   'a frozen disk': ({ volume }) => volume.freeze(),
@@ -52,7 +52,7 @@ export interface Replacement {
 
 export type TransientFault = Fault | Replacement;
 
-export function drawTransientFault(rng: Rng): TransientFault {
+export function generateTransientFault(rng: Rng): TransientFault {
   if (rng.chance(0.3))
     return {
       kind: 'a rolling replacement',

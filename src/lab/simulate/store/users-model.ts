@@ -91,23 +91,27 @@ export const isRoot = ({ users }: Users, name: string): boolean =>
   users.get(name)?.roles.includes('root') === true;
 
 /** Keys that a request reads or writes. */
-export interface Need {
+export interface KeyAccess {
   readonly key: string;
   readonly rangeEnd: string;
   readonly isWrite: boolean;
 }
 
 /** Sorts after every key. */
-const beyond = '\u0100';
+const afterAllKeys = '\u0100';
 
 const endOf = (key: string, rangeEnd: string): string =>
-  rangeEnd === '\0' ? beyond : rangeEnd || `${key}\0`;
+  rangeEnd === '\0' ? afterAllKeys : rangeEnd || `${key}\0`;
 
 /**
  * Whether the user may access a key range. It is enough to check the range's first key and each point at which a
  * permission ends, because a gap in the permissions can start only there.
  */
-export function isAllowed(state: Users, name: string, { key, rangeEnd, isWrite }: Need): boolean {
+export function isAllowed(
+  state: Users,
+  name: string,
+  { key, rangeEnd, isWrite }: KeyAccess,
+): boolean {
   if (isRoot(state, name)) return true;
   const granted = (state.users.get(name)?.roles ?? [])
     .flatMap((role) => state.roles.get(role) ?? [])

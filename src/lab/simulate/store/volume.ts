@@ -44,7 +44,7 @@ export class Volume {
    * The space that `fill` leaves for the member's files, or null if the disk is not being filled. With 'nothing', the
    * other program also takes any space that the member frees.
    */
-  #left: number | 'nothing' | null = null;
+  #fillLimit: number | 'nothing' | null = null;
   /** The folders by path. */
   readonly #folders = new Map<string, SimulatedDisk>();
 
@@ -55,7 +55,7 @@ export class Volume {
     this.#options = {
       ...options,
       clock: this.clock,
-      roomBytes: () => this.freeBytes,
+      freeBytes: () => this.freeBytes,
       onFailure: (code, isInjected) => {
         if (code === 'EIO') this.hasFailedWrite = true;
         else if (isInjected || this.#isHidden) this.unexpectedEnospcMs = this.#now();
@@ -82,7 +82,7 @@ export class Volume {
   }
 
   get freeBytes(): number {
-    const limitBytes = this.#left ?? this.capacityBytes;
+    const limitBytes = this.#fillLimit ?? this.capacityBytes;
     if (limitBytes === 'nothing') return 0;
     // On an unlimited volume, skip adding up the file sizes, which would slow down every write.
     return limitBytes === hugeBytes ? hugeBytes : Math.max(0, limitBytes - this.usedBytes);
@@ -116,12 +116,12 @@ export class Volume {
   fill(isGreedy: boolean, isHidden = false): void {
     this.#isHidden = isHidden;
     this.filledUntilMs = Number.POSITIVE_INFINITY;
-    this.#left = isGreedy ? 'nothing' : this.usedBytes;
+    this.#fillLimit = isGreedy ? 'nothing' : this.usedBytes;
   }
 
   /** Frees the space that `fill` has taken. */
   release(): void {
-    this.#left = null;
+    this.#fillLimit = null;
     this.#isHidden = false;
     this.filledUntilMs = Math.min(this.filledUntilMs, this.#now());
   }
@@ -155,7 +155,7 @@ export class Volume {
   slowDown(diskMs: number): () => void {
     const { faults } = this.#options;
     this.#options = { ...this.#options, faults: { ...faults, diskMs } };
-    this.repair();
+    this.resetFaults();
     return () => void this.slowDown(faults.diskMs);
   }
 
@@ -197,17 +197,17 @@ export class Volume {
   /** Atomically replaces a file's contents. @throws Error if the disk is full or the write fails */
   replace(path: string, data: Uint8Array): void {
     const file = new SimulatedFile();
-    const { failure } = this.folder(dirname(path)).admit(file, data.length, 0);
+    const { failure } = this.folder(dirname(path)).decideWrite(file, data.length, 0);
     if (failure !== null) throw failure;
     file.write(data, 0);
     file.sync(file.writes);
-    this.#name(path, file);
+    this.#link(path, file);
   }
 
   /** Moves a file or a folder. */
   rename(from: string, to: string): void {
     const file = this.file(from);
-    if (file !== undefined) this.#name(to, file);
+    if (file !== undefined) this.#link(to, file);
     for (const path of this.#within(from))
       this.#folders.set(to + path.slice(from.length), this.folder(path));
     this.remove(from);
@@ -215,11 +215,11 @@ export class Volume {
 
   /** Removes a file or a folder. */
   remove(path: string): void {
-    if (this.file(path) !== undefined) this.#name(path, null);
+    if (this.file(path) !== undefined) this.#link(path, null);
     for (const folder of this.#within(path)) this.#folders.delete(folder);
   }
 
-  #name(path: string, file: SimulatedFile | null): void {
+  #link(path: string, file: SimulatedFile | null): void {
     const disk = this.folder(dirname(path));
     disk.changeNames([basename(path), file]);
     disk.syncNames(disk.nameChanges);
@@ -239,7 +239,7 @@ export class Volume {
   }
 
   /** Stops injecting write and fsync failures. */
-  repair(): void {
+  resetFaults(): void {
     for (const disk of this.#folders.values()) disk.faults = this.#options.faults;
   }
 }

@@ -12,7 +12,7 @@ import {
   watchResponse,
 } from '../../../store/api/watch.ts';
 import { checkWatchEvents } from '../../check/store/checker.ts';
-import { within } from '../../check/store/model.ts';
+import { filterByRange } from '../../check/store/model.ts';
 import type { StoreEvent } from '../../check/store/timeline.ts';
 import type { Client } from './client.ts';
 import type { CallError, Sender } from './connection.ts';
@@ -31,14 +31,14 @@ interface Watch {
   /** Whether the watch's last message was a fragment. */
   isInMessage: boolean;
   /** The member's state and counters when the watch was created. */
-  readonly atFirst: MemberProcess['counts'] & {
+  readonly initial: MemberProcess['counts'] & {
     readonly ms: number;
     readonly compactRevision: number;
     readonly writtenBytes: number;
   };
 }
 
-const watching = { method: 'Watch/Watch', text: 'Watch' };
+const watchOperation = { method: 'Watch/Watch', text: 'Watch' };
 
 export class WatchStream {
   readonly client: Client;
@@ -46,13 +46,13 @@ export class WatchStream {
   /** The watch creation requests that the member has not answered yet, oldest first. */
   readonly #pendingRequests: WatchCreateRequest[];
   readonly #watches = new Map<number, Watch>();
-  readonly #firstMoment: number;
+  readonly #firstHistoryIndex: number;
   isOpen = true;
 
   constructor(client: Client, requests: readonly WatchCreateRequest[]) {
     this.client = client;
     this.#pendingRequests = [...requests];
-    this.#firstMoment = client.localMoment;
+    this.#firstHistoryIndex = client.localHistoryIndex;
     client.context.world.log(`${client.name}: Watch ${show(requests)}`);
     this.#call = client.connection.call('/etcdserverpb.Watch/Watch', {
       credentials: client.credentials,
@@ -84,13 +84,13 @@ export class WatchStream {
   async catchUp(): Promise<true> {
     const { world, modelHistory } = this.client.context;
     for (;;) {
-      this.askProgress();
+      this.requestProgress();
       if (this.hasAllUntil(modelHistory.model.state.revision)) return true;
       await world.sleep(20);
     }
   }
 
-  askProgress(): void {
+  requestProgress(): void {
     this.#call.send(watchRequest.encode({ progressRequest: {} }));
   }
 
@@ -103,14 +103,14 @@ export class WatchStream {
     const { created, canceled, events, compactRevision } = response;
     const [id, revision] = [Number(response.watchId), response.header?.revision ?? 0];
     // An event message may carry an old revision in its header. As in etcd, a cancellation due to compaction has none.
-    const states = this.client.statesFrom(created || canceled ? this.#firstMoment : 0);
-    if (compactRevision === 0) this.client.checkHeader(watching, response, states);
+    const states = this.client.statesFrom(created || canceled ? this.#firstHistoryIndex : 0);
+    if (compactRevision === 0) this.client.checkHeader(watchOperation, response, states);
     if (created) return this.#begin(id, revision, response);
     const watch = this.#watches.get(id);
     if (id === -1) for (const each of this.#watches.values()) this.#check(each, revision);
     else if (watch === undefined)
       this.#fail(`${this.client.name} receives a response for the unknown watch ${id}`);
-    else if (events.length > 0) this.#take(watch, response);
+    else if (events.length > 0) this.#receiveEvents(watch, response);
     else if (!canceled) this.#check(watch, revision);
     else {
       this.#check(watch);
@@ -122,14 +122,14 @@ export class WatchStream {
   #begin(id: number, revision: number, { canceled, cancelReason }: WatchResponse): void {
     const { client } = this;
     const request = this.#pendingRequests.shift() as WatchCreateRequest;
-    const states = client.statesFrom(this.#firstMoment);
+    const states = client.statesFrom(this.#firstHistoryIndex);
     const isPermitted: Operation['isPermitted'] = (_, { users }, user) =>
       isAllowed(users, user, { ...request, isWrite: false });
     if (canceled) {
       const message = cancelReason.replace(/^rpc error: .* desc = /, '');
       const code = /too many/.test(message) ? codes.resourceExhausted : codes.unknown;
-      const ended = { reply: { error: { code, message } }, local: states, hasWaited: false };
-      if (!client.isRefusedEarly({ isPermitted, request: new Uint8Array(0) }, ended))
+      const completed = { reply: { error: { code, message } }, local: states, hasWaited: false };
+      if (!client.isRejectedLocally({ isPermitted, request: new Uint8Array(0) }, completed))
         this.#fail(`${client.name} is refused the watch ${show(request)}: ${cancelReason}`);
       return;
     }
@@ -138,18 +138,18 @@ export class WatchStream {
       this.#fail(`the watch ${name} lacks permission for its keys`);
     const { process, frontend } = client.connection;
     const { compactRevision, sizes } = frontend.machine.keyspace;
-    const atFirst = {
+    const initial = {
       ...process.counts,
       ms: process.clock.now(),
       compactRevision,
       writtenBytes: sizes.writtenBytes,
     };
     const from = request.startRevision || revision + 1;
-    this.#watches.set(id, { name, request, from, seen: [], until: 0, isInMessage: false, atFirst });
+    this.#watches.set(id, { name, request, from, seen: [], until: 0, isInMessage: false, initial });
   }
 
-  #take(watch: Watch, { events, fragment, header }: WatchResponse): void {
-    const { name, request, seen, atFirst } = watch;
+  #receiveEvents(watch: Watch, { events, fragment, header }: WatchResponse): void {
+    const { name, request, seen, initial } = watch;
     const revisions = events.map(({ kv }) => kv?.modRevision ?? 0);
     const [first = 0] = revisions;
     if (first <= watch.until)
@@ -158,16 +158,16 @@ export class WatchStream {
       this.#fail(`the watch ${name} gets revision ${first} in two messages`);
     if (revisions.some((revision) => revision > (header?.revision ?? 0)))
       this.#fail(`the watch ${name} gets events with a higher revision than the response header`);
-    if (watch.from < atFirst.compactRevision)
+    if (watch.from < initial.compactRevision)
       this.#fail(`the watch ${name} receives compacted events`);
     if (!request.prevKv && events.some(({ prevKv }) => prevKv))
       this.#fail(`the watch ${name} gets previous key-value pairs without having set prev_kv`);
     if (fragment) this.client.context.world.reach('events come in fragments');
     watch.isInMessage = fragment;
-    for (const event of events) seen.push(this.#asSeen(event, request));
+    for (const event of events) seen.push(this.#toStoreEvent(event, request));
   }
 
-  #asSeen({ type, kv: pair, prevKv }: Event, request: WatchCreateRequest): StoreEvent {
+  #toStoreEvent({ type, kv: pair, prevKv }: Event, request: WatchCreateRequest): StoreEvent {
     const [key, revision] = [pair?.key ?? '', pair?.modRevision ?? 0];
     const isKept = revision > this.client.context.modelHistory.model.state.compactRevision;
     return {
@@ -183,29 +183,32 @@ export class WatchStream {
     const { events, timeline } = this.client.context.modelHistory.model;
     const { name, request, from, seen } = watch;
     const watched = { name, request, from, seen, ...(until !== undefined && { until }) };
-    const fault = checkWatchEvents(watched, events, timeline);
-    if (fault !== null) this.#fail(fault);
+    const violation = checkWatchEvents(watched, events, timeline);
+    if (violation !== null) this.#fail(violation);
     watch.until = Math.max(watch.until, until ?? 0);
   }
 
   /** A member may cancel a watch as compacted only if the next events are no longer available, or too large. */
-  #checkCancellation({ name, request, from, atFirst }: Watch, compactRevision: number): void {
+  #checkCancellation({ name, request, from, initial }: Watch, compactRevision: number): void {
     const { world, modelHistory } = this.client.context;
     const { process, frontend } = this.client.connection;
     const { keptHistoryMs, revisionBytes } = process.thresholds;
     world.reach('a watch ends as compacted');
     world.log(`  the watch ${name} ends as compacted at ${compactRevision}`);
     const last = modelHistory.model.timeline.revisions.get(compactRevision - 1) ?? [];
-    if (process.counts.largeRevisions > atFirst.largeRevisions && within(last, request).length > 0)
-      return void world.excuse('largeRevision');
+    if (
+      process.counts.largeRevisions > initial.largeRevisions &&
+      filterByRange(last, request).length > 0
+    )
+      return void world.recordExemption('largeRevision');
     const isCompacted =
       from < compactRevision && compactRevision <= modelHistory.model.state.compactRevision;
-    if (isCompacted && from < atFirst.compactRevision) return;
+    if (isCompacted && from < initial.compactRevision) return;
     const isLost =
       process.counts.snapshots > 0 ||
-      process.clock.now() - atFirst.ms >= keptHistoryMs ||
-      frontend.machine.keyspace.sizes.writtenBytes - atFirst.writtenBytes > revisionBytes;
-    if (isCompacted && isLost) return void world.excuse('lostHistory');
+      process.clock.now() - initial.ms >= keptHistoryMs ||
+      frontend.machine.keyspace.sizes.writtenBytes - initial.writtenBytes > revisionBytes;
+    if (isCompacted && isLost) return void world.recordExemption('lostHistory');
     const detail = `the watch ${name} from revision ${from} ends as compacted at ${compactRevision}`;
     world.fail('a watch that keeps up is not cancelled', detail);
   }

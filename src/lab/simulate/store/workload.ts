@@ -13,24 +13,24 @@ import { operationsIn } from './model.ts';
 import * as operations from './operations.ts';
 import {
   addMember,
-  askHash,
-  askStatus,
-  disarm,
+  checkHash,
+  checkStatus,
+  disarmNoSpace,
   logIn,
-  plainCall,
   streamedRange,
+  uncheckedCall,
 } from './other-calls.ts';
 import type { Step, StepKind } from './plan.ts';
 import { Requests } from './requests.ts';
 import { Rng } from './rng.ts';
 import { WatchStream } from './watch-stream.ts';
-import type { Reached } from './world.ts';
+import type { CoveragePoint } from './world.ts';
 
 const userNames = ['root', 'ann', 'bob'];
 const roleNames = ['root', 'ann', 'bob', 'shared'];
 
 /** The coverage points that indicate that a member has started background work. */
-const backgroundModes: readonly Reached[] = [
+const backgroundModes: readonly CoveragePoint[] = [
   'tables are purged',
   'a command waits between steps',
   'a part of the counts is divided',
@@ -41,7 +41,7 @@ const backgroundModes: readonly Reached[] = [
 
 export const allKeys = { key: '\0', rangeEnd: '\0' } as const;
 
-export const asRoot: Credentials = { user: 'root' };
+export const rootCredentials: Credentials = { user: 'root' };
 
 /** The random sources and clients that a step can use. */
 interface StepContext {
@@ -74,7 +74,7 @@ export class Workload {
     this.locks = new LockCalls(context);
   }
 
-  take({ number, kind, seed }: Omit<Step, 'atMs'>): void {
+  runStep({ number, kind, seed }: Omit<Step, 'atMs'>): void {
     const rng = new Rng(seed);
     const cluster = this.#cluster;
     switch (kind) {
@@ -92,7 +92,7 @@ export class Workload {
     const connection = this.#connect(rng);
     if (connection === null) return;
     const [context, step] = [this.#context, `step ${number}`];
-    const credentials = this.#drawCredentials(rng);
+    const credentials = this.#randomCredentials(rng);
     const stepContext: StepContext = {
       rng,
       requests: new Requests(rng, this.#context.plan, context.modelHistory.model),
@@ -101,9 +101,14 @@ export class Workload {
         const other = this.#connect(rng);
         return other && new Client(context, other, credentials, step);
       },
-      root: new Client(context, connection, this.#context.plan.hasUsers ? asRoot : null, step),
+      root: new Client(
+        context,
+        connection,
+        this.#context.plan.hasUsers ? rootCredentials : null,
+        step,
+      ),
     };
-    this.#call(kind, stepContext).catch((error: unknown) => context.world.noteThrown(error));
+    this.#call(kind, stepContext).catch((error: unknown) => context.world.recordException(error));
   }
 
   /** Runs a step just as some member starts background work, which a random time would rarely hit. */
@@ -118,8 +123,8 @@ export class Workload {
       'range',
     ] as const);
     this.#context.world.onNextReach(rng.pick(backgroundModes), () => {
-      for (const seed of rng.some(kind === 'keepWriting' ? 3 : 1, () => rng.seed()))
-        this.take({ number, kind, seed });
+      for (const seed of rng.times(kind === 'keepWriting' ? 3 : 1, () => rng.seed()))
+        this.runStep({ number, kind, seed });
     });
   }
 
@@ -137,7 +142,7 @@ export class Workload {
     return connections[at]?.isOpen ? connections[at] : null;
   }
 
-  #drawCredentials(rng: Rng): Credentials | null {
+  #randomCredentials(rng: Rng): Credentials | null {
     if (!this.#context.plan.hasUsers || rng.chance(0.05)) return null;
     const user = rng.pick(['root', 'root', ...userNames]);
     return { user, token: rng.chance(0.5) ? this.#tokens.get(user) : undefined };
@@ -178,11 +183,11 @@ export class Workload {
       case 'streamRange':
         return client.read(streamedRange(requests.range()));
       case 'status':
-        return askStatus(root);
+        return checkStatus(root);
       case 'watch':
         return this.streams.push(new WatchStream(client, requests.watches()));
       case 'askProgress':
-        return rng.pick(this.streams)?.askProgress();
+        return rng.pick(this.streams)?.requestProgress();
       case 'cancelWatch':
         return rng.pick(this.streams)?.cancelOne();
       case 'stall':
@@ -203,7 +208,7 @@ export class Workload {
       case 'lead':
         return this.#compete(kind, stepContext);
       case 'askLeader':
-        return this.locks.askLeader(client, rng.pick(lockNames));
+        return this.locks.queryLeader(client, rng.pick(lockNames));
       case 'observe':
         return this.locks.observe(client, rng.pick(lockNames));
       case 'inspect':
@@ -211,7 +216,7 @@ export class Workload {
       case 'setUpUsers':
         return setUpUsers(root);
       case 'changeUsers':
-        await (rng.chance(0.8) ? root : client).write(drawUsersChange(stepContext));
+        await (rng.chance(0.8) ? root : client).write(generateUsersChange(stepContext));
         return client.read(operations.authStatus);
       case 'logIn':
         return this.#logIn(client, rng.pick(userNames));
@@ -264,9 +269,9 @@ export class Workload {
     );
     if (this.#context.world.isWorkloadOver) return;
     return rng.pick([
-      () => askHash(root, 'Hash'),
-      () => askHash(root, 'HashKV'),
-      () => disarm(root),
+      () => checkHash(root, 'Hash'),
+      () => checkHash(root, 'HashKV'),
+      () => disarmNoSpace(root),
       () => this.leases.renew(root, lease),
       () => this.leases.timeToLive(root, lease, false),
     ])();
@@ -280,7 +285,7 @@ export class Workload {
   #moveLeader({ rng, root }: StepContext): Promise<unknown> {
     const targetID = rng.pick(this.#cluster.machines).process?.frontend?.member.id ?? 0n;
     const request = api.moveLeaderRequest.encode({ targetID });
-    const call = root.call(plainCall('Maintenance/MoveLeader', request, headerResponse));
+    const call = root.call(uncheckedCall('Maintenance/MoveLeader', request, headerResponse));
     return call.finally(this.#cluster.activeFaults.begin(root.connection.process.name));
   }
 
@@ -288,7 +293,7 @@ export class Workload {
     if (this.#isSpareRequested) return;
     this.#isSpareRequested = true;
     const { spare } = this.#cluster;
-    const isLearner = rng.chance(0.5) || !this.#cluster.mayLose(spare);
+    const isLearner = rng.chance(0.5) || !this.#cluster.mayLoseData(spare);
     spare.isVoter = !isLearner;
     const { answer } = await addMember(root, spare.peerUrl, isLearner);
     if (answer === undefined) return;
@@ -311,7 +316,7 @@ async function overload({ rng, requests, root }: StepContext): Promise<void> {
   const { world } = root.context;
   const timeoutMs = rng.between(50, 300);
   for (let round = 0; round < 20 && root.connection.isOpen; round++) {
-    rng.some(50, () => root.write({ ...operations.put(requests.put()), timeoutMs }));
+    rng.times(50, () => root.write({ ...operations.put(requests.put()), timeoutMs }));
     await world.sleep(10);
   }
 }
@@ -321,17 +326,17 @@ async function flood(stepContext: StepContext, capacityBytes: number): Promise<v
   const { rng, requests, root } = stepContext;
   const { world, plan, modelHistory } = root.context;
   const maxBytes = Math.floor(Math.min(0.8 * plan.maxRequestBytes, capacityBytes / 30));
-  const [drawnBytes, prefix] = [rng.between(30, maxBytes), `c/flood${rng.below(3)}/`];
-  const padding = rng.bytes(rng.chance(0.3) ? drawnBytes : 0).toString('latin1');
+  const [randomPairBytes, prefix] = [rng.between(30, maxBytes), `c/flood${rng.below(3)}/`];
+  const padding = rng.bytes(rng.chance(0.3) ? randomPairBytes : 0).toString('latin1');
   const lease = modelHistory.model.state.leases.size > 0 && rng.chance(0.2) ? requests.lease() : 0n;
   const overwrites = rng.chance(0.3);
   let count = 0;
   const write = async (): Promise<void> => {
     while (count < 4000 && root.connection.isOpen && !world.isWorkloadOver) {
       // Switch to large values after 1000 keys, because small ones would take too long to fill a disk.
-      const pairBytes = count < 1000 ? drawnBytes : maxBytes;
+      const pairBytes = count < 1000 ? randomPairBytes : maxBytes;
       const perWrite = Math.max(1, Math.min(100, Math.floor(maxBytes / (pairBytes + 40))));
-      const keys = rng.some(
+      const keys = rng.times(
         perWrite,
         () => prefix + (overwrites ? count++ % 100 : count++) + padding,
       );
@@ -341,7 +346,7 @@ async function flood(stepContext: StepContext, capacityBytes: number): Promise<v
       if (error) await world.sleep(100);
     }
   };
-  await Promise.all(rng.some(rng.pick([1, 1, 4, 16]), write));
+  await Promise.all(rng.times(rng.pick([1, 1, 4, 16]), write));
   if (rng.chance(0.5) && !world.isWorkloadOver) await clearAndWrite(stepContext);
 }
 
@@ -375,7 +380,7 @@ async function setUpUsers(root: Client): Promise<void> {
   await change('AuthEnable', {});
 }
 
-function drawUsersChange({ rng, requests }: StepContext): operations.Write {
+function generateUsersChange({ rng, requests }: StepContext): operations.Write {
   const { key, rangeEnd } = rng.chance(0.5) ? requests.keys() : { key: 'a/', rangeEnd: 'c' };
   const method = rng.pick([
     ...operations.usersMethods,

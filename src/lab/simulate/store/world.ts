@@ -51,9 +51,9 @@ const observedModes = [
   'members with timer flags pass the trial',
 ] as const;
 
-export type Reached = Mode | (typeof observedModes)[number];
+export type CoveragePoint = Mode | (typeof observedModes)[number];
 
-export const allModes: readonly Reached[] = [...modes, ...observedModes];
+export const allModes: readonly CoveragePoint[] = [...modes, ...observedModes];
 
 export interface Violation {
   readonly rule: string;
@@ -70,7 +70,7 @@ export class World {
   /** The trace of the run, one line for each event. */
   readonly trace: string[] = [];
   /** How often each mode (a coverage point for a rare code path) was reached. */
-  readonly reached: Map<Reached, number> = new Map();
+  readonly reached: Map<CoveragePoint, number> = new Map();
   /** How often a check was waived, for each exemption in exemptions.ts. */
   readonly excused: Map<Exemption, number> = new Map();
   /** The first rule that was broken. */
@@ -80,7 +80,7 @@ export class World {
 
   #firstDayMs = Date.UTC(2026, 0);
   /** For each coverage point, an action to run the next time it is reached. */
-  readonly #onReach = new Map<Reached, () => void>();
+  readonly #onReach = new Map<CoveragePoint, () => void>();
 
   /** The wall-clock time, in milliseconds since the Unix epoch. */
   get timeOfDayMs(): number {
@@ -96,7 +96,7 @@ export class World {
   /**
    * Schedules `action` for the next time a coverage point is reached, replacing any action already scheduled for it.
    */
-  onNextReach(mode: Reached, action: () => void): void {
+  onNextReach(mode: CoveragePoint, action: () => void): void {
     this.#onReach.set(mode, action);
   }
 
@@ -111,10 +111,10 @@ export class World {
     // Remove stack traces: they depend on the install path and the build, and a run's trace must depend only on its
     // seed.
     const text = line.replaceAll(/\n {4}at .*/g, '');
-    this.trace.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${shown(text)}`);
+    this.trace.push(`${this.clock.now().toFixed(1).padStart(8)} ms  ${sanitizeLine(text)}`);
   }
 
-  reach(mode: Reached): void {
+  reach(mode: CoveragePoint): void {
     this.reached.set(mode, (this.reached.get(mode) ?? 0) + 1);
     const action = this.#onReach.get(mode);
     if (action === undefined) return;
@@ -123,26 +123,26 @@ export class World {
   }
 
   /** Records that a check was waived under the given exemption. Returns true, for use in conditions. */
-  excuse(exemption: Exemption): true {
+  recordExemption(exemption: Exemption): true {
     this.excused.set(exemption, (this.excused.get(exemption) ?? 0) + 1);
     return true;
   }
 
   fail(rule: string, detail: string): void {
     this.log(`broken: ${rule}`);
-    this.violation ??= { rule, detail: shown(detail) };
+    this.violation ??= { rule, detail: sanitizeLine(detail) };
   }
 
   /** Advances time by up to `ms`, until `isOver` holds or a rule is violated. Resolves to false on timeout. */
   async until(isOver: () => boolean, ms: number): Promise<boolean> {
     const endMs = this.clock.now() + ms;
     for (;;) {
-      await reactions();
+      await flushMicrotasks();
       if (this.violation !== null || isOver()) return true;
       try {
         if (!this.clock.runNext(endMs)) return false;
       } catch (error) {
-        this.noteThrown(error);
+        this.recordException(error);
       }
     }
   }
@@ -164,7 +164,7 @@ export class World {
     return task.finally(cancel);
   }
 
-  noteThrown(error: unknown): void {
+  recordException(error: unknown): void {
     this.fail(
       'no unexpected exception is thrown',
       error instanceof Error ? `${error.stack}` : String(error),
@@ -176,9 +176,9 @@ export class World {
  * Resolves when all pending promise callbacks have run. It does not return to the event loop, so real timers, file I/O
  * and garbage collection cannot affect a run.
  */
-const reactions = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
+const flushMicrotasks = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve));
 
-const shown = (line: string): string =>
+const sanitizeLine = (line: string): string =>
   escapeControls(line.length > maxLineLength ? `${line.slice(0, maxLineLength)}…` : line);
 
 /** Formats a request or response, omitting empty fields and truncating long strings. */

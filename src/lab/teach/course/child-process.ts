@@ -57,7 +57,7 @@ interface Delivery {
   /** The output for each message that the node has finished handling. */
   readonly outputs: Message[][];
   readonly resolve: (outputs: Message[][]) => void;
-  readonly reject: (mistake: RuleViolation) => void;
+  readonly reject: (violation: RuleViolation) => void;
 }
 
 export class ChildProcess implements NodeProcess {
@@ -65,7 +65,7 @@ export class ChildProcess implements NodeProcess {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #wire = new WireValidator();
   readonly #lines = new LineReader(maxLineBytes, (line) => this.#onLine(line));
-  readonly #stopClock: Cancel;
+  readonly #cancelTimer: Cancel;
   /** Resolves when the process has exited. */
   readonly #exited: Promise<void>;
   #name = 'the node';
@@ -73,7 +73,7 @@ export class ChildProcess implements NodeProcess {
   /** The output so far for the current input message. */
   #output: Message[] = [];
   /** The number of `sync` requests that the node has answered. It equals the `msg_id` of the last answered request. */
-  #synced = 0;
+  #syncCount = 0;
   #stdoutBytes = 0;
   #lineBytes = 0;
   #stderrBytes = 0;
@@ -85,7 +85,7 @@ export class ChildProcess implements NodeProcess {
   #waitedSeconds = 0;
   /** Set when the node times out. `unfinished` is its incomplete output line. */
   #hang: { readonly unfinished: string; isFlushed: boolean } | null = null;
-  #exit: string | null = null;
+  #exitDescription: string | null = null;
   #violation: RuleViolation | null = null;
   #isStopped = false;
 
@@ -104,9 +104,9 @@ export class ChildProcess implements NodeProcess {
       stderr.on('data', (chunk: Buffer) => lines.push(chunk)).on('end', () => lines.end());
     }
     this.#exited = new Promise((resolve) => {
-      const onExit = (how: string): void => {
+      const onExit = (description: string): void => {
         this.kill();
-        this.#exit = how;
+        this.#exitDescription = description;
         this.#waitedSeconds = 0;
         resolve();
       };
@@ -115,8 +115,8 @@ export class ChildProcess implements NodeProcess {
         onExit(signal === null ? `exited with status ${status}` : `was killed by ${signal}`),
       );
     });
-    this.#child.on('close', () => this.#failEnded());
-    this.#stopClock = options.clock.every(1000, () => this.#onSecond());
+    this.#child.on('close', () => this.#failOnExitOrHang());
+    this.#cancelTimer = options.clock.every(1000, () => this.#onSecond());
   }
 
   deliver(messages: readonly Message[]): Promise<Message[][]> {
@@ -127,7 +127,7 @@ export class ChildProcess implements NodeProcess {
     for (const [at, message] of messages.entries()) {
       this.#wire.recordInput(message);
       if (message.body.type === 'init') this.#name = message.dest;
-      const body = { type: 'sync', msg_id: this.#synced + at + 1 };
+      const body = { type: 'sync', msg_id: this.#syncCount + at + 1 };
       const sync = { src: 'grader', dest: message.dest, body };
       text += `${JSON.stringify(message)}\n${JSON.stringify(sync)}\n`;
     }
@@ -142,7 +142,7 @@ export class ChildProcess implements NodeProcess {
   stop(): Promise<void> {
     this.kill();
     this.#isStopped = true;
-    this.#stopClock();
+    this.#cancelTimer();
     // Close the pipes explicitly: a subprocess that left the process group survives the kill and may keep them open.
     for (const pipe of this.#child.stdio) pipe?.destroy();
     return this.#exited;
@@ -152,7 +152,7 @@ export class ChildProcess implements NodeProcess {
   kill(): void {
     const { pid } = this.#child;
     // Do not signal a process that has exited, because its PID may have been reused.
-    if (pid === undefined || this.#exit !== null) return;
+    if (pid === undefined || this.#exitDescription !== null) return;
     if (isWindows()) return this.#killOnWindows(pid);
     try {
       process.kill(-pid, 'SIGKILL');
@@ -171,20 +171,20 @@ export class ChildProcess implements NodeProcess {
     this.#child.kill('SIGKILL');
   }
 
-  #fail(mistake: RuleViolation): void {
+  #fail(violation: RuleViolation): void {
     if (this.#isStopped) return;
-    this.#violation = mistake;
-    this.#delivery?.reject(mistake);
+    this.#violation = violation;
+    this.#delivery?.reject(violation);
     void this.stop();
   }
 
   /** Quotes the current input message, for use in an error message. */
-  get #handling(): string {
+  get #currentInputText(): string {
     const message = this.#delivery?.messages[this.#delivery.outputs.length];
     return message === undefined ? '' : `\nIt was handling:\n  ${excerpt(JSON.stringify(message))}`;
   }
 
-  get #stderr(): string {
+  get #stderrTailText(): string {
     const lines = this.#lastStderr.trimEnd().split(/\r?\n/).slice(-20);
     if (lines.join('') === '') return '\nIt wrote nothing to stderr.';
     return `\nThe end of its stderr:\n${lines.map((line) => `  ${excerpt(line)}`).join('\n')}`;
@@ -206,7 +206,7 @@ export class ChildProcess implements NodeProcess {
     this.#lastStderr = (this.#lastStderr + text).slice(-keptStderrBytes);
     this.#stderrBytes += chunk.length;
     if (this.#stderrBytes <= maxStderrBytes) return;
-    this.#failFlood(`${maxStderrBytes / megabyte} MB on stderr`, this.#stderr);
+    this.#failFlood(`${maxStderrBytes / megabyte} MB on stderr`, this.#stderrTailText);
   }
 
   #onLine(line: Line): void {
@@ -230,8 +230,8 @@ export class ChildProcess implements NodeProcess {
   #onMessage(message: Message, line: string): void {
     const delivery = this.#delivery;
     const isSync = message.body.type === 'sync_ok';
-    if (isSync && (delivery === null || message.body['in_reply_to'] !== this.#synced + 1)) {
-      const expected = `one sync_ok for each sync, in order; the next sync_ok must have "in_reply_to": ${this.#synced + 1}`;
+    if (isSync && (delivery === null || message.body['in_reply_to'] !== this.#syncCount + 1)) {
+      const expected = `one sync_ok for each sync, in order; the next sync_ok must have "in_reply_to": ${this.#syncCount + 1}`;
       throw violationInLine(line, rules.answerSync, expected, 'an unexpected sync_ok');
     }
     if (delivery === null) {
@@ -247,7 +247,7 @@ export class ChildProcess implements NodeProcess {
       if (this.#output.push(message) <= maxLines) return;
       return this.#failFlood(`${maxLines} messages`, `\nThe last one:\n  ${excerpt(line)}`);
     }
-    this.#synced++;
+    this.#syncCount++;
     this.#waitedSeconds = 0;
     delivery.outputs.push(this.#output);
     this.#output = [];
@@ -262,15 +262,15 @@ export class ChildProcess implements NodeProcess {
   }
 
   #failFlood(amount: string, sample = ''): void {
-    const actual = `${this.#name} wrote more than ${amount}.${this.#handling}${sample}`;
+    const actual = `${this.#name} wrote more than ${amount}.${this.#currentInputText}${sample}`;
     this.#fail(new RuleViolation(rules.noFlood, 'a few lines, and then sync_ok', actual));
   }
 
   #onSecond(): void {
-    if (this.#delivery === null && this.#exit === null) return;
+    if (this.#delivery === null && this.#exitDescription === null) return;
     const waited = ++this.#waitedSeconds;
-    if (this.#exit !== null || this.#hang !== null) {
-      if (waited > graceSeconds) this.#failEnded();
+    if (this.#exitDescription !== null || this.#hang !== null) {
+      if (waited > graceSeconds) this.#failOnExitOrHang();
     } else if (waited > this.#options.hangSeconds) {
       // Close stdin to diagnose the hang: the program may then flush buffered output, exit, or remain stuck.
       this.#hang = { unfinished: this.#lines.unfinished, isFlushed: false };
@@ -279,18 +279,18 @@ export class ChildProcess implements NodeProcess {
     } else if (waited === slowSeconds + 1) this.#options.onSlow(this.#name);
   }
 
-  #failEnded(): void {
+  #failOnExitOrHang(): void {
     if (this.#isStopped) return;
-    if (this.#hang !== null) return this.#fail(this.#explain(this.#hang));
-    const actual = `${this.#name} ${this.#exit}.${this.#handling}${this.#stderr}`;
+    if (this.#hang !== null) return this.#fail(this.#diagnoseHang(this.#hang));
+    const actual = `${this.#name} ${this.#exitDescription}.${this.#currentInputText}${this.#stderrTailText}`;
     this.#fail(new RuleViolation(rules.keepRunning, 'the node keeps reading its input', actual));
   }
 
-  #explain(hang: { readonly unfinished: string; readonly isFlushed: boolean }): RuleViolation {
-    const silence = `no sync_ok from ${this.#name} for ${this.#options.hangSeconds} s`;
+  #diagnoseHang(hang: { readonly unfinished: string; readonly isFlushed: boolean }): RuleViolation {
+    const timeoutText = `no sync_ok from ${this.#name} for ${this.#options.hangSeconds} s`;
     const expected = 'sync_ok as soon as the node has handled a message';
     if (hang.isFlushed) {
-      const actual = `${silence}. It arrived only after stdin was closed, so either stdout is not flushed, or the program waits for more input than one line.`;
+      const actual = `${timeoutText}. It arrived only after stdin was closed, so either stdout is not flushed, or the program waits for more input than one line.`;
       return new RuleViolation(rules.flushOutput, expected, actual);
     }
     const unfinished = hang.unfinished || this.#lines.unfinished;
@@ -299,10 +299,10 @@ export class ChildProcess implements NodeProcess {
       return violationInLine(unfinished, rules.flushOutput, 'a newline after each message', actual);
     }
     const cause =
-      this.#exit === null
+      this.#exitDescription === null
         ? 'It did not exit when stdin was closed: it is in an infinite loop, or blocked.'
         : 'It exited when stdin was closed, so it was waiting for input: it does not answer sync, does not flush stdout, or waits for a response inside a handler.';
-    const actual = `${silence}. ${cause}${this.#handling}${this.#stderr}`;
+    const actual = `${timeoutText}. ${cause}${this.#currentInputText}${this.#stderrTailText}`;
     return new RuleViolation(rules.answerSync, expected, actual);
   }
 }

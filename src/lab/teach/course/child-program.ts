@@ -17,7 +17,7 @@ export class ChildProgram implements Program {
    * Whether any process has responded yet. Until then, no process is spawned in advance, because a crash at startup
    * would race with the delivery of its first message.
    */
-  #hasAnswered = false;
+  #hasResponded = false;
 
   constructor(options: ProcessOptions) {
     this.#options = options;
@@ -30,14 +30,14 @@ export class ChildProgram implements Program {
 
   start(): NodeProcess {
     const child = this.#spare ?? this.#spawn();
-    this.#spare = this.#hasAnswered ? this.#spawn() : null;
+    this.#spare = this.#hasResponded ? this.#spawn() : null;
     const input: Message[] = [];
     return {
       deliver: async (messages) => {
         for (const message of messages) if (input.length <= maxKeptMessages) input.push(message);
         this.#lastInput = input;
         const outputs = await child.deliver(messages);
-        this.#hasAnswered = true;
+        this.#hasResponded = true;
         return outputs;
       },
       stop: () => {

@@ -19,18 +19,18 @@ A dashed arrow is a message in flight: it arrives in a later row, or not before 
 
 /** Renders a failed stage as a complete HTML page. */
 export function failureDiagram(stage: Stage, failure: Failure): string {
-  const { rule, expected, actual } = failure.mistake;
+  const { rule, expected, actual } = failure.violation;
   const title = `Stage ${stage.number}: ${stage.title}`;
   const { replay } = failure;
   const lanes = lanesOf(failure);
-  const names = lanes.map((lane, at) => part('name', at, escapeHtml(lane)));
+  const names = lanes.map((lane, at) => renderOnLane('name', at, escapeHtml(lane)));
   const body = [
     `<h1>${escapeHtml(title)}</h1>`,
-    fact('Rule', rule.text),
-    fact('Situation', failure.situation),
-    fact('Expected', expected),
-    fact('Actual', actual),
-    fact('Impact', rule.harm),
+    renderField('Rule', rule.text),
+    renderField('Situation', failure.situation),
+    renderField('Expected', expected),
+    renderField('Actual', actual),
+    renderField('Impact', rule.harm),
     replay === undefined
       ? ''
       : `<div id="cluster"><h2>The cluster at the failure</h2>${momentSection()}</div>`,
@@ -52,49 +52,51 @@ export function failureDiagram(stage: Stage, failure: Failure): string {
   });
 }
 
-function fact(name: string, text: string): string {
+function renderField(name: string, text: string): string {
   return `<p class="fact"><span>${name}</span>${escapeHtml(text)}</p>`;
 }
 
 /** Renders an element centered on a lane of the sequence diagram. Each lane spans two CSS grid columns. */
-function part(classes: string, lane: number, html = ''): string {
+function renderOnLane(classes: string, lane: number, html = ''): string {
   return `<div class="${classes}" style="grid-column:${2 * lane + 1}/span 2">${html}</div>`;
 }
 
-function drawRow({ step, words, arrow, label, bars }: Row, lanes: readonly string[]): string {
-  const place = ({ lane }: NodeState): number => lanes.indexOf(lane);
+function drawRow({ step, columns, arrow, label, bars }: Row, lanes: readonly string[]): string {
+  const laneIndexOf = ({ lane }: NodeState): number => lanes.indexOf(lane);
   const picture = [
-    ...lanes.map((_, at) => part('line', at)),
-    ...bars.map((bar) => part(`bar ${bar.role ?? ''}`, place(bar))),
-    label === null ? '' : part(`label ${label.role ?? ''}`, place(label), formatNodeState(label)),
+    ...lanes.map((_, at) => renderOnLane('line', at)),
+    ...bars.map((bar) => renderOnLane(`bar ${bar.role ?? ''}`, laneIndexOf(bar))),
+    label === null
+      ? ''
+      : renderOnLane(`label ${label.role ?? ''}`, laneIndexOf(label), formatNodeState(label)),
     arrow === null ? '' : drawArrow(arrow, lanes),
   ];
-  const cells = [`${step ?? ''}`, ...words].map((text) => `<span>${escapeHtml(text)}</span>`);
+  const cells = [`${step ?? ''}`, ...columns].map((text) => `<span>${escapeHtml(text)}</span>`);
   const classes = step === null ? 'row soft' : arrow === null ? 'row event' : 'row';
   return `<div class="${classes}"><div class="lanes">${picture.join('')}</div>${cells.join('')}</div>`;
 }
 
 function formatNodeState({ role, term }: NodeState): string {
-  const ofTerm = term === null ? [] : [`${role === 'pre-candidate' ? 'for ' : ''}term ${term}`];
-  return [...(role === null ? [] : [role]), ...ofTerm].join('<br>');
+  const termLabel = term === null ? [] : [`${role === 'pre-candidate' ? 'for ' : ''}term ${term}`];
+  return [...(role === null ? [] : [role]), ...termLabel].join('<br>');
 }
 
-function drawArrow({ from, to, body, fate }: Arrow, lanes: readonly string[]): string {
+function drawArrow({ from, to, body, status }: Arrow, lanes: readonly string[]): string {
   const [start, end] = [lanes.indexOf(from), lanes.indexOf(to)];
   const name = escapeHtml(nameOf(body));
-  if (start === end) return part('arrow', start, `↺ ${name}`);
-  const classes = `arrow ${start < end ? 'right' : 'left'} ${fate}`;
+  if (start === end) return renderOnLane('arrow', start, `↺ ${name}`);
+  const classes = `arrow ${start < end ? 'right' : 'left'} ${status}`;
   const draw = (columns: string, text: string): string =>
     `<div class="${classes}" style="grid-column:${columns}">${text}</div>`;
   // For a delayed arrival, draw only the arrowhead: the sender is not involved in this row, and may even be down.
-  if (fate === 'arrives') return draw(`${2 * end + (start < end ? 1 : 2)}`, '');
+  if (status === 'arrives') return draw(`${2 * end + (start < end ? 1 : 2)}`, '');
   return draw(`${2 * Math.min(start, end) + 2}/${2 * Math.max(start, end) + 2}`, name);
 }
 
 /** A message's label, short enough to fit between two lanes. */
 function nameOf({ type, success, voteGranted }: Arrow['body']): string {
   if (!type.endsWith('Result')) return type;
-  const yes = type === 'AppendEntriesResult' ? success : voteGranted;
+  const accepted = type === 'AppendEntriesResult' ? success : voteGranted;
   if (type === 'InstallSnapshotResult') return 'result';
-  return yes === true ? 'yes' : 'no';
+  return accepted === true ? 'yes' : 'no';
 }

@@ -3,7 +3,7 @@
  * A role is therefore drawn only at a step that reveals it, and between two steps that reveal the same role.
  */
 
-import { describe } from '../../check/wire/event-text.ts';
+import { describeEvent } from '../../check/wire/event-text.ts';
 import type { Message, TraceEvent } from '../../check/wire/violation.ts';
 import type { Failure } from './stage.ts';
 
@@ -23,13 +23,13 @@ export interface Arrow {
    * What happens to the message in this row. `sent` means that it stays in flight, and `arrives` marks its delayed
    * delivery in a later row.
    */
-  readonly fate: 'delivered' | 'lost' | 'sent' | 'arrives';
+  readonly status: 'delivered' | 'lost' | 'sent' | 'arrives';
 }
 
 export interface Row {
   /** The step number, starting at 1. Null for a row that shows a delayed arrival. */
   readonly step: number | null;
-  readonly words: ReturnType<typeof describe>;
+  readonly columns: ReturnType<typeof describeEvent>;
   readonly arrow: Arrow | null;
   /** The role and term that a node enters in this row. */
   label: NodeState | null;
@@ -43,10 +43,10 @@ type SendEvent = Extract<TraceEvent, { readonly kind: 'message' }>;
 const laneOf = (name: string): string => (/^c\d+$/.test(name) ? 'clients' : name);
 
 /** Returns the lane names: the clients, each node that the failure mentions, and the disk. */
-export function lanesOf({ story, situation, mistake }: Failure): string[] {
-  const texts = [situation, mistake.expected, mistake.actual];
+export function lanesOf({ trace, situation, violation }: Failure): string[] {
+  const texts = [situation, violation.expected, violation.actual];
   const nodesIn = (text: string): string[] => text.match(/\bn\d+\b/g) ?? [];
-  const names = story.flatMap((it) => {
+  const names = trace.flatMap((it) => {
     if (it.kind === 'remark') return nodesIn(it.text);
     return it.kind === 'message' ? [it.message.src, it.message.dest] : [it.node];
   });
@@ -55,28 +55,40 @@ export function lanesOf({ story, situation, mistake }: Failure): string[] {
   return lanes.sort((a, b) => Number(a === 'disk') - Number(b === 'disk'));
 }
 
-export function rowsOf({ story, mistake }: Failure): Row[] {
-  const late = lateArrivals(story);
+export function rowsOf({ trace, violation }: Failure): Row[] {
+  const late = lateArrivals(trace);
   const rows: Row[] = [];
   const observations: Observation[] = [];
   const addArrivals = (untilMs: number, steps: number): void => {
-    for (const sending of [...late]) {
-      const step = story.indexOf(sending) + 1;
-      if (step > steps || arrivalOf(sending) > untilMs) continue;
-      late.delete(sending);
-      const [, route] = describe(sending, mistake);
-      const words: Row['words'] = [`${sending.arrivesMs} ms`, route, `step ${step} arrives`];
-      rows.push({ step: null, words, arrow: arrowOf(sending, 'arrives'), label: null, bars: [] });
+    for (const sendEvent of [...late]) {
+      const step = trace.indexOf(sendEvent) + 1;
+      if (step > steps || arrivalOf(sendEvent) > untilMs) continue;
+      late.delete(sendEvent);
+      const [, route] = describeEvent(sendEvent, violation);
+      const columns: Row['columns'] = [`${sendEvent.arrivesMs} ms`, route, `step ${step} arrives`];
+      rows.push({
+        step: null,
+        columns,
+        arrow: arrowOf(sendEvent, 'arrives'),
+        label: null,
+        bars: [],
+      });
     }
   };
-  for (const [at, event] of story.entries()) {
+  for (const [at, event] of trace.entries()) {
     addArrivals(event.atMs, at);
     const state = nodeStateIn(event);
     if (state !== null) observations.push({ state, row: rows.length });
-    const arrow = event.kind === 'message' ? arrowOf(event, fateOf(event, late)) : null;
-    rows.push({ step: at + 1, words: describe(event, mistake), arrow, label: null, bars: [] });
+    const arrow = event.kind === 'message' ? arrowOf(event, statusOf(event, late)) : null;
+    rows.push({
+      step: at + 1,
+      columns: describeEvent(event, violation),
+      arrow,
+      label: null,
+      bars: [],
+    });
   }
-  addArrivals(Number.MAX_VALUE, story.length);
+  addArrivals(Number.MAX_VALUE, trace.length);
   drawNodeStates(rows, observations);
   return rows;
 }
@@ -87,30 +99,30 @@ const arrivalOf = ({ arrivesMs }: SendEvent): number => arrivesMs ?? Number.POSI
  * Returns the delayed messages whose arrival needs a separate diagram row, sorted by arrival time. Drawing their send
  * and arrival in one row would show events in the wrong order.
  */
-function lateArrivals(story: readonly TraceEvent[]): Set<SendEvent> {
+function lateArrivals(trace: readonly TraceEvent[]): Set<SendEvent> {
   const late: SendEvent[] = [];
-  for (const [at, sending] of story.entries()) {
-    if (sending.kind !== 'message' || !Number.isFinite(arrivalOf(sending))) continue;
-    const { dest } = sending.message;
+  for (const [at, sendEvent] of trace.entries()) {
+    if (sendEvent.kind !== 'message' || !Number.isFinite(arrivalOf(sendEvent))) continue;
+    const { dest } = sendEvent.message;
     const arrivesFirst = (other: SendEvent): boolean =>
-      other.message.dest === dest && arrivalOf(other) < arrivalOf(sending);
-    const isOvertaken = story.slice(at + 1).some((it) => {
-      if (it.atMs >= arrivalOf(sending)) return false;
+      other.message.dest === dest && arrivalOf(other) < arrivalOf(sendEvent);
+    const isOvertaken = trace.slice(at + 1).some((it) => {
+      if (it.atMs >= arrivalOf(sendEvent)) return false;
       return it.kind !== 'message' || it.message.src === dest || arrivesFirst(it);
     });
-    const waitsForEarlier = late.some((it) => arrivesFirst(it) && arrivalOf(it) > sending.atMs);
-    if (isOvertaken || waitsForEarlier) late.push(sending);
+    const waitsForEarlier = late.some((it) => arrivesFirst(it) && arrivalOf(it) > sendEvent.atMs);
+    if (isOvertaken || waitsForEarlier) late.push(sendEvent);
   }
   return new Set(late.sort((a, b) => arrivalOf(a) - arrivalOf(b)));
 }
 
-function fateOf(sending: SendEvent, late: ReadonlySet<SendEvent>): Arrow['fate'] {
-  if (sending.arrivesMs === null) return 'lost';
-  return late.has(sending) || !Number.isFinite(sending.arrivesMs) ? 'sent' : 'delivered';
+function statusOf(sendEvent: SendEvent, late: ReadonlySet<SendEvent>): Arrow['status'] {
+  if (sendEvent.arrivesMs === null) return 'lost';
+  return late.has(sendEvent) || !Number.isFinite(sendEvent.arrivesMs) ? 'sent' : 'delivered';
 }
 
-function arrowOf({ message: { src, dest, body } }: SendEvent, fate: Arrow['fate']): Arrow {
-  return { from: laneOf(src), to: laneOf(dest), body, fate };
+function arrowOf({ message: { src, dest, body } }: SendEvent, status: Arrow['status']): Arrow {
+  return { from: laneOf(src), to: laneOf(dest), body, status };
 }
 
 function nodeStateIn(event: TraceEvent): NodeState | null {

@@ -1,6 +1,6 @@
 /** Formats a failure for the terminal. */
 
-import { describe } from '../../check/wire/event-text.ts';
+import { describeEvent } from '../../check/wire/event-text.ts';
 import { pagePath } from './files.ts';
 import type { Failure, Stage } from './stage.ts';
 
@@ -13,7 +13,7 @@ export interface DisplayOptions {
   /** The number of hints to show. */
   readonly hints: number;
   /** The command line that reruns this stage and shows the next hint. */
-  readonly again: string;
+  readonly rerunCommand: string;
   /** The path of the diagram, or the reason that it was not written. Null if there is nothing to draw. */
   readonly diagram: string | null;
   /** The URL of the interactive cluster replay, if the failure occurred in a cluster run. */
@@ -21,8 +21,8 @@ export interface DisplayOptions {
 }
 
 export function failureText(stage: Stage, failure: Failure, options: DisplayOptions): string {
-  const { rule, expected, actual } = failure.mistake;
-  const { columns, again, diagram, cluster } = options;
+  const { rule, expected, actual } = failure.violation;
+  const { columns, rerunCommand, diagram, cluster } = options;
   const row = (label: string, text: string): string =>
     wrap(text, columns, label.padEnd(labelWidth));
   // Do not wrap paths and commands, so that users can copy them.
@@ -43,7 +43,7 @@ export function failureText(stage: Stage, failure: Failure, options: DisplayOpti
     ],
     hints.map((hint, at) => row(`Hint ${at + 1}/${rule.hints.length}`, hint)),
     hints.length < rule.hints.length
-      ? [`For ${hints.length === 0 ? 'a' : 'the next'} hint: ${again}`]
+      ? [`For ${hints.length === 0 ? 'a' : 'the next'} hint: ${rerunCommand}`]
       : [],
   ];
   return paragraphs
@@ -59,25 +59,25 @@ export function failureText(stage: Stage, failure: Failure, options: DisplayOpti
 export function wrap(text: string, columns: number, head = ''): string {
   const lines = text.split('\n').flatMap((line) => {
     if (line.startsWith(' ')) return [line];
-    const broken: string[] = [];
+    const wrapped: string[] = [];
     for (const word of line.split(' ')) {
-      const last = broken.at(-1);
+      const last = wrapped.at(-1);
       const fits = last !== undefined && head.length + last.length + word.length < columns;
-      if (fits) broken[broken.length - 1] = `${last} ${word}`;
-      else broken.push(word);
+      if (fits) wrapped[wrapped.length - 1] = `${last} ${word}`;
+      else wrapped.push(word);
     }
-    return broken;
+    return wrapped;
   });
   return head + lines.join(`\n${' '.repeat(head.length)}`);
 }
 
-function traceLines({ story, mistake }: Failure, columns: number): string[] {
-  const shown = story.slice(-maxEvents);
+function traceLines({ trace, violation }: Failure, columns: number): string[] {
+  const shown = trace.slice(-maxEvents);
   const lines = shown.map((event) => {
-    const [time, route, what] = describe(event, mistake);
+    const [time, route, what] = describeEvent(event, violation);
     const who = route === '' ? '' : `${route} `.padEnd(10);
     return wrap(what, columns, `${time.padStart(labelWidth - 2)}  ${who}`);
   });
-  const earlier = story.length - shown.length;
+  const earlier = trace.length - shown.length;
   return earlier === 0 ? lines : [`(${earlier} earlier steps are in the diagram)`, ...lines];
 }

@@ -3,31 +3,31 @@
 import { basename, delimiter, dirname, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isWindows } from '../../../common/is-windows.ts';
-import { shellWord } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-word.ts';
 
 const root = new URL('../../../../../', import.meta.url);
 
 export const packageFile = (path: string): string => fileURLToPath(new URL(path, root));
 
-function shortest(path: string): string {
-  const near = relative('.', path);
-  if (near.startsWith('..')) return path;
-  return near.includes(sep) ? near : `./${near}`;
+function displayPath(path: string): string {
+  const relativePath = relative('.', path);
+  if (relativePath.startsWith('..')) return path;
+  return relativePath.includes(sep) ? relativePath : `./${relativePath}`;
 }
 
 /** Returns the path of a page in docs/learn, relative to the working directory if the page is inside it. */
 export function pagePath(page: string): string {
   const [file, ...section] = page.split('#');
-  return [shortest(packageFile(`docs/learn/${file}`)), ...section].join('#');
+  return [displayPath(packageFile(`docs/learn/${file}`)), ...section].join('#');
 }
 
 /** Returns the shell command that invokes this CLI: its bare name if it is on PATH, and otherwise its path. */
-export function ownCommand(): string {
+export function cliCommand(): string {
   const path = process.argv[1] ?? 'raftwright';
   // Windows ignores the shebang line.
-  if (isWindows()) return `node ${shellWord(shortest(path))}`;
+  if (isWindows()) return `node ${shellQuote(displayPath(path))}`;
   const isInPath = (process.env['PATH'] ?? '').split(delimiter).includes(dirname(path));
   // node_modules/.bin is on PATH only under npm and npx, not in the user's shell.
   if (dirname(path).endsWith('node_modules/.bin')) return 'npx raftwright';
-  return isInPath ? basename(path) : shellWord(shortest(path));
+  return isInPath ? basename(path) : shellQuote(displayPath(path));
 }

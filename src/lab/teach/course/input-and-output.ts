@@ -33,11 +33,11 @@ async function checkInit(program: Program, id: string, msgId: number): Promise<F
     dest: id,
     body: { type: 'tick', now },
   }));
-  const story: TraceEvent[] = [{ kind: 'message', atMs: 0, arrivesMs: 1, message: init }];
+  const trace: TraceEvent[] = [{ kind: 'message', atMs: 0, arrivesMs: 1, message: init }];
   const node = program.start();
   try {
     const output = (await node.deliver([init])).flat();
-    for (const message of output) story.push({ kind: 'message', atMs: 1, arrivesMs: 2, message });
+    for (const message of output) trace.push({ kind: 'message', atMs: 1, arrivesMs: 2, message });
     const answers = output.filter((message) => message.body.type === 'init_ok').length;
     if (answers !== 1) {
       const actual =
@@ -50,10 +50,10 @@ async function checkInit(program: Program, id: string, msgId: number): Promise<F
     }
     await node.deliver(ticks);
     return null;
-  } catch (mistake) {
-    if (!(mistake instanceof RuleViolation)) throw mistake;
+  } catch (violation) {
+    if (!(violation instanceof RuleViolation)) throw violation;
     const situation = `Your program starts as ${id} in a cluster of three. It gets init, and then a few ticks.`;
-    return { situation, mistake, story };
+    return { situation, violation, trace };
   } finally {
     await node.stop();
   }
@@ -63,6 +63,6 @@ export const inputAndOutput: Stage = {
   number: 0,
   title: 'Input and output',
   page: '00-input-and-output.md',
-  isExtra: false,
+  isOptional: false,
   check: async (program) => (await checkInit(program, 'n1', 1)) ?? checkInit(program, 'n3', 7),
 };

@@ -4,8 +4,8 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, extname, join, resolve } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
-import { shellWord } from '../../../common/shell-word.ts';
-import { startFaultOf } from '../../run/bench/start-fault.ts';
+import { shellQuote } from '../../../common/shell-word.ts';
+import { diagnoseExecutable } from '../../run/bench/start-fault.ts';
 import type { Command } from './child-process.ts';
 import { packageFile, pagePath } from './files.ts';
 import {
@@ -28,7 +28,7 @@ interface BinInfo {
   /** The shell-quoted `--bin` argument for the test harness and Maelstrom. */
   readonly bin: string;
   /** Instructions to follow before `bin` can be run, or null if it is ready. */
-  readonly beforeBench: string | null;
+  readonly setupInstructions: string | null;
 }
 
 /**
@@ -52,41 +52,42 @@ const mainFiles = (): string[] =>
   );
 
 /** Matches the file extensions of languages that the student must compile before grading. */
-const otherSources = /^\.(rs|java|class|kt|scala|c|cc|cpp|cs|fs|hs|ml|zig|swift|toml)$/;
+const compiledLanguageExtensions =
+  /^\.(rs|java|class|kt|scala|c|cc|cpp|cs|fs|hs|ml|zig|swift|toml)$/;
 
 const seeOtherLanguages = (): string => `See ${pagePath('course/other-languages.md')}`;
 
-const byScript = (): BinInfo => ({
+const viaWrapperScript = (): BinInfo => ({
   bin: './run',
-  beforeBench: `Both commands need a single executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
+  setupInstructions: `Both commands need a single executable, so write a script "run" that starts your program. ${seeOtherLanguages()}`,
 });
 
 /**
  * Resolves the PROGRAM argument of `course check` to a runnable command.
  *
- * @param words a file, directory or command, followed by its arguments
+ * @param argv a file, directory or command, followed by its arguments
  * @param scratch a directory for compiler output
  * @throws LaunchError
  */
-export function launchOf(words: readonly string[], scratch: string): Launch {
-  const [word = '.', ...args] = words;
+export function launchOf(argv: readonly string[], scratch: string): Launch {
+  const [word = '.', ...args] = argv;
   const first = existsSync(word) ? word : (executableAt(word) ?? word);
   const inPath = findInPath(first);
   // A name such as `node` can be both a local file and a command on PATH. Prefer the command if arguments follow.
   if (existsSync(first) && (inPath === null || args.length === 0)) {
     const launch = launchFile(statSync(first).isDirectory() ? mainFileOf(first) : first, scratch);
     if (args.length === 0) return { ...launch, ...commandOf(launch.file, launch.args) };
-    return { ...commandOf(launch.file, [...launch.args, ...args]), ...byScript() };
+    return { ...commandOf(launch.file, [...launch.args, ...args]), ...viaWrapperScript() };
   }
-  if (inPath !== null) return { ...commandOf(inPath, args), ...byScript() };
+  if (inPath !== null) return { ...commandOf(inPath, args), ...viaWrapperScript() };
   const [head = ''] = first.split(/\s/);
   const isCommandLine = args.length === 0 && (findInPath(head) !== null || isFile(head));
-  if (isCommandLine) return { file: first, args: [], shell: true, ...byScript() };
+  if (isCommandLine) return { file: first, args: [], shell: true, ...viaWrapperScript() };
   const what =
     basename(first) === first
       ? 'was not found in the current directory or in PATH'
       : 'does not exist';
-  throw new LaunchError(`${shellWord(first)} ${what}`);
+  throw new LaunchError(`${shellQuote(first)} ${what}`);
 }
 
 function mainFileOf(directory: string): string {
@@ -105,26 +106,26 @@ function launchFile(path: string, scratch: string): Launch {
   if (extension === '.go') return compileGo(path, scratch);
   if (extension === '.ts' || extension === '.mts') return compileTypeScript(path, scratch);
   if (extension === '.jar') {
-    return { file: toolFor(path, 'java'), args: ['-jar', file], ...byScript() };
+    return { file: toolFor(path, 'java'), args: ['-jar', file], ...viaWrapperScript() };
   }
-  const fault = startFaultOf(path);
-  const own: BinInfo = {
-    bin: shellWord(path),
-    beforeBench: fault && `These commands cannot start your program yet: ${fault}`,
+  const startError = diagnoseExecutable(path);
+  const binInfo: BinInfo = {
+    bin: shellQuote(path),
+    setupInstructions: startError && `These commands cannot start your program yet: ${startError}`,
   };
-  if (/^\.[cm]?js$/.test(extension)) return { file: process.execPath, args: [file], ...own };
+  if (/^\.[cm]?js$/.test(extension)) return { file: process.execPath, args: [file], ...binInfo };
   // Respect a custom shebang line, which may point to a virtual environment.
-  if (extension === '.py' && (fault !== null || hasPlainPython(path))) {
-    return { file: pythonFor(path), args: [file], ...own };
+  if (extension === '.py' && (startError !== null || hasDefaultPythonShebang(path))) {
+    return { file: pythonFor(path), args: [file], ...binInfo };
   }
-  if (fault === null || isBatchFile(path)) return { file, args: [], ...own };
-  if (!otherSources.test(extension)) throw new LaunchError(fault);
+  if (startError === null || isBatchFile(path)) return { file, args: [], ...binInfo };
+  if (!compiledLanguageExtensions.test(extension)) throw new LaunchError(startError);
   throw new LaunchError(
     `${path} is not executable. Compile it, and specify the executable or the command that runs it. ${seeOtherLanguages()}`,
   );
 }
 
-const hasPlainPython = (path: string): boolean =>
+const hasDefaultPythonShebang = (path: string): boolean =>
   readFileSync(path, 'latin1').startsWith('#!/usr/bin/env python3\n');
 
 function compileGo(path: string, scratch: string): Launch {
@@ -135,22 +136,22 @@ function compileGo(path: string, scratch: string): Launch {
   const file = join(scratch, isWindows() ? 'node.exe' : 'node');
   const args = ['build', '-buildvcs=false', '-o', file, ...sources];
   runTool(commandOf(toolFor(path, 'go'), args), directory, `${path} does not compile`);
-  const build = `go build -C ${shellWord(directory)} -o node ${sources.map(shellWord).join(' ')}`;
-  const bin = shellWord(`${directory}/node`);
-  return { file, args: [], bin, beforeBench: `First compile it: ${build}` };
+  const build = `go build -C ${shellQuote(directory)} -o node ${sources.map(shellQuote).join(' ')}`;
+  const bin = shellQuote(`${directory}/node`);
+  return { file, args: [], bin, setupInstructions: `First compile it: ${build}` };
 }
 
 function compileTypeScript(path: string, scratch: string): Launch {
-  const directory = shellWord(dirname(path));
-  const own: BinInfo = {
-    bin: shellWord(join(dirname(path), `${basename(path, extname(path))}.mjs`)),
-    beforeBench: existsSync(join(dirname(path), 'package.json'))
+  const directory = shellQuote(dirname(path));
+  const binInfo: BinInfo = {
+    bin: shellQuote(join(dirname(path), `${basename(path, extname(path))}.mjs`)),
+    setupInstructions: existsSync(join(dirname(path), 'package.json'))
       ? `First compile it: (cd ${directory} && npm install && npm run build)`
       : 'First compile it to a single executable file. For an example, see package.json in the skeleton.',
   };
   const esbuild = esbuildFor(path);
   if (esbuild === null) {
-    if (runsTypeScript()) return { file: process.execPath, args: [resolve(path)], ...own };
+    if (runsTypeScript()) return { file: process.execPath, args: [resolve(path)], ...binInfo };
     throw new LaunchError(compilerAdvice(path));
   }
   const output = join(scratch, 'node.mjs');
@@ -161,7 +162,7 @@ function compileTypeScript(path: string, scratch: string): Launch {
     ? { file: process.execPath, args: [esbuild, ...args] }
     : { file: esbuild, args };
   runTool(tool, '.', `${path} does not compile`);
-  return { file: process.execPath, args: ['--enable-source-maps', output], ...own };
+  return { file: process.execPath, args: ['--enable-source-maps', output], ...binInfo };
 }
 
 const runsTypeScript = (): boolean => Boolean(Reflect.get(process.features, 'typescript'));
@@ -179,12 +180,12 @@ function esbuildFor(path: string): string | null {
 }
 
 function compilerAdvice(path: string): string {
-  const install = `(cd ${shellWord(dirname(path))} && npm install --save-dev esbuild)`;
+  const install = `(cd ${shellQuote(dirname(path))} && npm install --save-dev esbuild)`;
   return `Node.js ${process.versions.node} cannot run TypeScript. Install a compiler first: ${install}`;
 }
 
 /** Returns instructions for installing a TypeScript compiler if `path` needs one, and otherwise null. */
-export function preparationOf(path: string): string | null {
-  const isStuck = extname(path) === '.ts' && esbuildFor(path) === null && !runsTypeScript();
-  return isStuck ? compilerAdvice(path) : null;
+export function compilerInstructionsFor(path: string): string | null {
+  const needsCompiler = extname(path) === '.ts' && esbuildFor(path) === null && !runsTypeScript();
+  return needsCompiler ? compilerAdvice(path) : null;
 }

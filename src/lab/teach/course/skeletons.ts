@@ -9,29 +9,41 @@ export interface Skeleton {
   readonly language: string;
   readonly aliases: readonly string[];
   /** The file in which the student implements Raft. */
-  readonly own: string;
+  readonly nodeFile: string;
   /** The file that implements input and output. */
-  readonly wire: string;
-  readonly others: readonly string[];
+  readonly wireFile: string;
+  readonly otherFiles: readonly string[];
 }
 
 export const skeletons: readonly Skeleton[] = [
-  { language: 'python', aliases: ['py', 'python3'], own: 'node.py', wire: 'wire.py', others: [] },
+  {
+    language: 'python',
+    aliases: ['py', 'python3'],
+    nodeFile: 'node.py',
+    wireFile: 'wire.py',
+    otherFiles: [],
+  },
   {
     language: 'javascript',
     aliases: ['js', 'node'],
-    own: 'node.mjs',
-    wire: 'wire.mjs',
-    others: [],
+    nodeFile: 'node.mjs',
+    wireFile: 'wire.mjs',
+    otherFiles: [],
   },
   {
     language: 'typescript',
     aliases: ['ts'],
-    own: 'node.ts',
-    wire: 'wire.ts',
-    others: ['package.json', 'tsconfig.json'],
+    nodeFile: 'node.ts',
+    wireFile: 'wire.ts',
+    otherFiles: ['package.json', 'tsconfig.json'],
   },
-  { language: 'go', aliases: ['golang'], own: 'node.go', wire: 'wire.go', others: ['go.mod'] },
+  {
+    language: 'go',
+    aliases: ['golang'],
+    nodeFile: 'node.go',
+    wireFile: 'wire.go',
+    otherFiles: ['go.mod'],
+  },
 ];
 
 /**
@@ -40,8 +52,8 @@ export const skeletons: readonly Skeleton[] = [
  * @returns the files that already exist; if there are any, nothing was written
  */
 export function copySkeleton(skeleton: Skeleton, directory: string): readonly string[] {
-  const { language, own, wire, others } = skeleton;
-  const names = [own, wire, ...others];
+  const { language, nodeFile, wireFile, otherFiles } = skeleton;
+  const names = [nodeFile, wireFile, ...otherFiles];
   const existing = names
     .map((name) => join(directory, name))
     .filter((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined);

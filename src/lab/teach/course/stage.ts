@@ -7,12 +7,12 @@ import type { Program } from './program.ts';
 export interface Failure {
   /** A short description of the test scenario in which the program failed. */
   readonly situation: string;
-  readonly mistake: RuleViolation;
+  readonly violation: RuleViolation;
   /**
    * The few events that led to the violation. The arrival time is null for a lost message, and Infinity for one in
    * flight.
    */
-  readonly story: readonly TraceEvent[];
+  readonly trace: readonly TraceEvent[];
   /** A recording of the whole run. Present only for cluster tests, in which every node runs the student's program. */
   readonly replay?: Replay;
 }
@@ -23,7 +23,7 @@ export interface Stage {
   /** The stage's page in docs/learn/course: `02-terms-and-votes.md`. */
   readonly page: string;
   /** Whether the stage is optional, and checked only on request. */
-  readonly isExtra: boolean;
+  readonly isOptional: boolean;
   /** Returns the first failure, or null if the program passes. */
   check(program: Program): Promise<Failure | null>;
 }

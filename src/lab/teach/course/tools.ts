@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, resolve } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
-import { shellWord } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-word.ts';
 import type { Command } from './child-process.ts';
 
 /** The program cannot be started. The message says why, and what to do. */
@@ -20,9 +20,11 @@ export const executableExtensions = (): readonly string[] =>
 
 /** Resolves a path to an executable file, trying the platform's file extensions. */
 export function executableAt(path: string): string | null {
-  const endings = executableExtensions();
-  const hasEnding = endings.some((ending) => path.toLowerCase().endsWith(ending));
-  return (hasEnding ? [path] : endings.map((ending) => path + ending)).find(isFile) ?? null;
+  const extensions = executableExtensions();
+  const hasExtension = extensions.some((extension) => path.toLowerCase().endsWith(extension));
+  return (
+    (hasExtension ? [path] : extensions.map((extension) => path + extension)).find(isFile) ?? null
+  );
 }
 
 export function findInPath(name: string): string | null {
@@ -38,7 +40,7 @@ export const isBatchFile = (file: string): boolean => isWindows() && /\.(cmd|bat
 /** Builds the command that runs `file`. Windows batch files are run through a shell, as they cannot be spawned. */
 export function commandOf(file: string, args: readonly string[]): Command {
   if (!isBatchFile(file)) return { file, args };
-  return { file: [file, ...args].map(shellWord).join(' '), args: [], shell: true };
+  return { file: [file, ...args].map(shellQuote).join(' '), args: [], shell: true };
 }
 
 /** Finds the tool `name` on PATH, or throws an error that says that the student's file `path` needs it. */
@@ -58,7 +60,7 @@ export function pythonFor(path: string): string {
   }
   // Try each name by running it: Python's name depends on the installer, and some are Microsoft Store stubs.
   for (const name of ['python', 'py', 'python3']) {
-    const line = [name, ...args].map(shellWord).join(' ');
+    const line = [name, ...args].map(shellQuote).join(' ');
     const { status, stdout } = spawnSync(line, { shell: true, encoding: 'utf8' });
     if (status === 0) return stdout.trim();
   }

@@ -1,15 +1,15 @@
 /** Renders the captions at the edges of the cluster view: recent client requests and the cluster membership. */
 
 import { html, replace } from './dom.ts';
-import type { Picture, RequestPicture } from './picture.ts';
+import type { RequestViewModel, ViewModel } from './picture.ts';
 
 /** The number of recent client requests that the caption shows. The side panel lists more. */
-const shownMax = 6;
+const maxShownRequests = 6;
 
-export function renderRequests(root: HTMLElement, { requests }: Picture): void {
+export function renderRequests(root: HTMLElement, { requests }: ViewModel): void {
   replace(
     root,
-    requests.slice(-shownMax).map(({ name, outcome }) => {
+    requests.slice(-maxShownRequests).map(({ name, outcome }) => {
       const { kind, text } = shortOutcome(outcome);
       return html(
         'li',
@@ -20,7 +20,7 @@ export function renderRequests(root: HTMLElement, { requests }: Picture): void {
   );
 }
 
-function shortOutcome(outcome: RequestPicture['outcome']): { kind: string; text: string } {
+function shortOutcome(outcome: RequestViewModel['outcome']): { kind: string; text: string } {
   switch (outcome.kind) {
     case 'undecided':
       return { kind: 'open', text: 'pending' };
@@ -35,7 +35,7 @@ function shortOutcome(outcome: RequestPicture['outcome']): { kind: string; text:
   }
 }
 
-export function longOutcome(outcome: RequestPicture['outcome']): string {
+export function longOutcome(outcome: RequestViewModel['outcome']): string {
   switch (outcome.kind) {
     case 'undecided':
       return 'pending';
@@ -53,18 +53,18 @@ export function longOutcome(outcome: RequestPicture['outcome']): string {
 }
 
 /** Shows the membership as seen by the highest-term leader. Shows nothing if all nodes are ordinary voters. */
-export function renderMembers(root: HTMLElement, { nodes }: Picture): void {
+export function renderMembers(root: HTMLElement, { nodes }: ViewModel): void {
   const leader = nodes.filter(({ role }) => role === 'leader').sort((a, b) => b.term - a.term)[0];
   root.textContent = leader === undefined ? '' : membersOf(leader.membership, nodes.length);
 }
 
 function membersOf(
-  { voters, outgoing, learners }: Picture['nodes'][number]['membership'],
+  { voters, outgoing, learners }: ViewModel['nodes'][number]['membership'],
   count: number,
 ): string {
-  const learning = learners.length === 0 ? '' : `; learners ${learners.join(' ')}`;
+  const learnersText = learners.length === 0 ? '' : `; learners ${learners.join(' ')}`;
   if (outgoing.length > 0) {
-    return `joint: a majority of ${outgoing.join(' ')} and of ${voters.join(' ')}${learning}`;
+    return `joint: a majority of ${outgoing.join(' ')} and of ${voters.join(' ')}${learnersText}`;
   }
-  return voters.length === count ? '' : `voters ${voters.join(' ')}${learning}`;
+  return voters.length === count ? '' : `voters ${voters.join(' ')}${learnersText}`;
 }

@@ -20,7 +20,7 @@ export interface CardState {
   readonly scenario: ScenarioInfo | null;
   /** Whether the reader has deviated from the script. */
   readonly hasDeviated: boolean;
-  readonly following: Guide | null;
+  readonly nextGuide: Guide | null;
 }
 
 export function renderCard(
@@ -38,14 +38,16 @@ export function renderCard(
       'div',
       { class: 'story', 'aria-live': 'polite' },
       errorOf(session),
-      storyNow(session, state).map((text) => html('p', {}, text)),
+      currentNarration(session, state).map((text) => html('p', {}, text)),
       findings(session),
       violationOf(session),
     ),
     hasDeviated && scenario !== null
       ? button('Back to the scenario', actions.goBack, { 'data-key': 'back' })
       : null,
-    session.isAtEnd && !hasDeviated ? ending(state, actions) : upcoming(session, actions),
+    session.isAtEnd && !hasDeviated
+      ? renderSummary(state, actions)
+      : renderNextStep(session, actions),
   );
 }
 
@@ -59,14 +61,17 @@ function kickerOf({ cursor, steps }: Session, { scenario, hasDeviated }: CardSta
 }
 
 /** Returns the narration for the current step: the most recent comment in the script, or else default instructions. */
-function storyNow(session: Session, { scenario, hasDeviated }: CardState): readonly string[] {
+function currentNarration(
+  session: Session,
+  { scenario, hasDeviated }: CardState,
+): readonly string[] {
   const { steps, cursor, lines } = session;
   if (session.isAtEnd && !hasDeviated) {
     const epilogue = epilogueOf(lines);
     if (epilogue.length > 0) return epilogue;
   }
-  const told = steps.slice(0, cursor).findLast(({ story }) => story.length > 0);
-  if (told !== undefined) return told.story;
+  const narratedStep = steps.slice(0, cursor).findLast(({ narration }) => narration.length > 0);
+  if (narratedStep !== undefined) return narratedStep.narration;
   if (scenario !== null) return [];
   return [
     'Let time pass until a node starts an election, deliver messages one by one or all at once, ' +
@@ -77,34 +82,34 @@ function storyNow(session: Session, { scenario, hasDeviated }: CardState): reado
 
 /** Renders the `expect` commands of the current step, each marked as passed or failed. */
 function findings({ lines, frame }: Session): Child {
-  const items = [...frame.results].flatMap(([at, { findings }]) => {
-    const isSaidBelow = frame.breach !== null && lines[at]?.step?.words[0] === 'broken';
-    if (findings.length === 0 || isSaidBelow) return [];
-    const wrong = findings.filter(({ wanted, actual }) => wanted !== actual);
+  const items = [...frame.results].flatMap(([at, { expectationResults }]) => {
+    const isShownAsViolation = frame.violation !== null && lines[at]?.step?.words[0] === 'broken';
+    if (expectationResults.length === 0 || isShownAsViolation) return [];
+    const wrong = expectationResults.filter(({ expected, actual }) => expected !== actual);
     const text = (lines[at]?.text ?? '').replace(/^expect /, '');
-    const but = wrong.map(({ subject, actual }) => `; but ${subject}: ${actual}`).join('');
-    return [html('li', { class: wrong.length === 0 ? 'met' : 'not-met' }, `${text}${but}`)];
+    const mismatches = wrong.map(({ subject, actual }) => `; but ${subject}: ${actual}`).join('');
+    return [html('li', { class: wrong.length === 0 ? 'met' : 'not-met' }, `${text}${mismatches}`)];
   });
   return items.length === 0 ? null : html('ul', { class: 'findings' }, items);
 }
 
 /** Renders the invariant violation at the current step, if there is one. */
 function violationOf({ frame }: Session): Child {
-  const { breach } = frame;
-  if (breach === null) return null;
-  const who = breach.node === '' ? '' : ` (${breach.node})`;
-  const text = `Invariant violated: ${breach.rule}${who}. ${breach.detail}`;
+  const { violation } = frame;
+  if (violation === null) return null;
+  const who = violation.node === '' ? '' : ` (${violation.node})`;
+  const text = `Invariant violated: ${violation.rule}${who}. ${violation.detail}`;
   return html('p', { class: 'problem', role: 'alert' }, text);
 }
 
 /** Renders the error of the last script command, if it failed. */
-function errorOf({ fault }: Session): Child {
-  if (fault === null) return null;
-  const where = fault.text === '' ? '' : `Line ${fault.line}, "${fault.text}": `;
-  return html('p', { class: 'problem', role: 'alert' }, `${where}${fault.reason}`);
+function errorOf({ failure }: Session): Child {
+  if (failure === null) return null;
+  const where = failure.text === '' ? '' : `Line ${failure.line}, "${failure.text}": `;
+  return html('p', { class: 'problem', role: 'alert' }, `${where}${failure.reason}`);
 }
 
-function upcoming(session: Session, actions: CardActions): Child {
+function renderNextStep(session: Session, actions: CardActions): Child {
   const step = session.steps[session.cursor];
   if (step === undefined) return null;
   const commands = step.lines.flatMap((at) => {
@@ -125,7 +130,7 @@ function upcoming(session: Session, actions: CardActions): Child {
   );
 }
 
-function ending({ scenario, following }: CardState, actions: CardActions): Child {
+function renderSummary({ scenario, nextGuide }: CardState, actions: CardActions): Child {
   if (scenario === null) return null;
   return html(
     'div',
@@ -151,9 +156,9 @@ function ending({ scenario, following }: CardState, actions: CardActions): Child
     html(
       'div',
       { class: 'buttons' },
-      following === null
+      nextGuide === null
         ? null
-        : button(`Next: ${following.title} ▶`, () => actions.open(following.path), {
+        : button(`Next: ${nextGuide.title} ▶`, () => actions.open(nextGuide.path), {
             class: 'first',
             'data-key': 'following',
           }),

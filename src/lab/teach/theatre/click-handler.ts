@@ -1,15 +1,15 @@
 /** Opens a menu for the clicked item in the cluster view or in the logs. */
 
-import { aboutMessage } from './commands.ts';
+import { messageCommand } from './commands.ts';
 import { Menu } from './menu.ts';
-import type { Picture } from './picture.ts';
+import type { ViewModel } from './picture.ts';
 import type { Session } from './session.ts';
 import { describe } from './wording.ts';
 
 /** The part of the theatre that click handlers use. */
 export interface ClickContext {
   readonly session: Session;
-  readonly picture: Picture;
+  readonly viewModel: ViewModel;
   act(...lines: readonly string[]): void;
   select(id: string): void;
 }
@@ -38,31 +38,36 @@ export class ClickHandler {
 
   #listenTo(root: SVGSVGElement): void {
     root.addEventListener('click', ({ target, clientX, clientY }) => {
-      if (target instanceof Element) this.#touch(target, clientX, clientY);
+      if (target instanceof Element) this.#handleClick(target, clientX, clientY);
     });
-    onPress(root, (target, x, y) => this.#touch(target, x, y));
+    onPress(root, (target, x, y) => this.#handleClick(target, x, y));
   }
 
-  #touch(target: Element, x: number, y: number): void {
-    const named = (name: string) => target.closest(`[data-${name}]`)?.getAttribute(`data-${name}`);
-    const [number, id, link] = [named('message'), named('node'), named('link')];
+  #handleClick(target: Element, x: number, y: number): void {
+    const dataAttribute = (name: string) =>
+      target.closest(`[data-${name}]`)?.getAttribute(`data-${name}`);
+    const [number, id, link] = [
+      dataAttribute('message'),
+      dataAttribute('node'),
+      dataAttribute('link'),
+    ];
     if (number) this.#openMessage(Number(number), x, y);
     else if (id) this.#theatre.select(id);
     else if (link) this.#openLink(link, x, y);
   }
 
   #openMessage(number: number, x: number, y: number): void {
-    const { messages } = this.#theatre.picture;
+    const { messages } = this.#theatre.viewModel;
     const message = messages.find((it) => it.number === number);
     if (message === undefined) return;
-    const does = (label: string, verb: 'deliver' | 'drop' | 'duplicate') => ({
+    const menuItem = (label: string, verb: 'deliver' | 'drop' | 'duplicate') => ({
       label,
-      does: () => this.#theatre.act(aboutMessage(verb, message, messages)),
+      onSelect: () => this.#theatre.act(messageCommand(verb, message, messages)),
     });
     const items = [
-      does('Deliver', 'deliver'),
-      does('Duplicate', 'duplicate'),
-      does('Drop', 'drop'),
+      menuItem('Deliver', 'deliver'),
+      menuItem('Duplicate', 'duplicate'),
+      menuItem('Drop', 'drop'),
     ];
     this.#menu.open(describe(message), items, x, y, `message ${number}`);
   }
@@ -70,23 +75,26 @@ export class ClickHandler {
   /** Opens a pop-up for a clicked log entry, with the node's explanation of the entry's commit status. */
   #openCell(cell: Element, x: number, y: number): void {
     const id = cell.closest('[data-log]')?.getAttribute('data-log') ?? '';
-    const account = this.#theatre.session.explain(id, Number(cell.getAttribute('data-index')));
+    const explanation = this.#theatre.session.explain(id, Number(cell.getAttribute('data-index')));
     const tooltip = cell.getAttribute('data-tip') ?? '';
     const key = cell.getAttribute('data-key');
-    this.#menu.open([`${id}, ${tooltip}`, '', ...account].join('\n'), [], x, y, key);
+    this.#menu.open([`${id}, ${tooltip}`, '', ...explanation].join('\n'), [], x, y, key);
   }
 
   #openLink(link: string, x: number, y: number): void {
     const [a = '', b = ''] = link.split(' ');
-    const { cuts } = this.#theatre.picture;
+    const { cuts } = this.#theatre.viewModel;
     const isCut = cuts.includes(`${a}>${b}`) || cuts.includes(`${b}>${a}`);
-    const does = (label: string, line: string) => ({ label, does: () => this.#theatre.act(line) });
+    const menuItem = (label: string, line: string) => ({
+      label,
+      onSelect: () => this.#theatre.act(line),
+    });
     const items = isCut
-      ? [does('Heal', `heal ${a} ${b}`)]
+      ? [menuItem('Heal', `heal ${a} ${b}`)]
       : [
-          does('Cut', `cut ${a} ${b}`),
-          does(`Cut ${a} → ${b}`, `cut from ${a} to ${b}`),
-          does(`Cut ${b} → ${a}`, `cut from ${b} to ${a}`),
+          menuItem('Cut', `cut ${a} ${b}`),
+          menuItem(`Cut ${a} → ${b}`, `cut from ${a} to ${b}`),
+          menuItem(`Cut ${b} → ${a}`, `cut from ${b} to ${a}`),
         ];
     const title = `The link between ${a} and ${b}\nA cut link drops all messages.`;
     this.#menu.open(title, items, x, y, null);

@@ -2,9 +2,9 @@
 
 import { type Child, replace, svg } from './dom.ts';
 import { drawNode } from './draw-node.ts';
-import { arrange, type Geometry, onLane, type Point, placeOf } from './geometry.ts';
-import { envelopeSize, restPlaces } from './message-layout.ts';
-import { emptyPicture, type MessagePicture, type Picture } from './picture.ts';
+import { type Geometry, layOutNodes, type Point, pointOnLink, positionOf } from './geometry.ts';
+import { envelopeSize, layOutMessages } from './message-layout.ts';
+import { emptyViewModel, type MessageViewModel, type ViewModel } from './picture.ts';
 import { describe, shortName } from './wording.ts';
 
 export class ClusterView {
@@ -12,9 +12,9 @@ export class ClusterView {
   readonly #staticLayer: SVGGElement = svg('g');
   /** The layer for moving messages, above all others. */
   readonly animationLayer: SVGGElement = svg('g', { class: 'sky', 'aria-hidden': 'true' });
-  #picture: Picture = emptyPicture;
+  #viewModel: ViewModel = emptyViewModel;
   #selected: string | null = null;
-  geometry: Geometry = arrange([], 640, 400);
+  geometry: Geometry = layOutNodes([], 640, 400);
 
   constructor(root: SVGSVGElement) {
     this.svg = root;
@@ -22,12 +22,12 @@ export class ClusterView {
     new ResizeObserver(() => this.#draw()).observe(root.parentElement ?? root);
   }
 
-  render(picture: Picture, selected: string | null): void {
-    const before = this.#rings();
-    this.#picture = picture;
+  render(viewModel: ViewModel, selected: string | null): void {
+    const before = this.#readTimerRings();
+    this.#viewModel = viewModel;
     this.#selected = selected;
     this.#draw();
-    this.#turnRings(before);
+    this.#animateTimerRings(before);
   }
 
   /** Hides the static icons of these messages, which are about to be replaced by animated ones. */
@@ -39,7 +39,7 @@ export class ClusterView {
   }
 
   /** Scrolls the cluster view into the viewport if it is mostly hidden, as can happen on a small screen. */
-  comeIntoView(): void {
+  scrollIntoView(): void {
     const { top, bottom } = this.svg.getBoundingClientRect();
     const isSeen = bottom > (bottom - top) / 2 && top < innerHeight / 2;
     if (!isSeen) this.svg.parentElement?.scrollIntoView({ block: 'start', behavior: 'smooth' });
@@ -55,8 +55,8 @@ export class ClusterView {
     const box = this.svg.parentElement;
     const width = Math.max(280, box?.clientWidth ?? 640);
     const height = Math.max(260, box?.clientHeight ?? 400);
-    const { nodes, messages, cuts } = this.#picture;
-    const geometry = arrange(
+    const { nodes, messages, cuts } = this.#viewModel;
+    const geometry = layOutNodes(
       nodes.map(({ id }) => id),
       width,
       height,
@@ -74,7 +74,7 @@ export class ClusterView {
     );
   }
 
-  #rings(): ReadonlyMap<string, number> {
+  #readTimerRings(): ReadonlyMap<string, number> {
     const rings = this.#staticLayer.querySelectorAll('[data-ring]');
     return new Map(
       [...rings].map((ring) => [
@@ -85,13 +85,13 @@ export class ClusterView {
   }
 
   /** Animates each node's timer ring from its previous value to its current value. */
-  #turnRings(before: ReadonlyMap<string, number>): void {
+  #animateTimerRings(before: ReadonlyMap<string, number>): void {
     if (matchMedia('(prefers-reduced-motion: reduce)').matches) return;
     for (const ring of this.#staticLayer.querySelectorAll('[data-ring]')) {
-      const was = before.get(ring.getAttribute('data-ring') ?? '');
-      const is = Number(ring.getAttribute('data-left'));
-      if (was === undefined || was === is) continue;
-      const dashes = [was, is].map((left) => ({ strokeDasharray: `${left * 100} 100` }));
+      const previous = before.get(ring.getAttribute('data-ring') ?? '');
+      const current = Number(ring.getAttribute('data-left'));
+      if (previous === undefined || previous === current) continue;
+      const dashes = [previous, current].map((left) => ({ strokeDasharray: `${left * 100} 100` }));
       ring.animate(dashes, { duration: 350, easing: 'ease-out' });
     }
   }
@@ -116,14 +116,14 @@ function patterns(): SVGElement {
 }
 
 function drawLinks(geometry: Geometry, cuts: readonly string[]): Child {
-  const ids = [...geometry.places.keys()];
+  const ids = [...geometry.positions.keys()];
   return ids.flatMap((a, at) =>
     ids.slice(at + 1).map((b) => {
-      const lost = [
+      const cutDirections = [
         [a, b],
         [b, a],
       ].filter(([from, to]) => cuts.includes(`${from}>${to}`));
-      return drawLink(geometry, a, b, lost);
+      return drawLink(geometry, a, b, cutDirections);
     }),
   );
 }
@@ -132,30 +132,38 @@ function drawLink(
   geometry: Geometry,
   a: string,
   b: string,
-  lost: readonly (readonly string[])[],
+  cutDirections: readonly (readonly string[])[],
 ): Child {
-  const [from, to] = [placeOf(geometry, a), placeOf(geometry, b)];
+  const [from, to] = [positionOf(geometry, a), positionOf(geometry, b)];
   const line = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
-  const what =
-    lost.length === 2
+  const status =
+    cutDirections.length === 2
       ? 'cut'
-      : lost.length === 1
-        ? `cut from ${lost[0]?.[0]} to ${lost[0]?.[1]}`
+      : cutDirections.length === 1
+        ? `cut from ${cutDirections[0]?.[0]} to ${cutDirections[0]?.[1]}`
         : 'up';
   const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
-  const one =
-    lost.length === 1 ? onLane(geometry, lost[0]?.[0] ?? a, lost[0]?.[1] ?? b, 0.72) : null;
-  const signs = lost.length === 2 ? [middle] : one === null ? [] : [one];
+  const oneWayMarker =
+    cutDirections.length === 1
+      ? pointOnLink(geometry, cutDirections[0]?.[0] ?? a, cutDirections[0]?.[1] ?? b, 0.72)
+      : null;
+  const cutMarkers =
+    cutDirections.length === 2 ? [middle] : oneWayMarker === null ? [] : [oneWayMarker];
   return svg(
     'g',
     {
-      class: lost.length === 2 ? 'link cut' : lost.length === 1 ? 'link half-cut' : 'link',
+      class:
+        cutDirections.length === 2
+          ? 'link cut'
+          : cutDirections.length === 1
+            ? 'link half-cut'
+            : 'link',
       'data-link': `${a} ${b}`,
-      'data-tip': `the link between ${a} and ${b} is ${what}`,
+      'data-tip': `the link between ${a} and ${b} is ${status}`,
     },
     svg('line', { class: 'wire', ...line }),
     svg('line', { class: 'hit', ...line }),
-    signs.map(({ x, y }) =>
+    cutMarkers.map(({ x, y }) =>
       svg(
         'g',
         { class: 'scissors' },
@@ -166,19 +174,19 @@ function drawLink(
   );
 }
 
-function drawMessages(geometry: Geometry, messages: readonly MessagePicture[]): Child {
-  const places = restPlaces(geometry, messages);
+function drawMessages(geometry: Geometry, messages: readonly MessageViewModel[]): Child {
+  const positions = layOutMessages(geometry, messages);
   // Among overlapping messages, the oldest is on top, because it arrives first.
   return messages.toReversed().map((message) => {
-    const place = places.get(message.number);
-    return place === undefined ? null : drawEnvelope(geometry, message, place);
+    const position = positions.get(message.number);
+    return position === undefined ? null : drawEnvelope(geometry, message, position);
   });
 }
 
 /** Draws a message as a labelled box, centred on the given point. */
 export function drawEnvelope(
   geometry: Geometry,
-  message: Omit<MessagePicture, 'isHeld'> & { readonly isHeld?: boolean },
+  message: Omit<MessageViewModel, 'isHeld'> & { readonly isHeld?: boolean },
   { x, y }: Point,
 ): SVGGElement {
   const text = shortName(message);

@@ -1,23 +1,23 @@
 /** Translates clicks to commands of the scenario language. */
 
-import type { MessagePicture, Picture } from './picture.ts';
+import type { MessageViewModel, ViewModel } from './picture.ts';
 
 /** Builds the shortest `deliver`, `drop` or `duplicate` command that identifies one in-flight message. */
-export function aboutMessage(
+export function messageCommand(
   verb: 'deliver' | 'drop' | 'duplicate',
-  message: MessagePicture,
-  messages: readonly MessagePicture[],
+  message: MessageViewModel,
+  messages: readonly MessageViewModel[],
 ): string {
   const { kind, from, to, fields } = message;
-  const alike = messages.filter((it) => it.kind === kind && it.from === from && it.to === to);
+  const matching = messages.filter((it) => it.kind === kind && it.from === from && it.to === to);
   const address = `${kind} from ${from} to ${to}`;
-  if (alike.length === 1) return `${verb} ${address}`;
-  if (alike[0] === message) return `${verb} first ${address}`;
+  if (matching.length === 1) return `${verb} ${address}`;
+  if (matching[0] === message) return `${verb} first ${address}`;
   return `${verb} first ${address} ${fields}`;
 }
 
 /** Returns an unused request name, adding a numeric suffix if needed: `x`, `x2`, ... */
-export function freeName({ requests }: Picture, name: string): string {
+export function unusedRequestName({ requests }: ViewModel, name: string): string {
   const isTaken = (candidate: string) => requests.some((request) => request.name === candidate);
   let free = name;
   for (let number = 2; isTaken(free); number++) free = `${name}${number}`;
@@ -25,12 +25,12 @@ export function freeName({ requests }: Picture, name: string): string {
 }
 
 /** Returns the default command for a new proposal: the first letter that no request uses yet. */
-export function nextCommand(picture: Picture): string {
+export function nextCommand(viewModel: ViewModel): string {
   const letters = 'abcdefghijklmnopqrstuvwxyz';
   for (let round = 1; ; round++) {
     for (const letter of letters) {
       const name = round === 1 ? letter : `${letter}${round}`;
-      if (freeName(picture, name) === name) return name;
+      if (unusedRequestName(viewModel, name) === name) return name;
     }
   }
 }
@@ -59,20 +59,20 @@ export function partition(groups: readonly (readonly string[])[]): string {
 }
 
 /** Builds the script command that asks `node` to change the membership to these voters and learners. */
-export function changeTo(
+export function membershipCommand(
   node: string,
   voters: readonly string[],
   learners: readonly string[],
 ): string {
-  const learning = learners.length === 0 ? '' : ` learners ${learners.join(' ')}`;
-  return `change ${node} to ${voters.join(' ')}${learning}`;
+  const learnersText = learners.length === 0 ? '' : ` learners ${learners.join(' ')}`;
+  return `change ${node} to ${voters.join(' ')}${learnersText}`;
 }
 
 /**
  * Returns the command that delivers the pending messages during autoplay, or null if there are none and time must
  * advance.
  */
-export function nextMove({ messages }: Picture): string | null {
+export function nextAutoplayCommand({ messages }: ViewModel): string | null {
   if (messages.every(({ isHeld }) => isHeld)) return null;
   // Use `settle` if the script is holding back any messages, because `deliver` would deliver those too.
   return messages.some(({ isHeld }) => isHeld) ? 'settle' : 'deliver';

@@ -1,7 +1,7 @@
 /** The theatre's cluster-wide controls: playback, time and network buttons, and the side panel's tabs. */
 
 import { element } from '../../../observe/pages/browser/parts/data.ts';
-import type { Picture } from './picture.ts';
+import type { ViewModel } from './picture.ts';
 import { type Pace, paces } from './player.ts';
 import type { Session } from './session.ts';
 
@@ -9,22 +9,22 @@ const tabs = ['script', 'node', 'messages'] as const;
 type Tab = (typeof tabs)[number];
 
 /** The part of the theatre that the controls use: the buttons' actions, and the state that they display. */
-export interface Controlled {
+export interface ControlsContext {
   readonly session: Session;
-  readonly picture: Picture;
+  readonly viewModel: ViewModel;
   readonly isPlaying: boolean;
   pace: Pace;
   choose(): void;
   showNewCluster(): void;
   showScript(): void;
   showSplit(): void;
-  toggleScissors(): void;
+  toggleCutTool(): void;
   moveTo(step: number): void;
   back(): void;
   next(): void;
   togglePlay(): void;
   act(...lines: readonly string[]): void;
-  waitForSomething(): void;
+  tickUntilEvent(): void;
 }
 
 interface ControlState {
@@ -35,12 +35,12 @@ interface ControlState {
 }
 
 export class Controls {
-  readonly #theatre: Controlled;
+  readonly #theatre: ControlsContext;
   readonly #slider = element<HTMLInputElement>('#slider');
 
-  constructor(theatre: Controlled) {
+  constructor(theatre: ControlsContext) {
     this.#theatre = theatre;
-    const does: { readonly [id: string]: () => void } = {
+    const handlers: { readonly [id: string]: () => void } = {
       choose: () => theatre.choose(),
       free: () => theatre.showNewCluster(),
       share: () => theatre.showScript(),
@@ -49,14 +49,14 @@ export class Controls {
       next: () => theatre.next(),
       play: () => theatre.togglePlay(),
       tick: () => theatre.act('tick'),
-      wait: () => theatre.waitForSomething(),
+      wait: () => theatre.tickUntilEvent(),
       deliver: () => theatre.act('deliver'),
       settle: () => theatre.act('settle'),
-      scissors: () => theatre.toggleScissors(),
+      scissors: () => theatre.toggleCutTool(),
       split: () => theatre.showSplit(),
       heal: () => theatre.act('heal'),
     };
-    for (const [id, act] of Object.entries(does)) {
+    for (const [id, act] of Object.entries(handlers)) {
       element(`#do-${id}`).addEventListener('click', act);
     }
     this.#slider.addEventListener('input', () => theatre.moveTo(Number(this.#slider.value)));
@@ -92,7 +92,7 @@ export class Controls {
   }
 
   render({ notice, isCutting, isScripted }: ControlState): void {
-    const { session, picture, isPlaying } = this.#theatre;
+    const { session, viewModel, isPlaying } = this.#theatre;
     const { cursor, steps } = session;
     const last = steps.length;
     this.#slider.max = String(Math.max(1, last));
@@ -105,29 +105,29 @@ export class Controls {
     disable('start', cursor <= 1);
     disable('back', cursor <= 1);
     disable('next', session.isAtEnd);
-    disable('deliver', picture.messages.length === 0);
-    disable('settle', !picture.messages.some(({ isHeld }) => !isHeld));
-    disable('heal', picture.cuts.length === 0);
+    disable('deliver', viewModel.messages.length === 0);
+    disable('settle', !viewModel.messages.some(({ isHeld }) => !isHeld));
+    disable('heal', viewModel.cuts.length === 0);
     disable('play', isScripted && session.isAtEnd);
     const play = element('#do-play');
     play.textContent = isPlaying ? 'Pause' : 'Play';
     play.setAttribute('aria-pressed', String(isPlaying));
     element('#do-scissors').setAttribute('aria-pressed', String(isCutting));
     element('#notice').textContent = notice;
-    element('#tab-messages').textContent = `In flight (${picture.messages.length})`;
+    element('#tab-messages').textContent = `In flight (${viewModel.messages.length})`;
     this.#renderInvariantStatus();
   }
 
   #renderInvariantStatus(): void {
-    const { session, picture } = this.#theatre;
-    const { breach } = session.frame;
-    const judge = element('#judge');
-    judge.hidden = picture.nodes.length === 0;
-    judge.className = breach !== null ? 'broken' : picture.isJudged ? 'holds' : 'off';
-    judge.textContent =
-      breach !== null
-        ? `Invariant violated: ${breach.rule}`
-        : picture.isJudged
+    const { session, viewModel } = this.#theatre;
+    const { violation } = session.frame;
+    const status = element('#judge');
+    status.hidden = viewModel.nodes.length === 0;
+    status.className = violation !== null ? 'broken' : viewModel.checksInvariants ? 'holds' : 'off';
+    status.textContent =
+      violation !== null
+        ? `Invariant violated: ${violation.rule}`
+        : viewModel.checksInvariants
           ? "✓ Raft's invariants hold"
           : 'invariants are not checked: the script forges logs or messages';
   }

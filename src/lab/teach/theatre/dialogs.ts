@@ -6,7 +6,7 @@
 import { type Catalog, guides } from './catalog.ts';
 import { partition } from './commands.ts';
 import { button, html, replace } from './dom.ts';
-import type { Picture } from './picture.ts';
+import type { ViewModel } from './picture.ts';
 
 /** Opens a modal dialog that can be closed with its button, with Escape, or by clicking outside it. */
 function openDialog(dialog: HTMLDialogElement): void {
@@ -16,7 +16,7 @@ function openDialog(dialog: HTMLDialogElement): void {
   });
 }
 
-function head(dialog: HTMLDialogElement, title: string): HTMLElement {
+function dialogHeader(dialog: HTMLDialogElement, title: string): HTMLElement {
   return html(
     'header',
     {},
@@ -68,7 +68,7 @@ export function showCatalog(
   const count = topics.reduce((sum, [, scenarios]) => sum + scenarios.length, 0);
   replace(
     dialog,
-    head(dialog, 'Scenarios'),
+    dialogHeader(dialog, 'Scenarios'),
     html(
       'div',
       { class: 'guides' },
@@ -112,14 +112,14 @@ export function showScript(
     }
   };
   const start = () => {
-    const fault = play(area.value);
-    if (fault === null) return dialog.close();
+    const error = play(area.value);
+    if (error === null) return dialog.close();
     note.className = 'note problem';
-    note.textContent = fault;
+    note.textContent = error;
   };
   replace(
     dialog,
-    head(dialog, 'Session script'),
+    dialogHeader(dialog, 'Session script'),
     html(
       'p',
       { class: 'soft' },
@@ -143,7 +143,7 @@ export function showScript(
 
 export function showSplit(
   dialog: HTMLDialogElement,
-  { nodes }: Picture,
+  { nodes }: ViewModel,
   act: (line: string) => void,
 ): void {
   const rows = nodes.map(({ id }, at) => {
@@ -169,7 +169,7 @@ export function showSplit(
   };
   replace(
     dialog,
-    head(dialog, 'Split the network'),
+    dialogHeader(dialog, 'Split the network'),
     html(
       'div',
       { class: 'members' },
@@ -203,7 +203,7 @@ export function showNewCluster(dialog: HTMLDialogElement, start: (line: string) 
   };
   replace(
     dialog,
-    head(dialog, 'New cluster'),
+    dialogHeader(dialog, 'New cluster'),
     html(
       'div',
       { class: 'rows' },

@@ -1,16 +1,16 @@
 /** Draws a node in the cluster view. */
 
 import { type Child, svg } from './dom.ts';
-import { type Geometry, type Point, placeOf } from './geometry.ts';
-import type { NodePicture } from './picture.ts';
+import { type Geometry, type Point, positionOf } from './geometry.ts';
+import type { NodeViewModel } from './picture.ts';
 import { describeNode, roleNames } from './wording.ts';
 
 /** Draws a node's election or heartbeat timer as a ring that empties as the timer runs out. */
-function timerRing(node: NodePicture, { x, y }: Point, radius: number): Child {
+function timerRing(node: NodeViewModel, { x, y }: Point, radius: number): Child {
   const track = svg('circle', { class: 'track', cx: x, cy: y, r: radius });
   if (node.timer === null) return track;
-  const { passed, total } = node.timer;
-  const left = Math.max(0, Math.min(1, 1 - passed / Math.max(1, total)));
+  const { elapsed, total } = node.timer;
+  const left = Math.max(0, Math.min(1, 1 - elapsed / Math.max(1, total)));
   const ring = svg('circle', {
     class: `timer ${node.timer.kind}`,
     'data-ring': node.id,
@@ -26,7 +26,7 @@ function timerRing(node: NodePicture, { x, y }: Point, radius: number): Child {
 }
 
 /** Draws a symbol for the node's role, for users who cannot distinguish the role colours. */
-function emblem({ role }: NodePicture, { x, y }: Point, size: number): Child {
+function roleIcon({ role }: NodeViewModel, { x, y }: Point, size: number): Child {
   const at = (dx: number, dy: number) => `${x + dx * size},${y + dy * size}`;
   if (role === 'leader') {
     const points = [
@@ -48,12 +48,12 @@ function emblem({ role }: NodePicture, { x, y }: Point, size: number): Child {
 }
 
 /** Draws a disk icon with the node's number of pending disk operations. */
-function diskSign({ disk, id }: NodePicture, { x, y }: Point): Child {
-  const waiting = disk.pendingWrites + disk.pendingSnapshots + disk.pendingParts;
+function diskIcon({ disk, id }: NodeViewModel, { x, y }: Point): Child {
+  const waiting = disk.pendingWrites + disk.pendingSnapshots + disk.pendingChunkReads;
   if (disk.mode === 'instant' && waiting === 0) return null;
   const tip =
     `disk of ${id}: ${disk.mode}\n${disk.pendingWrites} writes, ` +
-    `${disk.pendingSnapshots} snapshots and ${disk.pendingParts} chunk reads pending`;
+    `${disk.pendingSnapshots} snapshots and ${disk.pendingChunkReads} chunk reads pending`;
   return svg(
     'g',
     { class: waiting > 0 ? 'disk waiting' : 'disk', 'data-tip': tip },
@@ -67,7 +67,7 @@ function diskSign({ disk, id }: NodePicture, { x, y }: Point): Child {
   );
 }
 
-function readSign({ pendingReads, id }: NodePicture, { x, y }: Point): Child {
+function pendingReadsIcon({ pendingReads, id }: NodeViewModel, { x, y }: Point): Child {
   if (pendingReads === 0) return null;
   return svg(
     'g',
@@ -77,7 +77,7 @@ function readSign({ pendingReads, id }: NodePicture, { x, y }: Point): Child {
   );
 }
 
-function secondLine(node: NodePicture): string {
+function secondLine(node: NodeViewModel): string {
   const { role, granted, vote, transferTarget } = node;
   if (role === 'down' || role === 'halted') return '';
   if (transferTarget !== null) return `transfer to ${transferTarget}`;
@@ -86,9 +86,13 @@ function secondLine(node: NodePicture): string {
   return vote === null ? '' : `voted for ${vote}`;
 }
 
-export function drawNode(node: NodePicture, geometry: Geometry, isSelected: boolean): SVGGElement {
-  const place = placeOf(geometry, node.id);
-  const { x, y } = place;
+export function drawNode(
+  node: NodeViewModel,
+  geometry: Geometry,
+  isSelected: boolean,
+): SVGGElement {
+  const position = positionOf(geometry, node.id);
+  const { x, y } = position;
   const { radius, isSmall } = geometry;
   const isOff = node.role === 'down' || node.role === 'halted';
   const below = y + radius + (isSmall ? 17 : 20);
@@ -109,15 +113,15 @@ export function drawNode(node: NodePicture, geometry: Geometry, isSelected: bool
       style: `--term: var(--term-${node.term % 8})`,
     },
     isSelected ? svg('circle', { class: 'chosen', cx: x, cy: y, r: radius + 9 }) : null,
-    timerRing(node, place, radius + 3),
+    timerRing(node, position, radius + 3),
     svg('circle', { class: 'disc', cx: x, cy: y, r: radius }),
     isOff ? svg('circle', { class: 'hatch', cx: x, cy: y, r: radius }) : null,
-    emblem(node, { x, y: y - radius * 0.56 }, radius * 0.2),
+    roleIcon(node, { x, y: y - radius * 0.56 }, radius * 0.2),
     svg('text', { class: 'name', x, y: y + radius * 0.08 }, node.id),
     svg('text', { class: 'term', x, y: y + radius * 0.5 }, `term ${node.term}`),
     svg('text', { class: 'role', x, y: below }, roleNames[node.role]),
     second === '' ? null : svg('text', { class: 'more', x, y: below + line }, second),
-    diskSign(node, { x: x + corner + 6, y: y - corner }),
-    readSign(node, { x: x - corner - 4, y: y - corner }),
+    diskIcon(node, { x: x + corner + 6, y: y - corner }),
+    pendingReadsIcon(node, { x: x - corner - 4, y: y - corner }),
   );
 }

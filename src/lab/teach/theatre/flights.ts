@@ -9,52 +9,52 @@ import { formatMessageFields } from '../../simulate/scenario/messages.ts';
 import type { Command } from '../../simulate/scenario/notation.ts';
 import type { Frame } from './session.ts';
 
-export interface Flight {
+export interface MessageAnimation {
   readonly number: number;
   readonly message: Message<Command>;
   readonly fields: string;
   /** `leaves` means that the message is still in flight at the end of the step. */
   readonly fate: 'arrives' | 'lost' | 'leaves';
-  readonly wave: number;
+  readonly round: number;
 }
 
-export function flightsOf({ events, numberOf }: Frame): readonly Flight[] {
+export function messageAnimationsOf({ events, numberOf }: Frame): readonly MessageAnimation[] {
   const sentIn = new Map<Message<Command>, number>();
-  const flights: Flight[] = [];
+  const flights: MessageAnimation[] = [];
   const arrived = new Set<Message<Command>>();
   let latest = 0;
-  let tickBegins = 0;
+  let tickStartRound = 0;
 
-  const add = (message: Message<Command>, fate: Flight['fate'], wave: number): void => {
+  const add = (message: Message<Command>, fate: MessageAnimation['fate'], round: number): void => {
     flights.push({
       number: numberOf(message),
       message,
       fields: formatMessageFields(message),
       fate,
-      wave,
+      round,
     });
-    latest = Math.max(latest, wave + 1);
+    latest = Math.max(latest, round + 1);
   };
 
   const walk = (list: readonly Event[], base: number): void => {
-    for (const { what, inside } of list) {
-      if (what.kind === 'sent') {
-        sentIn.set(what.message, base);
-      } else if (what.kind === 'delivered' || what.kind === 'lost') {
-        const wave = Math.max(sentIn.get(what.message) ?? 0, tickBegins);
-        arrived.add(what.message);
-        add(what.message, what.kind === 'lost' ? 'lost' : 'arrives', wave);
-        walk(inside, wave + 1);
+    for (const { data, children } of list) {
+      if (data.kind === 'sent') {
+        sentIn.set(data.message, base);
+      } else if (data.kind === 'delivered' || data.kind === 'lost') {
+        const round = Math.max(sentIn.get(data.message) ?? 0, tickStartRound);
+        arrived.add(data.message);
+        add(data.message, data.kind === 'lost' ? 'lost' : 'arrives', round);
+        walk(children, round + 1);
       } else {
         // Animate a tick's messages only after all earlier messages have finished moving.
-        if (what.kind === 'tick') tickBegins = latest;
-        walk(inside, what.kind === 'tick' ? latest : base);
+        if (data.kind === 'tick') tickStartRound = latest;
+        walk(children, data.kind === 'tick' ? latest : base);
       }
     }
   };
   walk(events, 0);
-  for (const [message, wave] of sentIn) {
-    if (!arrived.has(message)) add(message, 'leaves', wave);
+  for (const [message, round] of sentIn) {
+    if (!arrived.has(message)) add(message, 'leaves', round);
   }
   return flights;
 }

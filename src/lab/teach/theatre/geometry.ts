@@ -11,47 +11,50 @@ export interface Geometry {
   /** The radius of a node's disc. */
   readonly radius: number;
   readonly isSmall: boolean;
-  readonly places: ReadonlyMap<string, Point>;
+  readonly positions: ReadonlyMap<string, Point>;
 }
 
 /** Lays out the nodes on a ring, in a view of `width` by `height` pixels. */
-export function arrange(ids: readonly string[], width: number, height: number): Geometry {
+export function layOutNodes(ids: readonly string[], width: number, height: number): Geometry {
   const isSmall = width < 520 || height < 330;
   const count = Math.max(ids.length, 1);
-  const crowd = count > 5 ? 0.84 : 1;
-  const radius = (isSmall ? 27 : 38) * crowd;
-  const across = Math.min(width / 2 - radius - (isSmall ? 14 : 40), isSmall ? 220 : 340);
+  const scale = count > 5 ? 0.84 : 1;
+  const radius = (isSmall ? 27 : 38) * scale;
+  const horizontalRadius = Math.min(width / 2 - radius - (isSmall ? 14 : 40), isSmall ? 220 : 340);
   // Leave room for the label below each node, and for the invariant status line at the bottom.
   const top = radius + (isSmall ? 14 : 18);
   const bottom = height - radius - (isSmall ? 64 : 76);
   const angles = ids.map((_, at) => (at / count) * 2 * Math.PI - Math.PI / 2);
   const lowest = Math.max(0.5, ...angles.map(Math.sin));
-  const places = new Map(
+  const positions = new Map(
     ids.map((id, at) => {
       const angle = angles[at] ?? 0;
-      const share = (Math.sin(angle) + 1) / (lowest + 1);
-      return [id, { x: width / 2 + across * Math.cos(angle), y: top + share * (bottom - top) }];
+      const fraction = (Math.sin(angle) + 1) / (lowest + 1);
+      return [
+        id,
+        { x: width / 2 + horizontalRadius * Math.cos(angle), y: top + fraction * (bottom - top) },
+      ];
     }),
   );
-  return { width, height, radius, isSmall, places };
+  return { width, height, radius, isSmall, positions };
 }
 
-export function placeOf({ places, width, height }: Geometry, id: string): Point {
-  return places.get(id) ?? { x: width / 2, y: height / 2 };
+export function positionOf({ positions, width, height }: Geometry, id: string): Point {
+  return positions.get(id) ?? { x: width / 2, y: height / 2 };
 }
 
 /** Returns a point on a message's path. `fraction` is 0 at the sender's edge and 1 at the receiver's edge. */
-export function onLane(geometry: Geometry, from: string, to: string, share: number): Point {
-  const [a, b] = [placeOf(geometry, from), placeOf(geometry, to)];
+export function pointOnLink(geometry: Geometry, from: string, to: string, fraction: number): Point {
+  const [a, b] = [positionOf(geometry, from), positionOf(geometry, to)];
   const [dx, dy] = [b.x - a.x, b.y - a.y];
   const length = Math.hypot(dx, dy) || 1;
   const rim = geometry.radius + 6;
-  const along = rim + (length - 2 * rim) * share;
+  const along = rim + (length - 2 * rim) * fraction;
   // Offset the point sideways, so that messages in opposite directions travel on opposite sides of the link.
-  const aside = geometry.isSmall ? 8 : 11;
+  const sideOffset = geometry.isSmall ? 8 : 11;
   return {
-    x: a.x + (dx * along - dy * aside) / length,
-    y: a.y + (dy * along + dx * aside) / length,
+    x: a.x + (dx * along - dy * sideOffset) / length,
+    y: a.y + (dy * along + dx * sideOffset) / length,
   };
 }
 
@@ -69,12 +72,12 @@ function sideOf(a: Point, b: Point, point: Point): boolean {
  * Returns the links that a drag from `start` to `end` crosses, and whether cutting them partitions the cluster into two
  * groups.
  */
-export function cutBy(
+export function linksCutByDrag(
   geometry: Geometry,
   start: Point,
   end: Point,
 ): { readonly links: readonly (readonly [string, string])[]; readonly isSplit: boolean } {
-  const all = [...geometry.places];
+  const all = [...geometry.positions];
   const pairs = all.flatMap(([a, from], at) =>
     all.slice(at + 1).map(([b, to]) => {
       const isCut = isCrossing(start, end, from, to);

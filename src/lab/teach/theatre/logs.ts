@@ -1,17 +1,22 @@
 /** Draws the logs one below the other, aligned by index, as in the paper's Figure 7. */
 
 import { type Child, html, replace } from './dom.ts';
-import { type CellPicture, cellsMax, type NodePicture, type Picture } from './picture.ts';
+import {
+  type EntryViewModel,
+  maxShownEntries,
+  type NodeViewModel,
+  type ViewModel,
+} from './picture.ts';
 import { roleNames } from './wording.ts';
 
-export function renderLogs(root: HTMLElement, { nodes }: Picture, selected: string | null): void {
+export function renderLogs(root: HTMLElement, { nodes }: ViewModel, selected: string | null): void {
   const leader = nodes
     .filter(({ role }) => role === 'leader')
-    .reduce<NodePicture | null>((a, b) => (a === null || b.term > a.term ? b : a), null);
+    .reduce<NodeViewModel | null>((a, b) => (a === null || b.term > a.term ? b : a), null);
   const ends = nodes.flatMap(({ log, snapshotIndex }) => [log.at(-1)?.index ?? 0, snapshotIndex]);
   const nexts = (leader?.peers ?? []).map(({ nextIndex }) => nextIndex);
   const last = Math.max(1, ...ends, ...nexts);
-  const first = Math.max(1, last - cellsMax + 1);
+  const first = Math.max(1, last - maxShownEntries + 1);
   const indices = Array.from({ length: last - first + 1 }, (_, at) => first + at);
   const table = html(
     'div',
@@ -42,7 +47,7 @@ function column(index: number, first: number): string {
   return `grid-column: ${index - first + 2}`;
 }
 
-function logRow(node: NodePicture, first: number, last: number, isSelected: boolean): Child {
+function logRow(node: NodeViewModel, first: number, last: number, isSelected: boolean): Child {
   const { id, role, log, snapshotIndex, firstIndex: start } = node;
   const cells: Child[] = log
     .filter(({ index }) => index >= first)
@@ -77,8 +82,8 @@ function logRow(node: NodePicture, first: number, last: number, isSelected: bool
 
 /** Draws one log entry. Only the selected node's entries are focusable, to limit the number of tab stops. */
 function logCell(
-  cell: CellPicture,
-  { id, role }: NodePicture,
+  cell: EntryViewModel,
+  { id, role }: NodeViewModel,
   first: number,
   isSelected: boolean,
 ): Child {
@@ -108,12 +113,12 @@ function logCell(
       style: `${column(index, first)}; --term: var(--term-${term % 8})`,
       'data-tip': `index ${index}, term ${term}: ${text || 'a command'}\n${state.join('\n')}`,
     },
-    html('b', {}, wordOn(cell)),
+    html('b', {}, labelOf(cell)),
     text === '' ? null : html('small', {}, `t${term}`),
   );
 }
 
-function wordOn({ kind, text, term }: CellPicture): string {
+function labelOf({ kind, text, term }: EntryViewModel): string {
   if (kind === 'membership') {
     return text.includes('>') ? 'joint' : text.includes('+') ? 'learner' : 'members';
   }
@@ -122,8 +127,8 @@ function wordOn({ kind, text, term }: CellPicture): string {
 
 /** Draws the markers for the leader's match index and next index below a follower's log. */
 function peerRow(
-  node: NodePicture,
-  leader: NodePicture | null,
+  node: NodeViewModel,
+  leader: NodeViewModel | null,
   first: number,
   last: number,
 ): Child {

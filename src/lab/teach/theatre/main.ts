@@ -6,22 +6,22 @@ import type { ScenarioFile } from './catalog.ts';
 import { Theatre } from './theatre.ts';
 
 const theatre = new Theatre(readData<readonly ScenarioFile[]>());
-theatre.openAddress(location.hash);
+theatre.openFragment(location.hash);
 
-addEventListener('hashchange', () => theatre.openAddress(location.hash));
+addEventListener('hashchange', () => theatre.openFragment(location.hash));
 
 const tip = new Tip();
 addEventListener('pointermove', ({ target, clientX, clientY, pointerType }) => {
-  const said = target instanceof Element ? target.closest('[data-tip]') : null;
-  const text = said?.getAttribute('data-tip') ?? '';
-  if (text === '' || pointerType === 'touch' || theatre.isBusy) tip.hide();
+  const tipElement = target instanceof Element ? target.closest('[data-tip]') : null;
+  const text = tipElement?.getAttribute('data-tip') ?? '';
+  if (text === '' || pointerType === 'touch' || theatre.isMenuOpen) tip.hide();
   else tip.show(text, clientX, clientY);
 });
 addEventListener('pointerdown', () => tip.hide());
 // Touch screens have no hover, so show the tooltip on tap for elements that do not open a menu.
 addEventListener('click', ({ target, clientX, clientY }) => {
-  const said = target instanceof Element ? target.closest('.peer, .snapshot') : null;
-  if (said !== null) tip.show(said.getAttribute('data-tip') ?? '', clientX, clientY);
+  const tipElement = target instanceof Element ? target.closest('.peer, .snapshot') : null;
+  if (tipElement !== null) tip.show(tipElement.getAttribute('data-tip') ?? '', clientX, clientY);
 });
 
 /** Whether the focused element handles key presses itself, in which case global shortcuts must not fire. */

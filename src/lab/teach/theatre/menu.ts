@@ -4,7 +4,7 @@ import { button, html, replace } from './dom.ts';
 
 export interface MenuItem {
   readonly label: string;
-  readonly does: () => void;
+  readonly onSelect: () => void;
 }
 
 export class Menu {
@@ -44,10 +44,10 @@ export class Menu {
       html(
         'div',
         { class: 'buttons' },
-        items.map(({ label, does }) =>
+        items.map(({ label, onSelect }) =>
           button(label, () => {
             this.close();
-            does();
+            onSelect();
           }),
         ),
       ),

@@ -3,12 +3,12 @@
  * possible without covering a node, a label or another message.
  */
 
-import { type Geometry, onLane, type Point } from './geometry.ts';
-import type { MessagePicture } from './picture.ts';
+import { type Geometry, type Point, pointOnLink } from './geometry.ts';
+import type { MessageViewModel } from './picture.ts';
 import { shortName } from './wording.ts';
 
 /** The maximum number of messages that are spread out along one direction of a link. Further messages may overlap. */
-const apartMax = 4;
+const maxSpreadMessages = 4;
 
 export interface Size {
   readonly width: number;
@@ -18,11 +18,11 @@ export interface Size {
 /** Returns the pixel size of a message's box, which depends on the length of its label. */
 export function envelopeSize(
   { isSmall }: Pick<Geometry, 'isSmall'>,
-  message: Pick<MessagePicture, 'kind' | 'fields'>,
+  message: Pick<MessageViewModel, 'kind' | 'fields'>,
 ): Size {
-  const letter = isSmall ? 6.4 : 7;
+  const characterWidth = isSmall ? 6.4 : 7;
   return {
-    width: Math.max(30, shortName(message).length * letter + 14),
+    width: Math.max(30, shortName(message).length * characterWidth + 14),
     height: isSmall ? 17 : 20,
   };
 }
@@ -30,15 +30,15 @@ export function envelopeSize(
 interface Box extends Point, Size {}
 
 /** Returns the position of each in-flight message, keyed by message number. Older messages are placed first. */
-export function restPlaces(
+export function layOutMessages(
   geometry: Geometry,
-  messages: readonly MessagePicture[],
+  messages: readonly MessageViewModel[],
 ): ReadonlyMap<number, Point> {
   const taken: Box[] = obstaclesOf(geometry);
   return new Map(
     messages.map((message) => {
       const lane = messages.filter(({ from, to }) => from === message.from && to === message.to);
-      const box = restOf(geometry, message, lane.indexOf(message), lane.length, taken);
+      const box = placeMessage(geometry, message, lane.indexOf(message), lane.length, taken);
       taken.push(box);
       return [message.number, { x: box.x, y: box.y }];
     }),
@@ -46,27 +46,27 @@ export function restPlaces(
 }
 
 /** Positions message number `at` of the `count` messages on a link. Older messages are nearer to the receiver. */
-function restOf(
+function placeMessage(
   geometry: Geometry,
-  message: MessagePicture,
+  message: MessageViewModel,
   at: number,
   count: number,
   taken: readonly Box[],
 ): Box {
-  const shown = Math.min(count, apartMax);
-  const apart = shown === 1 ? 0 : 0.4 / (shown - 1);
-  const wanted = shown === 1 ? 0.42 : 0.62 - apart * Math.min(at, apartMax - 1);
+  const shown = Math.min(count, maxSpreadMessages);
+  const spacing = shown === 1 ? 0 : 0.4 / (shown - 1);
+  const preferred = shown === 1 ? 0.42 : 0.62 - spacing * Math.min(at, maxSpreadMessages - 1);
   // How far the message may be shifted along the link to avoid overlaps, without passing adjacent messages.
-  const reach = shown === 1 ? 0.5 : apart / 2;
+  const maxShift = shown === 1 ? 0.5 : spacing / 2;
   const size = envelopeSize(geometry, message);
-  const boxAt = (share: number): Box => ({
+  const boxAt = (fraction: number): Box => ({
     ...size,
-    ...onLane(geometry, message.from, message.to, share),
+    ...pointOnLink(geometry, message.from, message.to, fraction),
   });
-  let best = { box: boxAt(wanted), covered: Number.POSITIVE_INFINITY };
-  for (let moved = 0; moved <= reach && best.covered > 0; moved += 0.02) {
-    for (const share of [wanted + moved, wanted - moved]) {
-      const box = boxAt(share);
+  let best = { box: boxAt(preferred), covered: Number.POSITIVE_INFINITY };
+  for (let moved = 0; moved <= maxShift && best.covered > 0; moved += 0.02) {
+    for (const fraction of [preferred + moved, preferred - moved]) {
+      const box = boxAt(fraction);
       const covered = taken.reduce((sum, other) => sum + overlap(box, other), 0);
       if (covered < best.covered) best = { box, covered };
     }
@@ -75,10 +75,10 @@ function restOf(
 }
 
 /** Returns the areas that messages should not cover: each node, and the two lines of text below it. */
-function obstaclesOf({ places, radius, isSmall }: Geometry): Box[] {
+function obstaclesOf({ positions, radius, isSmall }: Geometry): Box[] {
   const rim = radius + 5;
   const [width, height] = isSmall ? [88, 30] : [104, 34];
-  return [...places.values()].flatMap(({ x, y }) => [
+  return [...positions.values()].flatMap(({ x, y }) => [
     { x, y, width: 2 * rim, height: 2 * rim },
     { x, y: y + rim + height / 2, width, height },
   ]);

@@ -1,27 +1,27 @@
 /** Renders the in-flight messages and client requests as lists, a text alternative to the cluster view. */
 
 import { longOutcome } from './captions.ts';
-import { aboutMessage } from './commands.ts';
+import { messageCommand } from './commands.ts';
 import { button, type Child, html, replace } from './dom.ts';
 import type { Act } from './node-panel.ts';
-import type { Picture, RequestPicture } from './picture.ts';
+import type { RequestViewModel, ViewModel } from './picture.ts';
 
 /** The maximum number of in-flight messages to list. Any further messages are shown only as a count. */
-const shownMax = 60;
+const maxShownItems = 60;
 
-export function renderMessageList(root: HTMLElement, picture: Picture, act: Act): void {
-  const { messages, requests } = picture;
-  const more = messages.length - shownMax;
+export function renderMessageList(root: HTMLElement, viewModel: ViewModel, act: Act): void {
+  const { messages, requests } = viewModel;
+  const more = messages.length - maxShownItems;
   replace(
     root,
     html('h3', {}, messages.length === 0 ? 'No messages in flight' : 'In flight, oldest first'),
     html(
       'ul',
       { class: 'messages' },
-      messages.slice(0, shownMax).map((message) => {
+      messages.slice(0, maxShownItems).map((message) => {
         const { number, kind, from, to, fields, term, isHeld } = message;
-        const does = (label: string, verb: 'deliver' | 'drop' | 'duplicate') =>
-          button(label, () => act(aboutMessage(verb, message, messages)), {
+        const actionButton = (label: string, verb: 'deliver' | 'drop' | 'duplicate') =>
+          button(label, () => act(messageCommand(verb, message, messages)), {
             'data-key': `${verb} ${number}`,
             'aria-label': `${verb} ${kind} from ${from} to ${to}`,
           });
@@ -33,9 +33,9 @@ export function renderMessageList(root: HTMLElement, picture: Picture, act: Act)
           html(
             'span',
             { class: 'buttons' },
-            does('Deliver', 'deliver'),
-            does('Duplicate', 'duplicate'),
-            does('Drop', 'drop'),
+            actionButton('Deliver', 'deliver'),
+            actionButton('Duplicate', 'duplicate'),
+            actionButton('Drop', 'drop'),
           ),
         );
       }),
@@ -45,7 +45,7 @@ export function renderMessageList(root: HTMLElement, picture: Picture, act: Act)
   );
 }
 
-function requestList(requests: readonly RequestPicture[]): Child {
+function requestList(requests: readonly RequestViewModel[]): Child {
   if (requests.length === 0) return null;
   return [
     html('h3', {}, 'Client requests'),
@@ -53,7 +53,7 @@ function requestList(requests: readonly RequestPicture[]): Child {
       'dl',
       { class: 'facts' },
       requests
-        .slice(-shownMax)
+        .slice(-maxShownItems)
         .map(({ name, outcome }) => [html('dt', {}, name), html('dd', {}, longOutcome(outcome))]),
     ),
   ];

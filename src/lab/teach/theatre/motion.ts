@@ -2,18 +2,18 @@
 
 import { type ClusterView, drawEnvelope } from './cluster-view.ts';
 import { svg } from './dom.ts';
-import { type Flight, flightsOf } from './flights.ts';
-import { onLane, type Point } from './geometry.ts';
-import { restPlaces } from './message-layout.ts';
-import type { Picture } from './picture.ts';
+import { type MessageAnimation, messageAnimationsOf } from './flights.ts';
+import { type Point, pointOnLink } from './geometry.ts';
+import { layOutMessages } from './message-layout.ts';
+import type { ViewModel } from './picture.ts';
 import type { Frame } from './session.ts';
 
 /** A step's animation lasts at most this many rounds of simultaneous messages. Longer steps are sped up. */
-const wavesAtFullLength = 4;
+const maxFullSpeedRounds = 4;
 /** A step with more than this many rounds of messages is shown without animation. */
-const wavesMax = 14;
+const maxAnimatedRounds = 14;
 
-export class Motion {
+export class Animator {
   readonly #view: ClusterView;
   #animations: readonly Animation[] = [];
   #generation = 0;
@@ -23,7 +23,7 @@ export class Motion {
   }
 
   /** Whether an animation is running. */
-  get isOn(): boolean {
+  get isRunning(): boolean {
     return this.#animations.length > 0;
   }
 
@@ -35,34 +35,44 @@ export class Motion {
   }
 
   /** Animates a step's messages. Resolves to true when the animation ends, or to false if it is interrupted. */
-  async play(before: Picture, frame: Frame, fullWaveMs: number): Promise<boolean> {
+  async play(before: ViewModel, frame: Frame, fullRoundMs: number): Promise<boolean> {
     this.stop();
     const generation = this.#generation;
-    const flights = flightsOf(frame).filter(({ message: { from, to } }) => this.#isHere(from, to));
-    const waves = Math.max(0, ...flights.map(({ wave }) => wave + 1));
-    const isStill = matchMedia('(prefers-reduced-motion: reduce)').matches || document.hidden;
-    if (waves === 0 || waves > wavesMax || isStill) return true;
-    const waveMs = fullWaveMs * Math.min(1, wavesAtFullLength / waves);
+    const flights = messageAnimationsOf(frame).filter(({ message: { from, to } }) =>
+      this.#areDrawn(from, to),
+    );
+    const rounds = Math.max(0, ...flights.map(({ round }) => round + 1));
+    const skipsAnimation =
+      matchMedia('(prefers-reduced-motion: reduce)').matches || document.hidden;
+    if (rounds === 0 || rounds > maxAnimatedRounds || skipsAnimation) return true;
+    const roundMs = fullRoundMs * Math.min(1, maxFullSpeedRounds / rounds);
     this.#view.hideMessages(new Set(flights.map(({ number }) => number)));
-    this.#animations = flights.map((flight) => this.#fly(flight, before, frame.picture, waveMs));
+    this.#animations = flights.map((flight) =>
+      this.#animate(flight, before, frame.viewModel, roundMs),
+    );
     await Promise.allSettled(this.#animations.map(({ finished }) => finished));
     if (generation !== this.#generation) return false;
     this.stop();
     return true;
   }
 
-  #isHere(...ids: readonly string[]): boolean {
-    return ids.every((id) => this.#view.geometry.places.has(id));
+  #areDrawn(...ids: readonly string[]): boolean {
+    return ids.every((id) => this.#view.geometry.positions.has(id));
   }
 
-  #fly(flight: Flight, before: Picture, after: Picture, waveMs: number): Animation {
+  #animate(
+    flight: MessageAnimation,
+    before: ViewModel,
+    after: ViewModel,
+    roundMs: number,
+  ): Animation {
     const { geometry, animationLayer } = this.#view;
-    const { message, number, fields, fate, wave } = flight;
+    const { message, number, fields, fate, round } = flight;
     const { kind, from, to, term } = message;
-    const along = (share: number) => onLane(geometry, from, to, share);
-    const waiting = restPlaces(geometry, before.messages).get(number);
+    const along = (fraction: number) => pointOnLink(geometry, from, to, fraction);
+    const waiting = layOutMessages(geometry, before.messages).get(number);
     const start = waiting ?? along(0);
-    const resting = restPlaces(geometry, after.messages).get(number) ?? along(0.42);
+    const resting = layOutMessages(geometry, after.messages).get(number) ?? along(0.42);
     const end = fate === 'leaves' ? resting : along(fate === 'lost' ? 0.8 : 1);
     const envelope = drawEnvelope(
       geometry,
@@ -75,8 +85,8 @@ export class Motion {
     animationLayer.append(envelope);
     const move = ({ x, y }: Point) => `translate(${x}px, ${y}px)`;
     // Messages that were already in flight stay visible until they move.
-    const isSeen = waiting === undefined ? 0 : 1;
-    envelope.style.opacity = String(isSeen);
+    const initialOpacity = waiting === undefined ? 0 : 1;
+    envelope.style.opacity = String(initialOpacity);
     envelope.style.transform = move(start);
     const frames: Keyframe[] = [
       { transform: move(start), opacity: 1 },
@@ -84,8 +94,8 @@ export class Motion {
       { transform: move(end), opacity: fate === 'leaves' ? 1 : 0 },
     ];
     return envelope.animate(frames, {
-      duration: waveMs,
-      delay: wave * waveMs,
+      duration: roundMs,
+      delay: round * roundMs,
       easing: 'ease-in-out',
       fill: 'forwards',
     });

@@ -1,24 +1,24 @@
 /** Renders the side panel with the selected node's state and action buttons. */
 
-import { changeTo, freeName, nextCommand } from './commands.ts';
+import { membershipCommand, nextCommand, unusedRequestName } from './commands.ts';
 import { button, type Child, html, replace } from './dom.ts';
-import type { NodePicture, Picture } from './picture.ts';
+import type { NodeViewModel, ViewModel } from './picture.ts';
 import { describeTimer, roleNames } from './wording.ts';
 
 export type Act = (...lines: readonly string[]) => void;
 
 export function renderNodePanel(
   root: HTMLElement,
-  picture: Picture,
+  viewModel: ViewModel,
   selected: string | null,
   select: (id: string) => void,
   act: Act,
 ): void {
-  const node = picture.nodes.find(({ id }) => id === selected);
+  const node = viewModel.nodes.find(({ id }) => id === selected);
   const choice = html(
     'div',
     { class: 'choice', role: 'group', 'aria-label': 'Select a node' },
-    picture.nodes.map(({ id }) =>
+    viewModel.nodes.map(({ id }) =>
       button(id, () => select(id), {
         'aria-pressed': String(id === selected),
         'data-key': `choose ${id}`,
@@ -37,10 +37,10 @@ export function renderNodePanel(
     root,
     choice,
     html('h3', {}, `${node.id}: ${roleNames[node.role]} in term ${node.term}`),
-    html('p', { class: 'account' }, node.account.join('\n')),
-    node.role === 'down' ? downActions(node, act) : runningActions(node, picture, act),
-    linkActions(node, picture, act),
-    facts(node),
+    html('p', { class: 'account' }, node.explanation.join('\n')),
+    node.role === 'down' ? downActions(node, act) : runningActions(node, viewModel, act),
+    linkActions(node, viewModel, act),
+    stateTable(node),
   );
 }
 
@@ -48,7 +48,7 @@ function group(name: string, ...children: readonly Child[]): Child {
   return html('fieldset', {}, html('legend', {}, name), ...children);
 }
 
-function downActions({ id }: NodePicture, act: Act): Child {
+function downActions({ id }: NodeViewModel, act: Act): Child {
   const restart = () => act(`restart ${id}`);
   return group(
     'The node is down',
@@ -56,32 +56,32 @@ function downActions({ id }: NodePicture, act: Act): Child {
   );
 }
 
-function runningActions(node: NodePicture, picture: Picture, act: Act): Child {
+function runningActions(node: NodeViewModel, viewModel: ViewModel, act: Act): Child {
   const { id, role, disk } = node;
-  const does = (label: string, line: string, attributes = {}) =>
+  const commandButton = (label: string, line: string, attributes = {}) =>
     button(label, () => act(line), { 'data-key': label, title: line, ...attributes });
   const waiting = [
-    disk.pendingWrites > 0 ? does('Finish a write', `sync ${id} 1`) : null,
-    disk.pendingWrites > 1 ? does('Finish all writes', `sync ${id}`) : null,
-    disk.pendingSnapshots > 0 ? does('Save the snapshot', `save ${id}`) : null,
-    disk.pendingParts > 0 ? does('Read the chunk', `load ${id}`) : null,
+    disk.pendingWrites > 0 ? commandButton('Finish a write', `sync ${id} 1`) : null,
+    disk.pendingWrites > 1 ? commandButton('Finish all writes', `sync ${id}`) : null,
+    disk.pendingSnapshots > 0 ? commandButton('Save the snapshot', `save ${id}`) : null,
+    disk.pendingChunkReads > 0 ? commandButton('Read the chunk', `load ${id}`) : null,
   ];
   return [
     group(
       'Time and faults',
-      does('Tick', `tick ${id}`),
+      commandButton('Tick', `tick ${id}`),
       role === 'leader'
-        ? does('Tick until heartbeat', `heartbeat ${id}`)
-        : does('Tick until timeout', `timeout ${id}`, { disabled: role === 'halted' }),
-      does('Crash', `crash ${id}`),
-      does('Isolate', `isolate ${id}`),
+        ? commandButton('Tick until heartbeat', `heartbeat ${id}`)
+        : commandButton('Tick until timeout', `timeout ${id}`, { disabled: role === 'halted' }),
+      commandButton('Crash', `crash ${id}`),
+      commandButton('Isolate', `isolate ${id}`),
     ),
-    role === 'halted' ? null : clientForms(node, picture, act),
+    role === 'halted' ? null : clientForms(node, viewModel, act),
     group('Disk', diskChoice(node, act), ...waiting),
   ];
 }
 
-function diskChoice({ id, disk }: NodePicture, act: Act): Child {
+function diskChoice({ id, disk }: NodeViewModel, act: Act): Child {
   const choice = html('select', { 'aria-label': `disk of ${id}`, 'data-key': 'disk' });
   for (const [mode, text] of [
     ['instant', 'instant writes'],
@@ -95,11 +95,11 @@ function diskChoice({ id, disk }: NodePicture, act: Act): Child {
   return choice;
 }
 
-function clientForms(node: NodePicture, picture: Picture, act: Act): Child {
+function clientForms(node: NodeViewModel, viewModel: ViewModel, act: Act): Child {
   const { id } = node;
   const command = html('input', {
     'aria-label': 'Command to propose',
-    value: nextCommand(picture),
+    value: nextCommand(viewModel),
     size: 6,
     maxlength: 24,
     'data-key': 'command',
@@ -114,9 +114,9 @@ function clientForms(node: NodePicture, picture: Picture, act: Act): Child {
     event.preventDefault();
     // Replace whitespace and `=`, which are syntax in the scenario language, to make the input a single token.
     const word = command.value.trim().replaceAll(/[\s=]+/g, '-');
-    if (word !== '') act(`propose ${id} ${freeName(picture, word)}`);
+    if (word !== '') act(`propose ${id} ${unusedRequestName(viewModel, word)}`);
   });
-  const read = (how: string) => act(`read ${id} ${freeName(picture, 'r')}${how}`);
+  const read = (how: string) => act(`read ${id} ${unusedRequestName(viewModel, 'r')}${how}`);
   return [
     group(
       'Client requests',
@@ -127,36 +127,38 @@ function clientForms(node: NodePicture, picture: Picture, act: Act): Child {
         title: "served from the leader's lease if leases are enabled, otherwise by read index",
       }),
     ),
-    group('Administration', transferForm(node, picture, act), changeForm(node, picture, act)),
+    group('Administration', transferForm(node, viewModel, act), changeForm(node, viewModel, act)),
   ];
 }
 
-function transferForm({ id }: NodePicture, { nodes }: Picture, act: Act): Child {
+function transferForm({ id }: NodeViewModel, { nodes }: ViewModel, act: Act): Child {
   const others = nodes.filter((node) => node.id !== id);
   const target = html('select', { 'aria-label': 'Transfer leadership to', 'data-key': 'target' });
   for (const name of ['best', ...others.map((node) => node.id)]) {
     target.append(html('option', { value: name }, name === 'best' ? 'the best successor' : name));
   }
-  const hand = button('Transfer to', () => act(`transfer ${id} to ${target.value}`), {
+  const transferButton = button('Transfer to', () => act(`transfer ${id} to ${target.value}`), {
     'data-key': 'transfer',
   });
-  return html('span', { class: 'inline' }, hand, target);
+  return html('span', { class: 'inline' }, transferButton, target);
 }
 
-function changeForm(node: NodePicture, { nodes }: Picture, act: Act): Child {
+function changeForm(node: NodeViewModel, { nodes }: ViewModel, act: Act): Child {
   const voters: readonly string[] = node.membership.voters;
   const learners: readonly string[] = node.membership.learners;
   const rows = nodes.map(({ id }) => {
     const box = html('select', { 'aria-label': `new role of ${id}`, 'data-key': `member ${id}` });
-    const is = voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'out';
+    const currentRole = voters.includes(id) ? 'voter' : learners.includes(id) ? 'learner' : 'out';
     for (const kind of ['voter', 'learner', 'out']) {
-      box.append(html('option', { value: kind, selected: kind === is }, kind));
+      box.append(html('option', { value: kind, selected: kind === currentRole }, kind));
     }
     return { id, box };
   });
   const change = button('Change membership', () => {
-    const of = (kind: string) => rows.filter(({ box }) => box.value === kind).map(({ id }) => id);
-    if (of('voter').length > 0) act(changeTo(node.id, of('voter'), of('learner')));
+    const nodesWithRole = (kind: string) =>
+      rows.filter(({ box }) => box.value === kind).map(({ id }) => id);
+    if (nodesWithRole('voter').length > 0)
+      act(membershipCommand(node.id, nodesWithRole('voter'), nodesWithRole('learner')));
   });
   return html(
     'details',
@@ -171,7 +173,7 @@ function changeForm(node: NodePicture, { nodes }: Picture, act: Act): Child {
   );
 }
 
-function linkActions({ id }: NodePicture, { nodes, cuts }: Picture, act: Act): Child {
+function linkActions({ id }: NodeViewModel, { nodes, cuts }: ViewModel, act: Act): Child {
   const others = nodes.filter((node) => node.id !== id);
   if (others.length === 0) return null;
   return group(
@@ -188,7 +190,7 @@ function linkActions({ id }: NodePicture, { nodes, cuts }: Picture, act: Act): C
   );
 }
 
-function facts(node: NodePicture): Child {
+function stateTable(node: NodeViewModel): Child {
   const { membership, commands, log, snapshotIndex, commitIndex, peers, disk } = node;
   const { voters, outgoing, learners } = membership;
   const members =

@@ -12,12 +12,12 @@ import { ensure } from '../../simulate/scenario/script-error.ts';
 import type { World } from '../../simulate/scenario/world.ts';
 
 /** The maximum number of nodes that fit in the cluster view. */
-const nodesMax = 9;
+const maxNodes = 9;
 
 /** The maximum number of entries displayed per log. Older entries are hidden. */
-export const cellsMax = 60;
+export const maxShownEntries = 60;
 
-export type RolePicture =
+export type DisplayedRole =
   | 'follower'
   | 'preCandidate'
   | 'candidate'
@@ -27,7 +27,7 @@ export type RolePicture =
   | 'halted'
   | 'down';
 
-export interface CellPicture {
+export interface EntryViewModel {
   readonly index: number;
   readonly term: number;
   readonly kind: 'command' | 'noop' | 'membership';
@@ -41,7 +41,7 @@ export interface CellPicture {
 }
 
 /** A follower's replication progress, as tracked by the leader. */
-export interface PeerPicture {
+export interface PeerViewModel {
   readonly peer: string;
   readonly mode: string;
   readonly matchIndex: number;
@@ -49,46 +49,46 @@ export interface PeerPicture {
 }
 
 /** The progress of a timer, in ticks. */
-export interface TimerPicture {
+export interface TimerViewModel {
   readonly kind: 'election' | 'heartbeat';
-  readonly passed: number;
+  readonly elapsed: number;
   readonly total: number;
 }
 
-export interface NodePicture {
+export interface NodeViewModel {
   readonly id: string;
-  readonly role: RolePicture;
+  readonly role: DisplayedRole;
   /** The node's current term. While the node is down, `term` and `vote` show its persisted values. */
   readonly term: number;
   readonly vote: string | null;
   readonly leader: string | null;
   /** The node's election or heartbeat timer, or null while the node is down or halted. */
-  readonly timer: TimerPicture | null;
+  readonly timer: TimerViewModel | null;
   /** The voters that have granted this node's vote or pre-vote request. */
   readonly granted: readonly string[];
-  /** The last `cellsMax` entries of the log. */
-  readonly log: readonly CellPicture[];
+  /** The last `maxShownEntries` entries of the log. */
+  readonly log: readonly EntryViewModel[];
   /** The first index of the node's full log, which may precede the entries in `log`. */
   readonly firstIndex: number;
   readonly commitIndex: number;
   readonly snapshotIndex: number;
   readonly membership: Membership;
-  readonly peers: readonly PeerPicture[];
+  readonly peers: readonly PeerViewModel[];
   readonly transferTarget: string | null;
   readonly pendingReads: number;
   readonly disk: {
     readonly mode: string;
     readonly pendingWrites: number;
     readonly pendingSnapshots: number;
-    readonly pendingParts: number;
+    readonly pendingChunkReads: number;
   };
   /** The commands that the node has applied to its state machine. */
   readonly commands: readonly string[];
   /** The lines of `raft.explain()`, which describe what the node is waiting for. */
-  readonly account: readonly string[];
+  readonly explanation: readonly string[];
 }
 
-export interface MessagePicture {
+export interface MessageViewModel {
   /** The message's sequence number, in send order. */
   readonly number: number;
   readonly kind: MessageKind;
@@ -101,39 +101,39 @@ export interface MessagePicture {
   readonly isHeld: boolean;
 }
 
-export interface RequestPicture {
+export interface RequestViewModel {
   readonly name: string;
   readonly outcome: Outcome;
 }
 
-export interface Picture {
-  readonly nodes: readonly NodePicture[];
-  readonly messages: readonly MessagePicture[];
+export interface ViewModel {
+  readonly nodes: readonly NodeViewModel[];
+  readonly messages: readonly MessageViewModel[];
   /** Links that drop their messages, as `from>to`. */
   readonly cuts: readonly string[];
-  readonly requests: readonly RequestPicture[];
+  readonly requests: readonly RequestViewModel[];
   /**
    * Whether the invariants of the cluster are checked. They are not when the script forges
    * messages or sets logs.
    */
-  readonly isJudged: boolean;
+  readonly checksInvariants: boolean;
 }
 
-export const emptyPicture: Picture = {
+export const emptyViewModel: ViewModel = {
   nodes: [],
   messages: [],
   cuts: [],
   requests: [],
-  isJudged: true,
+  checksInvariants: true,
 };
 
 /** Captures the simulated cluster's current state for rendering. `numberOf` returns a message's sequence number. */
-export function pictureOf(world: World, numberOf: (message: object) => number): Picture {
+export function viewModelOf(world: World, numberOf: (message: object) => number): ViewModel {
   const nodes = world.nodes;
-  ensure(nodes.length <= nodesMax, `the theatre supports at most ${nodesMax} nodes`);
-  const free = new Set(world.network.findFree());
+  ensure(nodes.length <= maxNodes, `the theatre supports at most ${maxNodes} nodes`);
+  const free = new Set(world.network.findDeliverable());
   return {
-    nodes: nodes.map(nodePicture),
+    nodes: nodes.map(nodeViewModelOf),
     messages: world.network.inFlight.map((message) => ({
       number: numberOf(message),
       kind: message.kind,
@@ -145,25 +145,25 @@ export function pictureOf(world: World, numberOf: (message: object) => number): 
     })),
     cuts: world.network.cutLinks,
     requests: world.requests.all.map(({ name, outcome }) => ({ name, outcome })),
-    isJudged: !world.checker.isOff,
+    checksInvariants: !world.checker.isOff,
   };
 }
 
-function nodePicture(node: ScenarioNode): NodePicture {
-  return node.isUp ? runningPicture(node) : stoppedPicture(node);
+function nodeViewModelOf(node: ScenarioNode): NodeViewModel {
+  return node.isUp ? runningNodeViewModelOf(node) : stoppedNodeViewModelOf(node);
 }
 
-function diskPicture({ disk }: ScenarioNode): NodePicture['disk'] {
+function diskViewModelOf({ disk }: ScenarioNode): NodeViewModel['disk'] {
   return {
     mode: disk.mode,
     pendingWrites: disk.pending.length,
     pendingSnapshots: disk.saving.length,
-    pendingParts: disk.reading.length,
+    pendingChunkReads: disk.reading.length,
   };
 }
 
 /** Builds the view model of a crashed node from its persisted state. */
-function stoppedPicture(node: ScenarioNode): NodePicture {
+function stoppedNodeViewModelOf(node: ScenarioNode): NodeViewModel {
   const { hardState, entries, snapshot } = node.disk;
   const snapshotIndex = snapshot?.meta.index ?? 0;
   return {
@@ -175,28 +175,28 @@ function stoppedPicture(node: ScenarioNode): NodePicture {
     timer: null,
     granted: [],
     log: entries
-      .slice(-cellsMax)
+      .slice(-maxShownEntries)
       .map((entry) => cellOf(entry, entry.index, snapshotIndex, snapshotIndex)),
     firstIndex: entries[0]?.index ?? snapshotIndex + 1,
     commitIndex: snapshotIndex,
     snapshotIndex,
-    membership: node.firstMembership,
+    membership: node.initialMembership,
     peers: [],
     transferTarget: null,
     pendingReads: 0,
-    disk: diskPicture(node),
+    disk: diskViewModelOf(node),
     commands: [],
-    account: [
+    explanation: [
       `${node.id} is down. Its disk holds its term (${hardState.currentTerm}), vote and log.`,
     ],
   };
 }
 
-function runningPicture(node: ScenarioNode): NodePicture {
+function runningNodeViewModelOf(node: ScenarioNode): NodeViewModel {
   const { raft, status } = node;
   const { role, log } = raft.save();
   const { durableIndex, commitIndex, appliedIndex, snapshotIndex } = status;
-  const isAsking = role.kind === 'candidate' || role.kind === 'preCandidate';
+  const isCampaigning = role.kind === 'candidate' || role.kind === 'preCandidate';
   return {
     id: node.id,
     role: roleOf(node),
@@ -204,9 +204,9 @@ function runningPicture(node: ScenarioNode): NodePicture {
     vote: status.votedFor,
     leader: status.leader,
     timer: timerOf(node),
-    granted: isAsking ? role.granted : [],
+    granted: isCampaigning ? role.granted : [],
     log: log.entries
-      .slice(-cellsMax)
+      .slice(-maxShownEntries)
       .map((entry) => cellOf(entry, durableIndex, commitIndex, appliedIndex)),
     firstIndex: status.firstIndex,
     commitIndex,
@@ -220,13 +220,13 @@ function runningPicture(node: ScenarioNode): NodePicture {
     })),
     transferTarget: status.transferTarget,
     pendingReads: status.pendingReads,
-    disk: diskPicture(node),
+    disk: diskViewModelOf(node),
     commands: node.commands,
-    account: raft.explain().split('\n'),
+    explanation: raft.explain().split('\n'),
   };
 }
 
-function roleOf({ id, status }: ScenarioNode): RolePicture {
+function roleOf({ id, status }: ScenarioNode): DisplayedRole {
   const { role, haltReason, membership } = status;
   if (haltReason !== null) return 'halted';
   if (role !== 'follower') return role;
@@ -235,14 +235,14 @@ function roleOf({ id, status }: ScenarioNode): RolePicture {
   return isVoter ? role : 'outside';
 }
 
-function timerOf({ raft, status, settings }: ScenarioNode): TimerPicture | null {
+function timerOf({ raft, status, settings }: ScenarioNode): TimerViewModel | null {
   if (status.haltReason !== null) return null;
   const { role, electionElapsedTicks, electionTimeoutTicks } = raft.save();
   if (role.kind !== 'leader') {
-    return { kind: 'election', passed: electionElapsedTicks, total: electionTimeoutTicks };
+    return { kind: 'election', elapsed: electionElapsedTicks, total: electionTimeoutTicks };
   }
   const total = Math.max(role.intervalTicks, settings.heartbeatTicks);
-  return { kind: 'heartbeat', passed: Math.min(role.ticksSinceBroadcast, total), total };
+  return { kind: 'heartbeat', elapsed: Math.min(role.ticksSinceBroadcast, total), total };
 }
 
 function cellOf(
@@ -250,7 +250,7 @@ function cellOf(
   durableIndex: number,
   commitIndex: number,
   appliedIndex: number,
-): CellPicture {
+): EntryViewModel {
   return {
     index: entry.index,
     term: entry.term,

@@ -16,7 +16,7 @@ export const paces: { readonly slow: Pace; readonly normal: Pace; readonly fast:
 export class Player {
   readonly #next: () => Promise<string | null>;
   readonly #onChange: () => void;
-  #isOn = false;
+  #isPlaying = false;
   #timer = 0;
   pace: Pace = paces.normal;
 
@@ -26,33 +26,33 @@ export class Player {
     this.#onChange = onChange;
   }
 
-  get isOn(): boolean {
-    return this.#isOn;
+  get isPlaying(): boolean {
+    return this.#isPlaying;
   }
 
   toggle(): void {
-    if (this.#isOn) this.stop();
+    if (this.#isPlaying) this.stop();
     else this.#start();
   }
 
   #start(): void {
-    this.#isOn = true;
+    this.#isPlaying = true;
     this.#onChange();
-    void this.#go();
+    void this.#playStep();
   }
 
   stop(): void {
-    if (!this.#isOn) return;
-    this.#isOn = false;
+    if (!this.#isPlaying) return;
+    this.#isPlaying = false;
     clearTimeout(this.#timer);
     this.#onChange();
   }
 
-  async #go(): Promise<void> {
-    const story = await this.#next();
-    if (!this.#isOn) return;
-    if (story === null) return this.stop();
+  async #playStep(): Promise<void> {
+    const narration = await this.#next();
+    if (!this.#isPlaying) return;
+    if (narration === null) return this.stop();
     const { stepMs, letterMs } = this.pace;
-    this.#timer = setTimeout(() => void this.#go(), stepMs + letterMs * story.length);
+    this.#timer = setTimeout(() => void this.#playStep(), stepMs + letterMs * narration.length);
   }
 }

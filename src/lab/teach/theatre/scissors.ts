@@ -2,19 +2,19 @@
 
 import type { ClusterView } from './cluster-view.ts';
 import { svg } from './dom.ts';
-import { cutBy, type Point } from './geometry.ts';
+import { linksCutByDrag, type Point } from './geometry.ts';
 
 /** The minimum drag distance, in pixels, that cuts links. A shorter drag counts as a click. */
-const strokeMin = 24;
+const minDragPixels = 24;
 
 export type OnCut = (links: readonly (readonly [string, string])[], isSplit: boolean) => void;
 
-export class Scissors {
+export class CutTool {
   readonly #view: ClusterView;
   readonly #line = svg('line', { class: 'stroke', visibility: 'hidden' });
   readonly #onCut: OnCut;
   #start: Point | null = null;
-  #isReady = false;
+  #isSelected = false;
 
   constructor(view: ClusterView, onCut: OnCut) {
     this.#view = view;
@@ -22,36 +22,39 @@ export class Scissors {
     const root = view.svg;
     root.append(this.#line);
     root.addEventListener('pointerdown', (event) => this.#begin(event));
-    root.addEventListener('pointermove', (event) => this.#go(event));
+    root.addEventListener('pointermove', (event) => this.#drag(event));
     root.addEventListener('pointerup', (event) => this.#end(event));
     root.addEventListener('pointercancel', () => this.#stop());
   }
 
   /** Whether the Cut tool is selected. If it is not, a touch drag scrolls the page instead of cutting links. */
-  get isReady(): boolean {
-    return this.#isReady;
+  get isSelected(): boolean {
+    return this.#isSelected;
   }
 
-  set isReady(isReady: boolean) {
-    this.#isReady = isReady;
-    this.#view.svg.classList.toggle('cutting', isReady);
+  set isSelected(isSelected: boolean) {
+    this.#isSelected = isSelected;
+    this.#view.svg.classList.toggle('cutting', isSelected);
   }
 
   #begin(event: PointerEvent): void {
-    const isFree =
+    const isOnBackground =
       event.target instanceof Element && event.target.closest('.node, .envelope') === null;
-    if (event.button !== 0 || (!this.#isReady && (event.pointerType === 'touch' || !isFree)))
+    if (
+      event.button !== 0 ||
+      (!this.#isSelected && (event.pointerType === 'touch' || !isOnBackground))
+    )
       return;
     this.#start = this.#view.pointOf(event);
   }
 
-  #go(event: PointerEvent): void {
+  #drag(event: PointerEvent): void {
     if (this.#start === null) return;
     const { x, y } = this.#view.pointOf(event);
     // Capture the pointer only once it has moved, because capturing would redirect plain clicks away from their target.
-    if (Math.hypot(x - this.#start.x, y - this.#start.y) < strokeMin / 3) return;
+    if (Math.hypot(x - this.#start.x, y - this.#start.y) < minDragPixels / 3) return;
     this.#view.svg.setPointerCapture(event.pointerId);
-    const { links } = cutBy(this.#view.geometry, this.#start, { x, y });
+    const { links } = linksCutByDrag(this.#view.geometry, this.#start, { x, y });
     this.#line.setAttribute('x1', String(this.#start.x));
     this.#line.setAttribute('y1', String(this.#start.y));
     this.#line.setAttribute('x2', String(x));
@@ -72,8 +75,8 @@ export class Scissors {
     if (start === null) return;
     const end = this.#view.pointOf(event);
     this.#stop();
-    if (Math.hypot(end.x - start.x, end.y - start.y) < strokeMin) return;
-    const { links, isSplit } = cutBy(this.#view.geometry, start, end);
+    if (Math.hypot(end.x - start.x, end.y - start.y) < minDragPixels) return;
+    const { links, isSplit } = linksCutByDrag(this.#view.geometry, start, end);
     if (links.length > 0) this.#onCut(links, isSplit);
   }
 

@@ -31,7 +31,7 @@ export function renderScript(
         ...(number === cursor && cursor > 0 ? ['now'] : []),
       ];
       const tip = step === null ? null : explainCommand(text) || null;
-      const row = html('div', { class: 'row', 'data-tip': tip }, wordsOf(text));
+      const row = html('div', { class: 'row', 'data-tip': tip }, renderLineText(text));
       if (number !== undefined) row.addEventListener('click', () => moveTo(number));
       return html(
         'div',
@@ -45,7 +45,7 @@ export function renderScript(
 }
 
 /** Renders the text of a script line, hiding a comment's leading `#` so that the comment reads as prose. */
-function wordsOf(text: string): Child {
+function renderLineText(text: string): Child {
   const [sign] = /^#\s*/.exec(text) ?? [];
   if (sign === undefined) return text;
   return [html('span', { class: 'hash' }, sign), `${text.slice(sign.length)}`];
@@ -55,8 +55,8 @@ function resultRows(result: LineResult | undefined): Child {
   if (result === undefined) return null;
   return [
     result.trace.map((row) => html('div', { class: 'row trace' }, `  ${row}`)),
-    result.findings
-      .filter(({ wanted, actual }) => wanted !== actual)
+    result.expectationResults
+      .filter(({ expected, actual }) => expected !== actual)
       .map(({ subject, actual }) => html('div', { class: 'unmet' }, `but ${subject}: ${actual}`)),
   ];
 }

@@ -13,12 +13,12 @@ import type { Event } from '../../simulate/scenario/events.ts';
 import { ScenarioRun } from '../../simulate/scenario/run.ts';
 import { parseLine, parseScript, type ScriptLine } from '../../simulate/scenario/script.ts';
 import { ensure, ScriptError } from '../../simulate/scenario/script-error.ts';
-import { emptyPicture, type Picture, pictureOf } from './picture.ts';
+import { emptyViewModel, type ViewModel, viewModelOf } from './picture.ts';
 import { type PlayStep, stepsOf } from './steps.ts';
 
 /** The maximum length of a script, which may come from a URL or be pasted by the user. */
-const charactersMax = 100_000;
-const stepsMax = 2000;
+const maxScriptCharacters = 100_000;
+const maxSteps = 2000;
 
 /** The tick limit of the "Until something happens" button. */
 const maxWaitTicks = 500;
@@ -28,26 +28,26 @@ const moveTimeoutMs = 8000;
 
 export interface Finding {
   readonly subject: string;
-  readonly wanted: string;
+  readonly expected: string;
   readonly actual: string;
 }
 
 /** The trace output and expectation results of one script line. */
 export interface LineResult {
   readonly trace: readonly string[];
-  readonly findings: readonly Finding[];
+  readonly expectationResults: readonly Finding[];
 }
 
 /** The visible state after a step. */
 export interface Frame {
-  readonly picture: Picture;
+  readonly viewModel: ViewModel;
   /** The events of the step, in order. */
   readonly events: readonly Event[];
-  /** Returns the sequence number of a message in `events`, which matches `MessagePicture.number`. */
+  /** Returns the sequence number of a message in `events`, which matches `MessageViewModel.number`. */
   readonly numberOf: (message: object) => number;
   /** The result of each command, keyed by line index. */
   readonly results: ReadonlyMap<number, LineResult>;
-  readonly breach: ScenarioViolation | null;
+  readonly violation: ScenarioViolation | null;
 }
 
 /** A command that failed. */
@@ -59,11 +59,11 @@ export interface CommandFailure {
 }
 
 const firstFrame: Frame = {
-  picture: emptyPicture,
+  viewModel: emptyViewModel,
   events: [],
   numberOf: () => 0,
   results: new Map(),
-  breach: null,
+  violation: null,
 };
 
 export class Session {
@@ -75,13 +75,13 @@ export class Session {
   /** The simulation at the last cached frame, or null if it must be rebuilt by replaying the script. */
   #run: ScenarioRun | null = new ScenarioRun();
   #numbers = new MessageNumbers();
-  #fault: CommandFailure | null = null;
+  #failure: CommandFailure | null = null;
 
   /** @throws ScriptError when the script is too long. */
   constructor(text: string) {
     ensure(
-      text.length <= charactersMax,
-      `the script has ${text.length} characters, but the limit is ${charactersMax}`,
+      text.length <= maxScriptCharacters,
+      `the script has ${text.length} characters, but the limit is ${maxScriptCharacters}`,
     );
     this.#lines = parseScript('script', text).lines;
     this.#steps = stepsOf(this.#lines);
@@ -115,8 +115,8 @@ export class Session {
   }
 
   /** The error from the last `moveTo` or `act` call, or null if it succeeded. */
-  get fault(): CommandFailure | null {
-    return this.#fault;
+  get failure(): CommandFailure | null {
+    return this.#failure;
   }
 
   /** The full text of the script, without trace output. */
@@ -143,7 +143,7 @@ export class Session {
 
   /** Moves forward or back to step number `cursor`. Stops early if a step fails. */
   moveTo(cursor: number): void {
-    this.#fault = null;
+    this.#failure = null;
     const goal = Math.max(0, Math.min(cursor, this.#steps.length));
     const start = performance.now();
     while (this.#frames.length <= goal && this.#playNext()) {
@@ -159,23 +159,23 @@ export class Session {
   act(...texts: readonly string[]): void {
     const before = { lines: this.#lines, steps: this.#steps, frames: [...this.#frames] };
     const cursor = this.#cursor;
-    this.#fault = null;
-    this.#cutAtCursor();
+    this.#failure = null;
+    this.#truncateAtCursor();
     this.#lines = [...this.#lines, ...texts.map((text, at) => this.#lineOf(text, at))];
     this.#steps = stepsOf(this.#lines);
-    const fault = this.#playAdded();
-    if (fault === null) return;
+    const failure = this.#playAdded();
+    if (failure === null) return;
     this.#lines = before.lines;
     this.#steps = before.steps;
     this.#frames = before.frames;
     this.#cursor = cursor;
     this.#run = null;
-    this.#fault = fault;
+    this.#failure = failure;
   }
 
   /** Ticks all nodes until one of them acts. Returns false if none does within the tick limit. */
-  waitForSomething(): boolean {
-    if (this.frame.picture.nodes.length === 0) {
+  tickUntilEvent(): boolean {
+    if (this.frame.viewModel.nodes.length === 0) {
       this.act('tick');
       return true;
     }
@@ -183,8 +183,8 @@ export class Session {
     this.#run = null;
     const tick = parseLine('tick', 1).step;
     for (let count = 1; tick !== null && count <= maxWaitTicks; count++) {
-      const { events, breach } = run.play(tick);
-      if (events.length === 0 && breach === null) continue;
+      const { events, violation } = run.play(tick);
+      if (events.length === 0 && violation === null) continue;
       this.act(count === 1 ? 'tick' : `tick ${count}`);
       return true;
     }
@@ -195,13 +195,13 @@ export class Session {
   explain(id: string, index: number): readonly string[] {
     const { world } = this.#runAfter(this.#cursor);
     const node = world.isNode(id) ? world.node(id) : null;
-    const account = node?.isUp ? node.raft.explain(asLogIndex(index)).split('\n') : [];
-    if (!this.#isAtFront) this.#run = null;
-    return account;
+    const explanation = node?.isUp ? node.raft.explain(asLogIndex(index)).split('\n') : [];
+    if (!this.#isAtLastFrame) this.#run = null;
+    return explanation;
   }
 
   /** Whether the current step is the furthest step that has been played. */
-  get #isAtFront(): boolean {
+  get #isAtLastFrame(): boolean {
     return this.#cursor === this.#frames.length - 1;
   }
 
@@ -217,11 +217,11 @@ export class Session {
     }
     while (this.#frames.length <= this.#steps.length && this.#playNext());
     this.#cursor = this.#frames.length - 1;
-    return this.#fault;
+    return this.#failure;
   }
 
-  #cutAtCursor(): void {
-    if (this.isAtEnd && this.#isAtFront) return;
+  #truncateAtCursor(): void {
+    if (this.isAtEnd && this.#isAtLastFrame) return;
     const last = this.step?.lines.at(-1) ?? -1;
     this.#lines = this.#lines.slice(0, last + 1);
     this.#frames = this.#frames.slice(0, this.#cursor + 1);
@@ -236,30 +236,30 @@ export class Session {
     let at = step.lines[0] ?? 0;
     try {
       ensure(
-        this.#frames.at(-1)?.breach === null,
+        this.#frames.at(-1)?.violation === null,
         'the script cannot continue after an invariant violation',
       );
       const run = this.#runAfter(played);
       const results = new Map<number, LineResult>();
       const events: Event[] = [];
-      let breach: ScenarioViolation | null = null;
+      let violation: ScenarioViolation | null = null;
       for (at of step.lines) {
         const command = this.#lines[at]?.step ?? null;
-        if (command === null || (breach !== null && command.command !== 'expect')) continue;
+        if (command === null || (violation !== null && command.command !== 'expect')) continue;
         const result = run.play(command);
         results.set(at, result);
         events.push(...result.events);
-        breach = result.breach;
+        violation = result.violation;
       }
       const { numberOf } = this.#numbers;
       this.#numbers.add(run.world.network.sent);
-      const picture = pictureOf(run.world, numberOf);
-      this.#frames.push({ picture, events, numberOf, results, breach });
+      const viewModel = viewModelOf(run.world, numberOf);
+      this.#frames.push({ viewModel, events, numberOf, results, violation });
       return true;
     } catch (error) {
       this.#run = null;
       const { text = '', step: failed } = this.#lines[at] ?? {};
-      this.#fault = { line: failed?.line ?? at + 1, text, reason: reasonOf(error) };
+      this.#failure = { line: failed?.line ?? at + 1, text, reason: reasonOf(error) };
       return false;
     }
   }
@@ -281,7 +281,7 @@ export class Session {
 
   #checkStepLimit(): void {
     const count = this.#steps.length;
-    ensure(count <= stepsMax, `the script has ${count} steps, but the limit is ${stepsMax}`);
+    ensure(count <= maxSteps, `the script has ${count} steps, but the limit is ${maxSteps}`);
   }
 }
 

@@ -11,7 +11,7 @@ import type { ScriptLine } from '../../simulate/scenario/script.ts';
 
 export interface PlayStep {
   /** The step's narration: the paragraphs of the comments above its first command, excluding the scenario header. */
-  readonly story: readonly string[];
+  readonly narration: readonly string[];
   /** The indices of the script lines that hold this step's commands. */
   readonly lines: readonly number[];
 }
@@ -32,7 +32,7 @@ const inspectionCommands: readonly string[] = [
 ];
 
 export function stepsOf(lines: readonly ScriptLine[]): readonly PlayStep[] {
-  const steps: { story: readonly string[]; lines: number[] }[] = [];
+  const steps: { narration: readonly string[]; lines: number[] }[] = [];
   let comments: string[] = [];
   let isSettingUp = false;
   for (const [at, { text, step }] of lines.entries()) {
@@ -41,13 +41,13 @@ export function stepsOf(lines: readonly ScriptLine[]): readonly PlayStep[] {
       continue;
     }
     const { command, isQuiet } = step;
-    const story = storyOf(comments);
+    const narration = narrationOf(comments);
     const isSetUp = isSettingUp && command !== 'cluster' && setupCommands.includes(command);
     const isAside = isQuiet || inspectionCommands.includes(command);
-    const joinsPreviousStep = story.length === 0 && (isSetUp || isAside);
+    const joinsPreviousStep = narration.length === 0 && (isSetUp || isAside);
     const last = steps.at(-1);
     if (joinsPreviousStep && last !== undefined) last.lines.push(at);
-    else steps.push({ story, lines: [at] });
+    else steps.push({ narration, lines: [at] });
     isSettingUp = setupCommands.includes(command) || (isSettingUp && isAside);
     comments = [];
   }
@@ -55,7 +55,7 @@ export function stepsOf(lines: readonly ScriptLine[]): readonly PlayStep[] {
 }
 
 /** Joins script comment lines into paragraphs, which are separated by an empty line or a lone `#`. */
-function storyOf(comments: readonly string[]): readonly string[] {
+function narrationOf(comments: readonly string[]): readonly string[] {
   const paragraphs: string[] = [];
   let isOpen = false;
   let isHeader = false;
@@ -77,5 +77,5 @@ function storyOf(comments: readonly string[]): readonly string[] {
 /** Returns the closing narration: the paragraphs of the comments after the script's last command. */
 export function epilogueOf(lines: readonly ScriptLine[]): readonly string[] {
   const last = lines.findLastIndex(({ step }) => step !== null);
-  return storyOf(lines.slice(last + 1).map(({ text }) => text));
+  return narrationOf(lines.slice(last + 1).map(({ text }) => text));
 }

@@ -1,90 +1,90 @@
 /** Applies the reader's actions to the session, and updates the views. */
 
 import { element } from '../../../observe/pages/browser/parts/data.ts';
-import { formatFragment, type Place, parseFragment } from './address.ts';
+import { type FragmentTarget, formatFragment, parseFragment } from './address.ts';
 import { renderMembers, renderRequests } from './captions.ts';
 import { type CardState, renderCard } from './card.ts';
 import { Catalog, guides, type ScenarioFile, type ScenarioInfo } from './catalog.ts';
 import { type ClickContext, ClickHandler } from './click-handler.ts';
 import { ClusterView } from './cluster-view.ts';
-import { cutLinks, nextMove } from './commands.ts';
-import { type Controlled, Controls } from './controls.ts';
+import { cutLinks, nextAutoplayCommand } from './commands.ts';
+import { Controls, type ControlsContext } from './controls.ts';
 import { showCatalog, showNewCluster, showScript, showSplit } from './dialogs.ts';
 import { renderLogs } from './logs.ts';
 import { renderMessageList } from './message-list.ts';
-import { Motion } from './motion.ts';
+import { Animator } from './motion.ts';
 import { renderNodePanel } from './node-panel.ts';
-import { emptyPicture, type Picture } from './picture.ts';
+import { emptyViewModel, type ViewModel } from './picture.ts';
 import { type Pace, Player } from './player.ts';
-import { Scissors } from './scissors.ts';
+import { CutTool } from './scissors.ts';
 import { renderScript } from './script-view.ts';
 import { Session } from './session.ts';
 
-const ownCluster = 'cluster n1 n2 n3 n4 n5';
+const freePlayScript = 'cluster n1 n2 n3 n4 n5';
 
-export class Theatre implements Controlled, ClickContext {
+export class Theatre implements ControlsContext, ClickContext {
   readonly #catalog: Catalog;
   readonly #view = new ClusterView(element<SVGSVGElement>('#cluster-view'));
-  readonly #motion = new Motion(this.#view);
-  readonly #pointing: ClickHandler;
+  readonly #animator = new Animator(this.#view);
+  readonly #clickHandler: ClickHandler;
   readonly #dialog = element<HTMLDialogElement>('#dialog');
-  readonly #scissors: Scissors;
+  readonly #cutTool: CutTool;
   readonly #player: Player;
   readonly #controls: Controls;
-  #session = new Session(ownCluster);
+  #session = new Session(freePlayScript);
   #scenario: ScenarioInfo | null = null;
   /** The step at which the reader deviated from the scenario. */
   #deviatedAt: number | null = null;
   #selected: string | null = null;
   /** The cluster state that is currently rendered. It lags behind the session during an animation. */
-  #shown: Picture = emptyPicture;
+  #shown: ViewModel = emptyViewModel;
   #notice = '';
 
   constructor(files: readonly ScenarioFile[]) {
     this.#catalog = new Catalog(files);
     this.#player = new Player(
-      () => this.#playOn(),
+      () => this.#autoplayStep(),
       () => this.#renderControls(),
     );
-    this.#scissors = new Scissors(this.#view, (links, isSplit) => {
+    this.#cutTool = new CutTool(this.#view, (links, isSplit) => {
       const ids = this.#shown.nodes.map(({ id }) => id);
-      this.#scissors.isReady = false;
+      this.#cutTool.isSelected = false;
       this.act(...cutLinks(links, isSplit, ids));
     });
     this.#controls = new Controls(this);
-    this.#pointing = new ClickHandler(this, this.#view.svg, element('#logs'));
+    this.#clickHandler = new ClickHandler(this, this.#view.svg, element('#logs'));
   }
 
   /** Whether a pop-up menu is open, in which case tooltips are suppressed. */
-  get isBusy(): boolean {
-    return this.#pointing.isOpen;
+  get isMenuOpen(): boolean {
+    return this.#clickHandler.isOpen;
   }
 
   get session(): Session {
     return this.#session;
   }
 
-  get picture(): Picture {
-    return this.#session.frame.picture;
+  get viewModel(): ViewModel {
+    return this.#session.frame.viewModel;
   }
 
   /** Opens the scenario or script that a URL fragment specifies. Defaults to the first guided scenario. */
-  openAddress(fragment: string): void {
-    const place = parseFragment(fragment);
-    if (place?.kind === 'script') this.openScript(place.text, place.step);
-    else this.open(place?.path ?? guides[0]?.path ?? '', place?.step ?? null);
+  openFragment(fragment: string): void {
+    const target = parseFragment(fragment);
+    if (target?.kind === 'script') this.openScript(target.text, target.step);
+    else this.open(target?.path ?? guides[0]?.path ?? '', target?.step ?? null);
   }
 
   open(path: string, step: number | null = null): void {
     const scenario = this.#catalog.info(path);
     if (scenario === null) {
-      this.openScript(ownCluster, null);
+      this.openScript(freePlayScript, null);
       this.#showNotice(`scenario ${path} not found`);
       return;
     }
     this.#begin(new Session(scenario.text), scenario, step ?? 1);
     const isFirst = path === guides[0]?.path && step === null;
-    this.#setAddress(isFirst ? null : { kind: 'scenario', path, step });
+    this.#setFragment(isFirst ? null : { kind: 'scenario', path, step });
   }
 
   /** Loads a script and plays it up to `step`, or to the end if `step` is null. Returns an error message, or null. */
@@ -98,14 +98,14 @@ export class Theatre implements Controlled, ClickContext {
       return this.#notice;
     }
     this.#begin(session, null, step ?? session.steps.length);
-    const { fault } = session;
-    return fault === null ? null : `Line ${fault.line}, "${fault.text}": ${fault.reason}`;
+    const { failure } = session;
+    return failure === null ? null : `Line ${failure.line}, "${failure.text}": ${failure.reason}`;
   }
 
   #begin(session: Session, scenario: ScenarioInfo | null, step: number): void {
     this.#player.stop();
-    this.#motion.stop();
-    this.#pointing.close();
+    this.#animator.stop();
+    this.#clickHandler.close();
     this.#session = session;
     this.#scenario = scenario;
     document.title = `${scenario?.title ?? 'Free play'} – Raft theatre`;
@@ -113,7 +113,7 @@ export class Theatre implements Controlled, ClickContext {
     this.#notice = '';
     session.moveTo(step);
     this.#selected = null;
-    this.#shown = session.frame.picture;
+    this.#shown = session.frame.viewModel;
     this.#render();
   }
 
@@ -137,7 +137,7 @@ export class Theatre implements Controlled, ClickContext {
   }
 
   get isPlaying(): boolean {
-    return this.#player.isOn;
+    return this.#player.isPlaying;
   }
 
   get pace(): Pace {
@@ -154,7 +154,7 @@ export class Theatre implements Controlled, ClickContext {
     void this.#act(() => this.#session.act(...lines));
   }
 
-  waitForSomething(): void {
+  tickUntilEvent(): void {
     this.#player.stop();
     void this.#wait();
   }
@@ -169,8 +169,8 @@ export class Theatre implements Controlled, ClickContext {
     }
   }
 
-  toggleScissors(): void {
-    this.#scissors.isReady = !this.#scissors.isReady;
+  toggleCutTool(): void {
+    this.#cutTool.isSelected = !this.#cutTool.isSelected;
     this.#renderControls();
   }
 
@@ -181,31 +181,31 @@ export class Theatre implements Controlled, ClickContext {
 
   showScript(): void {
     const { cursor, text } = this.#session;
-    const isWhole = this.#scenario !== null && this.#deviatedAt === null;
-    const place: Place = isWhole
+    const isUnmodified = this.#scenario !== null && this.#deviatedAt === null;
+    const target: FragmentTarget = isUnmodified
       ? { kind: 'scenario', path: this.#scenario?.path ?? '', step: cursor }
       : { kind: 'script', text, step: cursor };
-    const link = `${location.href.replace(/#.*$/, '')}${formatFragment(place)}`;
+    const link = `${location.href.replace(/#.*$/, '')}${formatFragment(target)}`;
     showScript(this.#dialog, text, link, (script) => {
       const fault = this.openScript(script, null);
-      this.#setAddress({ kind: 'script', text: script, step: null });
+      this.#setFragment({ kind: 'script', text: script, step: null });
       return fault;
     });
   }
 
   showSplit(): void {
-    showSplit(this.#dialog, this.picture, (line) => this.act(line));
+    showSplit(this.#dialog, this.viewModel, (line) => this.act(line));
   }
 
   showNewCluster(): void {
     showNewCluster(this.#dialog, (line) => {
       this.openScript(line, null);
-      this.#setAddress({ kind: 'script', text: line, step: null });
+      this.#setFragment({ kind: 'script', text: line, step: null });
     });
   }
 
-  #setAddress(place: Place | null): void {
-    const fragment = place === null ? '' : formatFragment(place);
+  #setFragment(target: FragmentTarget | null): void {
+    const fragment = target === null ? '' : formatFragment(target);
     const base = location.href.replace(/#.*$/, '');
     if (location.href === base + fragment) return;
     try {
@@ -224,51 +224,53 @@ export class Theatre implements Controlled, ClickContext {
    * Plays one autoplay step: the script's next step, or else a generated one. Returns the step's narration, or null to
    * stop autoplay.
    */
-  async #playOn(): Promise<string | null> {
+  async #autoplayStep(): Promise<string | null> {
     if (!this.#session.isAtEnd) {
       await this.#move(this.#session.cursor + 1);
-      return this.#session.fault === null ? (this.#session.step?.story.join(' ') ?? '') : null;
+      return this.#session.failure === null
+        ? (this.#session.step?.narration.join(' ') ?? '')
+        : null;
     }
     if (this.#scenario !== null && this.#deviatedAt === null) return null;
-    const move = nextMove(this.picture);
+    const move = nextAutoplayCommand(this.viewModel);
     if (move === null) return (await this.#wait()) ? '' : null;
     await this.#act(() => this.#session.act(move));
-    return this.#session.fault === null ? '' : null;
+    return this.#session.failure === null ? '' : null;
   }
 
   async #wait(): Promise<boolean> {
-    let isSomething = false;
+    let hasActed = false;
     await this.#act(() => {
-      isSomething = this.#session.waitForSomething();
+      hasActed = this.#session.tickUntilEvent();
     });
-    if (!isSomething) this.#showNotice('The cluster is idle: no node acts when time passes.');
-    return isSomething;
+    if (!hasActed) this.#showNotice('The cluster is idle: no node acts when time passes.');
+    return hasActed;
   }
 
   async #move(step: number): Promise<void> {
     const before = this.#session.cursor;
     this.#session.moveTo(step);
-    if (this.#session.cursor === before + 1) await this.#show();
+    if (this.#session.cursor === before + 1) await this.#animateStep();
     else this.#render();
   }
 
-  async #act(does: () => void): Promise<void> {
+  async #act(action: () => void): Promise<void> {
     const { cursor } = this.#session;
     this.#notice = '';
-    does();
-    if (this.#session.fault !== null) return this.#render();
+    action();
+    if (this.#session.failure !== null) return this.#render();
     if (this.#scenario !== null) this.#deviatedAt ??= cursor;
-    await this.#show();
+    await this.#animateStep();
   }
 
   /** Animates the last step. */
-  async #show(): Promise<void> {
+  async #animateStep(): Promise<void> {
     const { frame } = this.#session;
-    this.#view.comeIntoView();
-    this.#motion.stop();
+    this.#view.scrollIntoView();
+    this.#animator.stop();
     this.#view.render(this.#shown, this.#selected);
-    this.#renderWords();
-    const isOver = await this.#motion.play(this.#shown, frame, this.pace.waveMs);
+    this.#renderTextPanels();
+    const isOver = await this.#animator.play(this.#shown, frame, this.pace.waveMs);
     if (isOver) this.#render();
   }
 
@@ -278,8 +280,8 @@ export class Theatre implements Controlled, ClickContext {
   }
 
   #render(): void {
-    this.#motion.stop();
-    this.#shown = this.picture;
+    this.#animator.stop();
+    this.#shown = this.viewModel;
     this.#view.render(this.#shown, this.#selected);
     renderLogs(element('#logs'), this.#shown, this.#selected);
     renderRequests(element('#requests'), this.#shown);
@@ -292,14 +294,14 @@ export class Theatre implements Controlled, ClickContext {
       (id) => this.select(id),
       (...lines) => this.act(...lines),
     );
-    this.#renderWords();
+    this.#renderTextPanels();
   }
 
-  #renderWords(): void {
+  #renderTextPanels(): void {
     const state: CardState = {
       scenario: this.#scenario,
       hasDeviated: this.#deviatedAt !== null,
-      following: this.#scenario === null ? null : this.#catalog.next(this.#scenario.path),
+      nextGuide: this.#scenario === null ? null : this.#catalog.next(this.#scenario.path),
     };
     renderCard(element('#card'), this.#session, state, {
       next: () => this.next(),
@@ -314,7 +316,7 @@ export class Theatre implements Controlled, ClickContext {
   #renderControls(): void {
     this.#controls.render({
       notice: this.#notice,
-      isCutting: this.#scissors.isReady,
+      isCutting: this.#cutTool.isSelected,
       isScripted: this.#scenario !== null && this.#deviatedAt === null,
     });
   }

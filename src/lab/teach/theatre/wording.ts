@@ -3,10 +3,10 @@
 import type { MessageKind } from '../../../raft/index.ts';
 import { commands } from '../../simulate/scenario/run.ts';
 import { parseLine } from '../../simulate/scenario/script.ts';
-import { entryOf } from '../../simulate/scenario/script-error.ts';
-import type { MessagePicture, NodePicture, RolePicture } from './picture.ts';
+import { lookUp } from '../../simulate/scenario/script-error.ts';
+import type { DisplayedRole, MessageViewModel, NodeViewModel } from './picture.ts';
 
-export const roleNames: { readonly [role in RolePicture]: string } = {
+export const roleNames: { readonly [role in DisplayedRole]: string } = {
   follower: 'follower',
   preCandidate: 'pre-candidate',
   candidate: 'candidate',
@@ -55,7 +55,7 @@ const kinds: { readonly [kind in MessageKind]: { readonly short: string; readonl
   };
 
 /** Returns the one- or two-word label of a message in the cluster view. */
-export function shortName({ kind, fields }: Pick<MessagePicture, 'kind' | 'fields'>): string {
+export function shortName({ kind, fields }: Pick<MessageViewModel, 'kind' | 'fields'>): string {
   const words = fields.split(' ');
   const fieldOf = (name: string) =>
     words.find((word) => word.startsWith(`${name}=`))?.slice(name.length + 1);
@@ -97,21 +97,23 @@ function appendLabel(entries: string | undefined): string {
 }
 
 /** All details of a message, one per line. */
-export function describe(message: Pick<MessagePicture, 'kind' | 'fields' | 'from' | 'to'>): string {
+export function describe(
+  message: Pick<MessageViewModel, 'kind' | 'fields' | 'from' | 'to'>,
+): string {
   const { kind, fields, from, to } = message;
   return [`${kind}  ${from} → ${to}`, kinds[kind].long, '', ...fields.split(' ')].join('\n');
 }
 
 /** Returns the usage and description of the command on a script line, or an empty string if it is unknown. */
 export function explainCommand(text: string): string {
-  const command = entryOf(commands, parseLine(text, 1).step?.command ?? '');
+  const command = lookUp(commands, parseLine(text, 1).step?.command ?? '');
   return command === undefined
     ? ''
     : `${command.usage}\n${command.description.replaceAll('`', '')}`;
 }
 
 /** Describes a node's state in one line, for screen readers. */
-export function describeNode(node: NodePicture): string {
+export function describeNode(node: NodeViewModel): string {
   const { id, role, term, vote, log, commitIndex, timer, disk } = node;
   const last = log.at(-1)?.index ?? node.snapshotIndex;
   const parts = [
@@ -124,9 +126,9 @@ export function describeNode(node: NodePicture): string {
   return parts.join('; ');
 }
 
-export function describeTimer({ timer }: NodePicture): string {
+export function describeTimer({ timer }: NodeViewModel): string {
   if (timer === null) return 'not running';
-  const left = Math.max(0, timer.total - timer.passed);
+  const left = Math.max(0, timer.total - timer.elapsed);
   const what = timer.kind === 'election' ? 'election timer' : 'heartbeat';
   return `${what}: ${left} of ${timer.total} ticks left`;
 }

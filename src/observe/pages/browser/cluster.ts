@@ -1,17 +1,17 @@
 /** The browser script of the cluster page (src/observe/pages/cluster.ts). */
 
 import { sampleIntervalMs } from '../../samples/sample.ts';
-import type { ClusterHead } from '../cluster/answer.ts';
-import { answersOf } from '../cluster/graphs.ts';
+import type { ClusterResponseHeader } from '../cluster/answer.ts';
+import { countReplies } from '../cluster/graphs.ts';
 import { type ClusterHistory, clusterHistory } from '../cluster/history.ts';
 import { clusterAt, headline } from '../cluster/moment.ts';
-import { type Observed, observe } from '../cluster/observed.ts';
+import { type InferredTimeline, inferTimeline } from '../cluster/observed.ts';
 import { withRelaying } from '../cluster/relaying.ts';
 import { withFaults } from '../cluster/story.ts';
 import { outcomeStyles } from '../outcomes.ts';
 import type { Span } from '../timeline.ts';
-import { clock, count } from '../words.ts';
-import { Feed, keptMs } from './cluster/feed.ts';
+import { formatCount, formatTime } from '../words.ts';
+import { retentionMs, SampleFeed } from './cluster/feed.ts';
 import { graphPlots } from './cluster/graph-plots.ts';
 import { guideUrlOf, MomentView } from './cluster/moment-view.ts';
 import { element } from './parts/data.ts';
@@ -22,23 +22,23 @@ import { LanesPlot } from './plots/lanes-plot.ts';
 import type { Plot } from './plots/plot.ts';
 
 /** The page polls this long after each scheduled sampling time, so that every node has recorded its new sample. */
-const settlingMs = 100;
+const pollOffsetMs = 100;
 
 /** A page in a hidden tab polls less often. */
 const hiddenPauseMs = 5000;
 
-interface Scene extends Observed {
+interface PageState extends InferredTimeline {
   readonly history: ClusterHistory;
   readonly range: Span;
 }
 
-const feed = new Feed();
+const feed = new SampleFeed();
 const tip = new Tip();
-const momentView = new MomentView(hold, (node) => feed.pageOf(node));
-const drawn = new WeakMap<EventTarget, { readonly plot: Plot; readonly brush: Brush }>();
-let scene: Scene | null = null;
+const momentView = new MomentView(freezeAt, (node) => feed.pageOf(node));
+const plotsByCanvas = new WeakMap<EventTarget, { readonly plot: Plot; readonly brush: Brush }>();
+let pageState: PageState | null = null;
 /** The time at which the user has frozen the display; null while the page follows the live run. */
-let heldMs: number | null = null;
+let frozenAtMs: number | null = null;
 let guideUrl = 'guide.html';
 
 /** Caches the Raft guide in the browser, so that links to the guide still work after the node has exited. */
@@ -50,66 +50,66 @@ async function cacheGuide(): Promise<void> {
 async function watch(): Promise<never> {
   for (;;) {
     const { zeroMs } = feed;
-    const isAnswered = await feed.refresh();
+    const hasResponded = await feed.refresh();
     const { head } = feed;
     const startMs = performance.now();
-    if (feed.zeroMs !== zeroMs) heldMs = null; // another run has begun
-    if (head !== null && isAnswered) update(head);
-    showSilence(isAnswered);
+    if (feed.zeroMs !== zeroMs) frozenAtMs = null; // another run has begun
+    if (head !== null && hasResponded) update(head);
+    showUnreachableBanner(hasResponded);
     // The browser competes with the nodes for CPU, so wait longer after a slow redraw, as with a large cluster.
     const pauseMs = document.hidden ? hiddenPauseMs : 4 * (performance.now() - startMs);
-    const dueMs = sampleIntervalMs - ((Date.now() + pauseMs - settlingMs) % sampleIntervalMs);
+    const dueMs = sampleIntervalMs - ((Date.now() + pauseMs - pollOffsetMs) % sampleIntervalMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs + dueMs));
   }
 }
 
-function update(head: ClusterHead): void {
+function update(head: ClusterResponseHeader): void {
   const { samples, zeroMs } = feed;
   const firstMs = Math.min(...[...samples.values()].map(([first]) => first?.atMs ?? head.nowMs));
-  const fromMs = Math.max(firstMs, head.nowMs - keptMs) - zeroMs;
+  const fromMs = Math.max(firstMs, head.nowMs - retentionMs) - zeroMs;
   const range = { fromMs, toMs: Math.max(fromMs + 1, head.nowMs - zeroMs) };
   const history = withRelaying(clusterHistory(samples, zeroMs, range));
-  scene = { history, range, ...observe(history, samples, head, zeroMs) };
+  pageState = { history, range, ...inferTimeline(history, samples, head, zeroMs) };
   element('main').hidden = false;
   showPages(history.nodes);
-  showAnswers();
+  showReplyCounts();
   show();
 }
 
-function hold(atMs: number | null): void {
-  heldMs = atMs;
+function freezeAt(atMs: number | null): void {
+  frozenAtMs = atMs;
   show();
 }
 
 function show(): void {
-  if (scene === null) return;
-  const { history, lanes, faults, range } = scene;
-  const atMs = Math.min(range.toMs, Math.max(range.fromMs, heldMs ?? Infinity));
+  if (pageState === null) return;
+  const { history, lanes, faults, range } = pageState;
+  const atMs = Math.min(range.toMs, Math.max(range.fromMs, frozenAtMs ?? Infinity));
   const nodes = clusterAt(history, lanes, atMs);
-  const story = withFaults(history.story, faults, range.toMs).filter(
+  const events = withFaults(history.story, faults, range.toMs).filter(
     (it) => it.atMs >= range.fromMs,
   );
   element('h1').textContent = headline(nodes);
   document.title = `${headline(nodes)} · raftwright`;
-  element('#live').textContent = heldMs === null ? 'Hold' : 'Back to now';
-  momentView.show({ atMs, range, nodes, story, guideUrl });
-  showPlots(scene, atMs);
+  element('#live').textContent = frozenAtMs === null ? 'Hold' : 'Back to now';
+  momentView.show({ atMs, range, nodes, events, guideUrl });
+  showPlots(pageState, atMs);
 }
 
-function showPlots({ history, lanes, faults, range }: Scene, atMs: number): void {
+function showPlots({ history, lanes, faults, range }: PageState, atMs: number): void {
   const { ofClients, ofNodes, stretches } = history.graphs;
   const plots: { readonly [name: string]: Plot } = {
     lanes: new LanesPlot(lanes, faults),
     ...graphPlots([...ofClients, ...ofNodes], stretches, faults),
   };
   const mark = element('.moment');
-  mark.hidden = heldMs === null;
+  mark.hidden = frozenAtMs === null;
   for (const canvas of document.querySelectorAll('canvas')) {
     const plot = plots[canvas.dataset['plot'] ?? ''];
     if (plot === undefined) continue;
     const brush = new Brush(canvas, plot.heightPx, range);
     plot.draw(brush);
-    drawn.set(canvas, { plot, brush });
+    plotsByCanvas.set(canvas, { plot, brush });
     mark.style.transform = `translateX(${brush.x(atMs)}px)`;
   }
 }
@@ -125,40 +125,45 @@ function showPages(nodes: readonly string[]): void {
   ]);
 }
 
-function showAnswers(): void {
-  const lastOfProcesses = [...feed.samples.values()].flatMap((own) =>
-    own.filter(({ startedMs }, position) => startedMs !== own[position + 1]?.startedMs),
+function showReplyCounts(): void {
+  const lastSamplePerProcess = [...feed.samples.values()].flatMap((nodeSamples) =>
+    nodeSamples.filter(
+      ({ startedMs }, position) => startedMs !== nodeSamples[position + 1]?.startedMs,
+    ),
   );
   const tiles = Object.entries(outcomeStyles).map(([outcome, { name }]) => {
-    const total = lastOfProcesses.reduce((sum, sample) => sum + answersOf(sample, outcome), 0);
-    return shape('div', {}, [shape('strong', {}, count(total)), shape('span', {}, name)]);
+    const total = lastSamplePerProcess.reduce(
+      (sum, sample) => sum + countReplies(sample, outcome),
+      0,
+    );
+    return shape('div', {}, [shape('strong', {}, formatCount(total)), shape('span', {}, name)]);
   });
   draw(element('#answers'), tiles);
 }
 
-function showSilence(isAnswered: boolean): void {
+function showUnreachableBanner(hasResponded: boolean): void {
   const silence = element('#silence');
-  silence.hidden = isAnswered;
-  if (isAnswered || feed.head === null) return;
+  silence.hidden = hasResponded;
+  if (hasResponded || feed.head === null) return;
   const text =
-    `No node has answered since ${clock(feed.head.nowMs)}. Below is the last known state. ` +
+    `No node has answered since ${formatTime(feed.head.nowMs)}. Below is the last known state. ` +
     'If the run has ended, “raftwright report store/latest” shows the whole run.';
   if (silence.textContent !== text) silence.textContent = text;
 }
 
 const plotsBox = element('#time');
 plotsBox.addEventListener('pointermove', ({ target, offsetX, offsetY, clientX, clientY }) => {
-  const over = target && drawn.get(target);
-  const text = over?.plot.describe(over.brush.timeAt(offsetX), offsetY) ?? '';
+  const hovered = target && plotsByCanvas.get(target);
+  const text = hovered?.plot.describe(hovered.brush.timeAt(offsetX), offsetY) ?? '';
   if (text === '') tip.hide();
   else tip.show(text, clientX, clientY);
 });
 plotsBox.addEventListener('click', ({ target, offsetX }) => {
-  const over = target && drawn.get(target);
-  if (over) hold(over.brush.timeAt(offsetX));
+  const hovered = target && plotsByCanvas.get(target);
+  if (hovered) freezeAt(hovered.brush.timeAt(offsetX));
 });
 element('#live').addEventListener('click', () =>
-  hold(heldMs === null ? (scene?.range.toMs ?? null) : null),
+  freezeAt(frozenAtMs === null ? (pageState?.range.toMs ?? null) : null),
 );
 addEventListener('resize', show);
 matchMedia('(prefers-color-scheme: dark)').addEventListener('change', show);

@@ -1,22 +1,22 @@
 /** The browser script of the node page: polls the node each second, and draws its state (src/observe/pages/live.ts). */
 
 import type { LiveMember, LiveStatus, PastScrape } from '../live-status.ts';
-import { clock, duration, reasonWords, roleWords } from '../words.ts';
+import { formatDuration, formatTime, reasonLabels, roleLabels } from '../words.ts';
 import { clusterHeight, clusterShapes, roleColour } from './live/cluster.ts';
 import { indexTableShapes, kindsLegend, marksHeight, marksShapes } from './live/marks.ts';
 import { nodePlots } from './live/node-plots.ts';
 import { Plots } from './live/plots.ts';
 import { parseMetrics } from './live/prometheus-text.ts';
 import { StatusHistory } from './live/status-history.ts';
-import { keptMax } from './live/time-series.ts';
+import { maxPoints } from './live/time-series.ts';
 import { timelineHeight, timelineShapes } from './live/timeline.ts';
 import { element } from './parts/data.ts';
 import { draw, drawSvg, legendKey, row, type Shape, shape } from './parts/shapes.ts';
 import { showTips } from './parts/tip.ts';
 
-const everyMs = 1000;
+const pollIntervalMs = 1000;
 /** A page in a hidden tab polls less often. */
-const everyMsHidden = 5000;
+const hiddenPollIntervalMs = 5000;
 /** The timeout of a request. A paused node accepts the connection, but does not answer. */
 const timeoutMs = 2500;
 
@@ -27,7 +27,7 @@ const ranges = [
   { minutes: null, says: 'all' },
 ] as const;
 
-const memory = new StatusHistory();
+const statusHistory = new StatusHistory();
 const plots = new Plots(nodePlots);
 let range: number | null = 5;
 let lastStartedMs = 0;
@@ -55,12 +55,13 @@ async function poll(): Promise<void> {
     fetchPath('metrics').then((response) => response.text()),
   ]);
   if (status.status === 'rejected') {
-    memory.noteSilence();
+    statusHistory.recordNoResponse();
     // Add a gap to the plots. This needs the node's clock, which is known only after its first response.
-    if (memory.status !== null) plots.add(new Map(), memory.nodeMs(performance.now()));
+    if (statusHistory.status !== null)
+      plots.add(new Map(), statusHistory.nodeMs(performance.now()));
   } else {
     const { startedMs, nowMs } = status.value;
-    memory.noteAnswer(status.value, performance.now());
+    statusHistory.recordResponse(status.value, performance.now());
     if (lastStartedMs !== 0 && startedMs !== lastStartedMs) plots.add(new Map(), nowMs - 1); // a restart resets the counters
     lastStartedMs = startedMs;
     plots.add(metrics.status === 'fulfilled' ? parseMetrics(metrics.value) : new Map(), nowMs);
@@ -73,7 +74,7 @@ async function loadRecent(): Promise<void> {
   // Use a longer timeout, because the `/recent` response is large and the request is not retried.
   const response = await fetchPath('recent', 10 * timeoutMs);
   const lines = (await response.text()).split('\n').slice(0, -1);
-  for (const line of lines.slice(-keptMax)) {
+  for (const line of lines.slice(-maxPoints)) {
     const { atMs, metrics } = JSON.parse(line) as PastScrape;
     plots.add(parseMetrics(metrics), atMs);
   }
@@ -84,19 +85,20 @@ async function watch(): Promise<never> {
   for (;;) {
     const startMs = performance.now();
     await poll();
-    const leftMs = (document.hidden ? everyMsHidden : everyMs) - (performance.now() - startMs);
-    await new Promise((resolve) => setTimeout(resolve, Math.max(100, leftMs)));
+    const remainingMs =
+      (document.hidden ? hiddenPollIntervalMs : pollIntervalMs) - (performance.now() - startMs);
+    await new Promise((resolve) => setTimeout(resolve, Math.max(100, remainingMs)));
   }
 }
 
 function show(): void {
-  const { status } = memory;
+  const { status } = statusHistory;
   if (status === null) {
     element('#silence').textContent =
       'The node has not answered yet. The page polls it every second.';
     return;
   }
-  const nowMs = memory.nodeMs(performance.now());
+  const nowMs = statusHistory.nodeMs(performance.now());
   showHead(status, nowMs);
   showCluster(status);
   showTimeline(nowMs);
@@ -106,11 +108,11 @@ function show(): void {
 
 function showHead(status: LiveStatus, nowMs: number): void {
   const { node, role, term, leader, members, uptimeSeconds, startedMs } = status;
-  const says = status.haltReason === null ? roleWords[role] : 'stopped permanently';
-  document.title = `${node}: ${says}, term ${term} · raftwright`;
+  const label = status.haltReason === null ? roleLabels[role] : 'stopped permanently';
+  document.title = `${node}: ${label}, term ${term} · raftwright`;
   draw(element('#head'), [
     shape('h1', {}, node),
-    shape('span', { class: `role ${roleColour(status)}`, id: 'role' }, says),
+    shape('span', { class: `role ${roleColour(status)}`, id: 'role' }, label),
     shape('p', { id: 'leader' }, [
       shape('span', {}, `term ${term}, `),
       ...(leader === null || leader === node
@@ -120,7 +122,7 @@ function showHead(status: LiveStatus, nowMs: number): void {
     shape(
       'p',
       { class: 'soft', title: `since ${new Date(startedMs).toLocaleString()}` },
-      `raftwright ${status.version}, process ${status.process}, up ${duration(1000 * uptimeSeconds)}`,
+      `raftwright ${status.version}, process ${status.process}, up ${formatDuration(1000 * uptimeSeconds)}`,
     ),
   ]);
   draw(element('#nodes'), [
@@ -131,14 +133,14 @@ function showHead(status: LiveStatus, nowMs: number): void {
         : linkTo(name, members),
     ),
   ]);
-  const sinceMs = memory.silentSinceMs;
+  const sinceMs = statusHistory.silentSinceMs;
   const silence = element('#silence');
   silence.hidden = sinceMs === null;
   element('main').classList.toggle('stale', sinceMs !== null);
   if (sinceMs === null) return;
   document.title = `${node}: no answer · raftwright`;
   const text =
-    `No answer since ${clock(sinceMs)}, for ${duration(nowMs - sinceMs)}: ${node} has been stopped, ` +
+    `No answer since ${formatTime(sinceMs)}, for ${formatDuration(nowMs - sinceMs)}: ${node} has been stopped, ` +
     'is paused, or cannot be reached. Its last known state is shown below. Retrying every second.';
   if (silence.textContent !== text) silence.textContent = text;
 }
@@ -186,15 +188,15 @@ function progressNoteShapes({ node, leader, members }: LiveStatus): Shape[] {
 function showTimeline(nowMs: number): void {
   draw(
     element('#ranges'),
-    ranges.map(({ minutes, says }) =>
+    ranges.map(({ minutes, says: label }) =>
       shape(
         'button',
         { 'data-minutes': String(minutes), 'aria-pressed': String(minutes === range) },
-        says,
+        label,
       ),
     ),
   );
-  const { changes, silences } = memory;
+  const { changes, silences } = statusHistory;
   const firstMs = changes[0]?.atMs ?? nowMs;
   const knownMs = Math.max(10_000, nowMs - firstMs);
   const rangeMs = range === null ? knownMs : Math.min(knownMs, range * 60_000);
@@ -208,11 +210,11 @@ function showTimeline(nowMs: number): void {
     head,
     ...latest.map(({ atMs, role, term, leader, reason }) =>
       row('td', [
-        clock(atMs),
-        roleWords[role],
+        formatTime(atMs),
+        roleLabels[role],
         String(term),
         leader ?? 'none',
-        reasonWords[reason],
+        reasonLabels[reason],
       ]),
     ),
   ]);

@@ -9,7 +9,7 @@ import { Rates } from './store/rates.ts';
 import { Space } from './store/space.ts';
 
 /** Polling intervals in milliseconds. A hidden tab polls less often. */
-const pausesMs = { rates: 1000, doctor: 2000, leases: 5000, hidden: 5000 };
+const pollIntervalsMs = { rates: 1000, doctor: 2000, leases: 5000, hidden: 5000 };
 
 const gateway = new Gateway();
 const health = new Health(gateway);
@@ -21,7 +21,7 @@ const refreshLeases = (): Promise<void> => showLeases(gateway, rates.values.leas
 
 async function refreshRates(): Promise<void> {
   const wasSilent = health.isSilent;
-  health.noteAnswer(await rates.refresh());
+  health.recordPoll(await rates.refresh());
   if (!wasSilent || health.isSilent) return;
   if (element('#refusal').textContent !== '') void keys.show();
   if (element('#space-refusal').textContent !== '') void space.show();
@@ -36,7 +36,7 @@ async function repeat(pauseMs: number, action: () => Promise<void>): Promise<nev
         resolve();
       };
       document.addEventListener('visibilitychange', wake);
-      setTimeout(wake, document.hidden ? pausesMs.hidden : pauseMs);
+      setTimeout(wake, document.hidden ? pollIntervalsMs.hidden : pauseMs);
     });
   }
 }
@@ -56,10 +56,10 @@ element('#login').addEventListener('submit', async (event) => {
   await Promise.all([health.refresh(), keys.show(), space.show(), refreshLeases()]);
 });
 
-void repeat(pausesMs.doctor, () => health.refresh());
+void repeat(pollIntervalsMs.doctor, () => health.refresh());
 void refreshRates().then(() => {
-  void repeat(pausesMs.rates, refreshRates);
-  void repeat(pausesMs.leases, refreshLeases);
+  void repeat(pollIntervalsMs.rates, refreshRates);
+  void repeat(pollIntervalsMs.leases, refreshLeases);
 });
 void keys.show();
 void space.show();

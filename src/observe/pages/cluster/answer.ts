@@ -2,7 +2,7 @@
  * The first line of the response to `/cluster?after=MS,MS,…`. Each further line is a metric sample. `after` lists the
  * time of the newest sample that the browser already has from each member, in the order of `members`.
  */
-export interface ClusterHead {
+export interface ClusterResponseHeader {
   readonly servedBy: string;
   /** The name of the test run; empty outside a test. */
   readonly run: string;
@@ -14,7 +14,7 @@ export interface ClusterHead {
 export interface ClusterMember {
   readonly node: string;
   readonly port: number | null;
-  readonly reach: Reach;
+  readonly reach: Reachability;
 }
 
 /**
@@ -24,4 +24,4 @@ export interface ClusterMember {
  * - `paused`: the port is open, but the process does not answer;
  * - `unreachable`: its port is unknown, or something else answers there.
  */
-export type Reach = 'up' | 'down' | 'paused' | 'unreachable';
+export type Reachability = 'up' | 'down' | 'paused' | 'unreachable';

@@ -7,7 +7,7 @@ import {
   type SamplesByNode,
   sampleIntervalMs,
 } from '../../samples/sample.ts';
-import { outcomeOfAnswer, outcomeStyles } from '../outcomes.ts';
+import { outcomeOfReply, outcomeStyles } from '../outcomes.ts';
 import { quantileOf } from '../quantile.ts';
 import { type Curve, type Span, seriesColour } from '../timeline.ts';
 import type { Unit } from '../words.ts';
@@ -29,7 +29,7 @@ export interface Graph {
 
 export const noGraphs: Graphs = { stretches: [], ofClients: [], ofNodes: [] };
 
-const stretchesMax = 300;
+const maxSpans = 300;
 
 /** Two consecutive samples of one process. */
 type Pair = readonly [before: NodeSample, after: NodeSample];
@@ -37,23 +37,23 @@ type Pair = readonly [before: NodeSample, after: NodeSample];
 type Read = (sample: NodeSample) => number;
 
 /** Computes a time span's plotted value from the pairs of consecutive samples that start in it (at least one pair). */
-type Measure = (pairs: readonly Pair[], stretch: number) => number | null;
+type Measure = (pairs: readonly Pair[], step: number) => number | null;
 
 export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): Graphs {
   const intervals = (shown.toMs - shown.fromMs) / sampleIntervalMs;
-  const { spans, stepOf } = stepsOf(zeroMs, shown, Math.ceil(intervals / stretchesMax) || 1);
-  const byNode = [...samples.values()].map((own) => {
+  const { spans, stepOf } = stepsOf(zeroMs, shown, Math.ceil(intervals / maxSpans) || 1);
+  const byNode = [...samples.values()].map((nodeData) => {
     const pairs = spans.map((): Pair[] => []);
-    for (const pair of pairsOf(own)) pairs[stepOf(pair[0].atMs)]?.push(pair);
+    for (const pair of pairsOf(nodeData)) pairs[stepOf(pair[0].atMs)]?.push(pair);
     return pairs;
   });
-  const together = spans.map((_, stretch) => byNode.flatMap((own) => own[stretch] ?? []));
-  const ofAll = (name: string, colour: string, measure: Measure): Curve => ({
+  const allPairs = spans.map((_, step) => byNode.flatMap((nodeData) => nodeData[step] ?? []));
+  const clusterCurve = (name: string, colour: string, measure: Measure): Curve => ({
     name,
     colour,
-    values: valuesOf(together, measure),
+    values: valuesOf(allPairs, measure),
   });
-  const ofEach = (title: string, unit: Unit, measure: Measure): Graph => ({
+  const perNodeGraph = (title: string, unit: Unit, measure: Measure): Graph => ({
     title,
     unit,
     curves: [...samples.keys()].map((name, node) => ({
@@ -66,45 +66,47 @@ export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): G
     title,
     unit: 'seconds',
     curves: [
-      ofAll('p99', 'candidate', quantile(read, 0.99)),
-      ofAll('median', 'accent', quantile(read, 0.5)),
+      clusterCurve('p99', 'candidate', quantile(read, 0.99)),
+      clusterCurve('median', 'accent', quantile(read, 0.5)),
     ],
   });
   const changes = (reason: string): Measure => increase((it) => it.roleChanges[reason] ?? 0);
   const elections = [
-    ofAll('pre-votes started', 'pre-candidate', changes('electionTimeout')),
-    ofAll('elections started', 'candidate', changes('preVoteWon')),
-    ofAll('elections won', 'leader', changes('electionWon')),
+    clusterCurve('pre-votes started', 'pre-candidate', changes('electionTimeout')),
+    clusterCurve('elections started', 'candidate', changes('preVoteWon')),
+    clusterCurve('elections won', 'leader', changes('electionWon')),
   ];
-  const answers = Object.entries(outcomeStyles).map(([outcome, { name, colour }]) => {
-    const measure = rate((sample) => answersOf(sample, outcome));
-    return ofAll(name, colour, (_, stretch) => sumOf(byNode, (own) => measure(own[stretch] ?? [])));
+  const replies = Object.entries(outcomeStyles).map(([outcome, { name, colour }]) => {
+    const measure = rate((sample) => countReplies(sample, outcome));
+    return clusterCurve(name, colour, (_, step) =>
+      sumOf(byNode, (nodeData) => measure(nodeData[step] ?? [])),
+    );
   });
   const commitIndex = first((it) => it.commitIndex);
-  const lag: Measure = (pairs, stretch) =>
-    Math.max(...byNode.map((own) => commitIndex(own[stretch] ?? []))) - commitIndex(pairs);
+  const lag: Measure = (pairs, step) =>
+    Math.max(...byNode.map((nodeData) => commitIndex(nodeData[step] ?? []))) - commitIndex(pairs);
   return {
     stretches: spans,
     ofClients: [
-      { title: 'Replies to clients', unit: 'perSecond', curves: answers },
+      { title: 'Replies to clients', unit: 'perSecond', curves: replies },
       latency('Request latency', (it) => Object.values(it.requests)),
     ],
     ofNodes: [
-      ofEach('Commit index', 'count', commitIndex),
-      ofEach('Lag: entries behind the highest commit index', 'count', lag),
+      perNodeGraph('Commit index', 'count', commitIndex),
+      perNodeGraph('Lag: entries behind the highest commit index', 'count', lag),
       { title: 'Elections', unit: 'count', curves: elections },
-      ofEach(
+      perNodeGraph(
         'Messages to other nodes',
         'perSecond',
         rate((it) => it.lines),
       ),
       latency('Commit latency', (it) => [it.commits]),
-      ofEach(
+      perNodeGraph(
         'CPU usage (% of one core)',
         'percent',
         rate((it) => 100 * it.processorSeconds),
       ),
-      ofEach(
+      perNodeGraph(
         'Resident memory',
         'bytes',
         first((it) => it.residentBytes),
@@ -114,10 +116,10 @@ export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): G
 }
 
 /** The number of requests that a process has answered with this outcome. */
-export function answersOf({ requests }: NodeSample, outcome: string): number {
+export function countReplies({ requests }: NodeSample, outcome: string): number {
   return sumOf(Object.entries(requests), ([type, { codes }]) =>
     sumOf(Object.entries(codes), ([code, count]) =>
-      outcomeOfAnswer(type, code) === outcome ? count : 0,
+      outcomeOfReply(type, code) === outcome ? count : 0,
     ),
   );
 }
@@ -130,9 +132,9 @@ function pairsOf(samples: readonly NodeSample[]): Pair[] {
 }
 
 /** Computes one value per time span. Non-integers are rounded to four digits to keep the HTML report small. */
-function valuesOf(stretches: readonly (readonly Pair[])[], measure: Measure): (number | null)[] {
-  return stretches.map((pairs, stretch) => {
-    const value = pairs.length === 0 ? null : measure(pairs, stretch);
+function valuesOf(pairsByStep: readonly (readonly Pair[])[], measure: Measure): (number | null)[] {
+  return pairsByStep.map((pairs, step) => {
+    const value = pairs.length === 0 ? null : measure(pairs, step);
     return value === null || Number.isInteger(value) ? value : Number(value.toPrecision(4));
   });
 }
@@ -156,7 +158,7 @@ function rate(read: Read): (pairs: readonly Pair[]) => number {
 }
 
 /** Measures a latency quantile, in seconds. */
-function quantile(read: (sample: NodeSample) => readonly Durations[], share: number): Measure {
+function quantile(read: (sample: NodeSample) => readonly Durations[], fraction: number): Measure {
   return (pairs) => {
     const counts: number[] = [];
     const add = (sample: NodeSample, sign: number): void => {
@@ -171,7 +173,7 @@ function quantile(read: (sample: NodeSample) => readonly Durations[], share: num
     const upTo = (bucket: number): number => sumOf(counts.slice(0, bucket + 1), (count) => count);
     return quantileOf(
       counts.map((_, bucket) => [bucketEndMs(bucket) / 1000, upTo(bucket)]),
-      share,
+      fraction,
     );
   };
 }

@@ -4,7 +4,7 @@ import type { NodeSample, NodeState, SamplesByNode } from '../../samples/sample.
 import type { Span } from '../timeline.ts';
 import { type Graphs, graphsOf } from './graphs.ts';
 import { type LinkStates, linksOf } from './links.ts';
-import { type Sentence, storyOf } from './story.ts';
+import { type ClusterEvent, eventsOf } from './story.ts';
 
 /** A node's Raft state for display. It is either sampled, or inferred from messages and then may be partly unknown. */
 export interface ShownState extends Omit<NodeState, 'role'> {
@@ -18,7 +18,7 @@ export interface ClusterHistory {
   /** The states of each node, oldest first. */
   readonly states: readonly (readonly ShownState[])[];
   readonly links: readonly LinkStates[];
-  readonly story: readonly Sentence[];
+  readonly story: readonly ClusterEvent[];
   readonly graphs: Graphs;
   /** If the node states were not sampled, a note for the user that says how they were obtained and what is missing. */
   readonly note?: string;
@@ -35,13 +35,18 @@ const statesMax = 20_000;
  */
 export function clusterHistory(all: SamplesByNode, zeroMs: number, shown: Span): ClusterHistory {
   const samples = new Map(
-    [...all].map(([node, own]) => [node, own.filter(({ atMs }) => atMs - zeroMs <= shown.toMs)]),
+    [...all].map(([node, nodeItems]) => [
+      node,
+      nodeItems.filter(({ atMs }) => atMs - zeroMs <= shown.toMs),
+    ]),
   );
   return {
     nodes: [...samples.keys()],
-    states: downsample([...samples.values()].map((own) => own.map((it) => stateOf(it, zeroMs)))),
+    states: downsample(
+      [...samples.values()].map((nodeItems) => nodeItems.map((it) => stateOf(it, zeroMs))),
+    ),
     links: linksOf(all, zeroMs, shown),
-    story: storyOf(samples, zeroMs),
+    story: eventsOf(samples, zeroMs),
     graphs: graphsOf(all, zeroMs, shown),
   };
 }
@@ -52,12 +57,15 @@ export function clusterHistory(all: SamplesByNode, zeroMs: number, shown: Span):
  */
 export function downsample(states: ClusterHistory['states']): ClusterHistory['states'] {
   const stride = Math.ceil(states.reduce((sum, { length }) => sum + length, 0) / statesMax);
-  return states.map((own) =>
-    own.filter(({ role, term, leader, replaced }, position) => {
-      const before = own[position - 1];
+  return states.map((nodeItems) =>
+    nodeItems.filter(({ role, term, leader, replaced }, position) => {
+      const before = nodeItems[position - 1];
       const isChange = role !== before?.role || term !== before.term || leader !== before.leader;
       return (
-        isChange || replaced !== undefined || position % stride === 0 || position === own.length - 1
+        isChange ||
+        replaced !== undefined ||
+        position % stride === 0 ||
+        position === nodeItems.length - 1
       );
     }),
   );

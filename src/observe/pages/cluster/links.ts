@@ -52,11 +52,16 @@ class Link {
 
   /** The bytes sent on this link in a sampling interval. NaN if the sender was not running for the whole interval. */
   sent(step: number): number {
-    return growth(this.#sender[step], this.#sender[step + 1], 'sentBytes', this.#to);
+    return counterIncrease(this.#sender[step], this.#sender[step + 1], 'sentBytes', this.#to);
   }
 
   received(step: number): number {
-    return growth(this.#receiver[step], this.#receiver[step + 1], 'receivedBytes', this.#from);
+    return counterIncrease(
+      this.#receiver[step],
+      this.#receiver[step + 1],
+      'receivedBytes',
+      this.#from,
+    );
   }
 
   losesAll(step: number): boolean {
@@ -85,8 +90,8 @@ class Link {
   #catchesUp(start: number, step: number): boolean {
     const [sent, received] = [this.#sender[start], this.#receiver[start]];
     for (let end = step + 1; end <= step + lookAheadSteps; end++) {
-      const arrived = growth(received, this.#receiver[end], 'receivedBytes', this.#from);
-      if (arrived >= growth(sent, this.#sender[end], 'sentBytes', this.#to)) return true;
+      const arrived = counterIncrease(received, this.#receiver[end], 'receivedBytes', this.#from);
+      if (arrived >= counterIncrease(sent, this.#sender[end], 'sentBytes', this.#to)) return true;
     }
     return false;
   }
@@ -101,7 +106,7 @@ class Link {
   }
 }
 
-function growth(
+function counterIncrease(
   before: NodeSample | undefined,
   after: NodeSample | undefined,
   counter: 'sentBytes' | 'receivedBytes',
@@ -115,8 +120,8 @@ function growth(
 export function linksOf(samples: SamplesByNode, zeroMs: number, shown: Span): LinkStates[] {
   const { spans, stepOf } = stepsOf(zeroMs, shown);
   const series = new Map<string, Series>();
-  for (const [node, own] of samples) {
-    const firsts = new Map(own.toReversed().map((sample) => [stepOf(sample.atMs), sample]));
+  for (const [node, nodeSamples] of samples) {
+    const firsts = new Map(nodeSamples.toReversed().map((sample) => [stepOf(sample.atMs), sample]));
     series.set(
       node,
       Array.from({ length: spans.length + 1 }, (_, step) => firsts.get(step)),

@@ -17,7 +17,7 @@ export interface Column {
 const singlesMax = 8;
 
 /** Limits on the width of one log entry in pixels. Narrower is illegible, and wider looks like a range of entries. */
-const unitPx = { least: 5, readable: 16, most: 26 };
+const unitPx = { min: 5, readable: 16, max: 26 };
 
 /**
  * Computes the columns in which the nodes' logs are drawn. The oldest entries are omitted if they do not fit.
@@ -32,8 +32,8 @@ export function logColumns(
   const groups = groupsOf(nodes, markedIndex);
   const singles = groups.flatMap((group) => (sizeOf(group) <= singlesMax ? split(group) : [group]));
   const ranges = unitsOf(singles) * unitPx.readable <= widthPx ? singles : groups;
-  while (unitsOf(ranges) * unitPx.least > widthPx) ranges.shift();
-  const unit = Math.min(unitPx.most, widthPx / unitsOf(ranges));
+  while (unitsOf(ranges) * unitPx.min > widthPx) ranges.shift();
+  const unit = Math.min(unitPx.max, widthPx / unitsOf(ranges));
   return ranges.map((range, position) => ({
     ...range,
     x: unit * unitsOf(ranges.slice(0, position)),

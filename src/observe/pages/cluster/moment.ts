@@ -24,14 +24,16 @@ export function clusterAt(
   lanes: readonly NodeLane[],
   atMs: number,
 ): NodeAtMoment[] {
-  const pasts = states.map((own) => own.filter((state) => state.atMs <= atMs));
-  const latest = pasts.flatMap((past) => past.at(-1) ?? []);
-  const ledTerms = pasts.map((past) => past.findLast(({ leader }) => leader !== null)?.term ?? 0);
+  const pastStates = states.map((nodeStates) => nodeStates.filter((state) => state.atMs <= atMs));
+  const latest = pastStates.flatMap((past) => past.at(-1) ?? []);
+  const ledTerms = pastStates.map(
+    (past) => past.findLast(({ leader }) => leader !== null)?.term ?? 0,
+  );
   const marks = links.findLast((it) => it.atMs <= atMs)?.marks ?? [];
   return nodes.map((node, position) => {
-    const past = pasts[position] ?? [];
+    const past = pastStates[position] ?? [];
     const sampled = past.at(-1) ?? null;
-    const state = sampled?.role === 'leader' ? caughtUp(sampled, latest) : sampled;
+    const state = sampled?.role === 'leader' ? raiseToFollowers(sampled, latest) : sampled;
     const conditions = (lanes.find((lane) => lane.node === node)?.conditions ?? [])
       .filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
       .map(({ condition }) => condition);
@@ -53,12 +55,12 @@ export function clusterAt(
  * Raises the leader's displayed last index and commit index to those of its followers. A follower that was sampled
  * later can seem to be ahead, but it received its entries and commit index in this term from the leader.
  */
-function caughtUp(leader: ShownState, all: readonly ShownState[]): ShownState {
+function raiseToFollowers(leader: ShownState, all: readonly ShownState[]): ShownState {
   const [term, firstIndex = 0] = leader.log.at(-1) ?? [];
   if (term !== leader.term) return leader;
-  const alike = all.filter((state) => state.term === term && state.log.at(-1)?.[0] === term);
-  const lastIndex = Math.max(...alike.map((state) => state.lastIndex));
-  const commitIndex = Math.max(...alike.map((state) => state.commitIndex));
+  const sameTerm = all.filter((state) => state.term === term && state.log.at(-1)?.[0] === term);
+  const lastIndex = Math.max(...sameTerm.map((state) => state.lastIndex));
+  const commitIndex = Math.max(...sameTerm.map((state) => state.commitIndex));
   return {
     ...leader,
     lastIndex,

@@ -2,25 +2,25 @@
 
 import { type NodeSample, type SamplesByNode, sampleIntervalMs } from '../../samples/sample.ts';
 import type { ConditionSpan, Fault, NodeLane, RoleSpan } from '../timeline.ts';
-import type { ClusterHead, Reach } from './answer.ts';
+import type { ClusterResponseHeader, Reachability } from './answer.ts';
 import type { ClusterHistory, ShownState } from './history.ts';
 import { partitionsOf } from './partitions.ts';
 
 /** If a node's consecutive samples are further apart than this, its process was paused or starved of CPU. */
 const pauseMs = 3 * sampleIntervalMs;
 
-export interface Observed {
+export interface InferredTimeline {
   readonly lanes: readonly NodeLane[];
   /** The faults, in order of their start. A fault that has not ended has an infinite end. */
   readonly faults: readonly Fault[];
 }
 
-export function observe(
+export function inferTimeline(
   history: ClusterHistory,
   samples: SamplesByNode,
-  { members, nowMs }: ClusterHead,
+  { members, nowMs }: ClusterResponseHeader,
   zeroMs: number,
-): Observed {
+): InferredTimeline {
   const absences = members.map(({ node, reach }) =>
     absencesOf(samples.get(node) ?? [], reach, nowMs).map((it) => ({
       ...it,
@@ -30,26 +30,30 @@ export function observe(
   );
   const partitions = partitionsOf(history, absences);
   const lanes = members.map(({ node }, position): NodeLane => {
-    const own = absences[position] ?? [];
+    const nodeAbsences = absences[position] ?? [];
     const isolations = partitions
       .filter(({ minority }) => minority.includes(node))
       .map(
         ({ fromMs, toMs }) => ({ fromMs, toMs, condition: 'cut-off', text: 'cut off' }) as const,
       );
-    const roles = rolesOf(history.states[position] ?? [], own);
-    return { node, roles, conditions: [...own, ...isolations] };
+    const roles = rolesOf(history.states[position] ?? [], nodeAbsences);
+    return { node, roles, conditions: [...nodeAbsences, ...isolations] };
   });
-  const ofProcesses = lanes.flatMap(({ node, conditions }) =>
+  const processFaults = lanes.flatMap(({ node, conditions }) =>
     conditions.flatMap(({ condition, fromMs, toMs }): Fault[] => {
       const kind = condition === 'down' ? 'kill' : condition === 'paused' ? 'pause' : null;
       // Report no fault for a node that has no samples, because it may not have started yet.
       return kind !== null && samples.get(node)?.length ? [{ kind, fromMs, toMs, text: node }] : [];
     }),
   );
-  return { lanes, faults: [...partitions, ...ofProcesses].sort((a, b) => a.fromMs - b.fromMs) };
+  return { lanes, faults: [...partitions, ...processFaults].sort((a, b) => a.fromMs - b.fromMs) };
 }
 
-function absencesOf(samples: readonly NodeSample[], reach: Reach, nowMs: number): ConditionSpan[] {
+function absencesOf(
+  samples: readonly NodeSample[],
+  reach: Reachability,
+  nowMs: number,
+): ConditionSpan[] {
   const spans = samples.flatMap(({ atMs, startedMs, sequence }, position): ConditionSpan[] => {
     const next = samples[position + 1];
     if (next === undefined) return [];

@@ -25,7 +25,9 @@ export function partitionsOf(
     const states = links.slice(hasCuts.lastIndexOf(false, position) + 1, position + 1);
     const fromMs = states[0]?.atMs ?? 0;
     const toMs = links[position + 1]?.atMs ?? Infinity;
-    const isAbsent = absences.map((own) => own.some((it) => it.fromMs < toMs && it.toMs > fromMs));
+    const isAbsent = absences.map((nodeAbsences) =>
+      nodeAbsences.some((it) => it.fromMs < toMs && it.toMs > fromMs),
+    );
     // Use only the later half of the link states: the earlier ones still show traffic from before the partition.
     const later = states.slice(states.length >> 1).map((state) => state.marks);
     const isCutOff = cutOffNodes(marks, later, isAbsent);

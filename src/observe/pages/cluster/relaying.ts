@@ -5,7 +5,7 @@ import type { Span } from '../timeline.ts';
 import type { ClusterHistory } from './history.ts';
 import { cut, type LinkStates } from './links.ts';
 import { reachesMajority } from './partitions.ts';
-import type { Sentence } from './story.ts';
+import type { ClusterEvent } from './story.ts';
 
 /**
  * Adds an explanation to the event list for each partition in which a leader committed entries only because other nodes
@@ -13,8 +13,8 @@ import type { Sentence } from './story.ts';
  */
 export function withRelaying(history: ClusterHistory): ClusterHistory {
   const { nodes, states, links, story } = history;
-  const sentences = nodes.flatMap((node, position) =>
-    spansNeedingRelays(links, position).flatMap(({ fromMs, toMs }): Sentence[] => {
+  const relayEvents = nodes.flatMap((node, position) =>
+    spansNeedingRelays(links, position).flatMap(({ fromMs, toMs }): ClusterEvent[] => {
       // The start and end of an inferred partition can each be off by one sample interval.
       const [first, ...later] = (states[position] ?? []).filter(
         ({ atMs, role }) =>
@@ -28,7 +28,7 @@ export function withRelaying(history: ClusterHistory): ClusterHistory {
       return [{ atMs: proof.atMs, text, lesson: 'relaying' }];
     }),
   );
-  return { ...history, story: [...story, ...sentences].sort((a, b) => a.atMs - b.atMs) };
+  return { ...history, story: [...story, ...relayEvents].sort((a, b) => a.atMs - b.atMs) };
 }
 
 /** The periods in which a node can exchange messages with a majority only through other nodes. */

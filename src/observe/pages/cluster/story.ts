@@ -2,10 +2,10 @@
 
 import type { NodeSample, SamplesByNode } from '../../samples/sample.ts';
 import type { Fault } from '../timeline.ts';
-import { count } from '../words.ts';
+import { formatCount } from '../words.ts';
 
 /** Maps the text of each link in the event list to a section anchor in the Raft guide (guide.ts). */
-export const lessons = {
+export const guideAnchors = {
   elections: 'an-election',
   terms: 'terms-are-raft-s-clock',
   partitions: 'three-rules-against-disruption',
@@ -22,24 +22,24 @@ export const lessons = {
   reads: 'what-a-read-must-see',
 } as const;
 
-export interface Sentence {
+export interface ClusterEvent {
   /** The time since the start of the run. */
   readonly atMs: number;
   readonly text: string;
-  readonly lesson: keyof typeof lessons;
+  readonly lesson: keyof typeof guideAnchors;
   /** The trace lines that prove a safety violation. Present only if this event reports a violation. */
   readonly evidence?: readonly string[];
 }
 
 /** Describes the events of all nodes in chronological order. */
-export function storyOf(samples: SamplesByNode, zeroMs: number): Sentence[] {
+export function eventsOf(samples: SamplesByNode, zeroMs: number): ClusterEvent[] {
   return [...samples.values()]
-    .flatMap((own) => [...storyOfNode(own)])
-    .map((sentence) => ({ ...sentence, atMs: sentence.atMs - zeroMs }))
+    .flatMap((nodeSamples) => [...eventsOfNode(nodeSamples)])
+    .map((event) => ({ ...event, atMs: event.atMs - zeroMs }))
     .sort((a, b) => a.atMs - b.atMs);
 }
 
-function* storyOfNode(samples: readonly NodeSample[]): Generator<Sentence> {
+function* eventsOfNode(samples: readonly NodeSample[]): Generator<ClusterEvent> {
   let before: NodeSample | null = null;
   /** Since when the node has had no leader. Null if it has one, or if the samples do not show when it lost it. */
   let leaderlessSinceMs: number | null = null;
@@ -57,22 +57,22 @@ function describeSample(
   sample: NodeSample,
   before: NodeSample | null,
   leaderlessSinceMs: number | null,
-): Omit<Sentence, 'atMs'> | null {
+): Omit<ClusterEvent, 'atMs'> | null {
   const { node, term, reason, replaced, restoredIndex, lastIndex, commitIndex } = sample;
   if (replaced !== undefined) {
     const [, first, last] = replaced;
     const verb = first === last ? 'was' : 'were';
-    const text = `${uncommitted(last - first + 1)} of ${node} ${verb} replaced, from index ${count(first)}.`;
+    const text = `${uncommitted(last - first + 1)} of ${node} ${verb} replaced, from index ${formatCount(first)}.`;
     return { text, lesson: 'log repair' };
   }
   if (restoredIndex !== undefined) {
-    const text = `The leader’s snapshot up to index ${count(restoredIndex)} replaced the log of ${node}.`;
+    const text = `The leader’s snapshot up to index ${formatCount(restoredIndex)} replaced the log of ${node}.`;
     return { text, lesson: 'snapshots' };
   }
   switch (reason) {
     case 'electionWon': {
       const waitedMs = leaderlessSinceMs === null ? null : sample.atMs - leaderlessSinceMs;
-      const after = waitedMs === null ? '' : `, after ${count(waitedMs)} ms without a leader`;
+      const after = waitedMs === null ? '' : `, after ${formatCount(waitedMs)} ms without a leader`;
       return { text: `${node} was elected in term ${term}${after}.`, lesson: 'elections' };
     }
     case 'quorumLost': {
@@ -89,7 +89,7 @@ function describeSample(
     }
     case 'started': {
       if (before === null) return null;
-      const text = `${node} restarted in term ${term}, with its log up to index ${count(lastIndex)}.`;
+      const text = `${node} restarted in term ${term}, with its log up to index ${formatCount(lastIndex)}.`;
       return { text, lesson: 'durability' };
     }
     case 'halted':
@@ -103,17 +103,17 @@ function describeSample(
 }
 
 function uncommitted(entries: number): string {
-  return `${count(entries)} uncommitted ${entries === 1 ? 'entry' : 'entries'}`;
+  return `${formatCount(entries)} uncommitted ${entries === 1 ? 'entry' : 'entries'}`;
 }
 
 /** Adds the starts and ends of faults to an event list. A fault that lasts until `endMs` gets no end event. */
 export function withFaults(
-  story: readonly Sentence[],
+  events: readonly ClusterEvent[],
   faults: readonly Fault[],
   endMs: number,
-): Sentence[] {
+): ClusterEvent[] {
   const partitions = faults.filter((it) => it.kind === 'partition' && it.fromMs < it.toMs);
-  const described = faults.flatMap(({ kind, fromMs, toMs, text }): Sentence[] => {
+  const described = faults.flatMap(({ kind, fromMs, toMs, text }): ClusterEvent[] => {
     if (kind === 'kill')
       return [{ atMs: fromMs, text: `Went down: ${text}.`, lesson: 'durability' }];
     if (kind === 'pause') {
@@ -126,11 +126,11 @@ export function withFaults(
     const verb = partitions.some((it) => it.toMs === fromMs)
       ? 'The partition changed'
       : 'A partition began';
-    const start: Sentence = { atMs: fromMs, text: `${verb}: ${text}.`, lesson: 'partitions' };
+    const start: ClusterEvent = { atMs: fromMs, text: `${verb}: ${text}.`, lesson: 'partitions' };
     if (partitions.some((it) => it.fromMs === toMs)) return [start];
     return [start, { atMs: toMs, text: 'The partition ended.', lesson: 'partitions' }];
   });
-  return [...described.filter(({ atMs }) => atMs < endMs), ...story].sort(
+  return [...described.filter(({ atMs }) => atMs < endMs), ...events].sort(
     (a, b) => a.atMs - b.atMs,
   );
 }

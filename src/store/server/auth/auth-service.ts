@@ -28,26 +28,26 @@ const service = '/etcdserverpb.Auth/';
 export function authService(options: LoginOptions): Methods {
   const { member, host, passwords } = options;
   const { machine } = member;
-  const change = (name: string, request: Uint8Array, call: UnaryCall): void => {
+  const proposeChange = (name: string, request: Uint8Array, call: UnaryCall): void => {
     const command = Buffer.concat([Uint8Array.of(accessChanges[name]?.kind ?? 0), request]);
-    member.answer(commandKinds.access, command, call);
+    member.proposeAndReply(commandKinds.access, command, call);
   };
-  const checkedChange = (name: string): Method =>
+  const validatedChangeMethod = (name: string): Method =>
     unary((bytes, call) => {
       // Validate the request before proposing it, because a malformed log entry would crash every member.
       accessChanges[name]?.check(bytes);
       if (name === 'RoleGrantPermission') checkPermission(bytes);
-      change(name, bytes, call);
+      proposeChange(name, bytes, call);
     });
   const changes = Object.keys(accessChanges)
     .filter((name) => name !== 'UserAdd' && name !== 'UserChangePassword')
-    .map((name) => [service + name, checkedChange(name)] as const);
+    .map((name) => [service + name, validatedChangeMethod(name)] as const);
   /** Builds a method that responds after a linearizable read. Any member can serve such a method. */
-  const read = (answer: (bytes: Buffer, call: UnaryCall) => Uint8Array): Method =>
+  const readMethod = (buildResponse: (bytes: Buffer, call: UnaryCall) => Uint8Array): Method =>
     unary((bytes, call) => {
       const request = Buffer.from(bytes);
       member.query(
-        ({ keys }) => call.reply(member.header(keys.revision), answer(request, call)),
+        ({ keys }) => call.reply(member.header(keys.revision), buildResponse(request, call)),
         call,
       );
     });
@@ -57,7 +57,7 @@ export function authService(options: LoginOptions): Methods {
       const { name, password, options, hashedPassword } = userAddRequest.decode(bytes);
       if (name === '') throw apiError('userEmpty');
       const add = (hash: string): void =>
-        change('UserAdd', userAddRequest.encode({ name, hashedPassword: hash }), call);
+        proposeChange('UserAdd', userAddRequest.encode({ name, hashedPassword: hash }), call);
       if (options?.noPassword) add('');
       else withHash(passwords, { password, hashedPassword }, call, add);
     }),
@@ -65,49 +65,49 @@ export function authService(options: LoginOptions): Methods {
       const { name, password, hashedPassword } = passwordRequest.decode(bytes);
       const set = (hash: string): void => {
         // A user that was added without a password never gets one.
-        const hasNone = machine.access.find(name)?.password === '';
-        const request = passwordRequest.encode({ name, hashedPassword: hasNone ? '' : hash });
-        change('UserChangePassword', request, call);
+        const hasNoPassword = machine.access.find(name)?.password === '';
+        const request = passwordRequest.encode({ name, hashedPassword: hasNoPassword ? '' : hash });
+        proposeChange('UserChangePassword', request, call);
       };
       // An empty password is often a mistake. Store a random secret instead, so that no login succeeds.
-      const chosen = password || newSecret(host.randomBytes).secret;
-      withHash(passwords, { password: chosen, hashedPassword }, call, (hash) =>
+      const newPassword = password || newSecret(host.randomBytes).secret;
+      withHash(passwords, { password: newPassword, hashedPassword }, call, (hash) =>
         member.query(() => set(hash), call),
       );
     }),
     [`${service}Authenticate`]: unary((bytes, call) => logIn(options, bytes, call)),
-    [`${service}AuthStatus`]: read((_, call) => {
+    [`${service}AuthStatus`]: readMethod((_, call) => {
       member.rightsOf(call)?.requireRoot();
       const { isEnabled: enabled, revision } = machine.access;
       return authStatusResponse.encode({ enabled, authRevision: BigInt(revision) });
     }),
-    [`${service}UserList`]: read((_, call) => {
+    [`${service}UserList`]: readMethod((_, call) => {
       member.rightsOf(call)?.requireRoot();
       return userListResponse.encode({ users: machine.access.users.map(({ name }) => name) });
     }),
-    [`${service}RoleList`]: read((_, call) => {
+    [`${service}RoleList`]: readMethod((_, call) => {
       member.rightsOf(call)?.requireRoot();
       return rolesResponse.encode({ roles: machine.access.roles.map(({ name }) => name) });
     }),
-    [`${service}UserGet`]: read((bytes, call) => {
+    [`${service}UserGet`]: readMethod((bytes, call) => {
       const { name } = nameRequest.decode(bytes);
       if (name !== call.identity?.user) member.rightsOf(call)?.requireRoot();
       return rolesResponse.encode({ roles: machine.access.user(name).roles });
     }),
-    [`${service}RoleGet`]: read((bytes, call) => {
+    [`${service}RoleGet`]: readMethod((bytes, call) => {
       const { role } = roleRequest.decode(bytes);
       const { access } = machine;
       const hasRole = access.find(call.identity?.user ?? '')?.roles.includes(role) === true;
       if (!hasRole) member.rightsOf(call)?.requireRoot();
       const { permissions } = access.role(role);
       return roleGetResponse.encode({
-        perm: (role === root ? [everything] : permissions).map(toMessage),
+        perm: (role === root ? [fullPermission] : permissions).map(toMessage),
       });
     }),
   };
 }
 
-const everything: Permission = { permType: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
+const fullPermission: Permission = { permType: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
 
 /**
  * Rejects a permission with an empty key, which could cover all keys. The check runs before the request is proposed,

@@ -14,7 +14,7 @@ import type { SignedTokens } from './signed-tokens.ts';
 import { Tokens, tokenOf } from './tokens.ts';
 
 /** The methods that clients may call without a user. */
-const withoutUser: ReadonlySet<string> = new Set([
+const anonymousMethods: ReadonlySet<string> = new Set([
   '/etcdserverpb.Auth/Authenticate',
   '/grpc.health.v1.Health/Check',
   '/grpc.health.v1.Health/Watch',
@@ -59,11 +59,11 @@ export function withAuthentication(
 }
 
 function authenticated(path: string, method: Method, options: AuthenticationOptions): Method {
-  if (withoutUser.has(path)) return method;
+  if (anonymousMethods.has(path)) return method;
   const { member } = options;
   const { machine } = member;
   /** Rejects the call if this member has a CORRUPT alarm. */
-  const checkKeys = (): void => {
+  const checkNotCorrupt = (): void => {
     if (!operatorMethods.has(path) && machine.roster.corrupt.has(member.node))
       throw apiError('corrupt');
   };
@@ -75,7 +75,7 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
   const mustWait = (): boolean =>
     (machine.isRestorePending || !member.isParticipating || mayEnableAuth()) &&
     !(isOperatorCall && member.replica.leader === null);
-  const check = (call: UnaryCall): void => {
+  const authorize = (call: UnaryCall): void => {
     if (method.kind === 'stream') checkLocalToken(call);
     if (path === watchPath) return;
     const rights = member.rightsOf(call);
@@ -93,13 +93,13 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
    * Identifies the call's user. Returns false if the member must catch up on the log before it can decide, for example
    * because the user may have just been granted the root role.
    */
-  const isKnown = (call: UnaryCall): boolean =>
+  const tryIdentify = (call: UnaryCall): boolean =>
     identify(call, options) &&
     (!rootOnlyMethods.has(path) || !call.identity || machine.access.isRoot(call.identity.user));
   if (method.kind === 'stream') {
     const begin = (call: StreamCall): MessageReceiver => {
       try {
-        check(call);
+        authorize(call);
       } catch (error) {
         throw grpcErrorOf(error);
       }
@@ -108,10 +108,10 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
     return {
       kind: 'stream',
       handle(call) {
-        checkKeys();
+        checkNotCorrupt();
         if (!mustWait()) {
           if (isAuthDisabled(call)) return method.handle(call);
-          if (isKnown(call)) return begin(call);
+          if (tryIdentify(call)) return begin(call);
         }
         return bufferUntilReady(call, options, () => begin(call));
       },
@@ -120,14 +120,14 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
   return {
     kind: 'unary',
     handle(request, call) {
-      checkKeys();
+      checkNotCorrupt();
       const waits = mustWait();
       if (!waits && isAuthDisabled(call)) return method.handle(request, call);
       const begin = (bytes: Buffer): void => {
-        check(call);
+        authorize(call);
         method.handle(bytes, call);
       };
-      if (!waits && isKnown(call)) return attempt(call, () => begin(request));
+      if (!waits && tryIdentify(call)) return attempt(call, () => begin(request));
       const copy = Buffer.from(request);
       catchUp(call, options, () => begin(copy));
     },
@@ -147,7 +147,7 @@ function identify(
     const { certificateName: user } = call;
     if (user !== undefined) call.identity = { user, since: null };
     // Before rejecting an anonymous call, catch up on acknowledged writes, which may include an AuthDisable.
-    return user !== undefined || member.hasAcknowledged;
+    return user !== undefined || member.hasAppliedAcknowledged;
   }
   if (signedTokens !== null) {
     const { access } = member.machine;
@@ -193,7 +193,7 @@ function catchUp(call: UnaryCall, options: AuthenticationOptions, next: () => vo
 }
 
 /** The maximum number of messages that are buffered until a stream's user is identified. */
-const maxWaiting = 1000;
+const maxBufferedMessages = 1000;
 
 /** Buffers a stream's incoming messages until the member has caught up and the stream's handler has started. */
 function bufferUntilReady(
@@ -203,9 +203,9 @@ function bufferUntilReady(
 ): MessageReceiver {
   let receiver: MessageReceiver | null = null;
   const waiting: ((receiver: MessageReceiver) => void)[] = [];
-  const take = (action: (receiver: MessageReceiver) => void): void => {
+  const enqueue = (action: (receiver: MessageReceiver) => void): void => {
     if (receiver !== null) action(receiver);
-    else if (waiting.length < maxWaiting) waiting.push(action);
+    else if (waiting.length < maxBufferedMessages) waiting.push(action);
     else call.abort(apiError('tooManyRequests'));
   };
   catchUp(call, options, () => {
@@ -220,8 +220,8 @@ function bufferUntilReady(
   return {
     onMessage(bytes) {
       const message = receiver === null ? Buffer.from(bytes) : bytes;
-      take((ready) => ready.onMessage(message));
+      enqueue((ready) => ready.onMessage(message));
     },
-    onEnd: () => take((ready) => ready.onEnd()),
+    onEnd: () => enqueue((ready) => ready.onEnd()),
   };
 }

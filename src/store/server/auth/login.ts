@@ -2,18 +2,18 @@
 
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import type { Account } from '../../../rpc/memory-shares.ts';
+import type { MemoryAccount } from '../../../rpc/memory-shares.ts';
 import { authenticateRequest, authenticateResponse } from '../../api/auth.ts';
 import { apiError } from '../../api/errors.ts';
 import { root } from '../../mvcc/access.ts';
 import type { Host } from '../host.ts';
 import { commandKinds } from '../machine/commands.ts';
-import { tokenNote } from '../machine/token-note.ts';
+import { tokenAnnouncement } from '../machine/token-note.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Isolation } from '../member/isolation.ts';
 import type { Member } from '../member/member.ts';
 import { isFromGoClient, rejectionOf, retriedByGo } from '../member/outage.ts';
-import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
+import { hasCompleteLocalState, incompleteStateMessage } from '../member/own-copy.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import type { PasswordQueue } from './password-queue.ts';
 import type { SignedTokens } from './signed-tokens.ts';
@@ -32,7 +32,7 @@ export interface LoginOptions {
 interface Login {
   readonly user: string;
   /** Whether the client's password matches this hash. Rejects if the client has disconnected or timed out. */
-  readonly hasPassword: (hash: string) => Promise<boolean>;
+  readonly matchesHash: (hash: string) => Promise<boolean>;
 }
 
 export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): void {
@@ -40,33 +40,33 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
   const caller = options.passwords.callerOf(call);
   const login: Login = {
     user,
-    hasPassword: (hash) => options.passwords.check(caller, user, password, hash),
+    matchesHash: (hash) => options.passwords.check(caller, user, password, hash),
   };
   const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
   const rejectInOutage = (): void => {
     const { outage } = options.member;
-    if (outage === null) options.isolation.during(call, rejectInOutage);
+    if (outage === null) options.isolation.onIsolated(call, rejectInOutage);
     else call.fail(rejectionOf(call, outage));
   };
-  const withoutMajority = (): void => {
+  const tryLocalLogin = (): void => {
     const onError = options.member.outage === null ? fail : rejectInOutage;
     logInLocally(options, login, call).then(rejectInOutage, onError);
   };
   const redirect = (): void => call.fail(retriedByGo);
   const isInOutage = options.member.outage !== null;
-  const isAlone = isInOutage || options.isolation.isIsolated;
-  if (isAlone && shouldRedirect(call)) return redirect();
-  if (isInOutage) return withoutMajority();
+  const lacksQuorum = isInOutage || options.isolation.isIsolated;
+  if (lacksQuorum && shouldRedirect(call)) return redirect();
+  if (isInOutage) return tryLocalLogin();
   // Try a normal login through the quorum. If the member is isolated, also try a local login. The first response wins.
-  const withMajority = (): void => void logInWithMajority(options, login, call).catch(fail);
-  queryAfterRestore(options.member, withMajority, call);
-  options.isolation.during(call, () =>
-    !isAlone && shouldRedirect(call) ? redirect() : withoutMajority(),
+  const tryQuorumLogin = (): void => void logInWithQuorum(options, login, call).catch(fail);
+  queryAfterRestore(options.member, tryQuorumLogin, call);
+  options.isolation.onIsolated(call, () =>
+    !lacksQuorum && shouldRedirect(call) ? redirect() : tryLocalLogin(),
   );
 }
 
 /** How many times each connection has tried to log in while the member was isolated. */
-const attempts = new WeakMap<Account, number>();
+const attempts = new WeakMap<MemoryAccount, number>();
 const attemptsPerLocalLogin = 10;
 
 /**
@@ -82,9 +82,9 @@ function shouldRedirect(call: UnaryCall): boolean {
 }
 
 /** Logs in after a linearizable read. Unless it is a JWT, the token is replicated to all members. */
-async function logInWithMajority(
+async function logInWithQuorum(
   { member, host, signedTokens }: LoginOptions,
-  { user, hasPassword }: Login,
+  { user, matchesHash }: Login,
   call: UnaryCall,
 ): Promise<void> {
   if (call.isOver) return;
@@ -93,19 +93,19 @@ async function logInWithMajority(
   // Capture the auth revision now, because users may be modified while the password is being checked.
   const { revision } = access;
   const header = member.header(member.machine.keys.revision);
-  const known = access.find(user);
-  if (known?.password === '') {
+  const userRecord = access.find(user);
+  if (userRecord?.password === '') {
     const text = 'auth: authentication failed, password was given for no password user';
     throw new GrpcError(codes.unknown, text);
   }
-  if (!(await hasPassword(known?.password ?? ''))) throw apiError('authenticationFailed');
+  if (!(await matchesHash(userRecord?.password ?? ''))) throw apiError('authenticationFailed');
   if (signedTokens !== null) {
     const token = signedTokens.create({ username: user, revision });
     return call.reply(header, authenticateResponse.encode({ token }));
   }
   const { secret, digest } = newSecret(host.randomBytes);
-  const note = tokenNote.encode({ user, since: known?.since ?? 0, digest });
-  member.command(commandKinds.token, note, call, (_, __, index) =>
+  const payload = tokenAnnouncement.encode({ user, since: userRecord?.since ?? 0, digest });
+  member.command(commandKinds.token, payload, call, (_, __, index) =>
     call.reply(header, authenticateResponse.encode({ token: `${secret}.${index}` })),
   );
 }
@@ -117,19 +117,20 @@ async function logInWithMajority(
  */
 async function logInLocally(
   { member, host, tokens, signedTokens }: LoginOptions,
-  { user, hasPassword }: Login,
+  { user, matchesHash }: Login,
   call: UnaryCall,
 ): Promise<void> {
   const { access } = member.machine;
   if (user !== root && !access.isRoot(user)) return;
   // The `unavailable` code makes clients retry, which succeeds once the quorum is back.
-  if (!hasOwnCopy(member)) throw new GrpcError(codes.unavailable, noOwnCopy);
+  if (!hasCompleteLocalState(member))
+    throw new GrpcError(codes.unavailable, incompleteStateMessage);
   const { isEnabled, revision } = access;
   const header = member.header(member.machine.keys.revision);
-  const known = access.find(user);
-  if (!isEnabled || known === undefined || !(await hasPassword(known.password))) return;
+  const userRecord = access.find(user);
+  if (!isEnabled || userRecord === undefined || !(await matchesHash(userRecord.password))) return;
   const token =
     signedTokens?.create({ username: user, revision }) ??
-    tokens.addLocal({ user, since: known.since }, revision, newSecret(host.randomBytes));
+    tokens.addLocal({ user, since: userRecord.since }, revision, newSecret(host.randomBytes));
   call.reply(header, authenticateResponse.encode({ token }));
 }

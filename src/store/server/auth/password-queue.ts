@@ -14,15 +14,15 @@ import type { Host } from '../host.ts';
 import type { OnStep } from '../passwords/bcrypt.ts';
 
 /** The maximum number of queued hashes. */
-const maxWaiting = 200;
+const maxQueuedJobs = 200;
 
 /** After a client has timed out, other clients are assumed to have the same timeout for this long. */
-const rememberedMs = 10_000;
+const timeoutMemoryMs = 10_000;
 
 export interface Caller {
   readonly call: Pick<UnaryCall, 'isOver' | 'timeoutMs' | 'account'>;
   /** When the call arrived. */
-  readonly sinceMs: number;
+  readonly arrivedAtMs: number;
 }
 
 interface Waiter extends Caller {
@@ -56,7 +56,7 @@ export class PasswordQueue {
 
   /** Records a call's arrival time, from which its deadline is counted. Must be called as soon as the call arrives. */
   callerOf(call: Caller['call']): Caller {
-    return { call, sinceMs: this.#options.clock.now() };
+    return { call, arrivedAtMs: this.#options.clock.now() };
   }
 
   /** Hashes a password. Rejects if the queue is full, or the client has disconnected or timed out. */
@@ -82,19 +82,19 @@ export class PasswordQueue {
    * Queues a hashing job, or joins an identical one, and returns its result.
    *
    * @param key identifies jobs that have the same result
-   * @param kept the data that stays in memory while the caller waits, and counts towards the client's memory limit
+   * @param retainedData the data that stays in memory while the caller waits, and counts towards the client's memory limit
    */
   async #add<Result>(
     caller: Caller,
     key: string | symbol,
-    kept: string,
+    retainedData: string,
     work: (onStep: OnStep) => Promise<Result>,
   ): Promise<Result> {
-    const isFull = (): boolean => this.#jobs.size >= maxWaiting && !this.#jobs.has(key);
+    const isFull = (): boolean => this.#jobs.size >= maxQueuedJobs && !this.#jobs.has(key);
     if (isFull()) this.#dropAbandoned();
     if (isFull()) throw apiError('tooManyRequests');
     const { account } = caller.call;
-    const bytes = callBytes + kept.length;
+    const bytes = callBytes + retainedData.length;
     if (!account.requests.take(bytes)) throw account.refuse();
     const job = this.#jobs.get(key) ?? { work, waiters: [] };
     this.#jobs.set(key, job);
@@ -115,9 +115,9 @@ export class PasswordQueue {
       const [key, job] = next;
       try {
         const result = await job.work(() => {
-          if (!this.#isWanted(job)) throw apiError('timedOut');
+          if (!this.#pruneWaiters(job)) throw apiError('timedOut');
         });
-        if (this.#isWanted(job)) for (const { resolve } of job.waiters) resolve(result);
+        if (this.#pruneWaiters(job)) for (const { resolve } of job.waiters) resolve(result);
       } catch (error) {
         for (const { reject } of job.waiters) reject(error);
       }
@@ -135,21 +135,22 @@ export class PasswordQueue {
     this.#dropAbandoned();
     const nowMs = this.#options.clock.now();
     const { atMs, afterMs } = this.#lastAbandoned;
-    const assumedTimeoutMs = nowMs - atMs < rememberedMs ? afterMs : Number.POSITIVE_INFINITY;
-    const hasTime = ({ sinceMs }: Caller): boolean => nowMs - sinceMs < assumedTimeoutMs / 2;
+    const assumedTimeoutMs = nowMs - atMs < timeoutMemoryMs ? afterMs : Number.POSITIVE_INFINITY;
+    const hasTime = ({ arrivedAtMs }: Caller): boolean =>
+      nowMs - arrivedAtMs < assumedTimeoutMs / 2;
     const jobs = [...this.#jobs];
     return jobs.find(([, { waiters }]) => waiters.some(hasTime)) ?? jobs.at(-1);
   }
 
   #dropAbandoned(): void {
-    for (const [key, job] of this.#jobs) if (!this.#isWanted(job)) this.#jobs.delete(key);
+    for (const [key, job] of this.#jobs) if (!this.#pruneWaiters(job)) this.#jobs.delete(key);
   }
 
   /** Rejects the waiters that have disconnected, or whose deadline has passed. Returns whether any remain. */
-  #isWanted(job: Job): boolean {
+  #pruneWaiters(job: Job): boolean {
     const nowMs = this.#options.clock.now();
-    job.waiters = job.waiters.filter(({ call, sinceMs, reject }) => {
-      const afterMs = nowMs - sinceMs;
+    job.waiters = job.waiters.filter(({ call, arrivedAtMs, reject }) => {
+      const afterMs = nowMs - arrivedAtMs;
       if (!call.isOver && afterMs < call.timeoutMs) return true;
       this.#lastAbandoned = { atMs: nowMs, afterMs };
       reject(apiError('timedOut'));

@@ -17,7 +17,7 @@ import { phrase, setting } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import type { SigningKeys } from '../config/auth-flags.ts';
 
-interface Method {
+interface SigningMethod {
   readonly hash: string | null;
   /** The required key type or, for ECDSA, the curve name, as Node.js reports it. */
   readonly key: string;
@@ -36,7 +36,7 @@ const pss = {
   },
 };
 
-const methods: ReadonlyMap<string, Method> = new Map(
+const methods: ReadonlyMap<string, SigningMethod> = new Map(
   Object.entries({
     HS256: { hash: 'sha256', minBits: 256, ...secret },
     HS384: { hash: 'sha384', minBits: 384, ...secret },
@@ -69,7 +69,7 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
   const read = (option: string, file: string, parse: (bytes: Buffer) => KeyObject): KeyObject => {
     try {
       const key = parse(readFileSync(file));
-      check(name, method, key);
+      checkKey(name, method, key);
       return key;
     } catch (error) {
       throw new PhrasedError(
@@ -87,30 +87,36 @@ export function readSigner({ method: name, publicKeyFile, privateKeyFile }: Sign
   const parsePrivate = isSecret ? createSecretKey : createPrivateKey;
   const privateKey =
     privateKeyFile === null ? null : read('priv-key', privateKeyFile, parsePrivate);
-  if (privateKey !== null && isSecret) return withSecret(method, privateKey);
-  const given = publicKeyFile === null ? null : read('pub-key', publicKeyFile, createPublicKey);
-  const publicKey = privateKey === null ? given : createPublicKey(privateKey);
+  if (privateKey !== null && isSecret) return hmacSigner(method, privateKey);
+  const configuredPublicKey =
+    publicKeyFile === null ? null : read('pub-key', publicKeyFile, createPublicKey);
+  const publicKey = privateKey === null ? configuredPublicKey : createPublicKey(privateKey);
   if (publicKey === null)
     throw new PhrasedError(phrase`${setting('auth-token')} needs pub-key or priv-key for ${name}`);
-  if (given?.equals(publicKey) === false) {
+  if (configuredPublicKey?.equals(publicKey) === false) {
     throw new PhrasedError(
       phrase`${setting('auth-token')} has a pub-key and a priv-key that do not match`,
     );
   }
-  return withKeys(method, privateKey, publicKey);
+  return keyPairSigner(method, privateKey, publicKey);
 }
 
 /** @throws Error if the key's type or size does not suit the signing method */
-function check(name: string, { key: needed, minBits = 0 }: Method, key: KeyObject): void {
+function checkKey(
+  name: string,
+  { key: requiredType, minBits = 0 }: SigningMethod,
+  key: KeyObject,
+): void {
   const { namedCurve, modulusLength } = key.asymmetricKeyDetails ?? {};
-  const found = namedCurve ?? key.asymmetricKeyType ?? 'secret';
-  if (found !== needed) throw new Error(`${name} requires a key of type ${needed}, not ${found}`);
+  const actualType = namedCurve ?? key.asymmetricKeyType ?? 'secret';
+  if (actualType !== requiredType)
+    throw new Error(`${name} requires a key of type ${requiredType}, not ${actualType}`);
   const bits = modulusLength ?? 8 * (key.symmetricKeySize ?? 0);
   if (bits < minBits)
     throw new Error(`${name} needs at least ${minBits} bits, but the key has ${bits}`);
 }
 
-function withSecret({ hash }: Method, secret: KeyObject): Signer {
+function hmacSigner({ hash }: SigningMethod, secret: KeyObject): Signer {
   const sign = (data: string): Buffer =>
     createHmac(hash ?? '', secret)
       .update(data)
@@ -124,7 +130,11 @@ function withSecret({ hash }: Method, secret: KeyObject): Signer {
   };
 }
 
-function withKeys(method: Method, privateKey: KeyObject | null, publicKey: KeyObject): Signer {
+function keyPairSigner(
+  method: SigningMethod,
+  privateKey: KeyObject | null,
+  publicKey: KeyObject,
+): Signer {
   const { hash } = method;
   const options = { ...method.options, dsaEncoding: 'ieee-p1363' } as const;
   return {

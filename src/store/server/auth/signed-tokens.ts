@@ -18,7 +18,7 @@ export interface Claims {
 }
 
 /** The maximum number of cached tokens. */
-const maxVerified = 1000;
+const maxCachedTokens = 1000;
 
 const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
 
@@ -63,7 +63,7 @@ export class SignedTokens {
     if (!this.#signer.verify(signed, Buffer.from(signature, 'base64url'))) return null;
     const claims = parseClaims(Buffer.from(body, 'base64url').toString());
     if (claims === null) return null;
-    if (this.#verified.size === maxVerified) this.#verified.clear();
+    if (this.#verified.size === maxCachedTokens) this.#verified.clear();
     this.#verified.set(token, claims);
     return claims;
   }
@@ -73,9 +73,9 @@ export class SignedTokens {
 function parseClaims(text: string): Claims | null {
   try {
     const { username, revision, exp } = JSON.parse(text) as { readonly [name: string]: unknown };
-    const isWhole =
+    const isValid =
       typeof username === 'string' && typeof revision === 'number' && typeof exp === 'number';
-    return isWhole ? { username, revision, exp } : null;
+    return isValid ? { username, revision, exp } : null;
   } catch {
     return null;
   }

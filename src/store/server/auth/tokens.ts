@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import type { AccessControl, Identity } from '../../mvcc/access.ts';
-import type { TokenNote } from '../machine/token-note.ts';
+import type { TokenAnnouncement } from '../machine/token-note.ts';
 
 const digestOf = (secret: string): string => createHash('sha256').update(secret).digest('base64');
 
@@ -34,7 +34,7 @@ export class Tokens {
   readonly #clock: Clock;
   readonly #ttlMs: number;
   /** The valid tokens, keyed by the hash of their secret, from least to most recently used. */
-  readonly #known = new Map<string, { readonly identity: Identity; usedAtMs: number }>();
+  readonly #entries = new Map<string, { readonly identity: Identity; usedAtMs: number }>();
   /** The auth revision at which all tokens were last validated. */
   #checkedRevision = 0;
 
@@ -44,15 +44,16 @@ export class Tokens {
   }
 
   /** Registers a token. `revision` is the auth revision at login. */
-  add({ user, since, digest }: TokenNote, revision: number): void {
-    if (this.#known.size >= maxTokens) this.#known.delete(this.#known.keys().next().value ?? '');
+  add({ user, since, digest }: TokenAnnouncement, revision: number): void {
+    if (this.#entries.size >= maxTokens)
+      this.#entries.delete(this.#entries.keys().next().value ?? '');
     const identity = { user, since, revision };
-    this.#known.set(digest, { identity, usedAtMs: this.#clock.now() });
+    this.#entries.set(digest, { identity, usedAtMs: this.#clock.now() });
   }
 
   /** Registers and returns a token that is not replicated, and is therefore only valid at this member. */
   addLocal(
-    { user, since }: Omit<TokenNote, 'digest'>,
+    { user, since }: Omit<TokenAnnouncement, 'digest'>,
     revision: number,
     { secret, digest }: Secret,
   ): string {
@@ -65,20 +66,20 @@ export class Tokens {
   }
 
   get size(): number {
-    return this.#known.size;
+    return this.#entries.size;
   }
 
   /** Deletes the tokens that have expired, or were invalidated by an auth change such as a new password. */
-  deleteEnded(access: Pick<AccessControl, 'revision' | 'isLoggedIn'>): void {
+  deleteInvalid(access: Pick<AccessControl, 'revision' | 'isLoggedIn'>): void {
     const hasChanged = access.revision !== this.#checkedRevision;
     this.#checkedRevision = access.revision;
-    for (const [digest, { identity, usedAtMs }] of this.#known) {
-      if (this.#isOld(usedAtMs) || !access.isLoggedIn(identity)) this.#known.delete(digest);
+    for (const [digest, { identity, usedAtMs }] of this.#entries) {
+      if (this.#isExpired(usedAtMs) || !access.isLoggedIn(identity)) this.#entries.delete(digest);
       else if (!hasChanged) return;
     }
   }
 
-  #isOld(usedAtMs: number): boolean {
+  #isExpired(usedAtMs: number): boolean {
     return this.#clock.now() - usedAtMs >= this.#ttlMs;
   }
 
@@ -89,11 +90,11 @@ export class Tokens {
 
   find(token: string): Identity | undefined {
     const digest = digestOf(token.replace(/\.\d*$/, ''));
-    const found = this.#known.get(digest);
-    if (found === undefined || this.#isOld(found.usedAtMs)) return undefined;
+    const found = this.#entries.get(digest);
+    if (found === undefined || this.#isExpired(found.usedAtMs)) return undefined;
     found.usedAtMs = this.#clock.now();
-    this.#known.delete(digest);
-    this.#known.set(digest, found);
+    this.#entries.delete(digest);
+    this.#entries.set(digest, found);
     return found.identity;
   }
 }

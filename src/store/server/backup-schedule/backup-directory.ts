@@ -19,10 +19,10 @@ const hashBytes = 32;
 const chunkBytes = 2 ** 20;
 
 /** O_DIRECT reads need a buffer aligned to the disk's block size, and Node.js has no aligned allocation. */
-const alignment = { step: 8, most: 4096 } as const;
+const alignment = { step: 8, max: 4096 } as const;
 
 /** A `catch` handler that turns ENOENT into null, because another member may have deleted the file. */
-export function nullIfGone(error: unknown): null {
+export function nullIfMissing(error: unknown): null {
   if (systemCodeOf(error) === 'ENOENT') return null;
   throw error;
 }
@@ -35,7 +35,7 @@ export class BackupDirectory extends AuxiliaryVolume {
   /** Lists the plain files. Creates the directory if it is missing. */
   async list(): Promise<string[]> {
     const read = () => readdir(this.path, { withFileTypes: true });
-    const entries = await this.call(read).catch(nullIfGone);
+    const entries = await this.call(read).catch(nullIfMissing);
     if (entries === null) await this.#create(this.path);
     return (entries ?? []).filter((entry) => entry.isFile()).map(({ name }) => name);
   }
@@ -45,7 +45,7 @@ export class BackupDirectory extends AuxiliaryVolume {
    */
   async #create(path: string): Promise<void> {
     const parent = dirname(path);
-    if ((await this.call(() => stat(parent)).catch(nullIfGone)) === null)
+    if ((await this.call(() => stat(parent)).catch(nullIfMissing)) === null)
       await this.#create(parent);
     await this.call(() => mkdir(path, 0o700)).catch((error: unknown) => {
       if (systemCodeOf(error) !== 'EEXIST') throw error;
@@ -54,13 +54,13 @@ export class BackupDirectory extends AuxiliaryVolume {
   }
 
   /** Returns a file's size and timestamps as a string, to detect modifications. Null if the file does not exist. */
-  async stamp(name: string): Promise<string | null> {
-    const found = await this.call(() => stat(join(this.path, name))).catch(nullIfGone);
-    return found && `${found.size} ${found.mtimeMs} ${found.ctimeMs}`;
+  async fingerprint(name: string): Promise<string | null> {
+    const stats = await this.call(() => stat(join(this.path, name))).catch(nullIfMissing);
+    return stats && `${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}`;
   }
 
   async remove(name: string): Promise<void> {
-    await this.call(() => unlink(join(this.path, name))).catch(nullIfGone);
+    await this.call(() => unlink(join(this.path, name))).catch(nullIfMissing);
   }
 
   syncDirectory(): Promise<void> {
@@ -108,22 +108,22 @@ export class BackupDirectory extends AuxiliaryVolume {
   async isIntact(name: string, pause: () => Promise<void> | null): Promise<boolean> {
     const { O_RDONLY, O_DIRECT = 0 } = constants;
     const check = (flags: number): Promise<boolean> =>
-      this.withFile(join(this.path, name), flags, (file) => this.#matches(file, pause));
+      this.withFile(join(this.path, name), flags, (file) => this.#matchesChecksum(file, pause));
     return await check(O_RDONLY | O_DIRECT).catch((error: unknown) => {
       if (systemCodeOf(error) !== 'EINVAL') throw error;
       return check(O_RDONLY);
     });
   }
 
-  async #matches(file: FileHandle, pause: () => Promise<void> | null): Promise<boolean> {
+  async #matchesChecksum(file: FileHandle, pause: () => Promise<void> | null): Promise<boolean> {
     const { size } = await this.call(() => file.stat());
-    const memory = await this.#alignedBufferFor(file);
+    const buffer = await this.#alignedBufferFor(file);
     const hash = createHash('sha256');
     const end: Buffer[] = [];
     for (let at = 0; at < size; ) {
-      const { bytesRead } = await this.call(() => file.read(memory, 0, chunkBytes, at));
+      const { bytesRead } = await this.call(() => file.read(buffer, 0, chunkBytes, at));
       if (bytesRead === 0) return false;
-      const part = memory.subarray(0, bytesRead);
+      const part = buffer.subarray(0, bytesRead);
       const hashed = Math.max(0, size - hashBytes - at);
       hash.update(part.subarray(0, hashed));
       if (hashed < bytesRead) end.push(Buffer.from(part.subarray(hashed)));
@@ -135,13 +135,13 @@ export class BackupDirectory extends AuxiliaryVolume {
 
   /** Finds an aligned buffer for O_DIRECT by trying offsets until the kernel accepts one. */
   async #alignedBufferFor(file: FileHandle): Promise<Buffer> {
-    const memory = Buffer.allocUnsafeSlow(chunkBytes + alignment.most);
+    const buffer = Buffer.allocUnsafeSlow(chunkBytes + alignment.max);
     for (let at = 0; ; at += alignment.step) {
       try {
-        await this.call(() => file.read(memory, at, 2 * alignment.most, 0));
-        return memory.subarray(at, at + chunkBytes);
+        await this.call(() => file.read(buffer, at, 2 * alignment.max, 0));
+        return buffer.subarray(at, at + chunkBytes);
       } catch (error) {
-        if (systemCodeOf(error) !== 'EINVAL' || at >= alignment.most) throw error;
+        if (systemCodeOf(error) !== 'EINVAL' || at >= alignment.max) throw error;
       }
     }
   }

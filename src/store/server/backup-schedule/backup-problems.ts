@@ -1,22 +1,22 @@
 /** The problems that the backup schedule reports to the operator. */
 
-import { Hanging } from '../../../common/auxiliary-volume.ts';
-import { durationText } from '../../../common/duration-text.ts';
+import { VolumeTimeoutError } from '../../../common/auxiliary-volume.ts';
+import { formatDuration } from '../../../common/duration-text.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { bareSetting, phrase, setting, type Text } from '../../../common/phrase.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import { damageOf } from '../../../persistence/file-damage.ts';
-import { ScratchFault } from '../backup/scratch.ts';
+import { TempFileError } from '../backup/scratch.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Problem } from '../log/problems.ts';
 
 /** A new backup failed its checksum when it was read back. */
-export class Unverified extends Error {
+export class BackupVerificationError extends Error {
   override readonly name: string = 'BackupVerificationError';
 }
 
-export function failure(error: unknown, directory: string): Problem {
+export function backupFailedProblem(error: unknown, directory: string): Problem {
   return {
     what: 'a scheduled backup has failed',
     cause: messageOf(error),
@@ -26,10 +26,10 @@ export function failure(error: unknown, directory: string): Problem {
 
 function remedyOf(error: unknown, directory: string): Text {
   const code = systemCodeOf(error);
-  if (error instanceof ScratchFault) return 'free up space on the disk of the data directory';
+  if (error instanceof TempFileError) return 'free up space on the disk of the data directory';
   if (isDiskFull(error))
     return phrase`free up space on the disk of ${directory}, or lower ${setting('backup-keep')}: the disk needs room for that many backups plus one`;
-  if (error instanceof Hanging || error instanceof Unverified)
+  if (error instanceof VolumeTimeoutError || error instanceof BackupVerificationError)
     return phrase`check the disk or the file server of ${directory}, or choose another ${bareSetting('backup-dir')}`;
   if (damageOf(error) !== null) return 'replace this member, because its data files are damaged';
   if (code === 'EROFS')
@@ -40,19 +40,23 @@ function remedyOf(error: unknown, directory: string): Text {
 }
 
 /** Builds the warning for an overdue backup. `ageMs` is the age of the last valid backup, or null if there is none. */
-export function overdue(ageMs: number | null, intervalMs: number, delayReason: string): Problem {
+export function backupOverdueProblem(
+  ageMs: number | null,
+  intervalMs: number,
+  delayReason: string,
+): Problem {
   const last =
     ageMs === null
       ? 'no valid backup exists'
-      : `the last valid backup is ${durationText(ageMs)} old`;
+      : `the last valid backup is ${formatDuration(ageMs)} old`;
   return {
     what: 'a backup is overdue',
-    cause: `${last}, and the interval is ${durationText(intervalMs)}: ${delayReason}`,
+    cause: `${last}, and the interval is ${formatDuration(intervalMs)}: ${delayReason}`,
     remedy: phrase`resolve the other warnings of this member. If backups take longer than ${setting('backup-interval')}, raise the interval`,
   };
 }
 
-export const damage = (paths: readonly string[]): Problem => ({
+export const backupDamagedProblem = (paths: readonly string[]): Problem => ({
   what: 'a backup is damaged',
   cause: `SHA-256 checksum mismatch: ${paths.join(', ')}`,
   remedy:

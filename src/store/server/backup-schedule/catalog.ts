@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { NamedBackup } from '../backup/names.ts';
-import { type BackupDirectory, nullIfGone } from './backup-directory.ts';
+import { type BackupDirectory, nullIfMissing } from './backup-directory.ts';
 
 /** An unchanged backup is verified again after this time, in milliseconds. */
 const reverifyAfterMs = 24 * 3_600_000;
@@ -16,12 +16,16 @@ const maxClockSkewMs = 1000;
 
 interface Entry extends NamedBackup {
   /** When the backup was taken, on the member's monotonic clock. Minus infinity if unknown. */
-  readonly takenMs: number;
+  readonly takenAtMs: number;
   /**
    * The result of this member's last checksum verification, or null if there was none. An unverified backup is assumed
    * to be valid, because the member that wrote it has verified it. `isValid` is null after an I/O error.
    */
-  check: { readonly stamp: string; readonly atMs: number; readonly isValid: boolean | null } | null;
+  check: {
+    readonly fingerprint: string;
+    readonly atMs: number;
+    readonly isValid: boolean | null;
+  } | null;
 }
 
 export interface CatalogOptions {
@@ -57,8 +61,8 @@ export class Catalog {
 
   /** The age of the newest valid backup, in milliseconds. Infinite if there is none, or its age is unknown. */
   get ageMs(): number {
-    const takenMs = this.#entries.find(({ check }) => check === null || check.isValid)?.takenMs;
-    return this.#options.clock.now() - (takenMs ?? Number.NEGATIVE_INFINITY);
+    const takenAtMs = this.#entries.find(({ check }) => check === null || check.isValid)?.takenAtMs;
+    return this.#options.clock.now() - (takenAtMs ?? Number.NEGATIVE_INFINITY);
   }
 
   /** The paths of the backups that failed checksum verification. */
@@ -71,37 +75,37 @@ export class Catalog {
    * Updates the catalog from a directory listing.
    *
    * @param backups the backups in the directory, newest first
-   * @param isQuiet whether no other member has an unfinished backup in the directory
+   * @param hasNoDrafts whether no other member has an unfinished backup in the directory
    */
-  update(backups: readonly NamedBackup[], isQuiet: boolean): void {
+  update(backups: readonly NamedBackup[], hasNoDrafts: boolean): void {
     const known = new Map(this.#entries.map((entry) => [entry.name, entry]));
     this.#entries = backups.map(
       (backup) =>
-        known.get(backup.name) ?? { ...backup, takenMs: this.#takenMs(backup), check: null },
+        known.get(backup.name) ?? { ...backup, takenAtMs: this.#takenAtMsOf(backup), check: null },
     );
-    if (isQuiet) this.#lastWithoutDraftMs = this.#options.clock.now();
+    if (hasNoDrafts) this.#lastWithoutDraftMs = this.#options.clock.now();
   }
 
   /** Converts the file name's timestamp to the monotonic clock once, so that later clock jumps have no effect. */
-  #takenMs({ timeMs, number }: NamedBackup): number {
+  #takenAtMsOf({ timeMs, number }: NamedBackup): number {
     const { clock, timeOfDayMs } = this.#options;
     const nowMs = clock.now();
     const ageMs = timeOfDayMs() - timeMs;
-    const namedMs = nowMs - Math.max(0, ageMs);
+    const fromNameMs = nowMs - Math.max(0, ageMs);
     // A backup that has appeared since an earlier listing is recent, even if the writing member's clock is wrong.
     if (this.#lastWithoutDraftMs !== null && number > (this.newest?.number ?? 0))
-      return Math.max(namedMs, this.#lastWithoutDraftMs);
-    return ageMs < -maxClockSkewMs ? Number.NEGATIVE_INFINITY : namedMs;
+      return Math.max(fromNameMs, this.#lastWithoutDraftMs);
+    return ageMs < -maxClockSkewMs ? Number.NEGATIVE_INFINITY : fromNameMs;
   }
 
   /** Records a backup that this member has just taken and verified. */
-  async add(backup: NamedBackup, takenMs: number): Promise<void> {
+  async add(backup: NamedBackup, takenAtMs: number): Promise<void> {
     const { directory, clock } = this.#options;
-    const stamp = (await directory.stamp(backup.name)) ?? '';
+    const fingerprint = (await directory.fingerprint(backup.name)) ?? '';
     this.#entries.unshift({
       ...backup,
-      takenMs,
-      check: { stamp, atMs: clock.now(), isValid: true },
+      takenAtMs,
+      check: { fingerprint, atMs: clock.now(), isValid: true },
     });
   }
 
@@ -133,18 +137,18 @@ export class Catalog {
   async #isValid(entry: Entry): Promise<boolean> {
     const { directory, clock, pause } = this.#options;
     const { name, check } = entry;
-    const stamp = await directory.stamp(name);
-    if (stamp === null) return false;
+    const fingerprint = await directory.fingerprint(name);
+    if (fingerprint === null) return false;
     if (
-      check?.stamp === stamp &&
+      check?.fingerprint === fingerprint &&
       check.isValid !== null &&
       clock.now() - check.atMs < reverifyAfterMs
     )
       return check.isValid;
     const isValid = await directory
       .isIntact(name, pause)
-      .catch((error) => (systemCodeOf(error) === 'EIO' ? null : nullIfGone(error)));
-    entry.check = { stamp, atMs: clock.now(), isValid };
+      .catch((error) => (systemCodeOf(error) === 'EIO' ? null : nullIfMissing(error)));
+    entry.check = { fingerprint, atMs: clock.now(), isValid };
     return isValid === true;
   }
 }

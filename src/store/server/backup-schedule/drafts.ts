@@ -12,20 +12,20 @@ import { type AvailableSpace, checkFits, spaceCheckIntervalBytes } from '../back
 import { type Draft, newDraftName } from '../backup/names.ts';
 import type { SendBlob } from '../backup/send-file.ts';
 import type { BackupDirectory } from './backup-directory.ts';
-import type { Source } from './source.ts';
+import type { BackupSource } from './source.ts';
 
 /** How often a member touches the backup file that it is writing, to show that the file is not abandoned. */
-const touchMs = 500;
+const touchIntervalMs = 500;
 
 /**
  * An unfinished backup file (draft) counts as abandoned if it has not changed for this long. The timeout is longer if
  * the member that writes the file is still connected.
  */
-const abandonedAfterMs = { connected: 120_000, away: 3000 } as const;
+const abandonedAfterMs = { connected: 120_000, disconnected: 3000 } as const;
 
 export interface DraftsOptions {
   readonly directory: BackupDirectory;
-  readonly source: Pick<Source, 'author' | 'isConnectedTo'>;
+  readonly source: Pick<BackupSource, 'author' | 'isConnectedTo'>;
   readonly clock: Clock;
   readonly availableSpace: AvailableSpace;
 }
@@ -36,7 +36,7 @@ export class Drafts {
    * Other members' unfinished backup files, and when each was last seen to change. The time is taken from the local
    * clock, because the clocks of other hosts may be wrong.
    */
-  #watched = new Map<string, { readonly stamp: string; readonly sinceMs: number }>();
+  #watched = new Map<string, { readonly fingerprint: string; readonly sinceMs: number }>();
 
   constructor(options: DraftsOptions) {
     this.#options = options;
@@ -51,22 +51,22 @@ export class Drafts {
     const before = this.#watched;
     this.#watched = new Map();
     for (const { name, author } of drafts) {
-      const stamp = await directory.stamp(name);
-      if (stamp === null) continue;
+      const fingerprint = await directory.fingerprint(name);
+      if (fingerprint === null) continue;
       const known = before.get(name);
-      const sinceMs = known?.stamp === stamp ? known.sinceMs : clock.now();
+      const sinceMs = known?.fingerprint === fingerprint ? known.sinceMs : clock.now();
       const limitMs = source.isConnectedTo(author)
         ? abandonedAfterMs.connected
-        : abandonedAfterMs.away;
+        : abandonedAfterMs.disconnected;
       if (author === source.author || clock.now() - sinceMs >= limitMs)
         await directory.remove(name);
-      else this.#watched.set(name, { stamp, sinceMs });
+      else this.#watched.set(name, { fingerprint, sinceMs });
     }
     return this.#watched.size > 0;
   }
 
   /** Creates a temporary backup file (draft), and calls `use`. Then deletes the file, unless `use` has renamed it. */
-  async withNew<Result>(
+  async withNewDraft<Result>(
     cluster: string,
     use: (name: string, send: SendBlob) => Promise<Result>,
   ): Promise<Result> {
@@ -85,7 +85,7 @@ export class Drafts {
   /** Touches the file periodically. Returns a function that stops the timer. */
   #keepTouching(file: FileHandle): () => void {
     const { clock, directory } = this.#options;
-    return clock.every(touchMs, () => {
+    return clock.every(touchIntervalMs, () => {
       const seconds = timeOfDayMs() / 1000;
       return directory.call(() => file.utimes(seconds, seconds)).catch(() => {});
     });

@@ -16,7 +16,7 @@ import {
   backupName,
   type Draft,
   newestFirst,
-  nextNumber,
+  nextSequenceNumber,
   parseBackupName,
   parseDraftName,
 } from '../backup/names.ts';
@@ -26,14 +26,19 @@ import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
 import { type Pace, pauses } from '../pauses.ts';
 import { BackupDirectory } from './backup-directory.ts';
-import { damage, failure, overdue, Unverified } from './backup-problems.ts';
+import {
+  BackupVerificationError,
+  backupDamagedProblem,
+  backupFailedProblem,
+  backupOverdueProblem,
+} from './backup-problems.ts';
 import { Catalog } from './catalog.ts';
 import { Drafts } from './drafts.ts';
-import type { Source } from './source.ts';
+import type { BackupSource } from './source.ts';
 
 export interface ScheduleOptions {
   readonly flags: BackupFlags;
-  readonly source: Source;
+  readonly source: BackupSource;
   readonly availableSpace: AvailableSpace;
   readonly clock: Clock;
   readonly loop: EventLoop;
@@ -54,7 +59,7 @@ const backoffFactor = 10;
 const graceMs = 5000;
 
 /** How long shutdown waits for an aborted backup's partial file to be deleted. */
-const stopMs = 1000;
+const stopTimeoutMs = 1000;
 
 /** A backup uses at most half of the event loop's time. */
 const pace: Pace = { workMs: 4, restMs: 4 };
@@ -67,7 +72,7 @@ export class BackupSchedule {
   readonly #catalog: Catalog;
   readonly #drafts: Drafts;
   readonly #pause: () => Promise<void> | null;
-  readonly #cancelWatch: Cancel;
+  readonly #cancelReporting: Cancel;
   #cancelPoll: Cancel = () => {};
   #polling: Promise<void>;
   #isStopped = false;
@@ -87,7 +92,7 @@ export class BackupSchedule {
     this.#catalog = new Catalog({ ...options, directory, pause: this.#pause });
     this.#drafts = new Drafts({ ...options, directory });
     const startMs = clock.now();
-    this.#cancelWatch = clock.every(1000, () => this.#report(clock.now() - startMs));
+    this.#cancelReporting = clock.every(1000, () => this.#report(clock.now() - startMs));
     this.#polling = this.#pollAndReschedule();
   }
 
@@ -104,10 +109,10 @@ export class BackupSchedule {
   /** Stops the schedule, and aborts a running backup. May be called more than once. */
   stop(): Promise<void> {
     this.#isStopped = true;
-    this.#cancelWatch();
+    this.#cancelReporting();
     this.#cancelPoll();
     return new Promise((resolve) => {
-      void this.#polling.then(this.#options.clock.after(stopMs, resolve)).then(resolve);
+      void this.#polling.then(this.#options.clock.after(stopTimeoutMs, resolve)).then(resolve);
     });
   }
 
@@ -121,10 +126,10 @@ export class BackupSchedule {
     const { problems } = this.#options;
     problems.set(
       'backup-overdue',
-      isOverdue ? overdue(ageMs, intervalMs, this.#delayReason) : null,
+      isOverdue ? backupOverdueProblem(ageMs, intervalMs, this.#delayReason) : null,
     );
     const { damaged } = this.#catalog;
-    problems.set('backup-damaged', damaged.length > 0 ? damage(damaged) : null);
+    problems.set('backup-damaged', damaged.length > 0 ? backupDamagedProblem(damaged) : null);
   }
 
   async #pollAndReschedule(): Promise<void> {
@@ -140,9 +145,9 @@ export class BackupSchedule {
       if (this.#isStopped) return;
       this.failures++;
       this.#delayReason = 'the last attempt has failed';
-      problems.set('backup-failed', failure(error, this.#directory.path));
-      const restMs = Math.max(pollMs.idle, backoffFactor * (clock.now() - startMs));
-      waitMs = Math.min(this.intervalMs, restMs);
+      problems.set('backup-failed', backupFailedProblem(error, this.#directory.path));
+      const backoffMs = Math.max(pollMs.idle, backoffFactor * (clock.now() - startMs));
+      waitMs = Math.min(this.intervalMs, backoffMs);
     }
     if (this.#isStopped) return;
     // Add jitter, so that members that started a backup at the same moment do not collide again.
@@ -155,12 +160,12 @@ export class BackupSchedule {
   async #poll(): Promise<void> {
     const { source } = this.#options;
     const cluster = source.cluster();
-    if (cluster === null) return this.#waitBecause('this member has no cluster yet');
+    if (cluster === null) return this.#setDelayReason('this member has no cluster yet');
     const drafts = await this.#list(cluster);
-    const obstacle = source.obstacle();
-    if (obstacle !== null) return this.#waitBecause(obstacle);
+    const blockedReason = source.blockedReason();
+    if (blockedReason !== null) return this.#setDelayReason(blockedReason);
     if (await this.#drafts.sweep(drafts))
-      return this.#waitBecause('another member is writing a backup');
+      return this.#setDelayReason('another member is writing a backup');
     // Verify existing backups only if no backup is due. Otherwise, a process that restarts often might spend all its
     // uptime on verification, and never take a backup.
     if (this.#dueInMs > 0) await this.#catalog.checkNewest();
@@ -172,7 +177,7 @@ export class BackupSchedule {
     }
   }
 
-  #waitBecause(reason: string): void {
+  #setDelayReason(reason: string): void {
     this.#delayReason = reason;
   }
 
@@ -191,8 +196,8 @@ export class BackupSchedule {
     // block the other members' backups.
     const isCurrent = await this.#options.source.catchUp();
     if (this.#isStopped) return;
-    if (!isCurrent) return this.#waitBecause('this member cannot reach a quorum');
-    await this.#drafts.withNew(cluster, async (draft, send) => {
+    if (!isCurrent) return this.#setDelayReason('this member cannot reach a quorum');
+    await this.#drafts.withNewDraft(cluster, async (draft, send) => {
       const others = await this.#list(cluster, draft);
       if (others.length === 0 && this.#dueInMs <= 0) await this.#write(cluster, draft, send);
     });
@@ -201,17 +206,17 @@ export class BackupSchedule {
   async #write(cluster: string, draft: string, send: SendBlob): Promise<void> {
     const { source, clock, timeOfDayMs, log } = this.#options;
     const directory = this.#directory;
-    this.#waitBecause('a backup is in progress');
+    this.#setDelayReason('a backup is in progress');
     const [takenMs, timeMs] = [clock.now(), timeOfDayMs()];
     const { revision, appliedIndex } = await source.take(send, this.#pause);
     if (!(await directory.isIntact(draft, this.#pause))) {
-      throw new Unverified(
+      throw new BackupVerificationError(
         `a new backup in ${directory.path} failed verification when it was read back`,
       );
     }
-    const obstacle = source.obstacle();
-    if (obstacle !== null) return this.#waitBecause(obstacle);
-    const number = nextNumber(this.#catalog.newest, appliedIndex);
+    const blockedReason = source.blockedReason();
+    if (blockedReason !== null) return this.#setDelayReason(blockedReason);
+    const number = nextSequenceNumber(this.#catalog.newest, appliedIndex);
     const backup = { timeMs, cluster, revision, number };
     const name = backupName(backup);
     const file = join(directory.path, name);

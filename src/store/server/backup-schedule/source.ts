@@ -8,28 +8,28 @@ import { isRestored } from '../cluster/cluster-name.ts';
 import { nodesOf } from '../cluster/cluster-service.ts';
 import { idOf, type Member } from '../member/member.ts';
 
-export interface Source {
+export interface BackupSource {
   /** Identifies this member in the names of unfinished backup files: see `authorTag`. */
   readonly author: string;
   /** Identifies the cluster in backup file names: see `clusterTag`. Null if the member has not joined a cluster yet. */
   cluster(): string | null;
   isConnectedTo(author: string): boolean;
   /** Returns the reason why the member cannot take a backup now, or null if it can. */
-  obstacle(): string | null;
+  blockedReason(): string | null;
   /** Waits until the member has applied all acknowledged writes. Resolves to false if it cannot reach a quorum. */
   catchUp(): Promise<boolean>;
   /** Takes a backup, and passes its chunks to `send`: see `takeBackup`. */
   take(send: SendBlob, pause: () => Promise<void> | null): Promise<BackupPosition>;
 }
 
-export interface SourceOptions extends TakeBackupOptions {
+export interface BackupSourceOptions extends TakeBackupOptions {
   readonly member: Member;
   /** The cluster name used in the peer handshake: see cluster/cluster-name.ts. */
   readonly clusterName: string;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
 }
 
-export function sourceOf(options: SourceOptions): Source {
+export function backupSourceOf(options: BackupSourceOptions): BackupSource {
   const { member, clusterName, guard } = options;
   const { machine, node } = member;
   return {
@@ -37,7 +37,7 @@ export function sourceOf(options: SourceOptions): Source {
     cluster: () => guard.cluster && clusterTag(idOf(guard.cluster.id), isRestored(clusterName)),
     isConnectedTo: (author) =>
       nodesOf(member).some((it) => authorTag(it) === author && guard.connectedMs(it) !== null),
-    obstacle() {
+    blockedReason() {
       if (member.isCorrupt()) return 'this member is damaged';
       if (!member.isParticipating) return 'the cluster has not admitted this member';
       if (!member.hasCaughtUp || machine.isRestorePending)

@@ -12,9 +12,9 @@ import type { ExternalSort } from './external-sort.ts';
 import { type EntryVisitor, inMemoryValue, sortPairs, visitKeyBucket } from './key-bucket.ts';
 import {
   type BucketName,
+  decodeInt64,
+  encodeInt64,
   metaKeys,
-  number64,
-  parse64,
   revisionKey,
   storageVersion,
   storedLease,
@@ -34,7 +34,7 @@ export interface BackupOptions {
 }
 
 /** The number of leases to process before yielding to other work. */
-const stepLeases = 200;
+const leasesPerStep = 200;
 
 /** A point-in-time view of the store, taken at construction. Later writes do not change it. */
 export class BackupContents {
@@ -57,33 +57,33 @@ export class BackupContents {
   /**
    * Sorts the leases and key-value pairs into backup order. Must be called once, before `visit`.
    *
-   * @param copiedBytes the size up to which key-value pairs are copied into the sort: see `sortPairs`
+   * @param maxCopiedBytes the size up to which key-value pairs are copied into the sort: see `sortPairs`
    */
-  *sort(copiedBytes: number): Steps<void> {
+  *sort(maxCopiedBytes: number): Steps<void> {
     while (this.#leases.length > 0) {
-      for (const { id, ttl } of this.#leases.splice(-stepLeases)) {
-        yield* this.#sortedLeases.add(number64(id), number64(ttl));
+      for (const { id, ttl } of this.#leases.splice(-leasesPerStep)) {
+        yield* this.#sortedLeases.add(encodeInt64(id), encodeInt64(ttl));
       }
       yield;
     }
     yield* this.#sortedLeases.finish();
-    yield* sortPairs(this.#state, this.#sortedPairs, copiedBytes);
+    yield* sortPairs(this.#state, this.#sortedPairs, maxCopiedBytes);
   }
 
   /** Visits the entries of a bucket. Each call visits the same entries. */
-  *visit(bucket: BucketName, take: EntryVisitor): Steps<void> {
-    if (bucket === 'key') return yield* visitKeyBucket(this.#state, this.#sortedPairs, take);
-    if (bucket === 'lease') return yield* this.#visitLeases(take);
+  *visit(bucket: BucketName, visitor: EntryVisitor): Steps<void> {
+    if (bucket === 'key') return yield* visitKeyBucket(this.#state, this.#sortedPairs, visitor);
+    if (bucket === 'lease') return yield* this.#visitLeases(visitor);
     for (const { key, value } of this.#smallBucketEntries(bucket))
-      yield* take(key, inMemoryValue(value));
+      yield* visitor(key, inMemoryValue(value));
   }
 
-  *#visitLeases(take: EntryVisitor): Steps<void> {
+  *#visitLeases(visitor: EntryVisitor): Steps<void> {
     const read = this.#sortedLeases.reader();
     for (let records = yield* read(); records.length > 0; records = yield* read()) {
       for (const text of records) {
-        const lease = { ID: parse64(text, 0), TTL: Number(parse64(text, 8)) };
-        yield* take(text.slice(0, 8), inMemoryValue(storedLease.encode(lease)));
+        const lease = { ID: decodeInt64(text, 0), TTL: Number(decodeInt64(text, 8)) };
+        yield* visitor(text.slice(0, 8), inMemoryValue(storedLease.encode(lease)));
       }
     }
   }
@@ -105,8 +105,8 @@ export class BackupContents {
     const compactedKey = revisionKey({ main: compactRevision, sub: 0, isDeletion: false });
     const compacted = Buffer.from(compactedKey, 'latin1');
     return sorted([
-      entry(metaKeys.consistentIndex, Buffer.from(number64(appliedIndex), 'latin1')),
-      entry(metaKeys.term, Buffer.from(number64(term), 'latin1')),
+      entry(metaKeys.consistentIndex, Buffer.from(encodeInt64(appliedIndex), 'latin1')),
+      entry(metaKeys.term, Buffer.from(encodeInt64(term), 'latin1')),
       entry(metaKeys.storageVersion, storageVersion),
       ...(compactRevision === 0
         ? []

@@ -9,7 +9,7 @@ import { awaited, type Steps } from '../../mvcc/steps.ts';
 import { defaultThresholds } from '../../tuning/thresholds.ts';
 
 /** The temporary file of an external sort. If its methods are synchronous, the whole sort can run synchronously. */
-export interface Scratch {
+export interface TempFile {
   write(bytes: Buffer, offset: number): void | Promise<void>;
   read(offset: number, length: number): Buffer | Promise<Buffer>;
   /** Frees the file's disk space. */
@@ -23,7 +23,7 @@ const overheadBytes = 40;
  * The number of blocks in each sorted run. The merge holds one block per run in memory, so merging this many runs needs
  * as much memory as building one run.
  */
-const blocksInRun = 512;
+const blocksPerRun = 512;
 
 /** A sorted sequence of strings in the file. Within a block, each string has a four-byte length prefix. */
 interface Run {
@@ -32,7 +32,7 @@ interface Run {
 }
 
 export class ExternalSort {
-  readonly #scratch: Scratch;
+  readonly #tempFile: TempFile;
   readonly #runBytes: number;
   readonly #runs: Run[] = [];
   #strings: string[] = [];
@@ -40,8 +40,8 @@ export class ExternalSort {
   #fileBytes = 0;
 
   /** @param runBytes the memory limit for buffered strings, in bytes */
-  constructor(scratch: Scratch, runBytes: number) {
-    this.#scratch = scratch;
+  constructor(tempFile: TempFile, runBytes: number) {
+    this.#tempFile = tempFile;
     this.#runBytes = runBytes;
   }
 
@@ -72,10 +72,10 @@ export class ExternalSort {
       const { length } = text;
       parts.push(String.fromCharCode(length >>> 24, length >>> 16, length >>> 8, length), text);
       bytes += overheadBytes + length;
-      if (bytes < this.#runBytes / blocksInRun && at < strings.length - 1) continue;
+      if (bytes < this.#runBytes / blocksPerRun && at < strings.length - 1) continue;
       // latin1 takes the low byte of each character.
       const block = Buffer.from(parts.join(''), 'latin1');
-      yield this.#scratch.write(block, this.#fileBytes);
+      yield this.#tempFile.write(block, this.#fileBytes);
       this.#fileBytes += block.length;
       blockLengths.push(block.length);
       [parts, bytes] = [[], 0];
@@ -84,7 +84,7 @@ export class ExternalSort {
 
   /** Returns a function that yields the next batch of strings in sorted order, and an empty batch at the end. */
   reader(): () => Steps<readonly string[]> {
-    let open = this.#runs.map((run) => new RunReader(this.#scratch, run));
+    let open = this.#runs.map((run) => new RunReader(this.#tempFile, run));
     let inMemory = this.#strings;
     return function* () {
       for (const run of open) if (run.isEmpty) yield* run.readBlock();
@@ -105,19 +105,19 @@ export class ExternalSort {
 
   async close(): Promise<void> {
     this.#strings = [];
-    await this.#scratch.close();
+    await this.#tempFile.close();
   }
 }
 
 class RunReader {
-  readonly #scratch: Scratch;
+  readonly #tempFile: TempFile;
   readonly #lengths: Iterator<number>;
   #offset: number;
   /** The unread strings of the current block, in reverse order. */
   readonly #strings: string[] = [];
 
-  constructor(scratch: Scratch, { offset, blockLengths }: Run) {
-    this.#scratch = scratch;
+  constructor(tempFile: TempFile, { offset, blockLengths }: Run) {
+    this.#tempFile = tempFile;
     this.#lengths = blockLengths.values();
     this.#offset = offset;
   }
@@ -133,7 +133,7 @@ class RunReader {
   *readBlock(): Steps<void> {
     const { done, value: length } = this.#lengths.next();
     if (done === true) return;
-    const block = yield* awaited(this.#scratch.read(this.#offset, length));
+    const block = yield* awaited(this.#tempFile.read(this.#offset, length));
     this.#offset += length;
     for (let at = 0; at < length; ) {
       const end = at + 4 + block.readUInt32BE(at);

@@ -2,12 +2,12 @@
 
 import { type StatsFs, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
-import { sizeText } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/size-text.ts';
 import { blockBytesOf } from '../directory/block-size.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 
 /** A file cannot be written, because its disk has too little free space. */
-class InsufficientSpace extends DataFault {
+class InsufficientSpaceError extends DataError {
   override readonly name: string = 'InsufficientSpaceError';
   /** With the code ENOSPC, a member that is restoring at startup waits for free space, as for any full disk. */
   readonly code = 'ENOSPC';
@@ -17,34 +17,34 @@ class InsufficientSpace extends DataFault {
 export type AvailableSpace = (directory: string) => Promise<number>;
 
 /** The disk space that must stay free: a fraction of the file system's size, but at most `bytes`. */
-const reserve = { share: 0.05, bytes: 256 * 2 ** 20 } as const;
+const reserve = { fraction: 0.05, bytes: 256 * 2 ** 20 } as const;
 
 /** The free space is checked again after this many bytes, because other processes write too. */
 export const spaceCheckIntervalBytes: number = 4 * 2 ** 20;
 
-function availableBytesOf(directory: string, found: StatsFs): number {
-  const { blocks, bavail } = found;
+function availableBytesOf(directory: string, stats: StatsFs): number {
+  const { blocks, bavail } = stats;
   // Assume unlimited space if the file system reports no size, as some mounted object stores do.
   if (blocks === 0) return Number.POSITIVE_INFINITY;
-  const bsize = blockBytesOf(directory, found);
-  return bavail * bsize - Math.min(reserve.bytes, reserve.share * blocks * bsize);
+  const bsize = blockBytesOf(directory, stats);
+  return bavail * bsize - Math.min(reserve.bytes, reserve.fraction * blocks * bsize);
 }
 
 export const availableOnDisk: AvailableSpace = async (directory) =>
   availableBytesOf(directory, await statfs(directory));
 
-/** @throws InsufficientSpace if `bytes` exceeds `availableBytes` */
+/** @throws InsufficientSpaceError if `bytes` exceeds `availableBytes` */
 export function checkFits(directory: string, bytes: number, availableBytes: number): void {
   if (bytes <= availableBytes) return;
-  throw new InsufficientSpace(
-    `the disk of ${directory} is too full: it needs at least ${sizeText(bytes - availableBytes)} more, because a reserve must stay free`,
+  throw new InsufficientSpaceError(
+    `the disk of ${directory} is too full: it needs at least ${formatSize(bytes - availableBytes)} more, because a reserve must stay free`,
   );
 }
 
 /**
  * Checks that `bytes` more bytes fit on a directory's disk. The check blocks, so a running member must not use it.
  *
- * @throws InsufficientSpace
+ * @throws InsufficientSpaceError
  */
 export function checkFreeSpace(directory: string, bytes: number): void {
   checkFits(directory, bytes, availableBytesOf(directory, statfsSync(directory)));

@@ -11,10 +11,10 @@ import { visitVersions } from '../../mvcc/backup.ts';
 import { type HistoryState, versionAt } from '../../mvcc/history.ts';
 import { Scan } from '../../mvcc/scan.ts';
 import type { Steps } from '../../mvcc/steps.ts';
-import { isPair, pairOf, withValue } from '../../mvcc/values.ts';
+import { hasInlineValue, pairOf, withValue } from '../../mvcc/values.ts';
 import { delimited, delimitedKeyIn, revisionOf, sortable } from '../../mvcc/versions.ts';
 import type { ExternalSort } from './external-sort.ts';
-import { revisionKey, sizeOf } from './schema.ts';
+import { encodedSizeOf, revisionKey } from './schema.ts';
 
 /** An entry's value whose length is known up front, and whose bytes are read on demand. */
 export interface LazyValue {
@@ -41,22 +41,26 @@ export const inMemoryValue = (bytes: Uint8Array): LazyValue => ({
  */
 const tags = { copied: 'c', large: 'l' } as const;
 
-function encoded(kv: KeyValue): string {
+function encodePair(kv: KeyValue): string {
   const { buffer, byteOffset, length } = keyValue.encode(kv);
   return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 
-/** Sorts all key versions by revision. Only key-value pairs of up to `copiedBytes` are copied into the sort. */
+/** Sorts all key versions by revision. Only key-value pairs of up to `maxCopiedBytes` are copied into the sort. */
 export function* sortPairs(
   state: HistoryState,
   sort: ExternalSort,
-  copiedBytes: number,
+  maxCopiedBytes: number,
 ): Steps<void> {
   yield* visitVersions(state, (kv) => {
-    const [revision, key, { length }] = [sortable(kv.modRevision), delimited(kv.key), sizeOf(kv)];
-    if (isPair(kv) && length <= copiedBytes)
-      return sort.add(revision, key, tags.copied, encoded(kv));
-    const rest = isPair(kv) || copiedBytes === 0 ? '' : encoded(withValue(kv, ''));
+    const [revision, key, { length }] = [
+      sortable(kv.modRevision),
+      delimited(kv.key),
+      encodedSizeOf(kv),
+    ];
+    if (hasInlineValue(kv) && length <= maxCopiedBytes)
+      return sort.add(revision, key, tags.copied, encodePair(kv));
+    const rest = hasInlineValue(kv) || maxCopiedBytes === 0 ? '' : encodePair(withValue(kv, ''));
     return sort.add(revision, key, tags.large, sortable(length), rest);
   });
   yield* sort.finish();
@@ -66,19 +70,19 @@ export function* sortPairs(
 export function* visitKeyBucket(
   state: HistoryState,
   sort: ExternalSort,
-  take: EntryVisitor,
+  visitor: EntryVisitor,
 ): Steps<void> {
   const pairs = new SortedPairs(state, sort);
   let [main, sub] = [0, 0];
-  const takeEvent = (revision: number, isDeletion: boolean, value: LazyValue): Steps<void> => {
+  const visitEvent = (revision: number, isDeletion: boolean, value: LazyValue): Steps<void> => {
     sub = revision === main ? sub + 1 : 0;
     main = revision;
-    return take(revisionKey({ main, sub, isDeletion }), value);
+    return visitor(revisionKey({ main, sub, isDeletion }), value);
   };
   for (;;) {
     const pair = yield* pairs.nextUpTo(state.compactRevision - 1);
     if (pair === null) break;
-    yield* takeEvent(pair.revision, false, pair);
+    yield* visitEvent(pair.revision, false, pair);
   }
   // For uncompacted revisions, follow the `changes` map, which also has the deletions and the order within a revision.
   const puts = new Map<string, SortedPair>();
@@ -97,7 +101,7 @@ export function* visitKeyBucket(
       const value = isDeletion
         ? inMemoryValue(keyValue.encode({ key }))
         : (puts.get(key) ?? (yield* overwrittenPair(state, at, key)));
-      if (value !== null) yield* takeEvent(revision, isDeletion, value);
+      if (value !== null) yield* visitEvent(revision, isDeletion, value);
     }
   }
 }

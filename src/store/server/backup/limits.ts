@@ -10,7 +10,7 @@ export const sortBytesOf = (budgetBytes: number): number =>
   clamp(budgetBytes / 32, mebibyte, 32 * mebibyte);
 
 /** Key-value pairs up to this size are copied into the sort. Larger ones are read again from their source. */
-export const copiedBytes = 1024;
+export const maxCopiedBytes = 1024;
 
 /** Returns the maximum number of backups that a member streams to clients concurrently. */
 export const maxConcurrentBackups = (budgetBytes: number): number =>

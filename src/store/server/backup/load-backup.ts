@@ -9,7 +9,7 @@ import { type Change, type Engine, MachineEngine, nodeDisk } from '../../../lsm/
 import { realLoop } from '../../../replica/event-loop.ts';
 import { keyValue } from '../../api/kv.ts';
 import { type BackupEvent, changeOf, isLive, isOld } from '../../mvcc/backup.ts';
-import { deleted } from '../../mvcc/history.ts';
+import { tombstoneOf } from '../../mvcc/history.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { runSync } from '../../mvcc/steps.ts';
@@ -32,11 +32,11 @@ import { EngineVersions } from '../state/engine-versions.ts';
 import { newestFormat } from '../state/records.ts';
 import { ExternalSort } from './external-sort.ts';
 import { checkFreeSpace } from './free-space.ts';
-import { copiedBytes } from './limits.ts';
+import { maxCopiedBytes } from './limits.ts';
 import type { Backup } from './read-backup.ts';
-import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
-import { number64 } from './schema.ts';
-import { blockingScratch } from './scratch.ts';
+import { type OnProgress, type RestoredState, restoreEngineOptions } from './restoring.ts';
+import { encodeInt64 } from './schema.ts';
+import { blockingTempFile } from './scratch.ts';
 
 export interface LoadOptions {
   /** The directory in which to create the storage engine's files. */
@@ -48,9 +48,9 @@ export interface LoadOptions {
   readonly sortBytes: number;
 }
 
-/** @throws BoltFault or ProtobufFault when the backup is damaged, EngineFault, or the file system's error */
+/** @throws BoltError or ProtobufError when the backup is damaged, EngineFault, or the file system's error */
 export async function loadBackup(backup: Backup, options: LoadOptions): Promise<RestoredState> {
-  const files = new MachineEngine(nodeDisk(options.directory), engineOptions);
+  const files = new MachineEngine(nodeDisk(options.directory), restoreEngineOptions);
   try {
     (await files.open(null)).release();
     const loader = new Loader(backup, files, options);
@@ -89,12 +89,12 @@ interface SortedEvent extends BackupEvent {
 }
 
 /** A key of a map, and its encoded value. */
-type Stored = readonly [key: string, value: Uint8Array];
+type MapEntry = readonly [key: string, value: Uint8Array];
 
 const emptyValue = new Uint8Array(0);
 
 /** The target size of a table, in bytes. */
-const tableBytes = 8 * 2 ** 20;
+const targetTableBytes = 8 * 2 ** 20;
 
 /** While an SSTable is being written, the free disk space is checked each time this many bytes have been added. */
 const spaceCheckBytes = 64 * 1024;
@@ -130,7 +130,7 @@ class Loader {
     const versions = new EngineVersions({ engine });
     this.#engine = engine;
     const { directory, sortBytes } = options;
-    const createSort = (): ExternalSort => new ExternalSort(blockingScratch(directory), sortBytes);
+    const createSort = (): ExternalSort => new ExternalSort(blockingTempFile(directory), sortBytes);
     this.keyspace = new Keyspace(versions);
     this.#backup = backup;
     this.#versions = versions;
@@ -145,9 +145,9 @@ class Loader {
     const { keys, live, old, changes, leased, values } = this.#versions;
     try {
       await this.#sortEvents();
-      await this.#write(keys, this.#keys());
-      await this.#write(live, this.#live());
-      if (!this.#options.newestOnly) await this.#write(old, this.#old());
+      await this.#write(keys, this.#keyEntries());
+      await this.#write(live, this.#liveEntries());
+      if (!this.#options.newestOnly) await this.#write(old, this.#oldEntries());
       await this.#events.close();
       await this.#write(changes, this.#changeRecords());
       await this.#write(leased, this.#leasedKeys());
@@ -168,7 +168,7 @@ class Loader {
       last = revision;
       const rest = isDeletion
         ? tags.deletion
-        : value.length > copiedBytes
+        : value.length > maxCopiedBytes
           ? tags.large + sortable(offset) + sortable(value.length) + encodedVersionOf(value)
           : tags.copied + value.toString('latin1');
       runSync(this.#events.add(delimited(key), changeKey(revision, position), rest));
@@ -180,7 +180,7 @@ class Loader {
     runSync(this.#events.finish());
   }
 
-  *#keys(): Iterable<Stored> {
+  *#keyEntries(): Iterable<MapEntry> {
     const { compactRevision } = this.#backup;
     for (const [previous, event, next] of this.#sortedEvents('indexing the keys')) {
       if (!this.#options.newestOnly && event.revision >= compactRevision) {
@@ -197,14 +197,14 @@ class Loader {
     runSync(this.#changes.finish());
   }
 
-  *#live(): Iterable<Stored> {
+  *#liveEntries(): Iterable<MapEntry> {
     for (const [, event, next] of this.#sortedEvents('writing the keys')) {
       if (!isLive(event, next)) continue;
       const kv = this.#versionOf(event);
       this.keyCount++;
       this.keyspace.sizes.add(kv);
       if (kv.lease !== 0n) {
-        runSync(this.#leased.add(number64(kv.lease), kv.key));
+        runSync(this.#leased.add(encodeInt64(kv.lease), kv.key));
         this.#counts.leased++;
       }
       yield [kv.key, Buffer.from(this.#versions.live.format.encode(kv))];
@@ -212,7 +212,7 @@ class Loader {
     runSync(this.#leased.finish());
   }
 
-  *#old(): Iterable<Stored> {
+  *#oldEntries(): Iterable<MapEntry> {
     for (const [, event, next] of this.#sortedEvents('writing the history')) {
       if (!isOld(event, next, this.#backup.compactRevision)) continue;
       const kv = this.#versionOf(event);
@@ -231,7 +231,7 @@ class Loader {
     return newestFormat.decode(key, Buffer.from(version, 'latin1'));
   }
 
-  *#largeValues(): Iterable<Stored> {
+  *#largeValues(): Iterable<MapEntry> {
     runSync(this.#values.finish());
     for (const text of this.#read(this.#values, 'writing the large values', this.#counts.values)) {
       const kv = this.#pairAt(text.slice(delimitedKeyIn(text, 8)[1]));
@@ -239,13 +239,13 @@ class Loader {
     }
   }
 
-  *#changeRecords(): Iterable<Stored> {
+  *#changeRecords(): Iterable<MapEntry> {
     for (const text of this.#read(this.#changes, 'indexing the history', this.#counts.changes)) {
       yield [text.slice(0, 16), Buffer.from(text.slice(16), 'latin1')];
     }
   }
 
-  *#leasedKeys(): Iterable<Stored> {
+  *#leasedKeys(): Iterable<MapEntry> {
     for (const text of this.#read(this.#leased, 'indexing the leases', this.#counts.leased)) {
       yield [text, emptyValue];
     }
@@ -281,7 +281,7 @@ class Loader {
   }
 
   #pairOf({ key, revision, isDeletion, rest }: SortedEvent): KeyValue {
-    return isDeletion ? deleted(key, revision) : this.#pairAt(rest);
+    return isDeletion ? tombstoneOf(key, revision) : this.#pairAt(rest);
   }
 
   /** Decodes the key-value pair in a sort record's tag and payload, reading it from the backup file if it is large. */
@@ -292,7 +292,7 @@ class Loader {
   }
 
   /** Writes a map's sorted entries to the storage engine, one SSTable at a time. */
-  async #write(map: Pick<EngineMap<unknown>, 'keyOf'>, entries: Iterable<Stored>): Promise<void> {
+  async #write(map: Pick<EngineMap<unknown>, 'keyOf'>, entries: Iterable<MapEntry>): Promise<void> {
     const iterator = entries[Symbol.iterator]();
     let step = iterator.next();
     let failure: unknown;
@@ -300,7 +300,11 @@ class Loader {
     function* table(): Iterable<Change> {
       let checkedUntil = 0;
       try {
-        for (let bytes = 0; bytes < tableBytes && step.done !== true; step = iterator.next()) {
+        for (
+          let bytes = 0;
+          bytes < targetTableBytes && step.done !== true;
+          step = iterator.next()
+        ) {
           const [key, value] = step.value;
           bytes += key.length + value.length;
           if (bytes > checkedUntil) {

@@ -23,13 +23,13 @@ export interface NamedBackup extends BackupName {
   readonly name: string;
 }
 
-const restoredMark = '-restored';
+const restoredSuffix = '-restored';
 
 /** The cluster ID as etcdctl prints it, with a suffix if the cluster was created by a restore. */
 export const clusterTag = (id: bigint, isRestored: boolean): string =>
-  id.toString(16) + (isRestored ? restoredMark : '');
+  id.toString(16) + (isRestored ? restoredSuffix : '');
 
-export const isRestoredTag = (tag: string): boolean => tag.endsWith(restoredMark);
+export const isRestoredTag = (tag: string): boolean => tag.endsWith(restoredSuffix);
 
 export function backupName({ timeMs, cluster, revision, number }: BackupName): string {
   const time = new Date(timeMs).toISOString().replace(/[-:]/g, '');
@@ -56,7 +56,7 @@ export const newestFirst = (a: BackupName, b: BackupName): number =>
  * Returns the sequence number for a new backup, which is higher than that of every backup in the directory. It is also
  * at least the applied index, so that backups from different members' directories sort correctly when combined.
  */
-export const nextNumber = (newest: BackupName | undefined, appliedIndex: number): number =>
+export const nextSequenceNumber = (newest: BackupName | undefined, appliedIndex: number): number =>
   Math.max((newest?.number ?? 0) + 1, appliedIndex);
 
 /** Identifies a node in file names by a short hash, because the node's name may contain invalid characters. */

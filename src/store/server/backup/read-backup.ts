@@ -3,27 +3,27 @@
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, readSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { ReadFailure } from '../../../persistence/read-failure.ts';
+import { ReadError } from '../../../persistence/read-failure.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
-import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { ProtobufError } from '../../../rpc/protobuf/reader.ts';
 import { keyValue } from '../../api/kv.ts';
 import {
   type BoltContents,
-  BoltFault,
+  BoltError,
   BoltReader,
   type BoltSource,
   ChangingReader,
+  type EntryWithOffset,
   entryBytes,
-  type PlacedEntry,
 } from '../../bolt/index.ts';
 import type { AccessState } from '../../mvcc/access.ts';
 import type { BackupEvent } from '../../mvcc/backup.ts';
 import type { Lease } from '../../mvcc/leases.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { pauses } from '../pauses.ts';
-import { BadBackup } from './bad-backup.ts';
+import { InvalidBackupError } from './bad-backup.ts';
 import type { OnProgress } from './restoring.ts';
-import { type BucketName, metaKeys, number64, parseRevisionKey, storedLease } from './schema.ts';
+import { type BucketName, encodeInt64, metaKeys, parseRevisionKey, storedLease } from './schema.ts';
 import { openUnpacked } from './unpack.ts';
 import { readUsers, type StoredUsers } from './users.ts';
 
@@ -39,7 +39,7 @@ export interface ReadBackupOptions {
 export interface ReadEvent extends BackupEvent {
   /** The decoded key-value pair. For a deletion, only the key is set. */
   readonly kv: KeyValue;
-  readonly entry: PlacedEntry;
+  readonly entry: EntryWithOffset;
   /** The approximate number of file bytes read up to and including this event. */
   readonly readBytes: number;
 }
@@ -50,28 +50,28 @@ const chunkBytes = 1024 * 1024;
 /**
  * Opens a backup, verifies its checksum, and passes it to `use`.
  *
- * @throws DataFault if the backup is invalid, including corruption that is only found while `use` reads it
+ * @throws DataError if the backup is invalid, including corruption that is only found while `use` reads it
  */
 export function readBackup<Result>(
   path: string,
   options: ReadBackupOptions,
   use: (backup: Backup) => Result | Promise<Result>,
 ): Promise<Result> {
-  return withOpen(path, options, async (file) => use(await verifyBackup(path, file, options)));
+  return withOpenFile(path, options, async (file) => use(await verifyBackup(path, file, options)));
 }
 
 /**
  * Like `readBackup`, but reads the database file of an etcd that may be running. Such a file has no SHA-256 checksum,
  * and its entries may move while it is being read.
  */
-export function readChangingDatabase<Result>(
+export function readLiveDatabase<Result>(
   path: string,
   use: (database: Backup) => Promise<Result>,
 ): Promise<Result> {
-  return withOpen(path, {}, (file) => {
+  return withOpenFile(path, {}, (file) => {
     const reader = new ChangingReader({
       get bytes() {
-        return file.presentBytes;
+        return file.currentBytes;
       },
       read: (offset, bytes) => file.read(offset, bytes),
     });
@@ -83,13 +83,13 @@ export function readChangingDatabase<Result>(
 /**
  * Returns a backup's latest revision and member IDs. Reads only a few pages, and does not verify the checksum.
  *
- * @throws BadBackup
+ * @throws InvalidBackupError
  */
 export function peekAtBackup(
   path: string,
   options: ReadBackupOptions,
 ): Promise<{ readonly revision: number; readonly members: readonly string[] }> {
-  return withOpen(path, options, async (file) => {
+  return withOpenFile(path, options, async (file) => {
     const reader = new BoltReader(file);
     const last = parseRevisionKey(reader.lastKey('key') ?? '')?.main ?? 1;
     const members = Array.from(reader.entries('members'), ([id]) => id);
@@ -100,7 +100,7 @@ export function peekAtBackup(
   });
 }
 
-async function withOpen<Result>(
+async function withOpenFile<Result>(
   path: string,
   options: ReadBackupOptions,
   use: (file: OpenFile) => Promise<Result>,
@@ -112,22 +112,22 @@ async function withOpen<Result>(
   } catch (error) {
     // After a read error the backup may still be good, so do not fall back to an older one.
     if ((error as NodeJS.ErrnoException).syscall === 'read')
-      throw new ReadFailure(path, error as Error);
-    if (!(error instanceof BoltFault || error instanceof ProtobufFault)) throw error;
-    const cause = isBackupOfLibrary(file)
+      throw new ReadError(path, error as Error);
+    if (!(error instanceof BoltError || error instanceof ProtobufError)) throw error;
+    const cause = isLibraryBackup(file)
       ? 'it is a library backup. Pass it to startNode as the backup option: see docs/library/snapshots.md'
       : error.message;
-    throw new BadBackup(`${path} cannot be restored: ${cause}`);
+    throw new InvalidBackupError(`${path} cannot be restored: ${cause}`);
   } finally {
     closeSync(file);
   }
 }
 
-function isBackupOfLibrary(file: number): boolean {
-  const mark = 'raftwright backup ';
-  const head = Buffer.alloc(mark.length);
+function isLibraryBackup(file: number): boolean {
+  const magic = 'raftwright backup ';
+  const head = Buffer.alloc(magic.length);
   readSync(file, head, 0, head.length, 0);
-  return head.toString() === mark;
+  return head.toString() === magic;
 }
 
 class OpenFile implements BoltSource {
@@ -136,20 +136,20 @@ class OpenFile implements BoltSource {
 
   constructor(file: number) {
     this.#file = file;
-    this.bytes = this.presentBytes;
+    this.bytes = this.currentBytes;
   }
 
-  get presentBytes(): number {
+  get currentBytes(): number {
     return fstatSync(this.#file).size;
   }
 
-  read(offset: number, bytes: number, memory: Buffer = Buffer.allocUnsafe(bytes)): Buffer {
+  read(offset: number, bytes: number, buffer: Buffer = Buffer.allocUnsafe(bytes)): Buffer {
     for (let at = 0; at < bytes; ) {
-      const count = readSync(this.#file, memory, at, bytes - at, offset + at);
-      if (count === 0) throw new BoltFault('the file shrank while it was being read');
+      const count = readSync(this.#file, buffer, at, bytes - at, offset + at);
+      if (count === 0) throw new BoltError('the file shrank while it was being read');
       at += count;
     }
-    return memory.subarray(0, bytes);
+    return buffer.subarray(0, bytes);
   }
 }
 
@@ -162,15 +162,15 @@ async function verifyBackup(
   const hasHash = file.bytes % 512 === hashBytes;
   const bytes = hasHash ? file.bytes - hashBytes : file.bytes;
   const hash = createHash('sha256');
-  const [memory, pause] = [Buffer.alloc(chunkBytes), pauses(realLoop)];
+  const [buffer, pause] = [Buffer.alloc(chunkBytes), pauses(realLoop)];
   for (let at = 0; at < bytes; at += chunkBytes) {
     onProgress?.('checking the backup', at, bytes);
-    hash.update(file.read(at, Math.min(chunkBytes, bytes - at), memory));
+    hash.update(file.read(at, Math.min(chunkBytes, bytes - at), buffer));
     await pause();
   }
   const sha256 = hash.digest();
   if (hasHash && !skipHashCheck && !sha256.equals(file.read(bytes, hashBytes))) {
-    throw new BadBackup(
+    throw new InvalidBackupError(
       `${path} is damaged or truncated: its contents do not match the SHA-256 at its end`,
       'Use another backup',
     );
@@ -178,7 +178,7 @@ async function verifyBackup(
   const reader = new BoltReader({ bytes, read: (offset, length) => file.read(offset, length) });
   checkHasKeys(path, reader);
   if (!hasHash && !skipHashCheck) {
-    throw new BadBackup(
+    throw new InvalidBackupError(
       `${path} has no SHA-256 at its end, so it was not made by \`etcdctl snapshot save\``,
       "If it is a copy of etcd's database, restore it with --skip-hash-check, or, better, restore etcd's whole directory",
     );
@@ -188,7 +188,9 @@ async function verifyBackup(
 
 function checkHasKeys(path: string, { buckets }: BoltContents): void {
   if (buckets.includes('key')) return;
-  throw new BadBackup(`${path} is a bbolt file, but not an etcd backup: it has no "key" bucket`);
+  throw new InvalidBackupError(
+    `${path} is a bbolt file, but not an etcd backup: it has no "key" bucket`,
+  );
 }
 
 function compactRevisionIn(meta: ReadonlyMap<string, Buffer>): number {
@@ -209,7 +211,7 @@ export class Backup {
   readonly #reader: BoltContents;
   #lastRevision = 1;
   /** The revision of the last event. */
-  #lastChange = 0;
+  #lastEventRevision = 0;
 
   constructor(file: BoltSource, reader: BoltContents, sha256: string) {
     this.file = file;
@@ -245,7 +247,7 @@ export class Backup {
    * been fully iterated.
    */
   get accessIfUnused(): AccessState {
-    return this.#users.isUnchangedSinceBackup(this.#lastChange)
+    return this.#users.isUnchangedSinceBackup(this.#lastEventRevision)
       ? this.#users.inStore
       : this.#users.inEtcd;
   }
@@ -256,18 +258,18 @@ export class Backup {
     for (const entry of this.#reader.placedEntries('key')) {
       const parsed = parseRevisionKey(entry.key);
       if (parsed === null)
-        throw new BoltFault('its "key" bucket contains a key that is not a revision');
+        throw new BoltError('its "key" bucket contains a key that is not a revision');
       const { main: revision, isDeletion } = parsed;
       this.#lastRevision = revision;
       const kv = keyValue.decode(entry.value);
       // Skip the placeholder entry with an empty key that `etcdutl snapshot restore --bump-revision` adds.
       if (kv.key === '') continue;
       if (!isDeletion && kv.modRevision !== revision) {
-        throw new BoltFault(
+        throw new BoltError(
           `a key-value pair with mod revision ${kv.modRevision} is stored at revision ${revision}`,
         );
       }
-      this.#lastChange = revision;
+      this.#lastEventRevision = revision;
       readBytes += entryBytes(entry.key, entry.value.length);
       yield { key: kv.key, revision, isDeletion, kv, entry, readBytes };
     }
@@ -281,8 +283,8 @@ export class Backup {
     for (const [key, value] of this.#reader.entries('lease')) {
       const { ID, TTL } = storedLease.decode(value);
       // Each lease must be stored under its own ID. This rules out duplicate IDs, with which a member could not start.
-      if (key !== number64(ID))
-        throw new BoltFault(`lease ${ID} is stored under a different lease ID`);
+      if (key !== encodeInt64(ID))
+        throw new BoltError(`lease ${ID} is stored under a different lease ID`);
       yield { id: ID, ttl: TTL };
     }
   }

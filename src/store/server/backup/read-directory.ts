@@ -7,7 +7,7 @@ import { copyFile, mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeManifest } from '../../../lsm/manifest.ts';
 import { tableName } from '../../../lsm/table-format.ts';
-import { faultOf } from '../../../lsm/verify.ts';
+import { findTableError } from '../../../lsm/verify.ts';
 import type { StateFiles } from '../../../machine/machine.ts';
 import { crc32c } from '../../../persistence/crc32c.ts';
 import { identityFile, readIdentity } from '../../../persistence/identity.ts';
@@ -19,7 +19,7 @@ import type { AccessState } from '../../mvcc/access.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything, releasing } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
@@ -27,13 +27,13 @@ import { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import { MemberState } from '../state/member-state.ts';
 import { checkFreeSpace } from './free-space.ts';
-import { engineOptions, type OnProgress, type RestoredState } from './restoring.ts';
+import { type OnProgress, type RestoredState, restoreEngineOptions } from './restoring.ts';
 
-/** @throws DataFault when this is not a data directory */
+/** @throws DataError when this is not a data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {
   checkNotInterrupted(path);
   if ((await nodeDisk(path).list()).includes(identityFile)) return;
-  throw new DataFault(
+  throw new DataError(
     `${path} is not the data directory of a member: it has no ${identityFile}, and no etcd member/snap directory`,
   );
 }
@@ -53,8 +53,8 @@ export async function readDirectory(
   const { node, cluster } = await readIdentity(disk);
   const logStore = new FileStore({ disk, node, cluster, format: storedFormat.command });
   const state = new CopiedState(join(disk.path, stateDirectory), directory, onProgress);
-  const old = state.machine;
-  const replicated = withSessions(old);
+  const sourceMachine = state.machine;
+  const replicated = withSessions(sourceMachine);
   try {
     const { snapshot, entries } = await load(withFiles({ store: logStore, machine: replicated }));
     const pause = pauses(realLoop);
@@ -68,8 +68,13 @@ export async function readDirectory(
     const { index, term } = entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
     const name = crc32c(Buffer.from(cluster)).toString(16).padStart(8, '0');
     const source = `${name}-${term}-${index}`;
-    const restored = await restoredFrom(state, old.keyspace, old.access.save(), source);
-    return { ...restored, isRaisePending: old.isRaisePending };
+    const restored = await restoredStateFrom(
+      state,
+      sourceMachine.keyspace,
+      sourceMachine.access.save(),
+      source,
+    );
+    return { ...restored, isRaisePending: sourceMachine.isRaisePending };
   } catch (error) {
     await state.close();
     throw error;
@@ -79,7 +84,7 @@ export async function readDirectory(
 }
 
 /** Builds a restored cluster's initial state from a keyspace that was rebuilt by replaying a log. */
-export async function restoredFrom(
+export async function restoredStateFrom(
   files: MemberState,
   keyspace: Keyspace,
   access: AccessState,
@@ -108,7 +113,7 @@ class CopiedState extends MemberState {
   readonly #onProgress: OnProgress;
 
   constructor(from: string, to: string, onProgress: OnProgress) {
-    super(nodeDisk(to), engineOptions);
+    super(nodeDisk(to), restoreEngineOptions);
     this.#from = from;
     this.#to = to;
     this.#onProgress = onProgress;
@@ -119,8 +124,8 @@ class CopiedState extends MemberState {
     await mkdir(this.#to, { recursive: true });
     for (const [at, table] of tables.entries()) {
       this.#onProgress('copying the keys', at, tables.length);
-      const fault = await faultOf(nodeDisk(this.#from), table);
-      if (fault !== null) throw fault;
+      const corruption = await findTableError(nodeDisk(this.#from), table);
+      if (corruption !== null) throw corruption;
       const name = tableName(table.number);
       checkFreeSpace(this.#to, table.bytes);
       await copyFile(join(this.#from, name), join(this.#to, name));

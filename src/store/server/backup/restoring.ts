@@ -28,7 +28,7 @@ export interface RestoredState {
 }
 
 /** The storage engine options for a restore. The cache is small, because a restore reads nothing twice. */
-export const engineOptions: Pick<EngineOptions, 'cacheBytes' | 'memtableBytes'> = {
+export const restoreEngineOptions: Pick<EngineOptions, 'cacheBytes' | 'memtableBytes'> = {
   cacheBytes: 4 * 2 ** 20,
   memtableBytes: 8 * 2 ** 20,
 };

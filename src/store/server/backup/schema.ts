@@ -57,13 +57,13 @@ export function parseRevisionKey(key: string): Revision | null {
 }
 
 /** Encodes a number as eight big-endian bytes. */
-export function number64(value: number | bigint): string {
+export function encodeInt64(value: number | bigint): string {
   const bytes = Buffer.alloc(8);
   bytes.writeBigInt64BE(BigInt(value));
   return bytes.toString('latin1');
 }
 
-export function parse64(text: string, at: number): bigint {
+export function decodeInt64(text: string, at: number): bigint {
   return Buffer.from(text.slice(at, at + 8), 'latin1').readBigInt64BE();
 }
 
@@ -77,12 +77,12 @@ export interface StoredLease {
 export const storedLease: MessageType<StoredLease> = new MessageType({ ID: long(1), TTL: int(2) });
 
 /** Computes the protobuf size of a key-value pair without encoding it. */
-export function sizeOf(kv: Version): { readonly length: number } {
+export function encodedSizeOf(kv: Version): { readonly length: number } {
   const { key, value, createRevision, modRevision, version, lease } = kv;
   const numbers = number(createRevision) + number(modRevision) + number(version);
   const bits = lease === 0n ? 0 : BigInt.asUintN(64, lease).toString(2).length;
-  const ofLease = bits === 0 ? 0 : 1 + Math.ceil(bits / 7);
-  return { length: text(key.length) + text(lengthOf(value)) + numbers + ofLease };
+  const leaseBytes = bits === 0 ? 0 : 1 + Math.ceil(bits / 7);
+  return { length: text(key.length) + text(lengthOf(value)) + numbers + leaseBytes };
 }
 
 /** The encoded size of a string field, including its tag. Protobuf omits empty strings and zeros. */

@@ -8,7 +8,7 @@ import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
-import type { Scratch } from './external-sort.ts';
+import type { TempFile } from './external-sort.ts';
 import {
   type AvailableSpace,
   checkFits,
@@ -16,12 +16,12 @@ import {
   spaceCheckIntervalBytes,
 } from './free-space.ts';
 
-const newName = (directory: string): string =>
+const newTempPath = (directory: string): string =>
   join(directory, `sorting-${randomBytes(8).toString('hex')}`);
 
 /** Creates an unlinked temporary file, and returns its descriptor. */
 export function openUnlinked(directory: string): number {
-  const path = newName(directory);
+  const path = newTempPath(directory);
   const file = openSync(path, 'wx+', 0o600);
   unlinkSync(path);
   return file;
@@ -31,9 +31,9 @@ const truncatedMessage = 'a temporary file is shorter than what was written to i
 
 /**
  * Creates a temporary file with blocking I/O, for a process that has nothing else to do while it waits for the disk.
- * Writes throw `InsufficientSpace` if the disk is nearly full.
+ * Writes throw `InsufficientSpaceError` if the disk is nearly full.
  */
-export function blockingScratch(directory: string): Scratch {
+export function blockingTempFile(directory: string): TempFile {
   let file = -1;
   return {
     write(bytes, offset) {
@@ -56,15 +56,15 @@ export function blockingScratch(directory: string): Scratch {
 }
 
 /** Thrown when a member cannot write a temporary file. */
-export class ScratchFault extends Error {
+export class TempFileError extends Error {
   override readonly name: string = 'TempFileError';
 }
 
 /**
- * Creates a temporary file with asynchronous I/O, for use in a running member. Writes throw `ScratchFault` if they
+ * Creates a temporary file with asynchronous I/O, for use in a running member. Writes throw `TempFileError` if they
  * fail, or would fill up the disk.
  */
-export function memberScratch(directory: string, availableSpace: AvailableSpace): Scratch {
+export function asyncTempFile(directory: string, availableSpace: AvailableSpace): TempFile {
   let file: FileHandle | null = null;
   let checkedUntil = 0;
   const write = async (bytes: Buffer, offset: number): Promise<void> => {
@@ -74,7 +74,7 @@ export function memberScratch(directory: string, availableSpace: AvailableSpace)
       checkedUntil = offset + stepBytes;
     }
     if (file === null) {
-      const path = newName(directory);
+      const path = newTempPath(directory);
       file = await open(path, 'wx+', 0o600);
       await unlink(path);
     }
@@ -85,7 +85,7 @@ export function memberScratch(directory: string, availableSpace: AvailableSpace)
   return {
     write: (bytes, offset) =>
       write(bytes, offset).catch((error: unknown) => {
-        throw new ScratchFault(
+        throw new TempFileError(
           `cannot write a temporary file in ${directory}: ${messageOf(error)}`,
           { cause: error },
         );

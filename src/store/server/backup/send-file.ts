@@ -17,7 +17,7 @@ export type SendBlob = (blob: Buffer, remainingBytes: number) => Promise<void> |
 const blobBytes = 32 * 1024;
 
 /** The number of entries to add to the page layout before yielding to other work. */
-const stepEntries = 200;
+const entriesPerStep = 200;
 
 export function* sendFile(contents: BackupContents, send: SendBlob): Steps<void> {
   const planner = new Planner();
@@ -26,11 +26,11 @@ export function* sendFile(contents: BackupContents, send: SendBlob): Steps<void>
     planner.bucket(bucket);
     yield* contents.visit(bucket, function* (key, { length }) {
       planner.entry(key, length);
-      if (++planned % stepEntries === 0) yield;
+      if (++planned % entriesPerStep === 0) yield;
     });
   }
   const writer = new BoltWriter(planner.finish());
-  const blobs = new Blobs(writer.bytes, send);
+  const blobs = new BlobSender(writer.bytes, send);
   yield* blobs.add(writer.headerPages());
   for (const bucket of bucketNames) {
     yield* blobs.add(writer.bucket(bucket));
@@ -43,7 +43,7 @@ export function* sendFile(contents: BackupContents, send: SendBlob): Steps<void>
   yield* blobs.finish();
 }
 
-class Blobs {
+class BlobSender {
   readonly #send: SendBlob;
   readonly #hash = createHash('sha256');
   readonly #blob = Buffer.alloc(blobBytes);

@@ -14,12 +14,12 @@ import { apiError } from '../../api/errors.ts';
 import { snapshotMethod, snapshotResponse } from '../../api/maintenance.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
-import { hasOwnCopy, noOwnCopy } from '../member/own-copy.ts';
+import { hasCompleteLocalState, incompleteStateMessage } from '../member/own-copy.ts';
 import { grpcErrorOf, type Methods } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
 import { maxConcurrentBackups } from './limits.ts';
 import { storageVersion } from './schema.ts';
-import { ScratchFault } from './scratch.ts';
+import { TempFileError } from './scratch.ts';
 import type { SendBlob } from './send-file.ts';
 import { type TakeBackupOptions, takeBackup } from './take-backup.ts';
 
@@ -29,7 +29,7 @@ export interface SnapshotOptions extends TakeBackupOptions {
 }
 
 /** The maximum number of backup requests that may be queued behind the running ones. */
-const maxWaiting = 8;
+const maxQueuedBackups = 8;
 
 /** How many bytes may be queued for a client. */
 const maxQueuedBytes = 256 * 1024;
@@ -38,13 +38,13 @@ const maxQueuedBytes = 256 * 1024;
 const idleTimeoutMs = { alone: 300_000, withOthers: 10_000 } as const;
 
 export function snapshotService(member: Member, options: SnapshotOptions): Methods {
-  const backups = new Backups(member, options);
+  const backups = new BackupQueue(member, options);
   const handle = (call: StreamCall) => {
-    let hasAsked = false;
+    let hasRequest = false;
     return {
       onMessage() {
-        if (hasAsked) return;
-        hasAsked = true;
+        if (hasRequest) return;
+        hasRequest = true;
         const begin = (): void => backups.add(call);
         // Without a leader, back up the local state: it may be stale, but it is the only copy available.
         if (member.replica.leader === null) begin();
@@ -56,7 +56,7 @@ export function snapshotService(member: Member, options: SnapshotOptions): Metho
   return { [snapshotMethod]: { kind: 'stream', handle } };
 }
 
-class Backups {
+class BackupQueue {
   readonly #member: Member;
   readonly #options: SnapshotOptions;
   #freeSlots: number;
@@ -75,9 +75,10 @@ class Backups {
   }
 
   add(call: StreamCall): void {
-    if (!hasOwnCopy(this.#member)) call.fail(new GrpcError(codes.failedPrecondition, noOwnCopy));
+    if (!hasCompleteLocalState(this.#member))
+      call.fail(new GrpcError(codes.failedPrecondition, incompleteStateMessage));
     else if (this.#freeSlots > 0) void this.#sendAll(call);
-    else if (this.#queue.length < maxWaiting) this.#queue.push(call);
+    else if (this.#queue.length < maxQueuedBackups) this.#queue.push(call);
     else call.fail(apiError('tooManyRequests'));
   }
 
@@ -88,7 +89,7 @@ class Backups {
         await this.#send(call);
         call.end();
       } catch (error) {
-        call.fail(error instanceof ScratchFault ? this.#reportNoSpace(error) : grpcErrorOf(error));
+        call.fail(error instanceof TempFileError ? this.#reportNoSpace(error) : grpcErrorOf(error));
       }
     }
     this.#freeSlots++;
@@ -96,20 +97,20 @@ class Backups {
 
   async #send(call: StreamCall): Promise<void> {
     const pause = sharedPauses(realLoop);
-    const pauseOrEnd = (): Promise<void> | null => {
+    const pauseOrAbort = (): Promise<void> | null => {
       if (call.isOver) throw new GrpcError(codes.cancelled, 'the client has disconnected');
       return pause();
     };
     const send: SendBlob = (blob, remainingBytes) => {
       const fields = { remainingBytes: BigInt(remainingBytes), blob: blob.toString('latin1') };
       call.send(snapshotResponse.encode({ ...fields, version: storageVersion }));
-      return call.waitingBytes > maxQueuedBytes ? this.#untilRead(call) : null;
+      return call.waitingBytes > maxQueuedBytes ? this.#waitForDrain(call) : null;
     };
-    await takeBackup(this.#member, this.#options, send, pauseOrEnd);
+    await takeBackup(this.#member, this.#options, send, pauseOrAbort);
   }
 
   /** @throws GrpcError when the client reads nothing for too long */
-  async #untilRead(call: StreamCall): Promise<void> {
+  async #waitForDrain(call: StreamCall): Promise<void> {
     const { clock, problems } = this.#options;
     let [minBytes, sinceMs] = [call.waitingBytes, clock.now()];
     while (call.waitingBytes > maxQueuedBytes && !call.isOver) {
@@ -131,7 +132,7 @@ class Backups {
     }
   }
 
-  #reportNoSpace({ message: cause }: ScratchFault): GrpcError {
+  #reportNoSpace({ message: cause }: TempFileError): GrpcError {
     const what = 'cannot take a backup';
     const remedy = 'free up space on this disk, or take the backup from another member';
     this.#options.problems.note('backup-room', { what, cause, remedy });

@@ -14,7 +14,7 @@ export interface BackupSummary {
   readonly databaseBytes: number;
 }
 
-/** @throws BoltFault or ProtobufFault when the backup is damaged */
+/** @throws BoltError or ProtobufError when the backup is damaged */
 export async function summarizeBackup(
   backup: Backup,
   onProgress: OnProgress,

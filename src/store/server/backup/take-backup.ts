@@ -8,8 +8,8 @@ import type { Member } from '../member/member.ts';
 import { BackupContents } from './contents.ts';
 import { ExternalSort } from './external-sort.ts';
 import type { AvailableSpace } from './free-space.ts';
-import { copiedBytes, sortBytesOf } from './limits.ts';
-import { memberScratch } from './scratch.ts';
+import { maxCopiedBytes, sortBytesOf } from './limits.ts';
+import { asyncTempFile } from './scratch.ts';
 import { type SendBlob, sendFile } from './send-file.ts';
 
 export interface TakeBackupOptions {
@@ -29,7 +29,7 @@ export interface BackupPosition {
  * Takes a backup of the member's current state, and passes it to `send` in chunks.
  *
  * @param pause called periodically. It may return a promise to throttle the backup, or throw to abort it
- * @throws ScratchFault if a temporary file cannot be written, or any error from a disk read, `send` or `pause`
+ * @throws TempFileError if a temporary file cannot be written, or any error from a disk read, `send` or `pause`
  */
 export async function takeBackup(
   member: Member,
@@ -49,13 +49,13 @@ export async function takeBackup(
     appliedIndex,
     term,
     createSort: () =>
-      new ExternalSort(memberScratch(directory, availableSpace), sortBytesOf(budgetBytes)),
+      new ExternalSort(asyncTempFile(directory, availableSpace), sortBytesOf(budgetBytes)),
   });
   try {
     // Copying small values into the sort's temporary file is only an optimization. Skip it when disk space is low,
     // because the backup itself may be written to the same disk.
     const hasSpace = (await availableSpace(directory).catch(() => 0)) > 4 * size.bytes;
-    await stepByStep(contents.sort(hasSpace ? copiedBytes : 0), pause);
+    await stepByStep(contents.sort(hasSpace ? maxCopiedBytes : 0), pause);
     await stepByStep(sendFile(contents, send), pause);
     return { revision, appliedIndex };
   } finally {

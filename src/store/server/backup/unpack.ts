@@ -5,8 +5,8 @@ import { PassThrough, type Readable, type Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import { createGunzip, createInflateRaw } from 'node:zlib';
-import { DataFault } from '../directory/data-fault.ts';
-import { BadBackup } from './bad-backup.ts';
+import { DataError } from '../directory/data-fault.ts';
+import { InvalidBackupError } from './bad-backup.ts';
 import { checkFreeSpace } from './free-space.ts';
 import type { OnProgress } from './restoring.ts';
 import { openUnlinked } from './scratch.ts';
@@ -29,7 +29,7 @@ const unsupportedFormats = [
  *
  * @param path `-` for the standard input
  * @param directory for temporary files
- * @throws DataFault, or the file system's error
+ * @throws DataError, or the file system's error
  */
 export async function openUnpacked(
   path: string,
@@ -37,9 +37,13 @@ export async function openUnpacked(
   onProgress: OnProgress,
 ): Promise<number> {
   if (path === '-' && isatty(0))
-    throw new DataFault('cannot read the backup from "-": standard input is a terminal');
+    throw new DataError('cannot read the backup from "-": standard input is a terminal');
   // Pipes `input` through `decoder` into a temporary file, and closes the file that `input` reads.
-  const copyOf = async (step: string, input: Readable, decoder: Transform): Promise<number> => {
+  const spoolToTempFile = async (
+    step: string,
+    input: Readable,
+    decoder: Transform,
+  ): Promise<number> => {
     const copy = openUnlinked(directory);
     try {
       await pipeline(input, decoder, async (parts: AsyncIterable<Buffer>) => {
@@ -54,26 +58,29 @@ export async function openUnpacked(
       closeSync(copy);
       const { code = '', message } = error as NodeJS.ErrnoException;
       if (!code.startsWith('Z_')) throw error;
-      throw new BadBackup(`${path} is damaged or truncated: ${message}`, 'Use another backup');
+      throw new InvalidBackupError(
+        `${path} is damaged or truncated: ${message}`,
+        'Use another backup',
+      );
     }
   };
   let file: number;
   if (path !== '-' && statSync(path).isFile()) file = openSync(path, 'r');
   else {
     const input = path === '-' ? process.stdin : createReadStream(path);
-    file = await copyOf('receiving the backup', input, new PassThrough());
+    file = await spoolToTempFile('receiving the backup', input, new PassThrough());
   }
   const compression = compressionOf(headOf(file));
   if (compression !== null) {
     const input = createReadStream('', { fd: file, start: compression.start });
-    file = await copyOf('unpacking the backup', input, compression.decoder);
+    file = await spoolToTempFile('unpacking the backup', input, compression.decoder);
   }
   const head = headOf(file).toString('hex');
   const [format, , , command] =
     unsupportedFormats.find(([, at, magic]) => head.startsWith(magic, 2 * at)) ?? [];
   if (format === undefined) return file;
   closeSync(file);
-  throw new BadBackup(
+  throw new InvalidBackupError(
     `${path} is packed with ${format}`,
     `Unpack it first, or pass - as the backup and pipe it in: ${command}`,
   );

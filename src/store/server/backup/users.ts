@@ -7,7 +7,7 @@ import type { BoltReader, Entry } from '../../bolt/index.ts';
 import { type AccessState, root } from '../../mvcc/access.ts';
 import { toMessage, toPermission } from '../machine/access-changes.ts';
 import { isBcrypt } from '../passwords/bcrypt.ts';
-import { number64, parse64 } from './schema.ts';
+import { decodeInt64, encodeInt64 } from './schema.ts';
 
 interface UserOptions {
   readonly noPassword: boolean;
@@ -48,31 +48,31 @@ const keys = {
    * reads, changes or deletes this key, so it can become stale. To detect that, since 0.4.0 the flag byte is followed
    * by the keyspace revision and the auth revision.
    */
-  isEnabledHere: 'authEnabledInRaftwright',
+  isEnabledInStore: 'authEnabledInRaftwright',
 } as const;
 
-const byteText = (name: string): string => Buffer.from(name).toString('latin1');
+const toByteString = (name: string): string => Buffer.from(name).toString('latin1');
 
 /** The entries of the buckets `auth`, `authRoles` and `authUsers`, not sorted. */
 export function userEntries(
   { isEnabled, revision, users, roles }: AccessState,
   keysRevision: number,
 ): { readonly [bucket: string]: readonly Entry[] } {
-  const mark = (isEnabled ? '\x01' : '\0') + number64(keysRevision) + number64(revision);
+  const marker = (isEnabled ? '\x01' : '\0') + encodeInt64(keysRevision) + encodeInt64(revision);
   const canLogIn = users.every(({ password }) => password === '' || isBcrypt(password));
   return {
     auth: [
       { key: keys.isEnabled, value: Buffer.of(isEnabled && canLogIn ? 1 : 0) },
-      { key: keys.isEnabledHere, value: Buffer.from(mark, 'latin1') },
-      { key: keys.revision, value: Buffer.from(number64(revision), 'latin1') },
+      { key: keys.isEnabledInStore, value: Buffer.from(marker, 'latin1') },
+      { key: keys.revision, value: Buffer.from(encodeInt64(revision), 'latin1') },
     ],
     authRoles: roles.map(({ name, permissions }) => {
       const keyPermission = permissions.map(toMessage);
-      return { key: byteText(name), value: storedRole.encode({ name, keyPermission }) };
+      return { key: toByteString(name), value: storedRole.encode({ name, keyPermission }) };
     }),
     authUsers: users.map((user) => {
       const options = { noPassword: user.password === '' };
-      return { key: byteText(user.name), value: storedUser.encode({ options, ...user }) };
+      return { key: toByteString(user.name), value: storedUser.encode({ options, ...user }) };
     }),
   };
 }
@@ -106,12 +106,12 @@ export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
   const roles = Array.from(reader.entries('authRoles'), ([, value]) => storedRole.decode(value));
   const numberAt = (key: string, at: number): number | undefined => {
     const text = auth.get(key)?.toString('latin1') ?? '';
-    return text.length < at + 8 ? undefined : Number(parse64(text, at));
+    return text.length < at + 8 ? undefined : Number(decodeInt64(text, at));
   };
   const isOn = (key: string): boolean => auth.get(key)?.[0] === 1;
   const revision = numberAt(keys.revision, 0) ?? 1;
   const accessOf = (isEtcdView: boolean): AccessState => ({
-    isEnabled: isOn(keys.isEnabled) || (!isEtcdView && isOn(keys.isEnabledHere)),
+    isEnabled: isOn(keys.isEnabled) || (!isEtcdView && isOn(keys.isEnabledInStore)),
     revision,
     users: users.map(({ name, password, roles: granted, options }) => {
       // In etcd, a user whose password is merely empty can be given a new one. Substitute a hash that matches nothing,
@@ -128,10 +128,10 @@ export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
   const hasRoot = users.some((user) => user.name === root && user.roles.includes(root));
   return {
     inEtcd: accessOf(true),
-    inStore: accessOf(!auth.has(keys.isEnabledHere)),
+    inStore: accessOf(!auth.has(keys.isEnabledInStore)),
     isUnchangedSinceBackup: (keysRevision) =>
-      (hasRoot || !isOn(keys.isEnabledHere)) &&
-      keysRevision <= (numberAt(keys.isEnabledHere, 1) ?? keysRevision) &&
-      revision === (numberAt(keys.isEnabledHere, 9) ?? revision),
+      (hasRoot || !isOn(keys.isEnabledInStore)) &&
+      keysRevision <= (numberAt(keys.isEnabledInStore, 1) ?? keysRevision) &&
+      revision === (numberAt(keys.isEnabledInStore, 9) ?? revision),
   };
 }

@@ -8,7 +8,7 @@
  */
 
 import type { Clock, MachineLoad, Outcome } from '../../../replica/index.ts';
-import type { Queued } from '../../../replica/overload/deadline-queue.ts';
+import type { QueuedRequest } from '../../../replica/overload/deadline-queue.ts';
 import { requestOverheadBytes } from '../../../replica/overload/in-flight-limit.ts';
 import { type Lane, Lanes } from '../../../replica/overload/lanes.ts';
 import { sizeClassOf } from '../../../replica/send-queues.ts';
@@ -35,20 +35,20 @@ export interface WriteBatchesOptions {
 }
 
 /** The time limits for a write: see `Replica.submit`. */
-export interface Wait {
+export interface WriteTimeouts {
   readonly timeoutMs: number;
   readonly limitMs: number;
 }
 
 /** The client call that a write came from: see `RequestContext`. Internal writes have no `account` or `sender`. */
-interface Origin {
+interface WriteOrigin {
   readonly account?: object;
   readonly sender?: object | undefined;
   readonly elapsedMs?: number;
   readonly isOver?: boolean;
 }
 
-interface Write extends Queued {
+interface Write extends QueuedRequest {
   readonly command: Uint8Array;
   readonly done: (outcome: Outcome<Uint8Array>) => void;
 }
@@ -61,7 +61,7 @@ export class WriteBatches {
    * batches.
    */
   readonly #busy = new Set<Lane<Write>>();
-  #isFlushDue = false;
+  #isFlushScheduled = false;
 
   constructor(options: WriteBatchesOptions) {
     const { thresholds } = options;
@@ -77,7 +77,12 @@ export class WriteBatches {
   }
 
   /** Queues a write. Calls `done` once, with the write's result and its batch's log index. `done` must not throw. */
-  add(command: Uint8Array, { timeoutMs, limitMs }: Wait, call: Origin, done: Write['done']): void {
+  add(
+    command: Uint8Array,
+    { timeoutMs, limitMs }: WriteTimeouts,
+    call: WriteOrigin,
+    done: Write['done'],
+  ): void {
     const nowMs = this.#options.clock.now();
     const write: Write = {
       client: call.account ?? call.sender ?? null,
@@ -92,7 +97,7 @@ export class WriteBatches {
     };
     const lane = this.#laneOf(write);
     lane.queue.add(write);
-    this.#flushSoon(lane);
+    this.#scheduleFlush(lane);
   }
 
   /**
@@ -105,11 +110,11 @@ export class WriteBatches {
     return fits ? small : this.#lanes.at(sizeClassOf(cost));
   }
 
-  #flushSoon(changed: Lane<Write>): void {
-    if (this.#isFlushDue || !this.#maySend(changed)) return;
-    this.#isFlushDue = true;
+  #scheduleFlush(changed: Lane<Write>): void {
+    if (this.#isFlushScheduled || !this.#maySend(changed)) return;
+    this.#isFlushScheduled = true;
     this.#options.clock.defer(() => {
-      this.#isFlushDue = false;
+      this.#isFlushScheduled = false;
       for (const lane of this.#lanes.all) while (this.#maySend(lane)) void this.#sendBatch(lane);
     });
   }
@@ -144,8 +149,8 @@ export class WriteBatches {
     const outcome = await this.#submit(writes, bytes);
     end(outcome);
     if (!isFull) this.#busy.delete(lane);
-    answer(writes, outcome);
-    this.#flushSoon(lane);
+    completeWrites(writes, outcome);
+    this.#scheduleFlush(lane);
   }
 
   #submit(writes: readonly Write[], bytes: number): Promise<Outcome<Uint8Array>> {
@@ -164,7 +169,7 @@ export class WriteBatches {
 }
 
 /** Splits a batch's outcome into per-write results, and passes each result to its write's callback. */
-function answer(writes: readonly Write[], outcome: Outcome<Uint8Array>): void {
+function completeWrites(writes: readonly Write[], outcome: Outcome<Uint8Array>): void {
   if (outcome.kind !== 'done') {
     for (const write of writes) write.done(outcome);
     return;

@@ -29,20 +29,20 @@ export function browseService(member: Member, clock: Clock): Methods {
   const scanner = new UsageScanner({ clock, view, header: (revision) => member.header(revision) });
   const readable = (call: UnaryCall): readonly KeyRange[] =>
     member.rightsOf(call)?.readable() ?? [everything];
-  let lists = 0;
-  const answer = (call: UnaryCall, list: (state: RangeState) => Promise<Uint8Array>): void => {
-    if (lists >= maxListings) throw apiError('tooManyRequests');
+  let activeListings = 0;
+  const respond = (call: UnaryCall, list: (state: RangeState) => Promise<Uint8Array>): void => {
+    if (activeListings >= maxListings) throw apiError('tooManyRequests');
     const state = view();
-    lists++;
+    activeListings++;
     releasing(state, list)
       .then((body) => call.reply(member.header(state.revision), body))
       .catch((error: unknown) => call.fail(grpcErrorOf(error)))
-      .finally(() => lists--);
+      .finally(() => activeListings--);
   };
   return {
     [listMethod]: unary((bytes, call) => {
       const request = listRequest.decode(bytes);
-      answer(call, async (state) =>
+      respond(call, async (state) =>
         listResponse.encode(await listKeys(state, readable(call), request)),
       );
     }),
@@ -50,10 +50,10 @@ export function browseService(member: Member, clock: Clock): Methods {
       const { key } = historyRequest.decode(bytes);
       checkKey({ key });
       member.rightsOf(call)?.read({ key, rangeEnd: '' });
-      answer(call, async (state) => historyResponse.encode(await listVersions(state, key)));
+      respond(call, async (state) => historyResponse.encode(await listVersions(state, key)));
     }),
     [spaceMethod]: streaming((bytes, call) =>
-      scanner.answer(call, readable(call), spaceRequest.decode(bytes).fresh),
+      scanner.serve(call, readable(call), spaceRequest.decode(bytes).fresh),
     ),
   };
 }

@@ -15,12 +15,12 @@ import type { KeyValue } from '../../mvcc/requests.ts';
 import { findPair } from '../../mvcc/values.ts';
 import { lengthOf, oldRange } from '../../mvcc/versions.ts';
 import { sharedPauses } from '../pauses.ts';
-import { copyOf, PairCursor } from './pair-cursor.ts';
+import { copyString, PairCursor } from './pair-cursor.ts';
 
 /**
  * The limits for one page of a key listing: the number of rows, the bytes of key names, and the bytes of values read.
  */
-const page = { rows: 100, nameBytes: 256 * 1024, valueBytes: 32 * 1024 * 1024 };
+const pageLimits = { rows: 100, nameBytes: 256 * 1024, valueBytes: 32 * 1024 * 1024 };
 
 const maxVersions = 50;
 
@@ -40,12 +40,12 @@ export async function listKeys(
   const pause = sharedPauses(realLoop);
   const rows: ListRow[] = [];
   let [nameBytes, valueBytes] = [0, 0];
-  let rest = within(readable, { from: from > prefix ? from : prefix, to: afterPrefix(prefix) });
+  let rest = intersect(readable, { from: from > prefix ? from : prefix, to: afterPrefix(prefix) });
   for (let range = rest.shift(); range !== undefined; range = rest.shift()) {
     const cursor = new PairCursor(live, range, pause);
     for (let kv = await cursor.next(); kv !== undefined; kv = await cursor.next()) {
-      const isFull = nameBytes >= page.nameBytes || valueBytes >= page.valueBytes;
-      if (isFull || rows.length === page.rows) return { rows, next: kv.key };
+      const isFull = nameBytes >= pageLimits.nameBytes || valueBytes >= pageLimits.valueBytes;
+      if (isFull || rows.length === pageLimits.rows) return { rows, next: kv.key };
       valueBytes += lengthOf(kv.value);
       // A key's leading slash is not treated as a folder separator.
       const folder = kv.key.slice(0, kv.key.indexOf('/', prefix.length || 1) + 1);
@@ -60,10 +60,10 @@ export async function listKeys(
       }
       const end = afterPrefix(folder) ?? '';
       let keys = 0;
-      for (const part of within(readable, { from: folder, to: end }))
+      for (const part of intersect(readable, { from: folder, to: end }))
         keys += await live.count(part);
-      rows.push({ name: copyOf(folder), newest: undefined, keys });
-      rest = within([range, ...rest], { from: end, to: null });
+      rows.push({ name: copyString(folder), newest: undefined, keys });
+      rest = intersect([range, ...rest], { from: end, to: null });
       break;
     }
   }
@@ -71,7 +71,7 @@ export async function listKeys(
 }
 
 /** Intersects each of `ranges` with `outer`, and drops the empty results. */
-function within(ranges: readonly KeyRange[], outer: KeyRange): KeyRange[] {
+function intersect(ranges: readonly KeyRange[], outer: KeyRange): KeyRange[] {
   return ranges
     .map(({ from, to }) => ({
       from: from > outer.from ? from : outer.from,
@@ -85,10 +85,10 @@ export async function listVersions(
   key: string,
 ): Promise<Omit<HistoryResponse, 'header'>> {
   const range = oneKey(key);
-  const earlier = new PairCursor(old, oldRange(range), sharedPauses(realLoop), true);
+  const oldVersions = new PairCursor(old, oldRange(range), sharedPauses(realLoop), true);
   const versions: Excerpt[] = [];
-  let kv = (await live.read(range, 1))[0]?.[1] ?? (await earlier.next());
-  for (; kv !== undefined; kv = await earlier.next()) {
+  let kv = (await live.read(range, 1))[0]?.[1] ?? (await oldVersions.next());
+  for (; kv !== undefined; kv = await oldVersions.next()) {
     // Stop at the compacted revision, because older versions stay in `old` until they are garbage-collected.
     const isOldest = kv.modRevision <= compactRevision;
     if (isOldest && kv.version === 0) break;
@@ -100,6 +100,6 @@ export async function listVersions(
 }
 
 function excerptOf({ value, version, modRevision, lease }: KeyValue, bytes: number): Excerpt {
-  const valueStart = copyOf(value.slice(0, bytes));
+  const valueStart = copyString(value.slice(0, bytes));
   return { valueStart, valueBytes: value.length, version, modRevision, lease };
 }

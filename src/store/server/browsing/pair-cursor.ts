@@ -11,7 +11,7 @@ export class PairCursor {
   readonly #view: View<Version>;
   readonly #pause: () => Promise<void> | null;
   readonly #isReverse: boolean;
-  #rest: KeyRange | null;
+  #remainingRange: KeyRange | null;
   #entries: Entries<Version> = [];
   #at = 0;
   #limit = 1;
@@ -24,7 +24,7 @@ export class PairCursor {
     isReverse = false,
   ) {
     this.#view = view;
-    this.#rest = range;
+    this.#remainingRange = range;
     this.#pause = pause;
     this.#isReverse = isReverse;
   }
@@ -32,7 +32,9 @@ export class PairCursor {
   /** Returns the next key version, or undefined at the end. Returns a promise only if a new batch must be read. */
   next(): Version | undefined | Promise<Version | undefined> {
     const entry = this.#entries[this.#at++];
-    return entry === undefined && this.#rest !== null ? this.#read(this.#rest) : entry?.[1];
+    return entry === undefined && this.#remainingRange !== null
+      ? this.#read(this.#remainingRange)
+      : entry?.[1];
   }
 
   async #read(range: KeyRange): Promise<Version | undefined> {
@@ -45,7 +47,7 @@ export class PairCursor {
     );
     const rest = restOf(range, entries, this.#limit);
     const last = entries.at(-1)?.[0] ?? '';
-    this.#rest = rest !== null && this.#isReverse ? { from: range.from, to: last } : rest;
+    this.#remainingRange = rest !== null && this.#isReverse ? { from: range.from, to: last } : rest;
     this.#limit = Math.min(maxPairs, 2 * this.#limit);
     this.#entries = entries;
     this.#at = 1;
@@ -54,4 +56,5 @@ export class PairCursor {
 }
 
 /** Copies a substring, because a V8 string slice would keep the whole original key or value in memory. */
-export const copyOf = (slice: string): string => Buffer.from(slice, 'latin1').toString('latin1');
+export const copyString = (slice: string): string =>
+  Buffer.from(slice, 'latin1').toString('latin1');

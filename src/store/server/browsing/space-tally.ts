@@ -6,18 +6,18 @@
  */
 
 import type { Usage } from '../../api/browsing.ts';
-import { copyOf } from './pair-cursor.ts';
+import { copyString } from './pair-cursor.ts';
 
 /** The maximum number of prefixes and keys in a result. */
 const maxNames = 25;
 
 /** Keys are truncated to this length, so longer keys that only differ after it are reported as one prefix. */
-const nameBytes = 512;
+const maxNameBytes = 512;
 
 /**
  * A key or prefix that uses less than this fraction of the space is omitted, unless it is a prefix that ends in `/`.
  */
-const minShare = 0.01;
+const minFraction = 0.01;
 
 /** The running totals for one prefix: the first `length` bytes of the most recently added key. */
 interface Group {
@@ -41,10 +41,10 @@ export class SpaceTally {
   bytes = 0;
 
   /** Counts a version of a key. Keys must be added in sorted order. */
-  add(wholeKey: string, bytes: number, isHistory: boolean): void {
-    const key = wholeKey.slice(0, nameBytes);
+  add(fullKey: string, bytes: number, isHistory: boolean): void {
+    const key = fullKey.slice(0, maxNameBytes);
     if (key !== this.#last) {
-      this.#closeTo(commonLength(key, this.#last ?? ''));
+      this.#closeTo(commonPrefixLength(key, this.#last ?? ''));
       this.#last = key;
       this.#outer.push(this.#inner);
       this.#inner = emptyGroup(key.length + 1);
@@ -81,15 +81,15 @@ export class SpaceTally {
 
   #consider({ length, keys, bytes, historyBytes }: Group, outerLength: number): void {
     const key = this.#last ?? '';
-    const isKey = length > key.length && key.length < nameBytes;
-    const name = isKey ? key : nameOf(key.slice(0, length), outerLength);
+    const isKey = length > key.length && key.length < maxNameBytes;
+    const name = isKey ? key : displayPrefixOf(key.slice(0, length), outerLength);
     if (name === null || !this.#isLarge({ name, isKey, bytes })) return;
-    this.#largest.push({ name: copyOf(name), isKey, keys, bytes, historyBytes });
+    this.#largest.push({ name: copyString(name), isKey, keys, bytes, historyBytes });
     if (this.#largest.length >= 2 * maxNames) this.#prune();
   }
 
   #isLarge({ name, isKey, bytes }: Pick<Usage, 'name' | 'isKey' | 'bytes'>): boolean {
-    return bytes >= minShare * this.bytes || (!isKey && name.endsWith('/'));
+    return bytes >= minFraction * this.bytes || (!isKey && name.endsWith('/'));
   }
 
   #prune(): void {
@@ -98,7 +98,7 @@ export class SpaceTally {
   }
 }
 
-function commonLength(a: string, b: string): number {
+function commonPrefixLength(a: string, b: string): number {
   let length = 0;
   while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length)) length++;
   return length;
@@ -109,12 +109,12 @@ function commonLength(a: string, b: string): number {
  * the same keys, so this picks the most readable: one that ends at a slash, at another separator, or before a number.
  * Returns null if `common` adds only digits or a single character to the parent prefix.
  */
-function nameOf(common: string, outerLength: number): string | null {
-  const own = common.slice(outerLength);
+function displayPrefixOf(common: string, outerLength: number): string | null {
+  const suffix = common.slice(outerLength);
   const end =
-    own.lastIndexOf('/') + 1 ||
-    own.search(/[:._|#-][^:._|#-]*$/) + 1 ||
-    (own.length > 1 ? own.replace(/\d+$/, '').length : 0);
+    suffix.lastIndexOf('/') + 1 ||
+    suffix.search(/[:._|#-][^:._|#-]*$/) + 1 ||
+    (suffix.length > 1 ? suffix.replace(/\d+$/, '').length : 0);
   const name = common.slice(0, outerLength + end);
   return end === 0 || name === '/' ? null : name;
 }

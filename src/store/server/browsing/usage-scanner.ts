@@ -21,10 +21,10 @@ import { SpaceTally } from './space-tally.ts';
 const pace: Pace = { workMs: 2, restMs: 2 };
 
 /** The interval between progress messages. */
-const progressMs = 500;
+const progressIntervalMs = 500;
 
 /** A result is cached for this multiple of the scan's duration. */
-const reuseFactor = 10;
+const cacheTtlFactor = 10;
 
 /** The maximum numbers of waiting calls and of cached results. */
 const limits = { calls: 100, results: 16 };
@@ -38,7 +38,7 @@ export interface UsageScannerOptions {
 
 type SpaceCall = Pick<StreamCall, 'isOver' | 'waitingBytes' | 'send' | 'end' | 'fail'>;
 
-interface Waiting {
+interface PendingRequest {
   readonly call: SpaceCall;
   readonly ranges: readonly KeyRange[];
   /** The serialized `ranges`. Requests with the same ID share a scan. */
@@ -48,7 +48,7 @@ interface Waiting {
 export class UsageScanner {
   readonly #options: UsageScannerOptions;
   /** The requests that are waiting for a scan, oldest first. */
-  #waiting: Waiting[] = [];
+  #waiting: PendingRequest[] = [];
   #isRunning = false;
   readonly #results = new Map<string, readonly Uint8Array[]>();
 
@@ -62,28 +62,28 @@ export class UsageScanner {
    * @param ranges sorted, without overlap
    * @throws GrpcError when too many calls wait
    */
-  answer(call: SpaceCall, ranges: readonly KeyRange[], isFresh: boolean): void {
+  serve(call: SpaceCall, ranges: readonly KeyRange[], skipCache: boolean): void {
     const id = JSON.stringify(ranges);
-    const known = isFresh ? undefined : this.#results.get(id);
-    if (known !== undefined) return finish(call, known);
-    if (this.#open().length >= limits.calls) throw apiError('tooManyRequests');
+    const cached = skipCache ? undefined : this.#results.get(id);
+    if (cached !== undefined) return finish(call, cached);
+    if (this.#activeRequests().length >= limits.calls) throw apiError('tooManyRequests');
     this.#waiting.push({ call, ranges, id });
     if (!this.#isRunning) void this.#run();
   }
 
   /** Removes finished and cancelled requests from the queue, and returns the rest. */
-  #open(): readonly Waiting[] {
+  #activeRequests(): readonly PendingRequest[] {
     this.#waiting = this.#waiting.filter(({ call }) => !call.isOver);
     return this.#waiting;
   }
 
-  #callsFor(wanted: string): SpaceCall[] {
-    return this.#open().flatMap(({ id, call }) => (id === wanted ? [call] : []));
+  #callsFor(scanId: string): SpaceCall[] {
+    return this.#activeRequests().flatMap(({ id, call }) => (id === scanId ? [call] : []));
   }
 
   async #run(): Promise<void> {
     this.#isRunning = true;
-    for (let [next] = this.#open(); next !== undefined; [next] = this.#open()) {
+    for (let [next] = this.#activeRequests(); next !== undefined; [next] = this.#activeRequests()) {
       try {
         await this.#measure(next);
       } catch (error) {
@@ -93,37 +93,37 @@ export class UsageScanner {
     this.#isRunning = false;
   }
 
-  async #measure({ id, ranges }: Waiting): Promise<void> {
+  async #measure({ id, ranges }: PendingRequest): Promise<void> {
     const { clock, view, header } = this.#options;
     const state = view();
     const tally = new SpaceTally();
     const startMs = clock.now();
     let reportedMs = startMs;
-    const rest = pauses(realLoop, () => pace);
+    const throttle = pauses(realLoop, () => pace);
     const pause = (): Promise<void> | null => {
-      if (clock.now() - reportedMs < progressMs) return rest();
+      if (clock.now() - reportedMs < progressIntervalMs) return throttle();
       reportedMs = clock.now();
       const calls = this.#callsFor(id);
       if (calls.length === 0)
         throw new Error('all clients of the space usage scan have disconnected');
       const progress = [header(state.revision), spaceResponse.encode({ readBytes: tally.bytes })];
       for (const call of calls) if (call.waitingBytes === 0) call.send(...progress);
-      return rest();
+      return throttle();
     };
     await releasing(state, async () => {
       for (const range of ranges) await tallyRange(state, range, tally, pause);
     });
     const result = [header(state.revision), spaceResponse.encode(tally.result())];
-    this.#keep(id, result, reuseFactor * (clock.now() - startMs));
+    this.#cacheResult(id, result, cacheTtlFactor * (clock.now() - startMs));
     for (const call of this.#callsFor(id)) finish(call, result);
   }
 
-  #keep(id: string, result: readonly Uint8Array[], forMs: number): void {
+  #cacheResult(id: string, result: readonly Uint8Array[], ttlMs: number): void {
     // Do not cache the result of a quick scan.
     this.#results.delete(id);
-    if (forMs < reuseFactor * progressMs || this.#results.size >= limits.results) return;
+    if (ttlMs < cacheTtlFactor * progressIntervalMs || this.#results.size >= limits.results) return;
     this.#results.set(id, result);
-    this.#options.clock.after(forMs, () => {
+    this.#options.clock.after(ttlMs, () => {
       if (this.#results.get(id) === result) this.#results.delete(id);
     });
   }

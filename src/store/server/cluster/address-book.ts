@@ -14,13 +14,13 @@ import { remedyFor } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
 import type { MachineReader } from '../machine/readers.ts';
-import { type Bootstrap, type Published, saveBootstrap } from './bootstrap.ts';
+import { type Bootstrap, type PublishedDetails, saveBootstrap } from './bootstrap.ts';
 import type { Introduction } from './introduction.ts';
 
 /** How often a removed member checks whether the cluster still needs it, in milliseconds. */
 const pollMs = 100;
 
-const isIn = ({ membership }: RaftStatus, node: string): boolean => {
+const isInMembership = ({ membership }: RaftStatus, node: string): boolean => {
   const { voters, outgoing, learners } = membership;
   return ([...voters, ...outgoing, ...learners] as string[]).includes(node);
 };
@@ -55,8 +55,9 @@ export function peerUrlsOf(bootstrap: Bootstrap, flags: MemberFlags): Map<string
   const configured = [...[...flags.initialCluster.values()].flat(), ...flags.listenPeerUrls];
   return new Map(
     Object.entries(bootstrap.addresses).map(([node, host]) => {
-      const model = configured.find((url) => hostOf(url) === host) ?? configured.at(-1) ?? '';
-      const url = urlOf(host, bootstrap.isSecure?.[node] ?? isSecure(model));
+      const referenceUrl =
+        configured.find((url) => hostOf(url) === host) ?? configured.at(-1) ?? '';
+      const url = urlOf(host, bootstrap.isSecure?.[node] ?? isSecure(referenceUrl));
       return [node, effectiveUrl(url, flags, bootstrap.level ?? 0)];
     }),
   );
@@ -74,9 +75,9 @@ export interface AddressBookOptions {
   readonly hasCaughtUp: () => boolean;
   readonly clock: Clock;
   /** The id of the cluster; null before it has one. */
-  readonly identity: () => string | null;
+  readonly clusterId: () => string | null;
   /** Stops this member after its removal from the cluster. */
-  readonly end: () => void;
+  readonly stop: () => void;
 }
 
 export class AddressBook {
@@ -84,7 +85,7 @@ export class AddressBook {
   /** The URL of each member. */
   readonly #addresses: Map<string, string>;
   #level: number;
-  #published: Published | undefined;
+  #published: PublishedDetails | undefined;
   #isLeaving = false;
   #isRefused = false;
   #hasLeft = false;
@@ -113,11 +114,11 @@ export class AddressBook {
     return new Map([...this.#addresses].filter(([node]) => node !== this.#options.bootstrap.node));
   }
 
-  get published(): Published | undefined {
+  get published(): PublishedDetails | undefined {
     return this.#published;
   }
 
-  notePublished(published: Published): void {
+  recordPublished(published: PublishedDetails): void {
     const { bootstrap, flags } = this.#options;
     const [url] = published.peerURLs;
     if (url !== undefined)
@@ -135,11 +136,11 @@ export class AddressBook {
    * Writes members.json. The data directory must exist. If the file exists already, a full disk does not fail the
    * start.
    */
-  begin(): void {
+  start(): void {
     const { flags, files } = this.#options;
     if (files.read(join(flags.dataDir, membersFile)) === null) this.#write();
     else this.#save();
-    this.changed();
+    this.syncFromRoster();
   }
 
   /**
@@ -160,15 +161,15 @@ export class AddressBook {
 
   #write(): void {
     const { bootstrap, flags, files } = this.#options;
-    const each = <Part>(partOf: (url: string) => Part) =>
+    const mapUrls = <Part>(partOf: (url: string) => Part) =>
       Object.fromEntries([...this.#addresses].map(([node, url]) => [node, partOf(url)]));
     saveBootstrap(
       flags.dataDir,
       {
         ...bootstrap,
         isRemoved: this.#hasLeft,
-        addresses: each(hostOf),
-        isSecure: each(isSecure),
+        addresses: mapUrls(hostOf),
+        isSecure: mapUrls(isSecure),
         level: this.#level,
         published: this.#published,
       },
@@ -177,17 +178,17 @@ export class AddressBook {
   }
 
   /** Updates the addresses and the feature level from the roster (the replicated member list). */
-  changed(): void {
+  syncFromRoster(): void {
     const { bootstrap, machine, log, hasCaughtUp } = this.#options;
     const { roster } = machine;
-    let isNew = false;
+    let hasChanged = false;
     for (const { node, peerURLs } of roster.members) {
-      if (this.#updateAddress(node, peerURLs)) isNew = true;
+      if (this.#updateAddress(node, peerURLs)) hasChanged = true;
     }
     // A restart replays old address changes from the log. members.json already has the final addresses, so it is not
     // rewritten until the replay is complete.
-    if (isNew && hasCaughtUp()) this.#save();
-    else if (isNew) this.#isSaved = false;
+    if (hasChanged && hasCaughtUp()) this.#save();
+    else if (hasChanged) this.#isSaved = false;
     if (roster.level > this.#level) {
       const [from, to] = [clusterVersion(this.#level), clusterVersion(roster.level)];
       log('info', 'updated cluster version', { from, to });
@@ -216,15 +217,15 @@ export class AddressBook {
    *
    * A member that is waiting for admission also updates known addresses, which may have come from a lagging peer.
    */
-  learn({ members, isNewest, identity }: Introduction): void {
+  learnMembers({ members, isNewest, identity }: Introduction): void {
     const { removed } = this.#options.machine.roster;
-    const isAuthoritative = isNewest && Boolean(identity) && this.#options.identity() === null;
-    let isNew = false;
+    const isAuthoritative = isNewest && Boolean(identity) && this.#options.clusterId() === null;
+    let hasChanged = false;
     for (const { node, peerURLs } of members) {
-      const isWanted = !removed.has(node) && (isAuthoritative || !this.#addresses.has(node));
-      if (isWanted && this.#updateAddress(node, peerURLs)) isNew = true;
+      const shouldUpdate = !removed.has(node) && (isAuthoritative || !this.#addresses.has(node));
+      if (shouldUpdate && this.#updateAddress(node, peerURLs)) hasChanged = true;
     }
-    if (isNew) this.#save();
+    if (hasChanged) this.#save();
   }
 
   /**
@@ -233,10 +234,10 @@ export class AddressBook {
    * @throws Error when the node was removed, and is no longer needed
    */
   admit(node: string): boolean {
-    const { status, identity } = this.#options;
-    const now = status();
-    if (now !== null && this.#isRemovalCommitted(node, now))
-      throw new Error(removed(node, identity()));
+    const { status, clusterId } = this.#options;
+    const raftStatus = status();
+    if (raftStatus !== null && this.#isRemovalCommitted(node, raftStatus))
+      throw new Error(removed(node, clusterId()));
     return this.#addresses.has(node);
   }
 
@@ -245,12 +246,12 @@ export class AddressBook {
    * member yet gives a different reason.
    */
   isRemoval(reason: string): boolean {
-    const { bootstrap, identity } = this.#options;
-    return `${reason} `.startsWith(`${removed(bootstrap.node, identity())} `);
+    const { bootstrap, clusterId } = this.#options;
+    return `${reason} `.startsWith(`${removed(bootstrap.node, clusterId())} `);
   }
 
   /** Called when a rejected connection reveals that this member was removed while it was offline. */
-  noteRemoval(): void {
+  recordRemoval(): void {
     this.#isRefused = true;
     this.#leave();
   }
@@ -259,7 +260,7 @@ export class AddressBook {
   #leave(): void {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
-    const { clock, log, end, status } = this.#options;
+    const { clock, log, stop, status } = this.#options;
     log('warn', 'this member was removed from the cluster');
     const cancel = clock.every(pollMs, () => {
       // The member may still be starting.
@@ -268,49 +269,57 @@ export class AddressBook {
       this.#hasLeft = true;
       this.#save();
       log('error', 'stopping, because this member was removed from the cluster');
-      end();
+      stop();
     });
   }
 
   #isOutsideMembership(): boolean {
     const { status, bootstrap } = this.#options;
-    const now = status();
-    if (now === null || now.leader === bootstrap.node || isIn(now, bootstrap.node)) {
+    const raftStatus = status();
+    if (
+      raftStatus === null ||
+      raftStatus.leader === bootstrap.node ||
+      isInMembership(raftStatus, bootstrap.node)
+    ) {
       this.#removalSeenAtIndex = null;
       return false;
     }
-    this.#removalSeenAtIndex ??= now.lastIndex;
-    return now.commitIndex >= this.#removalSeenAtIndex;
+    this.#removalSeenAtIndex ??= raftStatus.lastIndex;
+    return raftStatus.commitIndex >= this.#removalSeenAtIndex;
   }
 
   /** Disconnects removed members that are no longer needed, and saves any pending changes. */
-  tidy(): void {
+  cleanUp(): void {
     const { bootstrap, network, machine, status, hasCaughtUp } = this.#options;
-    const now = status();
-    if (now === null) return;
-    const out = [...machine.roster.removed].filter(
-      (node) => node !== bootstrap.node && !isIn(now, node),
+    const raftStatus = status();
+    if (raftStatus === null) return;
+    const removedNodes = [...machine.roster.removed].filter(
+      (node) => node !== bootstrap.node && !isInMembership(raftStatus, node),
     );
-    for (const node of out) {
-      if (!this.#addresses.has(node) || !this.#isRemovalCommitted(node, now)) continue;
+    for (const node of removedNodes) {
+      if (!this.#addresses.has(node) || !this.#isRemovalCommitted(node, raftStatus)) continue;
       network.removeNode(node);
       this.#addresses.delete(node);
       this.#isSaved = false;
     }
-    this.#leaving = new Map(out.map((node) => [node, this.#leaving.get(node) ?? now.lastIndex]));
-    const isSettled = hasCaughtUp() && !out.some((node) => this.#addresses.has(node));
+    this.#leaving = new Map(
+      removedNodes.map((node) => [node, this.#leaving.get(node) ?? raftStatus.lastIndex]),
+    );
+    const isSettled = hasCaughtUp() && !removedNodes.some((node) => this.#addresses.has(node));
     if (!this.#isSaved && isSettled) this.#save();
   }
 
   /** Whether the removal of a member from Raft's membership is committed. */
-  #isRemovalCommitted(node: string, now: RaftStatus): boolean {
+  #isRemovalCommitted(node: string, raftStatus: RaftStatus): boolean {
     const seenAt = this.#leaving.get(node);
-    return seenAt !== undefined && !isIn(now, node) && now.commitIndex >= seenAt;
+    return (
+      seenAt !== undefined && !isInMembership(raftStatus, node) && raftStatus.commitIndex >= seenAt
+    );
   }
 
   /** The description of the cluster for a member that wants to join. */
   introduction(isNewest: boolean): Introduction {
-    const { bootstrap, machine, identity } = this.#options;
+    const { bootstrap, machine, clusterId } = this.#options;
     const { roster } = machine;
     const nodes = new Set([
       ...this.#addresses.keys(),
@@ -318,7 +327,7 @@ export class AddressBook {
     ]);
     return {
       cluster: bootstrap.cluster,
-      identity: identity(),
+      identity: clusterId(),
       node: bootstrap.node,
       etcdLog: bootstrap.etcdLog,
       isNewest,

@@ -3,7 +3,7 @@
  */
 
 import { join } from 'node:path';
-import { joined, phrase } from '../../../common/phrase.ts';
+import { joinPhrases, phrase } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import { type ClusterRecord, readState, stateFile } from '../../../identity/index.ts';
 import { type FileDamage, missingText } from '../../../persistence/file-damage.ts';
@@ -22,23 +22,23 @@ import { logRepairedFile } from '../log/repaired-file.ts';
 import { wait } from '../pauses.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import {
-  ask,
   type EtcdLogEnd,
   findOwnCluster,
   findSelf,
   type IntroducedMember,
   type Introduction,
+  queryPeers,
 } from './introduction.ts';
 import {
-  lostData,
-  noAnswer,
+  joinFailedError,
+  lostDataError,
+  memberRemovedError,
   noMajority,
+  noResponse,
   notAdded,
-  notJoined,
-  replacement,
-  wasRemoved,
+  replacementAdvice,
 } from './remedies.ts';
-import { Search } from './search.ts';
+import { ClusterSearch } from './search.ts';
 
 export interface Bootstrap {
   /** The cluster name that members exchange when they connect. */
@@ -62,10 +62,10 @@ export interface Bootstrap {
   /** The cluster's feature level: see levels.ts. */
   readonly level?: number;
   /** The details that this member last published: see publish.ts. */
-  readonly published?: Published | undefined;
+  readonly published?: PublishedDetails | undefined;
 }
 
-export interface Published {
+export interface PublishedDetails {
   readonly name: string;
   readonly peerURLs: readonly string[];
   /** How many times the member has rejoined with a new data directory. */
@@ -88,7 +88,7 @@ export function saveBootstrap(
 /**
  * Reads the bootstrap from the data directory, or derives it from the flags and the other members' responses.
  *
- * @param callers additional addresses to query, besides those in the flags
+ * @param extraUrls additional addresses to query, besides those in the flags
  * @throws Error saying what the operator can do
  */
 export async function findBootstrap(
@@ -96,14 +96,14 @@ export async function findBootstrap(
   tls: Certificates | null,
   host: Host,
   log: Log = () => {},
-  callers: readonly string[] = [],
+  extraUrls: readonly string[] = [],
 ): Promise<Bootstrap> {
   const stored = await storedBootstrap(flags, host, log);
   if (stored !== null) return stored;
   const timers = new TimerScope(host.clock);
-  const search = new Search(flags, timers, new Problems(timers, log));
+  const search = new ClusterSearch(flags, timers, new Problems(timers, log));
   try {
-    const found = await searchCluster(flags, tls, host, log, callers, search);
+    const found = await searchCluster(flags, tls, host, log, extraUrls, search);
     search.end();
     return found;
   } finally {
@@ -116,21 +116,27 @@ async function searchCluster(
   tls: Certificates | null,
   host: Host,
   log: Log,
-  callers: readonly string[],
-  search: Search,
+  extraUrls: readonly string[],
+  search: ClusterSearch,
 ): Promise<Bootstrap> {
   const { bootstrapName: name, dataDir, initialCluster, isJoining } = flags;
   const others = [...initialCluster].flatMap(([member, urls]) => (member === name ? [] : urls));
-  for (let asked = 1; ; asked++) {
-    const answers = await ask([...others, ...callers], flags, tls, host, search.noteAsked);
-    const found = findOwnCluster(answers, flags);
+  for (let attempt = 1; ; attempt++) {
+    const responses = await queryPeers(
+      [...others, ...extraUrls],
+      flags,
+      tls,
+      host,
+      search.recordResult,
+    );
+    const found = findOwnCluster(responses, flags);
     checkLevel(found?.level ?? 0);
     const self = found === null ? undefined : findSelf(found, flags);
     // Only a joining member needs a response that a quorum has confirmed.
     const isAuthoritative = found?.isNewest === true || !isJoining;
     if (isAuthoritative && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
       const cause = `${flags.name} has been a member of this cluster, but its data directory is empty`;
-      throw lostData(cause, flags);
+      throw lostDataError(cause, flags);
     }
     // Either no member knows the cluster yet, or the cluster is still bootstrapping.
     const isBootstrapping =
@@ -149,12 +155,12 @@ async function searchCluster(
       saveBootstrap(dataDir, bootstrap, host.files);
       return bootstrap;
     }
-    const obstacle = found === null ? noAnswer : self === undefined ? notAdded(flags) : noMajority;
-    if ((found?.isNewest === true && !isJoining) || search.isOver) {
-      throw notJoined(obstacle, search.causes);
+    const blocker = found === null ? noResponse : self === undefined ? notAdded(flags) : noMajority;
+    if ((found?.isNewest === true && !isJoining) || search.hasTimedOut) {
+      throw joinFailedError(blocker, search.causes);
     }
-    if (asked === 1) log('info', 'waiting to join the cluster', { reason: obstacle.cause });
-    search.noteObstacle(obstacle);
+    if (attempt === 1) log('info', 'waiting to join the cluster', { reason: blocker.cause });
+    search.reportBlocker(blocker);
     await wait(host.clock, retryMs);
   }
 }
@@ -166,17 +172,20 @@ async function storedBootstrap(
   log: Log,
 ): Promise<Bootstrap | null> {
   const { dataDir, initialCluster } = flags;
-  const stored = asRestored(readBootstrap(flags, host.files), configuredAddresses(initialCluster));
-  if (stored?.isRemoved) throw wasRemoved(flags);
+  const stored = withRestoredAddresses(
+    readBootstrap(flags, host.files),
+    configuredAddresses(initialCluster),
+  );
+  if (stored?.isRemoved) throw memberRemovedError(flags);
   if (stored !== null) {
     checkLevel(stored.level ?? 0);
-    checkIsOwn(stored, flags);
+    checkDirectoryOwner(stored, flags);
   }
   if (host.files.read(join(dataDir, identityFile)) === null) return stored;
   const disk = host.disk(dataDir, undefined, false);
   const identity = await readIdentity(disk);
   const { cluster: record } = await readState(disk);
-  const damage = damageAmong(dataDir, { stored, identity, record });
+  const damage = findMetadataDamage(dataDir, { stored, identity, record });
   if (damage !== null) {
     // The flags can replace a lost members.json only if they list every member. Otherwise this member could wrongly act
     // as the whole cluster.
@@ -197,7 +206,7 @@ interface MetadataFiles {
 }
 
 /** Finds damage that shows only when members.json, store.json and cluster.json are compared. */
-export function damageAmong(
+export function findMetadataDamage(
   dataDir: string,
   { stored, identity, record }: MetadataFiles,
 ): FileDamage | null {
@@ -234,10 +243,13 @@ export const configuredAddresses = (
  * Applies the addresses from the flags to a freshly restored directory. `restore` fixes the set of members, but their
  * addresses may change until the first start, which stores a feature level. Addresses imported from etcd are kept.
  */
-function asRestored(stored: Bootstrap | null, stated: Bootstrap['addresses']): Bootstrap | null {
+function withRestoredAddresses(
+  stored: Bootstrap | null,
+  flagAddresses: Bootstrap['addresses'],
+): Bootstrap | null {
   if (stored === null || stored.level !== undefined || stored.etcdPeerURLs) return stored;
   const isMember = ([node]: readonly [string, string]): boolean => stored.first.includes(node);
-  const addresses = Object.fromEntries(Object.entries(stated).filter(isMember));
+  const addresses = Object.fromEntries(Object.entries(flagAddresses).filter(isMember));
   return { ...stored, addresses: { ...stored.addresses, ...addresses } };
 }
 
@@ -245,20 +257,20 @@ function asRestored(stored: Bootstrap | null, stated: Bootstrap['addresses']): B
  * Rejects a copy of another member's directory, because both processes would vote as that member. A copy is detected by
  * its address. A member is accepted if it has moved to an unused address, or if its flags contain its original address.
  */
-function checkIsOwn({ node, addresses, published }: Bootstrap, flags: MemberFlags): void {
+function checkDirectoryOwner({ node, addresses, published }: Bootstrap, flags: MemberFlags): void {
   const { name, dataDir, listenPeerUrls, initialCluster } = flags;
   // If the name matches, skip the address check, because two members may have swapped addresses.
   if (name === (published?.name ?? node)) return;
   const hosts = [...listenPeerUrls, ...(initialCluster.get(name) ?? [])].map(hostOf);
   const owner = addresses[node];
   if (owner === undefined || hosts.includes(owner)) return;
-  const here = Object.values(addresses).find((address) => hosts.includes(address));
-  if (here === undefined) return;
+  const localAddress = Object.values(addresses).find((address) => hosts.includes(address));
+  if (localAddress === undefined) return;
   throw new PhrasedError(
-    joined([
-      `${dataDir} belongs to the member at ${owner}, but ${name} is the member at ${here}:`,
+    joinPhrases([
+      `${dataDir} belongs to the member at ${owner}, but ${name} is the member at ${localAddress}:`,
       `two processes would vote as one member. Use the directory of ${name}.`,
-      phrase`If that directory is lost, ${replacement(flags)}`,
+      phrase`If that directory is lost, ${replacementAdvice(flags)}`,
     ]),
     { code: 'DIRECTORY_MISMATCH' },
   );

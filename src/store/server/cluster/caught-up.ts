@@ -5,7 +5,7 @@ import type { Member } from '../member/member.ts';
 import { wait } from '../pauses.ts';
 
 /** The minimum time that a starting member waits for a leader before it serves clients anyway, in milliseconds. */
-const leaderlessMs = 3000;
+const minLeaderWaitMs = 3000;
 
 /** The interval between checks for a leader, and between retries of the catch-up read. In milliseconds. */
 const pollMs = 100;
@@ -26,18 +26,19 @@ export async function catchUp(member: Member, clock: Clock): Promise<void> {
  * Resolves when a starting member should accept clients: it has applied its log, has stopped, finds no leader, or lacks
  * the disk space to catch up. Clients accepted earlier would wait for reads that other members could serve at once.
  */
-export function caughtUp(member: Member, clock: Clock): Promise<void> {
+export function waitUntilReady(member: Member, clock: Clock): Promise<void> {
   const { replica } = member;
   return new Promise((resolve) => {
     const end = (): void => {
       cancel();
       resolve();
     };
-    let hadLeaderMs = clock.now();
+    let leaderSeenAtMs = clock.now();
     const cancel = clock.every(pollMs, () => {
       if (member.outage === 'diskFull') return end();
-      if (replica.leader !== null) hadLeaderMs = clock.now();
-      if (clock.now() - hadLeaderMs >= Math.max(leaderlessMs, 2 * replica.patienceMs())) end();
+      if (replica.leader !== null) leaderSeenAtMs = clock.now();
+      if (clock.now() - leaderSeenAtMs >= Math.max(minLeaderWaitMs, 2 * replica.patienceMs()))
+        end();
     });
     void catchUp(member, clock).then(end);
   });

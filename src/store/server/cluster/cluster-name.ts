@@ -5,13 +5,13 @@
 
 import { createHash } from 'node:crypto';
 
-const mark = ' restored as ';
+const restoredMarker = ' restored as ';
 
 /**
  * The name prefix of a cluster migrated from etcd. Such a name matches every `--initial-cluster-token`, because etcd
  * does not store the token and its members may have different tokens.
  */
-const continuedPrefix = 'etcd continued as ';
+const migratedPrefix = 'etcd continued as ';
 
 /**
  * Derives the name of a restored or migrated cluster.
@@ -19,14 +19,16 @@ const continuedPrefix = 'etcd continued as ';
  * @param token the cluster token, or null for a cluster migrated from etcd
  * @param origin all inputs that determine the restored state; must be identical on all members
  */
-export function restoredCluster(token: string | null, origin: readonly unknown[]): string {
+export function restoredClusterName(token: string | null, origin: readonly unknown[]): string {
   const id = createHash('sha256').update(JSON.stringify(origin)).digest('hex').slice(0, 12);
-  return (token === null ? continuedPrefix : token + mark) + id;
+  return (token === null ? migratedPrefix : token + restoredMarker) + id;
 }
 
 /** Whether the cluster was created by a restore or by `--force-new-cluster`. */
-export const isRestored = (cluster: string): boolean => cluster.includes(mark);
+export const isRestored = (cluster: string): boolean => cluster.includes(restoredMarker);
 
 /** Whether a cluster name matches this `--initial-cluster-token`, ignoring the suffix that a restore adds. */
 export const hasToken = (cluster: string, token: string): boolean =>
-  cluster === token || cluster.startsWith(token + mark) || cluster.startsWith(continuedPrefix);
+  cluster === token ||
+  cluster.startsWith(token + restoredMarker) ||
+  cluster.startsWith(migratedPrefix);

@@ -80,7 +80,7 @@ export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
   readonly guard: Pick<Guard, 'connectedMs'>;
   readonly levels: Pick<Levels, 'detailsOf'>;
   /** Whether to refuse changes that would leave no working majority. */
-  readonly isChecked: boolean;
+  readonly isStrictReconfig: boolean;
   /** The maximum number of unpromoted learners that clients may add. */
   readonly maxLearners: number;
   readonly isReady: () => boolean;
@@ -88,14 +88,24 @@ export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
 
 export function clusterService(
   member: Member,
-  { clock, guard, levels, isChecked, maxLearners, isReady, randomBytes }: ClusterServiceOptions,
+  {
+    clock,
+    guard,
+    levels,
+    isStrictReconfig,
+    maxLearners,
+    isReady,
+    randomBytes,
+  }: ClusterServiceOptions,
 ): Methods {
   const { replica } = member;
   /** The voters that are not being removed, as seen by this member. */
   const voters = (): Voter[] => {
     const { roster } = member.machine;
-    const staying = replica.status().membership.voters.filter((node) => !roster.removed.has(node));
-    return staying.map((node) => ({
+    const remaining = replica
+      .status()
+      .membership.voters.filter((node) => !roster.removed.has(node));
+    return remaining.map((node) => ({
       node,
       hasStarted: (roster.get(node)?.clientURLs.length ?? 0) > 0,
       connectedMs: node === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(node),
@@ -106,30 +116,30 @@ export function clusterService(
    *
    * @throws GrpcError unless each is a URL such as http://10.0.0.1:2380 that every member's version can parse
    */
-  const checkedURLs = (requested: readonly string[]): string[] => {
+  const validateURLs = (requested: readonly string[]): string[] => {
     const urls = requested.map(normalizeUrl);
     if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
     // Versions before 0.5.0 fail at every start if any member's address has an IPv6 zone ID.
-    const isEarlier = (node: string): boolean =>
+    const lacksZoneSupport = (node: string): boolean =>
       /^0\.[0-4]\./.test(levels.detailsOf(node)?.version ?? '');
     const hasZone = urls.some((url) => /^https?:.*%/.test(url));
-    if (hasZone && nodesOf(member).some(isEarlier)) throw apiError('notCapable');
+    if (hasZone && nodesOf(member).some(lacksZoneSupport)) throw apiError('notCapable');
     return urls;
   };
   /** Replicates a change, and calls `done` when this member has applied it. */
   const change = (
     call: UnaryCall,
-    wanted: MemberChange,
+    memberChange: MemberChange,
     done: (revision: number) => void,
   ): void => {
-    const command = Buffer.from(JSON.stringify(wanted));
+    const command = Buffer.from(JSON.stringify(memberChange));
     // If the follow-up read fails, the membership change is already committed, so report a timeout, not a rejection.
-    const later: RequestContext = {
+    const followUp: RequestContext = {
       timeoutMs: call.timeoutMs,
       fail: () => call.fail(apiError('timedOut')),
     };
     member.command(commandKinds.memberChange, command, call, (_, revision) =>
-      member.query(() => done(revision), later),
+      member.query(() => done(revision), followUp),
     );
   };
   /** The learners that this member is adding, and that the roster may not have yet. */
@@ -137,8 +147,11 @@ export function clusterService(
   /** @throws GrpcError when the learner limit is reached */
   const reserveLearner = (node: string, call: UnaryCall): void => {
     for (const [other, { isOver }] of pendingLearners) if (isOver) pendingLearners.delete(other);
-    const present = [...member.machine.roster.members].filter(({ isLearner }) => isLearner);
-    const learners = new Set([...present.map((record) => record.node), ...pendingLearners.keys()]);
+    const currentLearners = [...member.machine.roster.members].filter(({ isLearner }) => isLearner);
+    const learners = new Set([
+      ...currentLearners.map((record) => record.node),
+      ...pendingLearners.keys(),
+    ]);
     if (learners.size >= maxLearners) throw apiError('tooManyLearners');
     pendingLearners.set(node, call);
   };
@@ -156,14 +169,14 @@ export function clusterService(
    * Replies when the wanted membership is committed. Until then, the change is pending, and leaving members are still
    * needed.
    */
-  const replyWhen = (call: UnaryCall, isWanted: (membership: Membership) => boolean): void => {
+  const replyWhen = (call: UnaryCall, isTarget: (membership: Membership) => boolean): void => {
     const afterMs = (ms: number): number => clock.now() + Math.min(call.timeoutMs, ms);
     const times = { deadlineMs: afterMs(member.timeoutMs), latestMs: afterMs(slowRequestMs) };
-    const isPresent = (membership: Membership): boolean =>
-      membership.outgoing.length === 0 && isWanted(membership);
+    const isReached = (membership: Membership): boolean =>
+      membership.outgoing.length === 0 && isTarget(membership);
     const poll = (): void => {
       const { membership, committedMembership } = replica.status();
-      if (isPresent(membership) && isPresent(committedMembership)) replyList(call);
+      if (isReached(membership) && isReached(committedMembership)) replyList(call);
       else if (clock.now() > effectiveDeadline(times, replica.slowUntilMs))
         call.fail(apiError('timedOut'));
       else clock.after(pollMs, poll);
@@ -178,8 +191,8 @@ export function clusterService(
     }),
     '/etcdserverpb.Cluster/MemberAdd': unary((bytes, call) => {
       const { peerURLs: requested, isLearner } = memberAddRequest.decode(bytes);
-      const peerURLs = checkedURLs(requested);
-      if (isChecked) checkAddition(voters(), isLearner);
+      const peerURLs = validateURLs(requested);
+      if (isStrictReconfig) checkAddition(voters(), isLearner);
       const node = randomBytes(8).toString('hex');
       const add = (): void =>
         change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
@@ -210,7 +223,7 @@ export function clusterService(
         // Reject removing the last voter. The removal would stay pending, and take effect unexpectedly when another
         // member joins.
         if (voters().every((voter) => voter.node === node)) throw apiError('notEnoughStarted');
-        if (isChecked) checkRemoval(voters(), node);
+        if (isStrictReconfig) checkRemoval(voters(), node);
         change(call, { kind: 'remove', node }, reply);
       };
       // Read linearizably, because the quorum check must see all earlier membership changes.
@@ -218,7 +231,7 @@ export function clusterService(
     }),
     '/etcdserverpb.Cluster/MemberUpdate': unary((bytes, call) => {
       const { ID, peerURLs: requested } = memberUpdateRequest.decode(bytes);
-      const peerURLs = checkedURLs(requested);
+      const peerURLs = validateURLs(requested);
       change(call, { kind: 'update', node: nodeOf(ID), peerURLs }, () => replyList(call));
     }),
     '/etcdserverpb.Cluster/MemberPromote': unary((bytes, call) => {
@@ -228,8 +241,8 @@ export function clusterService(
         if (isIn(replica.status().membership.voters, node)) throw apiError('notLearner');
         // A member publishes its client URLs when it starts. Raft delays the promotion until it has the data.
         const { clientURLs = [] } = member.machine.roster.get(node) ?? {};
-        const isPresent = node === member.node || guard.connectedMs(node) !== null;
-        if (clientURLs.length === 0 || !isPresent) throw apiError('learnerNotReady');
+        const isConnected = node === member.node || guard.connectedMs(node) !== null;
+        if (clientURLs.length === 0 || !isConnected) throw apiError('learnerNotReady');
         change(call, { kind: 'promote', node }, () =>
           replyWhen(call, (membership) => isIn(membership.voters, node)),
         );

@@ -3,7 +3,7 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { stateFile } from '../../../identity/index.ts';
-import { identityDraft, identityFile } from '../../../persistence/identity.ts';
+import { identityFile, identityTempFile } from '../../../persistence/identity.ts';
 import { membersFile, removeAll, storeFilesIn } from '../directory/files.ts';
 import { removeLogDirectory } from '../directory/log-directory.ts';
 import { type Bootstrap, saveBootstrap } from './bootstrap.ts';
@@ -15,7 +15,7 @@ import { type Bootstrap, saveBootstrap } from './bootstrap.ts';
 export function discardStore(directory: string, next?: Bootstrap): void {
   removeAll(directory, next === undefined ? [stateFile, membersFile] : [stateFile]);
   // After this rename, a start treats the directory as a log store whose creation was interrupted.
-  renameSync(join(directory, identityFile), join(directory, identityDraft));
+  renameSync(join(directory, identityFile), join(directory, identityTempFile));
   removeLogDirectory(directory);
   removeAll(directory, storeFilesIn(directory));
   if (next !== undefined) saveBootstrap(directory, next);

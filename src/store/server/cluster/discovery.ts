@@ -9,8 +9,8 @@ import type { MemberFlags } from '../config/flags.ts';
 import { membersFile } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 import { Problems } from '../log/problems.ts';
-import { membersInDns } from './dns-discovery.ts';
-import { membersAtService } from './service-discovery.ts';
+import { discoverViaDns } from './dns-discovery.ts';
+import { discoverViaService } from './service-discovery.ts';
 
 /**
  * Returns the flags with the discovered members filled in. As in etcd, a member that has data skips discovery.
@@ -26,11 +26,11 @@ export async function withDiscovered(
   if (discovery === null || existsSync(join(flags.dataDir, membersFile))) return flags;
   if (discovery.kind === 'impossible') throw new PhrasedError(discovery.reason);
   const timers = new TimerScope(clock);
-  const finding =
+  const discovering =
     discovery.kind === 'dns'
-      ? membersInDns(discovery, flags.advertisePeerUrls)
-      : membersAtService(discovery, flags, timers, new Problems(timers, log));
-  const found = await finding.finally(() => timers.end());
+      ? discoverViaDns(discovery, flags.advertisePeerUrls)
+      : discoverViaService(discovery, flags, timers, new Problems(timers, log));
+  const found = await discovering.finally(() => timers.end());
   log('info', 'discovered the initial members', {
     members: [...found.initialCluster.values()].join(),
   });

@@ -5,7 +5,7 @@ import dns from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { addressesOf, searchCandidates } from '../../../common/host-names.ts';
 import { messageOf } from '../../../common/message-of.ts';
-import { joined, phrase, setting } from '../../../common/phrase.ts';
+import { joinPhrases, phrase, setting } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import type { AddressFlags } from '../config/address-flags.ts';
 import type { DnsDiscovery } from '../config/discovery-flags.ts';
@@ -16,13 +16,13 @@ export interface Resolver {
   /** The IP addresses of a host. */
   readonly lookup: (host: string) => Promise<readonly string[]>;
   /** The text of resolv.conf. */
-  readonly settings: () => Promise<string>;
+  readonly resolvConf: () => Promise<string>;
 }
 
 const systemResolver: Resolver = {
   resolveSrv: (name) => dns.resolveSrv(name),
   lookup: addressesOf,
-  settings: () => readFile('/etc/resolv.conf', 'utf8').catch(() => ''),
+  resolvConf: () => readFile('/etc/resolv.conf', 'utf8').catch(() => ''),
 };
 
 /**
@@ -32,20 +32,20 @@ const systemResolver: Resolver = {
  * @param advertised this member's peer URLs
  * @throws Error when there are no records, or when not exactly one record matches this member
  */
-export async function membersInDns(
+export async function discoverViaDns(
   { domain, suffix }: DnsDiscovery,
   advertised: readonly string[],
   resolver: Resolver = systemResolver,
 ): Promise<Pick<AddressFlags, 'initialCluster' | 'bootstrapName'>> {
-  const settings = await resolver.settings();
+  const resolvConf = await resolver.resolvConf();
   const members = new Map<string, string>();
-  const faults: unknown[] = [];
+  const errors: unknown[] = [];
   // If a host has both kinds of records, the one with this member's own scheme is used.
   for (const hasTls of advertised.some(isSecure) ? [false, true] : [true, false]) {
     const service = `_etcd-server${hasTls ? '-ssl' : ''}${suffix}._tcp.${domain}`;
-    for (const name of searchCandidates(service, settings)) {
+    for (const name of searchCandidates(service, resolvConf)) {
       const records = await resolver.resolveSrv(name).catch((error: unknown) => {
-        faults.push(error);
+        errors.push(error);
         return [];
       });
       const urls = records.map(({ name: host, port }) => urlOf(`${host}:${port}`, hasTls));
@@ -55,8 +55,8 @@ export async function membersInDns(
   }
   if (members.size === 0) {
     throw new PhrasedError(
-      phrase`${setting('discovery-srv')} found no members in ${domain}: ${faults.map(messageOf).join(', ')}`,
-      { cause: faults[0] },
+      phrase`${setting('discovery-srv')} found no members in ${domain}: ${errors.map(messageOf).join(', ')}`,
+      { cause: errors[0] },
     );
   }
   const bootstrapName = await findOwnNode([...members.values()], advertised, resolver);
@@ -70,10 +70,12 @@ async function findOwnNode(
   advertised: readonly string[],
   resolver: Resolver,
 ): Promise<string> {
-  const matching = async (formsOf: (url: string) => Promise<string[]>): Promise<string[]> => {
-    const own = (await Promise.all(advertised.map(formsOf))).flat();
-    const forms = await Promise.all(urls.map(formsOf));
-    return urls.filter((_, at) => forms[at]?.some((form) => own.includes(form)));
+  const matching = async (addressesFor: (url: string) => Promise<string[]>): Promise<string[]> => {
+    const ownAddresses = (await Promise.all(advertised.map(addressesFor))).flat();
+    const candidates = await Promise.all(urls.map(addressesFor));
+    return urls.filter((_, at) =>
+      candidates[at]?.some((address) => ownAddresses.includes(address)),
+    );
   };
   const resolved = async (url: string): Promise<string[]> => {
     const { host, port } = socketAddressOf(url);
@@ -84,7 +86,7 @@ async function findOwnNode(
   const [own, ...more] = named.length > 0 ? named : await matching(resolved);
   if (own !== undefined && more.length === 0) return hostOf(own);
   throw new PhrasedError(
-    joined([
+    joinPhrases([
       phrase`${setting('discovery-srv')} found ${urls.join()}, but ${own === undefined ? 'none' : 'more than one'} of them is this member,`,
       phrase`which is at ${advertised.join()}: correct the SRV records or ${setting('initial-advertise-peer-urls')}`,
     ]),

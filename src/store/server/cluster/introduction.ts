@@ -1,6 +1,6 @@
 /** An introduction is a member's description of its cluster. This module requests introductions from peers. */
 
-import { parseAddress, type Reply } from '../../../transport/index.ts';
+import { type DiscoveryReply, parseAddress } from '../../../transport/index.ts';
 import { defaults } from '../config/flag-table.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialAddressOf, hostOf } from '../config/urls.ts';
@@ -42,36 +42,37 @@ export interface IntroducedMember {
 }
 
 /** A peer's description of its cluster, with the URL at which the peer was queried. */
-export type Answer = Introduction & { readonly url: string };
+export type PeerIntroduction = Introduction & { readonly url: string };
 
 /** How long to wait for one answer, in milliseconds. Twice `--election-timeout` is added. */
-const answerMs = { joining: 10_000, new: 5000 } as const;
+const responseTimeoutMs = { joining: 10_000, new: 5000 } as const;
 
 /** Why the member at an address has not answered. */
-export type NoAnswer = Exclude<Reply, { readonly kind: 'answer' }>;
+export type QueryFailure = Exclude<DiscoveryReply, { readonly kind: 'answer' }>;
 
 /**
  * Queries all addresses concurrently. Quorum-confirmed responses are sorted first.
  *
- * @param onAsked called for each address, with null if it has answered
+ * @param onResult called for each address, with null if it has answered
  */
-export async function ask(
+export async function queryPeers(
   urls: readonly string[],
   { clusterToken: cluster, name: from, isJoining, electionTimes }: MemberFlags,
   certificates: Certificates | null,
   { clock, ask: askNode }: Pick<Host, 'clock' | 'ask'>,
-  onAsked: (url: string, failure: NoAnswer | null) => void = () => {},
-): Promise<Answer[]> {
+  onResult: (url: string, failure: QueryFailure | null) => void = () => {},
+): Promise<PeerIntroduction[]> {
   const tls = certificates ?? undefined;
-  const timeoutMs = answerMs[isJoining ? 'joining' : 'new'] + 2 * (electionTimes?.electionMs ?? 0);
-  const askAt = async (url: string): Promise<Answer | []> => {
+  const timeoutMs =
+    responseTimeoutMs[isJoining ? 'joining' : 'new'] + 2 * (electionTimes?.electionMs ?? 0);
+  const queryPeer = async (url: string): Promise<PeerIntroduction | []> => {
     const address = parseAddress(dialAddressOf(url));
     const reply = await askNode({ address, cluster, from, tls, clock, timeoutMs });
-    onAsked(url, reply.kind === 'answer' ? null : reply);
+    onResult(url, reply.kind === 'answer' ? null : reply);
     return reply.kind === 'answer' ? { ...(JSON.parse(reply.text) as Introduction), url } : [];
   };
-  const answers = await Promise.all(urls.map((url) => askAt(url).catch((): [] => [])));
-  return answers.flat().sort((a, b) => Number(b.isNewest) - Number(a.isNewest));
+  const responses = await Promise.all(urls.map((url) => queryPeer(url).catch((): [] => [])));
+  return responses.flat().sort((a, b) => Number(b.isNewest) - Number(a.isNewest));
 }
 
 /**
@@ -80,7 +81,7 @@ export async function ask(
  * it into another cluster with the same member names.
  */
 export function findSelf(found: Introduction, flags: MemberFlags): IntroducedMember | undefined {
-  const own = [
+  const ownHosts = [
     ...(flags.initialCluster.get(flags.bootstrapName) ?? []),
     ...flags.advertisePeerUrls,
   ].map(hostOf);
@@ -88,7 +89,7 @@ export function findSelf(found: Introduction, flags: MemberFlags): IntroducedMem
   const isForeign =
     clusterToken !== defaults['initial-cluster-token'] && !hasToken(found.cluster, clusterToken);
   return (
-    found.members.find(({ peerURLs }) => peerURLs.some((url) => own.includes(hostOf(url)))) ??
+    found.members.find(({ peerURLs }) => peerURLs.some((url) => ownHosts.includes(hostOf(url)))) ??
     found.members.find(({ name }) => flags.isRejoining && !isForeign && name === flags.name)
   );
 }
@@ -97,14 +98,19 @@ export function findSelf(found: Introduction, flags: MemberFlags): IntroducedMem
  * Picks the answer from the cluster that a member without data should join. An added member needs no token, because the
  * cluster knows its address.
  */
-export function findOwnCluster(answers: readonly Answer[], flags: MemberFlags): Answer | null {
-  const hasOwnToken = ({ cluster }: Answer): boolean => hasToken(cluster, flags.clusterToken);
-  const possible = answers.filter((answer) => flags.isJoining || hasOwnToken(answer));
+export function findOwnCluster(
+  responses: readonly PeerIntroduction[],
+  flags: MemberFlags,
+): PeerIntroduction | null {
+  const hasOwnToken = ({ cluster }: PeerIntroduction): boolean =>
+    hasToken(cluster, flags.clusterToken);
+  const candidates = responses.filter((response) => flags.isJoining || hasOwnToken(response));
   // Prefer confirmed responses: a lagging peer may still list a previous member at this address.
-  const newest = possible.filter(
-    (answer) => answer.isNewest || !possible.some((it) => it.isNewest && isSameCluster(it, answer)),
+  const newest = candidates.filter(
+    (response) =>
+      response.isNewest || !candidates.some((it) => it.isNewest && isSameCluster(it, response)),
   );
-  return newest.find((answer) => findSelf(answer, flags) !== undefined) ?? newest[0] ?? null;
+  return newest.find((response) => findSelf(response, flags) !== undefined) ?? newest[0] ?? null;
 }
 
 const isSameCluster = (a: Introduction, b: Introduction): boolean =>

@@ -13,8 +13,8 @@ export interface LeadershipOptions {
 /**
  * This many elections within `windowMs` count as leader flapping, which ends after half a window without an election.
  */
-const manyElections = 5;
-const windowMs = 5 * 60_000;
+const flappingElections = 5;
+const flappingWindowMs = 5 * 60_000;
 
 export class Leadership {
   readonly #options: LeadershipOptions;
@@ -22,14 +22,14 @@ export class Leadership {
   /** The term of the last leader; null before the first one. */
   #term: number | null = null;
   /** The times of the most recent elections, excluding the first one that this member saw. */
-  #electedMs: readonly number[] = [];
+  #electionTimesMs: readonly number[] = [];
 
   constructor(options: LeadershipOptions) {
     this.#options = options;
   }
 
   /** Called at each change of the role, the term or the leader. */
-  follow(leader: string | null, term: number): void {
+  recordChange(leader: string | null, term: number): void {
     const { clock, log, peers } = this.#options;
     const previous = this.#leader;
     this.#leader = leader;
@@ -43,16 +43,18 @@ export class Leadership {
       term,
     });
     if (this.#term !== null && term !== this.#term)
-      this.#electedMs = [...this.#electedMs, clock.now()].slice(-manyElections);
+      this.#electionTimesMs = [...this.#electionTimesMs, clock.now()].slice(-flappingElections);
     this.#term = term;
   }
 
   /** The number and time span of recent elections while leadership is flapping; otherwise null. */
-  get series(): { readonly count: number; readonly spanMs: number } | null {
-    const count = this.#electedMs.length;
-    const lastMs = this.#electedMs.at(-1) ?? 0;
-    const spanMs = lastMs - (this.#electedMs[0] ?? 0);
-    const isRecent = this.#options.clock.now() - lastMs < windowMs / 2;
-    return count === manyElections && spanMs <= windowMs && isRecent ? { count, spanMs } : null;
+  get flapping(): { readonly count: number; readonly spanMs: number } | null {
+    const count = this.#electionTimesMs.length;
+    const lastMs = this.#electionTimesMs.at(-1) ?? 0;
+    const spanMs = lastMs - (this.#electionTimesMs[0] ?? 0);
+    const isRecent = this.#options.clock.now() - lastMs < flappingWindowMs / 2;
+    return count === flappingElections && spanMs <= flappingWindowMs && isRecent
+      ? { count, spanMs }
+      : null;
   }
 }

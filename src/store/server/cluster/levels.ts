@@ -14,7 +14,7 @@
 
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { isPeerUrl } from '../config/urls.ts';
-import { firstVersionWith, ownLevel, trueVersion } from '../config/version.ts';
+import { actualVersion, firstVersionWith, maxSupportedLevel } from '../config/version.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { LevelUpgrade } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
@@ -31,14 +31,14 @@ export interface PeerDetails {
 /** How often the leader checks whether all members have a higher level, in milliseconds. */
 const pollMs = 100;
 
-function parseAbout(about: string | null): PeerDetails {
+function parsePeerDetails(about: string | null): PeerDetails {
   if (about === null) return { level: 0, version: firstVersionWith(0) };
   const sent: PeerDetails = JSON.parse(about);
-  return { ...sent, version: trueVersion(sent) };
+  return { ...sent, version: actualVersion(sent) };
 }
 
 /** Extracts the peer URL from a handshake. Older versions send none. */
-export function urlIn(about: string | null | undefined): string | null {
+export function peerUrlFromHandshake(about: string | null | undefined): string | null {
   try {
     const { url } = JSON.parse(about ?? '');
     return isPeerUrl(url) ? url : null;
@@ -48,7 +48,7 @@ export function urlIn(about: string | null | undefined): string | null {
 }
 
 export class Levels {
-  readonly #own: PeerDetails;
+  readonly #ownDetails: PeerDetails;
   readonly #clusterLevel: () => number;
   /** The latest handshake details of each peer. */
   readonly #peerDetails = new Map<string, PeerDetails>();
@@ -58,13 +58,13 @@ export class Levels {
    * @param clusterLevel the cluster's level, as far as this member knows
    */
   constructor(version: string, clusterLevel: () => number, url?: string) {
-    this.#own = { level: ownLevel, version, url };
+    this.#ownDetails = { level: maxSupportedLevel, version, url };
     this.#clusterLevel = clusterLevel;
   }
 
   /** The details that this member sends to the others. */
   get about(): string {
-    return JSON.stringify(this.#own);
+    return JSON.stringify(this.#ownDetails);
   }
 
   /**
@@ -73,7 +73,7 @@ export class Levels {
    * @throws Error when the peer is too old. The message is worded for that peer's log
    */
   check(about: string | null): void {
-    const { level, version } = parseAbout(about);
+    const { level, version } = parsePeerDetails(about);
     if (level >= this.#clusterLevel()) return;
     throw new Error(
       `this member's version (${version}) is too old for the cluster: ` +
@@ -83,7 +83,7 @@ export class Levels {
 
   /** Records the level of a member that has connected and was accepted. */
   admit(node: string, about: string | null): void {
-    this.#peerDetails.set(node, parseAbout(about));
+    this.#peerDetails.set(node, parsePeerDetails(about));
   }
 
   /** A peer's handshake details; undefined if it has not connected. */
@@ -95,17 +95,17 @@ export class Levels {
    * Starts a timer that raises the cluster's feature level when this member is leader and all members support a higher
    * one.
    */
-  startRaising(member: Member, clock: Clock): Cancel {
+  startUpgradeTimer(member: Member, clock: Clock): Cancel {
     const { node, replica, machine } = member;
     const levelOf = (other: string): number =>
-      other === node ? this.#own.level : (this.#peerDetails.get(other)?.level ?? 0);
+      other === node ? this.#ownDetails.level : (this.#peerDetails.get(other)?.level ?? 0);
     let isBusy = false;
     const done = (): void => {
       isBusy = false;
     };
     const cancel = clock.every(pollMs, () => {
       const { roster } = machine;
-      if (roster.level >= this.#own.level) return cancel();
+      if (roster.level >= this.#ownDetails.level) return cancel();
       if (isBusy || replica.leader !== node) return;
       const { voters, outgoing, learners } = replica.status().membership;
       const added = [...roster.members].map((record) => record.node);

@@ -2,16 +2,16 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from '../log/problems.ts';
-import { codeOf, type Fault } from '../net/fault-codes.ts';
+import { type ConnectionFailure, codeOf } from '../net/fault-codes.ts';
 import {
-  type Failure,
   isPersistent,
   isTransient,
+  type LinkFailure,
   linkProblem,
   unknownPeerProblem,
 } from './link-problems.ts';
 
-export interface LinkWatchOptions {
+export interface LinkMonitorOptions {
   readonly clock: Clock;
   readonly problems: Problems;
   /** Whether this member has a peer certificate. */
@@ -39,23 +39,27 @@ export interface LinkState {
 class Link {
   failures = 0;
   /** Why the connection to the member fails; null while it works. */
-  outgoing: Failure | null = { kind: 'unreachable', reason: 'the peer has not answered yet' };
+  outboundFailure: LinkFailure | null = {
+    kind: 'unreachable',
+    reason: 'the peer has not answered yet',
+  };
   /** A rejection on the outbound connection, kept until that connection closes. */
-  outboundRejection: Failure | null = null;
+  outboundRejection: LinkFailure | null = null;
   /** Set while the member is connected to this one, with the address that it has reported. */
   inbound: { readonly url: string | null } | null = null;
   /** The last rejected inbound connection that claimed this peer's name. */
-  refusal: { readonly failure: Failure; readonly atMs: number } | null = null;
+  inboundRejection: { readonly failure: LinkFailure; readonly atMs: number } | null = null;
   /** When the link started failing in either direction; null while both directions work. */
-  sinceMs: number | null = null;
+  failingSinceMs: number | null = null;
   /** The key of the open problem for this link, if any. */
-  key: string | null = null;
+  problemKey: string | null = null;
 
   /** Returns why the link to the peer is down, or null if both directions work. */
-  failure(nowMs: number): Failure | null {
-    const { outgoing, inbound, refusal } = this;
-    if (outgoing !== null || inbound !== null) return outgoing;
-    if (refusal !== null && nowMs - refusal.atMs < graceMs) return refusal.failure;
+  failure(nowMs: number): LinkFailure | null {
+    const { outboundFailure, inbound, inboundRejection } = this;
+    if (outboundFailure !== null || inbound !== null) return outboundFailure;
+    if (inboundRejection !== null && nowMs - inboundRejection.atMs < graceMs)
+      return inboundRejection.failure;
     return {
       kind: 'oneWay',
       reason: 'the outbound connection works, but there is no inbound connection',
@@ -63,55 +67,55 @@ class Link {
   }
 }
 
-export class LinkWatch {
-  readonly #options: LinkWatchOptions;
+export class LinkMonitor {
+  readonly #options: LinkMonitorOptions;
   readonly #links = new Map<string, Link>();
   /** The times of the first and the last rejection in the latest series of transient rejections. */
   #transientRejections = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
 
-  constructor(options: LinkWatchOptions) {
+  constructor(options: LinkMonitorOptions) {
     this.#options = options;
   }
 
-  reaches(node: string): boolean {
-    return this.#links.get(node)?.outgoing === null;
+  isReachable(node: string): boolean {
+    return this.#links.get(node)?.outboundFailure === null;
   }
 
   /** Whether connections to the peer are refused because nothing listens on its port. */
   isStopped(node: string): boolean {
-    const failure = this.#links.get(node)?.outgoing ?? null;
+    const failure = this.#links.get(node)?.outboundFailure ?? null;
     return failure !== null && codeOf(failure) === 'portClosed';
   }
 
   get states(): LinkState[] {
     return Array.from(this.#options.peers().keys(), (node) => {
-      return { node, isUp: this.reaches(node), failures: this.#linkOf(node).failures };
+      return { node, isUp: this.isReachable(node), failures: this.#linkOf(node).failures };
     });
   }
 
-  noteConnected(node: string): void {
-    this.#linkOf(node).outgoing = null;
+  recordConnected(node: string): void {
+    this.#linkOf(node).outboundFailure = null;
   }
 
   /** Records that either side rejected the outbound connection to `node`, which is about to close. */
-  noteOutboundRejected(node: string, verdict: Failure): void {
-    this.#linkOf(node).outboundRejection = verdict;
+  recordOutboundRejected(node: string, rejection: LinkFailure): void {
+    this.#linkOf(node).outboundRejection = rejection;
   }
 
-  noteDisconnected(node: string, fault: Fault): void {
+  recordDisconnected(node: string, fault: ConnectionFailure): void {
     const link = this.#linkOf(node);
-    link.outgoing = link.outboundRejection ?? { kind: 'unreachable', ...fault };
+    link.outboundFailure = link.outboundRejection ?? { kind: 'unreachable', ...fault };
     link.outboundRejection = null;
     link.failures++;
   }
 
-  noteInbound(node: string, url: string | null): void {
+  recordInbound(node: string, url: string | null): void {
     const link = this.#linkOf(node);
     link.inbound = { url };
-    link.refusal = null;
+    link.inboundRejection = null;
   }
 
-  noteInboundClosed(node: string): void {
+  recordInboundClosed(node: string): void {
     this.#linkOf(node).inbound = null;
   }
 
@@ -119,9 +123,9 @@ export class LinkWatch {
    * Records a rejected inbound connection. The claimed name is unauthenticated, so it is only used to explain why a
    * member is not connected.
    */
-  noteInboundRejected(
+  recordInboundRejected(
     remote: { readonly host: string; readonly name: string | null },
-    fault: Fault,
+    fault: ConnectionFailure,
   ): void {
     const { clock, problems, peers, nameOf } = this.#options;
     const { host, name } = remote;
@@ -129,9 +133,9 @@ export class LinkWatch {
     const node = [...peers().keys()].find((peer) => peer === name || nameOf(peer) === name);
     const link = node === undefined ? null : this.#linkOf(node);
     if (link?.inbound === null) {
-      link.refusal = { failure: { kind: 'turnedAway', ...fault }, atMs };
+      link.inboundRejection = { failure: { kind: 'turnedAway', ...fault }, atMs };
       // Avoid a duplicate warning: the peer's link problem already reports this failure or its outbound counterpart.
-      if (link.outgoing === null || isPersistent(link.outgoing)) return;
+      if (link.outboundFailure === null || isPersistent(link.outboundFailure)) return;
     }
     // Delay the warning. The peer may be starting, and an old connection attempt may fail after a newer one succeeded.
     const waitMs = isTransient(fault) ? graceMs : link === null ? 0 : shortGraceMs;
@@ -152,7 +156,7 @@ export class LinkWatch {
     for (const [node, url] of peers) this.#report(node, url);
     for (const [node, link] of this.#links) {
       if (peers.has(node)) continue;
-      this.#setKey(link, null);
+      this.#setProblemKey(link, null);
       this.#links.delete(node);
     }
   }
@@ -163,12 +167,12 @@ export class LinkWatch {
     const nowMs = clock.now();
     const failure = link.failure(nowMs);
     if (failure === null) {
-      link.sinceMs = null;
-      return this.#setKey(link, null);
+      link.failingSinceMs = null;
+      return this.#setProblemKey(link, null);
     }
-    link.sinceMs ??= nowMs;
+    link.failingSinceMs ??= nowMs;
     const waitMs = isPersistent(failure) ? shortGraceMs : graceMs;
-    if (link.key === null && nowMs - link.sinceMs < waitMs) return;
+    if (link.problemKey === null && nowMs - link.failingSinceMs < waitMs) return;
     const other = {
       name: nameOf(node),
       url,
@@ -176,14 +180,15 @@ export class LinkWatch {
       advertisedUrl: link.inbound?.url ?? null,
     };
     const key = `peer:${other.name}`;
-    this.#setKey(link, key);
+    this.#setProblemKey(link, key);
     problems.set(key, linkProblem(failure, other, hasTls));
   }
 
   /** Closes the link's previous problem if its key changes, as it does when the member is renamed. */
-  #setKey(link: Link, key: string | null): void {
-    if (link.key !== null && link.key !== key) this.#options.problems.set(link.key, null);
-    link.key = key;
+  #setProblemKey(link: Link, key: string | null): void {
+    if (link.problemKey !== null && link.problemKey !== key)
+      this.#options.problems.set(link.problemKey, null);
+    link.problemKey = key;
   }
 
   #linkOf(node: string): Link {

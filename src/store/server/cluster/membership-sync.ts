@@ -18,7 +18,7 @@ export interface DesiredMembership {
  * The next membership. A new member stays a learner until it responds, so that it does not count towards a quorum too
  * early. Null if nothing must change, or if fewer than a majority of the next voters respond.
  */
-export function nextMembers(
+export function nextMembership(
   status: RaftStatus,
   roster: MachineReader['roster'],
   cluster: ClusterRecord | null = null,
@@ -57,12 +57,12 @@ export function syncMembership(member: Member, guard: Pick<Guard, 'cluster'>, cl
   const done = (): void => {
     isBusy = false;
   };
-  const wanted = (): DesiredMembership | null =>
+  const desiredMembership = (): DesiredMembership | null =>
     replica.leader === member.node
-      ? nextMembers(replica.status(), machine.roster, guard.cluster)
+      ? nextMembership(replica.status(), machine.roster, guard.cluster)
       : null;
   const change = (): void => {
-    const next = wanted();
+    const next = desiredMembership();
     if (next === null) return done();
     // If the change is refused, for example after an election, the current leader retries.
     void replica
@@ -70,7 +70,7 @@ export function syncMembership(member: Member, guard: Pick<Guard, 'cluster'>, cl
       .finally(done);
   };
   clock.every(pollMs, () => {
-    if (isBusy || wanted() === null) return;
+    if (isBusy || desiredMembership() === null) return;
     isBusy = true;
     // Do a linearizable read first. A new leader's roster may still list a member that Raft has already removed, and
     // the leader would add that member back.

@@ -5,20 +5,23 @@
  */
 
 import { type Bootstrap, configuredAddresses } from './bootstrap.ts';
-import type { Answer } from './introduction.ts';
+import type { PeerIntroduction } from './introduction.ts';
 
 /**
  * Checks whether a majority has migrated from etcd with a different log than this member, which has no cluster yet.
  *
  * @returns the bootstrap with which it joins the cluster of the others, or null if it must keep its state
  */
-export function bootstrapIfOutvoted(own: Bootstrap, answers: readonly Answer[]): Bootstrap | null {
-  const { node, etcdLog } = own;
-  const found = answers.find(
+export function bootstrapIfOutvoted(
+  local: Bootstrap,
+  responses: readonly PeerIntroduction[],
+): Bootstrap | null {
+  const { node, etcdLog } = local;
+  const found = responses.find(
     (it) =>
       etcdLog !== undefined &&
       it.isNewest &&
-      it.cluster !== own.cluster &&
+      it.cluster !== local.cluster &&
       it.etcdLog?.cluster === etcdLog.cluster &&
       // If the peers' etcd log lacks entries that this member knows to be committed, they migrated from outdated
       // copies.

@@ -26,11 +26,11 @@ export function hasHostName(url: string): boolean {
 }
 
 /** Resolves when each name in the listen addresses resolves to this machine. */
-export async function awaitOwnNames(
+export async function waitForListenHosts(
   flags: MemberFlags,
   clock: Clock,
   log: Log,
-  faultAt: (host: string) => Promise<NodeJS.ErrnoException | null> = tryListening,
+  probeHost: (host: string) => Promise<NodeJS.ErrnoException | null> = tryListening,
 ): Promise<void> {
   const urls = [...flags.listenPeerUrls, ...flags.listenClientUrls, ...flags.listenMetricsUrls];
   const hosts = urls.filter(hasHostName).map((url) => socketAddressOf(url).host);
@@ -38,14 +38,14 @@ export async function awaitOwnNames(
   const problems = new Problems(timers, log);
   for (const host of new Set(hosts)) {
     const key = `name:${host}`;
-    for (let fault = await faultAt(host); unresolvedCodes.includes(fault?.code); ) {
+    for (let error = await probeHost(host); unresolvedCodes.includes(error?.code); ) {
       problems.set(key, {
         what: 'this member is waiting for its host name to resolve',
-        cause: `${host} does not resolve to this machine (${messageOf(fault)})`,
+        cause: `${host} does not resolve to this machine (${messageOf(error)})`,
         remedy: 'correct the name, or its entry in DNS or /etc/hosts, or listen on 0.0.0.0',
       });
       await wait(clock, retryMs);
-      fault = await faultAt(host);
+      error = await probeHost(host);
     }
     problems.set(key, null);
   }

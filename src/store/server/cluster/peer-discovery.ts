@@ -11,17 +11,17 @@ import { dialAddressOf } from '../config/urls.ts';
 import type { Log } from '../log/logger.ts';
 import type { AddressBook } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
-import { type Answer, findOwnCluster, findSelf } from './introduction.ts';
+import { findOwnCluster, findSelf, type PeerIntroduction } from './introduction.ts';
 import { bootstrapIfOutvoted } from './outvoted-takeover.ts';
 
 export interface PeerDiscoveryOptions {
   readonly bootstrap: Bootstrap;
   readonly flags: MemberFlags;
   readonly guard: Pick<Guard, 'cluster' | 'connectedMs'>;
-  readonly addressBook: Pick<AddressBook, 'peers' | 'dial' | 'learn'>;
+  readonly addressBook: Pick<AddressBook, 'peers' | 'dial' | 'learnMembers'>;
   readonly clock: Clock;
   readonly log: Log;
-  readonly ask: (urls: readonly string[]) => Promise<readonly Answer[]>;
+  readonly queryPeers: (urls: readonly string[]) => Promise<readonly PeerIntroduction[]>;
   readonly hasLeader: () => boolean;
   /** Whether this member's directory can be deleted without a loss of data. */
   readonly canDiscardData: () => boolean;
@@ -30,10 +30,10 @@ export interface PeerDiscoveryOptions {
 }
 
 /** The minimum time between two rounds of queries, in milliseconds. */
-const pauseMs = 2000;
+const roundIntervalMs = 2000;
 
 /** How long to dial one of a member's two addresses before switching to the other, in milliseconds. */
-const attemptMs = 6000;
+const dialAttemptMs = 6000;
 
 /** The maximum number of unknown peers to query in one round. */
 const maxUnknownPeers = 8;
@@ -43,10 +43,10 @@ export class PeerDiscovery {
   /** The last reported address of each member, and when it was first reported. */
   readonly #advertised = new Map<string, { readonly url: string; readonly sinceMs: number }>();
   /** For each member, the stored address at which this process has reached it. */
-  readonly #answered = new Map<string, string>();
+  readonly #confirmedAddresses = new Map<string, string>();
   readonly #unknownPeers = new Set<string>();
   #nextRoundMs = 0;
-  #isAsking = false;
+  #isQuerying = false;
   #needsRefresh = false;
 
   constructor(options: PeerDiscoveryOptions) {
@@ -54,14 +54,14 @@ export class PeerDiscovery {
   }
 
   /** Records the address that a member advertises. */
-  noteAdvertisedUrl(node: string, url: string): void {
+  recordAdvertisedUrl(node: string, url: string): void {
     const { clock, guard, addressBook, log } = this.#options;
     // Without a cluster identity, the guard cannot verify the node at that address.
     if (guard.cluster === null || this.#advertised.get(node)?.url === url) return;
     this.#advertised.set(node, { url, sinceMs: clock.now() });
     const stored = addressBook.peers.get(node);
     if (stored === undefined || dialAddressOf(stored) === dialAddressOf(url)) return;
-    if (this.#mayFollow(node, stored))
+    if (this.#mayTryAdvertised(node, stored))
       log('info', 'a member advertises an address that differs from its stored address', {
         node,
         url,
@@ -69,7 +69,7 @@ export class PeerDiscovery {
   }
 
   /** Records a rejected inbound connection. It may come from a member that was added while this member was offline. */
-  noteInboundRejected(url: string | null): void {
+  recordInboundRejected(url: string | null): void {
     if (url !== null && this.#unknownPeers.size < maxUnknownPeers) this.#unknownPeers.add(url);
     this.#needsRefresh = true;
   }
@@ -81,19 +81,19 @@ export class PeerDiscovery {
       if (guard.connectedMs(node) === null) addressBook.dial(node, this.#nextUrl(node, stored));
       else {
         connected.push(dialAddressOf(this.#advertised.get(node)?.url ?? stored));
-        this.#answered.set(node, this.#keyOf(node, stored));
+        this.#confirmedAddresses.set(node, this.#keyOf(node, stored));
       }
     }
-    if (this.#isAsking || clock.now() < this.#nextRoundMs) return;
+    if (this.#isQuerying || clock.now() < this.#nextRoundMs) return;
     const configured = [...flags.initialCluster].flatMap(([name, urls]) =>
       name === flags.bootstrapName ? [] : urls,
     );
-    const isMissing = connected.length < addressBook.peers.size;
+    const isPeerMissing = connected.length < addressBook.peers.size;
     const urls = new Set([
-      ...(isMissing ? configured.filter((url) => !connected.includes(dialAddressOf(url))) : []),
+      ...(isPeerMissing ? configured.filter((url) => !connected.includes(dialAddressOf(url))) : []),
       ...(this.#needsRefresh ? [...addressBook.peers.values(), ...this.#unknownPeers] : []),
     ]);
-    if (urls.size > 0) clock.defer(() => this.#ask([...urls]));
+    if (urls.size > 0) clock.defer(() => this.#queryPeers([...urls]));
   }
 
   /**
@@ -108,48 +108,53 @@ export class PeerDiscovery {
    * Whether to try an advertised address. While there is a leader, a process running on a copied directory must not
    * displace a member that is briefly down.
    */
-  #mayFollow(node: string, stored: string): boolean {
-    return !this.#options.hasLeader() || this.#answered.get(node) !== this.#keyOf(node, stored);
+  #mayTryAdvertised(node: string, stored: string): boolean {
+    return (
+      !this.#options.hasLeader() || this.#confirmedAddresses.get(node) !== this.#keyOf(node, stored)
+    );
   }
 
   /** Alternates between the stored and the reported address, because either may be outdated. */
   #nextUrl(node: string, stored: string): string {
     const advertised = this.#advertised.get(node);
-    if (advertised === undefined || !this.#mayFollow(node, stored)) return stored;
-    const attempt = Math.floor((this.#options.clock.now() - advertised.sinceMs) / attemptMs);
+    if (advertised === undefined || !this.#mayTryAdvertised(node, stored)) return stored;
+    const attempt = Math.floor((this.#options.clock.now() - advertised.sinceMs) / dialAttemptMs);
     return attempt % 2 === 0 ? advertised.url : stored;
   }
 
-  async #ask(urls: readonly string[]): Promise<void> {
-    const { ask, clock, guard, addressBook } = this.#options;
-    this.#isAsking = true;
+  async #queryPeers(urls: readonly string[]): Promise<void> {
+    const { queryPeers, clock, guard, addressBook } = this.#options;
+    this.#isQuerying = true;
     this.#needsRefresh = false;
     this.#unknownPeers.clear();
-    const answers = await ask(urls).finally(() => {
-      this.#isAsking = false;
-      this.#nextRoundMs = clock.now() + pauseMs;
+    const responses = await queryPeers(urls).finally(() => {
+      this.#isQuerying = false;
+      this.#nextRoundMs = clock.now() + roundIntervalMs;
     });
-    const own = guard.cluster?.id;
-    const members = answers.filter(({ identity }) => own !== undefined && identity === own);
-    for (const { node, url } of members) if (node !== undefined) this.noteAdvertisedUrl(node, url);
+    const clusterId = guard.cluster?.id;
+    const members = responses.filter(
+      ({ identity }) => clusterId !== undefined && identity === clusterId,
+    );
+    for (const { node, url } of members)
+      if (node !== undefined) this.recordAdvertisedUrl(node, url);
     const [newest] = members;
-    if (newest !== undefined) addressBook.learn(newest);
-    else this.#checkBootstrap(answers);
+    if (newest !== undefined) addressBook.learnMembers(newest);
+    else this.#checkBootstrap(responses);
   }
 
   /**
    * Checks whether this member must bootstrap again. Called when it has no cluster yet, or no peer of its cluster
    * responds.
    */
-  #checkBootstrap(answers: readonly Answer[]): void {
+  #checkBootstrap(responses: readonly PeerIntroduction[]): void {
     const { bootstrap, flags, guard, addressBook, canDiscardData, rebootstrap } = this.#options;
-    const isOwn = ({ cluster, members }: Answer): boolean =>
+    const isOwnCluster = ({ cluster, members }: PeerIntroduction): boolean =>
       cluster === bootstrap.cluster && members.some(({ node }) => node === bootstrap.node);
-    const known = guard.cluster === null ? answers.find(isOwn) : undefined;
-    if (known !== undefined) return addressBook.learn(known);
-    const next = guard.cluster === null ? bootstrapIfOutvoted(bootstrap, answers) : null;
+    const known = guard.cluster === null ? responses.find(isOwnCluster) : undefined;
+    if (known !== undefined) return addressBook.learnMembers(known);
+    const next = guard.cluster === null ? bootstrapIfOutvoted(bootstrap, responses) : null;
     if (next !== null) return rebootstrap(null, next);
-    const found = findOwnCluster(answers, flags);
+    const found = findOwnCluster(responses, flags);
     const self = found && findSelf(found, flags);
     if (!found?.identity || !self || !canDiscardData()) return;
     // If this member already has a cluster, it bootstrapped a single-member one before its peers reached it.

@@ -8,7 +8,7 @@ import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { TcpObserver } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialAddressOf, hasAnyPort, isSecure, listenAddressesOf } from '../config/urls.ts';
+import { dialAddressOf, hasEphemeralPort, isSecure, listenAddressesOf } from '../config/urls.ts';
 import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
@@ -16,16 +16,16 @@ import { commandKinds } from '../machine/commands.ts';
 import type { MachineReader } from '../machine/readers.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
-import { peerConnections } from '../net/descriptors.ts';
+import { maxPeerConnections } from '../net/descriptors.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { AddressBook, peerUrlsOf } from './address-book.ts';
 import type { Bootstrap } from './bootstrap.ts';
-import { ask } from './introduction.ts';
-import { Levels, urlIn } from './levels.ts';
-import { type LinkState, LinkWatch } from './link-watch.ts';
+import { queryPeers } from './introduction.ts';
+import { Levels, peerUrlFromHandshake } from './levels.ts';
+import { LinkMonitor, type LinkState } from './link-watch.ts';
 import { PeerDiscovery } from './peer-discovery.ts';
 import { keepPublished } from './publish.ts';
-import { lostData } from './remedies.ts';
+import { lostDataError } from './remedies.ts';
 
 export interface PeersOptions {
   readonly bootstrap: Bootstrap;
@@ -59,9 +59,9 @@ const pollMs = 250;
 
 /**
  * How long a member without a leader waits for one before it responds from local state, in milliseconds. This must be
- * shorter than a new member's timeout: see `answerMs` in introduction.ts.
+ * shorter than a new member's timeout: see `responseTimeoutMs` in introduction.ts.
  */
-const introductionMs = 1000;
+const introductionTimeoutMs = 1000;
 
 export class Peers {
   readonly guard: Guard;
@@ -70,7 +70,7 @@ export class Peers {
   readonly #options: PeersOptions;
   readonly #addressBook: AddressBook;
   readonly #discovery: PeerDiscovery;
-  readonly #links: LinkWatch;
+  readonly #links: LinkMonitor;
   #tls: Certificates | null;
   #admissionStatus: Standing['kind'] | null = null;
   #timers: Cancel[] = [];
@@ -86,7 +86,7 @@ export class Peers {
     const { bootstrap, flags, host, peerTls, version, disk, clock, problems } = options;
     this.#tls = peerTls;
     const [url] = flags.advertisePeerUrls;
-    this.#links = new LinkWatch({
+    this.#links = new LinkMonitor({
       clock,
       problems,
       hasTls: peerTls !== null,
@@ -97,17 +97,17 @@ export class Peers {
     this.levels = new Levels(version, () => this.#addressBook.level, url);
     this.guard = new Guard({
       node: bootstrap.node,
-      first: bootstrap.first,
+      initialNodes: bootstrap.first,
       disk,
       clock,
       isRestoreNew: true,
       createId: () => host.randomBytes(16).toString('hex'),
-      hasRandomPort: flags.listenPeerUrls.every(hasAnyPort),
+      hasRandomPort: flags.listenPeerUrls.every(hasEphemeralPort),
       // A member rejoins as a learner, and membership-sync.ts later promotes it to voter.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
       checkFiles: options.checkFiles,
-      onChange: (admissionStatus) => this.#noteAdmissionStatus(admissionStatus),
-      onSaveFailed: (error) => problems.set('cluster-file', error && unsaved(error)),
+      onChange: (admissionStatus) => this.#onAdmissionStatus(admissionStatus),
+      onSaveFailed: (error) => problems.set('cluster-file', error && identityUnsavedProblem(error)),
     });
     const urls = peerUrlsOf(bootstrap, flags);
     this.network = host.network({
@@ -118,7 +118,7 @@ export class Peers {
       // Other members may allow longer requests than this one.
       maxMessageBytes: 256 * 2 ** 20,
       maxWaitingBytes: flags.thresholds.peerBytes,
-      maxConnections: peerConnections(options.maxFiles),
+      maxConnections: maxPeerConnections(options.maxFiles),
       admit: (peer, about) => {
         if (this.#addressBook.admit(peer)) this.levels.check(about);
       },
@@ -128,19 +128,19 @@ export class Peers {
     this.#addressBook = new AddressBook({
       ...options,
       network: this.network,
-      end: options.leave,
+      stop: options.leave,
       files: host.files,
       status: () => this.#status,
       hasCaughtUp: () => this.#member?.hasCaughtUp ?? false,
-      identity: () => this.guard.cluster?.id ?? null,
+      clusterId: () => this.guard.cluster?.id ?? null,
     });
     this.#discovery = new PeerDiscovery({
       ...options,
       guard: this.guard,
       addressBook: this.#addressBook,
-      ask: async (others) => {
-        const answers = await ask(others, flags, this.#tls, { clock, ask: host.ask });
-        return this.#isStopped ? [] : answers;
+      queryPeers: async (others) => {
+        const responses = await queryPeers(others, flags, this.#tls, { clock, ask: host.ask });
+        return this.#isStopped ? [] : responses;
       },
       hasLeader: () => (this.#status?.leader ?? null) !== null,
       canDiscardData: () => this.#canDiscardData(),
@@ -173,7 +173,8 @@ export class Peers {
   keyDivergence(): FileDamage | null {
     const member = this.#member;
     if (!member?.hasCaughtUp || !member.supports(commandKinds.renewal)) return null;
-    this.#isCurrent ||= !this.guard.isRejoining && !this.isRenewalDue && member.hasAcknowledged;
+    this.#isCurrent ||=
+      !this.guard.isRejoining && !this.isRenewalDue && member.hasAppliedAcknowledged;
     if (!this.#isCurrent || !member.machine.roster.corrupt.has(member.node)) return null;
     return {
       where: this.#options.flags.dataDir,
@@ -188,27 +189,27 @@ export class Peers {
   }
 
   /** Starts the periodic peer tasks. Call it once the member is running and its data directory exists. */
-  begin(member: Member): void {
+  start(member: Member): void {
     const { flags, peerTls, clock, problems } = this.#options;
-    member.identify(this.guard.cluster, this.guard.admissionStatus);
-    this.#addressBook.begin();
-    const plain = flags.listenPeerUrls.filter((url) => !isSecure(url));
-    if (peerTls?.cert !== undefined && plain.length > 0) {
+    member.setIdentity(this.guard.cluster, this.guard.admissionStatus);
+    this.#addressBook.start();
+    const plaintextUrls = flags.listenPeerUrls.filter((url) => !isSecure(url));
+    if (peerTls?.cert !== undefined && plaintextUrls.length > 0) {
       problems.set('peer-tls', {
         what: 'an http peer address accepts connections without certificates',
-        cause: `this member has a peer certificate, but anyone can connect at ${plain.join()}`,
+        cause: `this member has a peer certificate, but anyone can connect at ${plaintextUrls.join()}`,
         remedy:
           "when all members have certificates, change this member's peer URL to https: see docs/store/security.md",
       });
     }
     const poll = (): void => {
-      this.#addressBook.tidy();
+      this.#addressBook.cleanUp();
       this.#discovery.poll();
       this.#links.poll();
     };
     this.#timers = [
       clock.every(pollMs, poll),
-      this.levels.startRaising(member, clock),
+      this.levels.startUpgradeTimer(member, clock),
       keepPublished({
         ...this.#options,
         member,
@@ -219,8 +220,8 @@ export class Peers {
   }
 
   /** Updates the peer addresses after the roster (the replicated member list) may have changed. */
-  followRoster(): void {
-    this.#addressBook.changed();
+  syncFromRoster(): void {
+    this.#addressBook.syncFromRoster();
   }
 
   stop(): void {
@@ -239,8 +240,8 @@ export class Peers {
   }
 
   /** Whether this member's connection to another one works. */
-  reaches(node: string): boolean {
-    return this.#links.reaches(node);
+  isReachable(node: string): boolean {
+    return this.#links.isReachable(node);
   }
 
   isStopped(node: string): boolean {
@@ -251,7 +252,7 @@ export class Peers {
     return this.#links.states;
   }
 
-  noteMalformed(from: string, cause: string): void {
+  reportMalformed(from: string, cause: string): void {
     const peer = this.nameOf(from);
     this.#options.problems.note(`malformed:${peer}`, {
       what: 'a malformed message was dropped',
@@ -263,30 +264,30 @@ export class Peers {
 
   #observer(): TcpObserver {
     return {
-      onConnected: (peer) => this.#links.noteConnected(peer),
+      onConnected: (peer) => this.#links.recordConnected(peer),
       onDisconnected: (peer, reason, cause) =>
-        this.#links.noteDisconnected(peer, { reason, cause }),
-      onCallEnded: (peer) => this.#links.noteInboundClosed(peer),
+        this.#links.recordDisconnected(peer, { reason, cause }),
+      onCallEnded: (peer) => this.#links.recordInboundClosed(peer),
       onWelcomed: (peer, about) => {
         this.levels.admit(peer, about ?? null);
-        const url = urlIn(about);
-        this.#links.noteInbound(peer, url);
-        if (url !== null) this.#discovery.noteAdvertisedUrl(peer, url);
+        const url = peerUrlFromHandshake(about);
+        this.#links.recordInbound(peer, url);
+        if (url !== null) this.#discovery.recordAdvertisedUrl(peer, url);
       },
       onTurnedAway: (peer, reason, about, remote) => {
         if (remote !== undefined)
-          this.#links.noteInboundRejected(remote, { reason, cause: remote.cause });
+          this.#links.recordInboundRejected(remote, { reason, cause: remote.cause });
         else if (peer !== null)
-          this.#links.noteOutboundRejected(peer, { kind: 'turnedAway', reason });
-        this.#discovery.noteInboundRejected(urlIn(about));
+          this.#links.recordOutboundRejected(peer, { kind: 'turnedAway', reason });
+        this.#discovery.recordInboundRejected(peerUrlFromHandshake(about));
       },
       onRefused: (peer, reason) => {
-        this.#links.noteOutboundRejected(peer, { kind: 'refused', reason });
+        this.#links.recordOutboundRejected(peer, { kind: 'refused', reason });
         if (!this.#addressBook.isRemoval(reason)) return;
         // A member that started with an empty directory only guessed its node ID, so the removal may refer to a
         // predecessor.
         if (this.#canDiscardData()) this.#options.rebootstrap(null);
-        else if (this.#member !== null) this.#addressBook.noteRemoval();
+        else if (this.#member !== null) this.#addressBook.recordRemoval();
       },
     };
   }
@@ -294,13 +295,14 @@ export class Peers {
   /** Describes the cluster to another member. */
   #introduce(): Promise<string> {
     return new Promise((resolve) => {
-      const answer = (isNewest: boolean): void =>
+      const respond = (isNewest: boolean): void =>
         resolve(JSON.stringify(this.#addressBook.introduction(isNewest)));
       const member = this.#member;
       // A member without a cluster has no quorum to ask.
-      if (member === null || this.#admissionStatus === 'founding') return answer(false);
-      const timeoutMs = member.replica.leader === null ? introductionMs : quorumWaitMs(member);
-      member.query(() => answer(true), { timeoutMs, fail: () => answer(false) });
+      if (member === null || this.#admissionStatus === 'founding') return respond(false);
+      const timeoutMs =
+        member.replica.leader === null ? introductionTimeoutMs : quorumWaitMs(member);
+      member.query(() => respond(true), { timeoutMs, fail: () => respond(false) });
     });
   }
 
@@ -317,10 +319,10 @@ export class Peers {
     return isAlone && !hasOthers && isEmpty && status.appliedIndex === status.lastIndex;
   }
 
-  #noteAdmissionStatus(admissionStatus: Standing): void {
+  #onAdmissionStatus(admissionStatus: Standing): void {
     const { flags, log, fail } = this.#options;
     const { cluster } = this.guard;
-    this.#member?.identify(cluster, admissionStatus);
+    this.#member?.setIdentity(cluster, admissionStatus);
     if (admissionStatus.kind === this.#admissionStatus || this.#isStopped) return;
     this.#admissionStatus = admissionStatus.kind;
     switch (admissionStatus.kind) {
@@ -332,8 +334,8 @@ export class Peers {
           'the cluster is assigned an identity once all members run 0.3.0 or newer',
         );
       case 'lost':
-        if (!flags.isRejoining || this.guard.leadsAlone) {
-          return fail(lostData(admissionStatus.reason, flags));
+        if (!flags.isRejoining || this.guard.isSoleVoterLeader) {
+          return fail(lostDataError(admissionStatus.reason, flags));
         }
         return log('info', "requesting to replace this member's previous incarnation", {
           reason: admissionStatus.reason,
@@ -342,7 +344,7 @@ export class Peers {
   }
 }
 
-const unsaved = (error: Error): Problem => ({
+const identityUnsavedProblem = (error: Error): Problem => ({
   what: 'cannot save the cluster identity',
   cause: messageOf(error),
   remedy: systemRemedy(error) ?? 'check the disk of the data directory',

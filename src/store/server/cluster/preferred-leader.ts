@@ -21,7 +21,7 @@ export interface PreferredLeaderOptions {
   readonly flags: { readonly name: string; readonly preferredLeader: string | null };
   readonly clock: Clock;
   /** Sends a leadership request to the leader, which handles it in `receive`. Delivery is not guaranteed. */
-  readonly ask: (leader: string) => void;
+  readonly requestLeadership: (leader: string) => void;
   readonly isReady: () => boolean;
   readonly log: Log;
   readonly problems: Pick<Problems, 'set' | 'note'>;
@@ -33,7 +33,7 @@ const pollMs = 500;
  * How long the member must keep up with the log before it requests leadership, in milliseconds. Doubles with each
  * request to prevent flapping.
  */
-const steadyMs = { least: 2000, most: 300_000 } as const;
+const stableForMs = { min: 2000, max: 300_000 } as const;
 
 /** After the member has led for this many milliseconds, the backoff between its leadership requests is reset. */
 const backoffResetMs = 600_000;
@@ -41,20 +41,20 @@ const backoffResetMs = 600_000;
 /**
  * The delay before an unknown `--preferred-leader` is logged, in milliseconds. New members publish their names late.
  */
-const wrongNameMs = 5000;
+const unknownNameDelayMs = 5000;
 
 export class PreferredLeader {
   readonly #options: PreferredLeaderOptions;
   /** `moved`: an operator has chosen another leader. `withdrawn`: the member is drained, or is stopping. */
   #intent: 'lead' | 'moved' | 'withdrawn' = 'lead';
-  #neededMs: number = steadyMs.least;
-  #steadyMs = 0;
-  #ledMs = 0;
-  #wrongMs = 0;
+  #requiredStableMs: number = stableForMs.min;
+  #stableMs = 0;
+  #leadingMs = 0;
+  #nameProblemMs = 0;
   /** Whether this member has sent a leadership request that may still be granted. */
-  #hasAsked = false;
+  #hasRequested = false;
   /** The last log index and the commit index that this member knew at the previous poll. */
-  #known = { last: 0, commit: 0 };
+  #lastSeenIndexes = { last: 0, commit: 0 };
 
   constructor(options: PreferredLeaderOptions) {
     this.#options = options;
@@ -79,7 +79,7 @@ export class PreferredLeader {
   /**
    * Records that an operator moved leadership away. This member stops requesting leadership until it is next elected.
    */
-  noteMoved(): void {
+  recordManualTransfer(): void {
     if (!this.#isPreferred || this.#intent !== 'lead') return;
     this.#intent = 'moved';
     this.#options.log('info', 'the preferred leader stopped requesting leadership', {
@@ -105,40 +105,45 @@ export class PreferredLeader {
   }
 
   #poll(): void {
-    const { member, ask, isReady } = this.#options;
+    const { member, requestLeadership, isReady } = this.#options;
     const { role, leader, membership, ...indices } = member.replica.status();
     // Under load a follower always lags, so it counts as caught up if it has the entries that it knew of at the last
     // poll.
     const { durableIndex, appliedIndex, lastIndex, leaderCommit } = indices;
-    const keepsUp = durableIndex >= this.#known.last && appliedIndex >= this.#known.commit;
-    this.#known = { last: Math.max(lastIndex, leaderCommit), commit: leaderCommit };
-    if (role === 'leader') return this.#lead();
-    this.#ledMs = 0;
+    const keepsUp =
+      durableIndex >= this.#lastSeenIndexes.last && appliedIndex >= this.#lastSeenIndexes.commit;
+    this.#lastSeenIndexes = { last: Math.max(lastIndex, leaderCommit), commit: leaderCommit };
+    if (role === 'leader') return this.#pollAsLeader();
+    this.#leadingMs = 0;
     const isEligible =
       member.hasCaughtUp && membership.voters.includes(asNodeId(member.node)) && isReady();
-    this.#steadyMs = leader !== null && keepsUp && isEligible ? this.#steadyMs + pollMs : 0;
-    if (leader === null || this.#intent !== 'lead' || this.#steadyMs < this.#neededMs) return;
-    this.#steadyMs = 0;
-    this.#neededMs = Math.min(2 * this.#neededMs, steadyMs.most);
-    this.#hasAsked = true;
-    ask(leader);
+    this.#stableMs = leader !== null && keepsUp && isEligible ? this.#stableMs + pollMs : 0;
+    if (leader === null || this.#intent !== 'lead' || this.#stableMs < this.#requiredStableMs)
+      return;
+    this.#stableMs = 0;
+    this.#requiredStableMs = Math.min(2 * this.#requiredStableMs, stableForMs.max);
+    this.#hasRequested = true;
+    requestLeadership(leader);
   }
 
-  #lead(): void {
+  #pollAsLeader(): void {
     // The member was drained after it requested leadership, so it transfers leadership away again.
-    if (this.#intent === 'withdrawn' && this.#hasAsked)
+    if (this.#intent === 'withdrawn' && this.#hasRequested)
       void this.#options.member.replica.transferLeadership();
     if (this.#intent === 'moved') this.#intent = 'lead';
-    this.#hasAsked = false;
-    this.#steadyMs = 0;
-    this.#ledMs += pollMs;
-    if (this.#ledMs >= backoffResetMs) this.#neededMs = steadyMs.least;
+    this.#hasRequested = false;
+    this.#stableMs = 0;
+    this.#leadingMs += pollMs;
+    if (this.#leadingMs >= backoffResetMs) this.#requiredStableMs = stableForMs.min;
   }
 
   #checkName(): void {
     const problem = this.#options.member.hasCaughtUp ? this.#nameProblem() : null;
-    this.#wrongMs = problem === null ? 0 : this.#wrongMs + pollMs;
-    this.#options.problems.set('preferred-leader', this.#wrongMs >= wrongNameMs ? problem : null);
+    this.#nameProblemMs = problem === null ? 0 : this.#nameProblemMs + pollMs;
+    this.#options.problems.set(
+      'preferred-leader',
+      this.#nameProblemMs >= unknownNameDelayMs ? problem : null,
+    );
   }
 
   #nameProblem(): Problem | null {

@@ -6,7 +6,7 @@ import type { MemberFlags } from '../config/flags.ts';
 import { hostOf } from '../config/urls.ts';
 import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
-import type { Renewal } from '../machine/roster.ts';
+import type { MemberRenewal } from '../machine/roster.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
 import type { AddressBook } from './address-book.ts';
@@ -17,7 +17,7 @@ export interface PublishOptions {
   readonly flags: MemberFlags;
   readonly clock: Clock;
   readonly log: Log;
-  readonly hasEnded: () => boolean;
+  readonly isStopped: () => boolean;
   readonly whenReady: () => Promise<void>;
   readonly onReady: () => void;
 }
@@ -27,7 +27,7 @@ const retryMs = 100;
 
 /** Retries until publishing succeeds or the member stops. */
 export function publish(options: PublishOptions): void {
-  const { member, flags, clock, log, hasEnded, whenReady, onReady } = options;
+  const { member, flags, clock, log, isStopped, whenReady, onReady } = options;
   const { name, advertiseClientUrls: clientURLs, initialCluster } = flags;
   const { node } = member;
   const peerURLs =
@@ -35,14 +35,14 @@ export function publish(options: PublishOptions): void {
   const publication = { node, name, clientURLs, peerURLs };
   const request = Buffer.from(JSON.stringify(publication));
   const attempt = (): void => {
-    if (hasEnded()) return;
+    if (isStopped()) return;
     const call = {
       timeoutMs: Number.POSITIVE_INFINITY,
       fail: () => void clock.after(retryMs, attempt),
     };
     if (member.machine.isRestorePending) return queryAfterRestore(member, attempt, call);
     const ready = (): void => {
-      if (hasEnded()) return;
+      if (isStopped()) return;
       log('info', 'ready to serve client requests', { member: name });
       onReady();
     };
@@ -59,7 +59,7 @@ export function publish(options: PublishOptions): void {
 export interface KeepPublishedOptions
   extends Pick<PublishOptions, 'member' | 'flags' | 'clock' | 'log'> {
   readonly guard: Pick<Guard, 'cluster'>;
-  readonly addressBook: Pick<AddressBook, 'published' | 'notePublished'>;
+  readonly addressBook: Pick<AddressBook, 'published' | 'recordPublished'>;
 }
 
 /** How often to check for a change to publish, in milliseconds. */
@@ -77,21 +77,21 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
   return clock.every(pollMs, () => {
     const { published } = addressBook;
     const generation = bindingOf(guard.cluster, node)?.generation ?? 0;
-    const now = { name, peerURLs, generation };
+    const current = { name, peerURLs, generation };
     const listed = machine.roster.get(node)?.peerURLs;
     const mayPublish = member.hasCaughtUp && member.supports(commandKinds.renewal);
-    if (isBusy || !mayPublish || listed === undefined || isSame(published, now)) return;
+    if (isBusy || !mayPublish || listed === undefined || isSame(published, current)) return;
     // A member list written by an older version may not record whether an address uses TLS.
     const isChanged = published
       ? !isSame(published.peerURLs, peerURLs)
       : isSame(listed.map(hostOf), peerURLs.map(hostOf));
     // An auto-detected address can change by itself, so it must not override one set with `etcdctl member update`.
-    const isCorrected = flags.isPeerUrlGuessed && !isSame(listed, published?.peerURLs);
-    const isMoved = isChanged && !isCorrected && !isSame(listed, peerURLs);
+    const isOverridden = flags.isPeerUrlDetected && !isSame(listed, published?.peerURLs);
+    const isMoved = isChanged && !isOverridden && !isSame(listed, peerURLs);
     const isReplaced = generation > (published?.generation ?? 0);
-    if (!isMoved && !isReplaced) return addressBook.notePublished(now);
+    if (!isMoved && !isReplaced) return addressBook.recordPublished(current);
     isBusy = true;
-    const renewal: Renewal = { node, peerURLs: isMoved ? peerURLs : null, isReplaced };
+    const renewal: MemberRenewal = { node, peerURLs: isMoved ? peerURLs : null, isReplaced };
     const fail = (): void => {
       isBusy = false;
     };
@@ -102,7 +102,7 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
       { timeoutMs: Number.POSITIVE_INFINITY, fail },
       () => {
         isBusy = false;
-        addressBook.notePublished(now);
+        addressBook.recordPublished(current);
         if (isMoved) log('info', 'published the new address of this member', { peerURLs });
         if (isReplaced) log('info', 'this member has replaced its previous incarnation');
       },

@@ -15,20 +15,21 @@ export interface Voter {
 }
 
 /** A voter is healthy after it has been connected for this long, in milliseconds. */
-const healthyMs = 5000;
+const healthyAfterMs = 5000;
 
-const started = (voters: readonly Voter[]): number => voters.filter((it) => it.hasStarted).length;
+const countStarted = (voters: readonly Voter[]): number =>
+  voters.filter((it) => it.hasStarted).length;
 
-const healthy = (voters: readonly Voter[]): number =>
-  voters.filter(({ connectedMs }) => (connectedMs ?? 0) >= healthyMs).length;
+const countHealthy = (voters: readonly Voter[]): number =>
+  voters.filter(({ connectedMs }) => (connectedMs ?? 0) >= healthyAfterMs).length;
 
 /** @throws GrpcError when the current voters would not be a majority after one more is added */
 export function checkAddition(voters: readonly Voter[], isLearner: boolean): void {
   // Skip the check for a single-member cluster, which could otherwise never grow.
   if (voters.length === 1) return;
-  const needed = majority(voters.length + 1);
-  if (!isLearner && started(voters) < needed) throw apiError('notEnoughStarted');
-  if (healthy(voters) < needed) throw apiError('unhealthy');
+  const quorum = majority(voters.length + 1);
+  if (!isLearner && countStarted(voters) < quorum) throw apiError('notEnoughStarted');
+  if (countHealthy(voters) < quorum) throw apiError('unhealthy');
 }
 
 /** @throws GrpcError when the other voters would have no majority */
@@ -36,8 +37,8 @@ export function checkRemoval(voters: readonly Voter[], node: string): void {
   const leaving = voters.find((voter) => voter.node === node);
   if (leaving === undefined) return;
   const others = voters.filter((voter) => voter !== leaving);
-  const needed = majority(others.length);
-  if (started(others) < needed) throw apiError('notEnoughStarted');
+  const quorum = majority(others.length);
+  if (countStarted(others) < quorum) throw apiError('notEnoughStarted');
   // Removing a disconnected voter is allowed, because the current majority does not depend on it.
-  if (leaving.connectedMs !== null && healthy(others) < needed) throw apiError('unhealthy');
+  if (leaving.connectedMs !== null && countHealthy(others) < quorum) throw apiError('unhealthy');
 }

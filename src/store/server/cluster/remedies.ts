@@ -2,7 +2,7 @@
 
 import {
   etcdctl,
-  joined,
+  joinPhrases,
   phrase,
   rejoinSetting,
   setting,
@@ -12,57 +12,59 @@ import { type FailureCode, PhrasedError } from '../../../common/phrased-error.ts
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 
-const add = ({ name, advertisePeerUrls }: MemberFlags): Text =>
+const memberAddCommand = ({ name, advertisePeerUrls }: MemberFlags): Text =>
   phrase`${etcdctl} member add ${name} --peer-urls=${advertisePeerUrls.join()}`;
 
 /** Why a member cannot join yet. */
-export interface Obstacle extends Pick<Problem, 'cause' | 'remedy'> {
+export interface JoinBlocker extends Pick<Problem, 'cause' | 'remedy'> {
   readonly code: FailureCode;
 }
 
-export const noAnswer: Obstacle = {
+export const noResponse: JoinBlocker = {
   code: 'NO_MAJORITY',
   cause: phrase`no member of ${setting('initial-cluster')} responds`,
   remedy: 'start this member when the others are running and reachable',
 };
 
-export const noMajority: Obstacle = {
+export const noMajority: JoinBlocker = {
   code: 'NO_MAJORITY',
   cause: 'the members have no leader',
   remedy: 'start this member when a majority of them is running',
 };
 
-export const notAdded = (flags: MemberFlags): Obstacle => ({
+export const notAdded = (flags: MemberFlags): JoinBlocker => ({
   code: 'MEMBER_NOT_ADDED',
   cause: `the cluster has no member at ${flags.advertisePeerUrls.join()}`,
-  remedy: phrase`add it with "${add(flags)}"`,
+  remedy: phrase`add it with "${memberAddCommand(flags)}"`,
 });
 
 /** @param causes why each address has not answered */
-export const notJoined = ({ code, cause, remedy }: Obstacle, causes: readonly Text[]): Error =>
-  new PhrasedError(joined([phrase`${cause}: ${remedy}`, ...causes], '. '), { code });
+export const joinFailedError = (
+  { code, cause, remedy }: JoinBlocker,
+  causes: readonly Text[],
+): Error => new PhrasedError(joinPhrases([phrase`${cause}: ${remedy}`, ...causes], '. '), { code });
 
-const addAgain = (flags: MemberFlags): Text =>
-  joined([
-    phrase`to add it again, move ${flags.dataDir} aside, run "${add(flags)}",`,
+const addAgainAdvice = (flags: MemberFlags): Text =>
+  joinPhrases([
+    phrase`to add it again, move ${flags.dataDir} aside, run "${memberAddCommand(flags)}",`,
     phrase`and start it with ${setting('initial-cluster-state', 'existing')}`,
   ]);
 
-export const wasRemoved = (flags: MemberFlags): Error =>
-  new PhrasedError(phrase`${flags.name} was removed from the cluster: ${addAgain(flags)}`, {
+export const memberRemovedError = (flags: MemberFlags): Error =>
+  new PhrasedError(phrase`${flags.name} was removed from the cluster: ${addAgainAdvice(flags)}`, {
     code: 'MEMBER_REMOVED',
   });
 
-export const replacement = (flags: MemberFlags): Text =>
-  phrase`remove ${flags.name} with "${etcdctl} member remove ID"; ${addAgain(flags)}`;
+export const replacementAdvice = (flags: MemberFlags): Text =>
+  phrase`remove ${flags.name} with "${etcdctl} member remove ID"; ${addAgainAdvice(flags)}`;
 
 /** The error for a member that has lost its vote or log entries. */
-export const lostData = (cause: string, flags: MemberFlags): Error =>
+export const lostDataError = (cause: string, flags: MemberFlags): Error =>
   new PhrasedError(
-    joined([
+    joinPhrases([
       `${cause}. It could vote twice. Start it on its current data directory.`,
       phrase`If that directory is lost, start it with ${rejoinSetting} while a majority of the members is running.`,
-      phrase`Or ${replacement(flags)}`,
+      phrase`Or ${replacementAdvice(flags)}`,
     ]),
     { code: 'DIRECTORY_LOST' },
   );

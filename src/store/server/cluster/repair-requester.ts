@@ -11,13 +11,13 @@ import type { RepairRequester } from '../../../startup/life-cycle.ts';
 import type { Network } from '../../../transport/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialAddressOf, listenAddressesOf } from '../config/urls.ts';
-import { forcedMark } from '../directory/files.ts';
+import { forceNewClusterMarker } from '../directory/files.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import type { Host } from '../host.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { peerUrlsOf } from './address-book.ts';
 import { type Bootstrap, readBootstrap } from './bootstrap.ts';
-import { Levels, urlIn } from './levels.ts';
+import { Levels, peerUrlFromHandshake } from './levels.ts';
 
 export interface RepairRequesterOptions {
   readonly flags: MemberFlags;
@@ -44,17 +44,17 @@ export async function createRepairRequester(
   );
   for (const [member, url] of bootstrap ? peerUrlsOf(bootstrap, flags) : configured)
     urls.set(member, url);
-  const holders = survivingIdentity.cluster?.bindings.flatMap((it) =>
+  const boundNodes = survivingIdentity.cluster?.bindings.flatMap((it) =>
     it.directory === null ? [] : it.node,
   );
   const isForced =
-    flags.forcesNewCluster && host.files.read(join(flags.dataDir, forcedMark)) === null;
+    flags.forcesNewCluster && host.files.read(join(flags.dataDir, forceNewClusterMarker)) === null;
   return {
     node,
     name,
     survivingIdentity,
     run: host.randomBytes(16).toString('hex'),
-    voters: isForced ? [node] : [...new Set([node, ...urls.keys(), ...(holders ?? [])])],
+    voters: isForced ? [node] : [...new Set([node, ...urls.keys(), ...(boundNodes ?? [])])],
     isSupported: true,
     isIdentified:
       survivingIdentity.identity !== null ||
@@ -89,7 +89,7 @@ async function networkOf(
     ...(tls && { tls }),
     // Learn addresses from inbound connections, because the files that stored them may be corrupt.
     admit: (peer, about) => {
-      const url = urlIn(about);
+      const url = peerUrlFromHandshake(about);
       if (url === null || peer === node || urls.has(peer) || urls.size >= maxPeers) return;
       urls.set(peer, url);
       network.addNode(peer, dialAddressOf(url));

@@ -4,38 +4,38 @@ import type { Text } from '../../../common/phrase.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem, Problems } from '../log/problems.ts';
-import type { NoAnswer } from './introduction.ts';
+import type { QueryFailure } from './introduction.ts';
 import { isPersistent, linkProblem } from './link-problems.ts';
 import { graceMs } from './link-watch.ts';
 import { hasHostName } from './own-names.ts';
-import type { Obstacle } from './remedies.ts';
+import type { JoinBlocker } from './remedies.ts';
 
 /** How long to look for the cluster before giving up, in milliseconds. */
-const searchMs = 60_000;
+const searchTimeoutMs = 60_000;
 
 /** The time limit of the search if a member cannot be reached by its host name. */
-const namesMs = 30 * 60_000;
+const hostNameTimeoutMs = 30 * 60_000;
 
-export class Search {
+export class ClusterSearch {
   readonly #flags: MemberFlags;
   readonly #clock: Clock;
   readonly #problems: Problems;
-  readonly #sinceMs: number;
-  #untilMs: number;
+  readonly #startMs: number;
+  #deadlineMs: number;
   /** The addresses that did not respond to the last query. */
-  readonly #failures = new Map<string, NoAnswer>();
+  readonly #failures = new Map<string, QueryFailure>();
 
   constructor(flags: MemberFlags, clock: Clock, problems: Problems) {
     this.#flags = flags;
     this.#clock = clock;
     this.#problems = problems;
-    this.#sinceMs = clock.now();
-    this.#untilMs = this.#sinceMs + searchMs;
+    this.#startMs = clock.now();
+    this.#deadlineMs = this.#startMs + searchTimeoutMs;
   }
 
   /** Whether to give up. A rejoining member never gives up, because it may be running unattended. */
-  get isOver(): boolean {
-    return !this.#flags.isRejoining && this.#clock.now() > this.#untilMs;
+  get hasTimedOut(): boolean {
+    return !this.#flags.isRejoining && this.#clock.now() > this.#deadlineMs;
   }
 
   /** Why each address has not answered. */
@@ -43,23 +43,24 @@ export class Search {
     return [...this.#failures].map(([url, failure]) => this.#problemOf(url, failure).cause);
   }
 
-  readonly noteAsked = (url: string, failure: NoAnswer | null): void => {
+  readonly recordResult = (url: string, failure: QueryFailure | null): void => {
     // A host name may resolve late, or still lead to a previous address.
     if (failure?.kind === 'unreachable' && hasHostName(url)) {
-      this.#untilMs = this.#sinceMs + namesMs;
+      this.#deadlineMs = this.#startMs + hostNameTimeoutMs;
     }
     if (failure !== null) this.#failures.set(url, failure);
     else if (this.#failures.delete(url)) this.#problems.set(`peer:${url}`, null);
   };
 
   /** Called after each round of queries that has not found the cluster. */
-  noteObstacle({ cause, remedy }: Obstacle): void {
-    const isLate = this.#clock.now() - this.#sinceMs >= graceMs;
+  reportBlocker({ cause, remedy }: JoinBlocker): void {
+    const isPastGrace = this.#clock.now() - this.#startMs >= graceMs;
     for (const [url, failure] of this.#failures) {
-      if (!isLate && !isPersistent(failure)) continue;
+      if (!isPastGrace && !isPersistent(failure)) continue;
       this.#problems.set(`peer:${url}`, this.#problemOf(url, failure));
     }
-    if (isLate) this.#problems.set('join', { what: 'this member cannot join yet', cause, remedy });
+    if (isPastGrace)
+      this.#problems.set('join', { what: 'this member cannot join yet', cause, remedy });
   }
 
   /** Clears the warnings once the cluster is found. Peers that stay unreachable are reported again later. */
@@ -67,7 +68,7 @@ export class Search {
     for (const { key } of this.#problems.open) this.#problems.set(key, null);
   }
 
-  #problemOf(url: string, failure: NoAnswer): Problem {
+  #problemOf(url: string, failure: QueryFailure): Problem {
     const { initialCluster, peerTls } = this.#flags;
     const [name = url] = [...initialCluster].find(([, urls]) => urls.includes(url)) ?? [];
     return linkProblem(failure, { name, url }, peerTls !== null);

@@ -11,7 +11,7 @@ import { PhrasedError } from '../../../common/phrased-error.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { isPermanent } from '../../client/errors.ts';
 import { connect, type Entry, type StoreClient, StoreError } from '../../client/index.ts';
-import { type AddressFlags, clusterOf } from '../config/address-flags.ts';
+import { type AddressFlags, parseInitialCluster } from '../config/address-flags.ts';
 import type { ServiceDiscovery } from '../config/discovery-flags.ts';
 import type { Problems } from '../log/problems.ts';
 import { wait } from '../pauses.ts';
@@ -19,14 +19,14 @@ import { wait } from '../pauses.ts';
 type Self = Pick<AddressFlags, 'name' | 'advertisePeerUrls'>;
 
 /** The time between two reads of the registry, in milliseconds. */
-const pauseMs = 500;
+const pollMs = 500;
 
 /**
  * Waits, without a timeout, until all members have registered.
  *
  * @throws Error if the service rejects a request, the cluster size is not set, or the cluster is full
  */
-export async function membersAtService(
+export async function discoverViaService(
   discovery: ServiceDiscovery,
   self: Self,
   clock: Clock,
@@ -50,7 +50,7 @@ export async function membersAtService(
         cause: found,
         remedy: phrase`start all members with this ${bareSetting('discovery-token')}, and check ${setting('discovery-endpoints')}`,
       });
-      await wait(clock, pauseMs);
+      await wait(clock, pollMs);
     }
   } finally {
     store.close();
@@ -58,11 +58,11 @@ export async function membersAtService(
 }
 
 function clientOf(discovery: ServiceDiscovery): StoreClient<string> {
-  const { endpoints, timeoutMs, files, auth, isSecure, isVerified } = discovery;
-  const read = Object.entries(files).flatMap(([name, path]) =>
+  const { endpoints, timeoutMs, files, auth, isSecure, verifiesCertificates } = discovery;
+  const fileContents = Object.entries(files).flatMap(([name, path]) =>
     path ? [[name, readFileSync(path)]] : [],
   );
-  const tls = { ...Object.fromEntries(read), rejectUnauthorized: isVerified };
+  const tls = { ...Object.fromEntries(fileContents), rejectUnauthorized: verifiesCertificates };
   const hasTls = isSecure && !endpoints.some((endpoint) => endpoint.startsWith('http://'));
   return connect({ endpoints, timeoutMs, ...(hasTls && { tls }), ...(auth && { auth }) });
 }
@@ -100,7 +100,7 @@ async function register(
       phrase`the cluster of this ${bareSetting('discovery-token')} is full: it has ${size} members already`,
     );
   }
-  const members = clusterOf(
+  const members = parseInitialCluster(
     first.flatMap((entry) => entry.value.trim().split(',')),
     false,
   );

@@ -7,8 +7,8 @@ import { phrase, setting } from '../../../common/phrase.ts';
 import { unixAddress, zoneHint } from '../../../common/socket-address.ts';
 import { defaultHost } from './default-host.ts';
 import { type Discovery, discoveryOf } from './discovery-flags.ts';
-import { defaults, type ValueName } from './flag-table.ts';
-import { FlagFault } from './flag-values.ts';
+import { defaults, type ValueFlagName } from './flag-table.ts';
+import { FlagError } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
 import { bindingsOf, isPeerUrl, normalizeUrl } from './urls.ts';
 
@@ -22,7 +22,7 @@ export interface AddressFlags {
   /** Where the other members reach this one. */
   readonly advertisePeerUrls: readonly string[];
   /** Whether the peer URL was auto-detected, because no flag specifies it. */
-  readonly isPeerUrlGuessed: boolean;
+  readonly isPeerUrlDetected: boolean;
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   /** This member's key in `initialCluster`: its name, unless DNS has named the members. */
@@ -36,43 +36,48 @@ export interface AddressFlags {
 /** etcd's default of --initial-cluster. It stands for this member alone, whatever its name. */
 const defaultCluster = 'default=http://localhost:2380';
 
-/** @throws FlagFault */
-export function addressesOf(given: RawFlags, dataDir: string): AddressFlags {
-  const name = given.text('name');
-  const clientUrls = urlsOf(given, 'listen-client-urls');
-  const listenPeerUrls = urlsOf(given, 'listen-peer-urls');
+/** @throws FlagError */
+export function addressFlagsOf(rawFlags: RawFlags, dataDir: string): AddressFlags {
+  const name = rawFlags.text('name');
+  const clientUrls = urlsOf(rawFlags, 'listen-client-urls');
+  const listenPeerUrls = urlsOf(rawFlags, 'listen-peer-urls');
   if (bindingsOf(listenPeerUrls).some(({ hasPlain, hasTls }) => hasPlain && hasTls)) {
-    throw new FlagFault(
+    throw new FlagError(
       phrase`${setting('listen-peer-urls')} needs separate ports for http and https`,
     );
   }
-  const isJoining = given.choice('initial-cluster-state', ['new', 'existing']) === 'existing';
-  const isDefault = given.text('initial-cluster') === defaultCluster;
-  const stated = clusterOf(given.list('initial-cluster'), isJoining);
-  const isStated = stated.size > 0 && !isDefault;
-  let discovery = discoveryOf(given, isStated);
-  if (isStated && !stated.has(name)) {
+  const isJoining = rawFlags.choice('initial-cluster-state', ['new', 'existing']) === 'existing';
+  const isDefault = rawFlags.text('initial-cluster') === defaultCluster;
+  const configured = parseInitialCluster(rawFlags.list('initial-cluster'), isJoining);
+  const isConfigured = configured.size > 0 && !isDefault;
+  let discovery = discoveryOf(rawFlags, isConfigured);
+  if (isConfigured && !configured.has(name)) {
     const reason = phrase`${setting('initial-cluster')} does not contain this member's name, ${name}`;
-    if (!existsSync(join(dataDir, 'members.json'))) throw new FlagFault(reason);
+    if (!existsSync(join(dataDir, 'members.json'))) throw new FlagError(reason);
     discovery = { kind: 'impossible', reason };
   }
-  const peers = urlsOf(given, 'initial-advertise-peer-urls');
+  const peers = urlsOf(rawFlags, 'initial-advertise-peer-urls');
   const advertisePeerUrls =
-    peers.length > 0 ? peers : (stated.get(name) ?? listenPeerUrls.map(reachable));
+    peers.length > 0 ? peers : (configured.get(name) ?? listenPeerUrls.map(toAdvertisedUrl));
   // Only clients use these URLs, so any string is accepted.
-  const clients = given.list('advertise-client-urls').map(normalizeUrl);
+  const clients = rawFlags.list('advertise-client-urls').map(normalizeUrl);
   return {
     name,
     // Each of these URLs serves both gRPC and HTTP. In etcd, --listen-client-http-urls separates the protocols, so that
     // large responses do not delay watches.
-    listenClientUrls: [...clientUrls, ...urlsOf(given, 'listen-client-http-urls')],
-    advertiseClientUrls: unique(clients.length > 0 ? clients : clientUrls.map(reachable)).sort(),
-    listenMetricsUrls: urlsOf(given, 'listen-metrics-urls'),
+    listenClientUrls: [...clientUrls, ...urlsOf(rawFlags, 'listen-client-http-urls')],
+    advertiseClientUrls: unique(
+      clients.length > 0 ? clients : clientUrls.map(toAdvertisedUrl),
+    ).sort(),
+    listenMetricsUrls: urlsOf(rawFlags, 'listen-metrics-urls'),
     listenPeerUrls,
     advertisePeerUrls,
-    isPeerUrlGuessed: peers.length === 0 && !stated.has(name) && listenPeerUrls.some(isWildcard),
+    isPeerUrlDetected:
+      peers.length === 0 && !configured.has(name) && listenPeerUrls.some(isWildcard),
     initialCluster:
-      isStated && stated.has(name) ? stated : clusterOfOne({ name, advertisePeerUrls }),
+      isConfigured && configured.has(name)
+        ? configured
+        : singleMemberCluster({ name, advertisePeerUrls }),
     bootstrapName: name,
     discovery,
     isJoining,
@@ -80,7 +85,7 @@ export function addressesOf(given: RawFlags, dataDir: string): AddressFlags {
 }
 
 /** The `initialCluster` of a single-member cluster. */
-export const clusterOfOne = ({
+export const singleMemberCluster = ({
   name,
   advertisePeerUrls,
 }: Pick<AddressFlags, 'name' | 'advertisePeerUrls'>): AddressFlags['initialCluster'] =>
@@ -89,20 +94,20 @@ export const clusterOfOne = ({
 const unique = (urls: readonly string[]): string[] => [...new Set(urls)];
 
 /** As in etcd, an empty list stands for the default. */
-function urlsOf(given: RawFlags, flag: ValueName): string[] {
-  const parts = given.list(flag);
+function urlsOf(rawFlags: RawFlags, flag: ValueFlagName): string[] {
+  const parts = rawFlags.list(flag);
   const urls = parts.length > 0 || defaults[flag] === '' ? parts : [defaults[flag]];
-  return unique(urls.map((url) => checked(flag, url)));
+  return unique(urls.map((url) => validateUrl(flag, url)));
 }
 
-function checked(flag: ValueName, text: string): string {
+function validateUrl(flag: ValueFlagName, text: string): string {
   const url = normalizeUrl(text).replace(/^(http.*:\d+)\/$/, '$1');
   try {
     if (unixAddress(url) !== null || isPeerUrl(url)) return url;
   } catch (error) {
-    throw new FlagFault(phrase`${setting(flag)}: ${messageOf(error)}`);
+    throw new FlagError(phrase`${setting(flag)}: ${messageOf(error)}`);
   }
-  throw new FlagFault(
+  throw new FlagError(
     phrase`${setting(flag)} expects URLs such as http://127.0.0.1:2379 or unix:///run/etcd.sock, got ${text}${zoneHint(text)}`,
   );
 }
@@ -113,25 +118,28 @@ function checked(flag: ValueName, text: string): string {
  */
 const isWildcard = (url: string): boolean => url.startsWith('http://0.0.0.0:');
 
-const reachable = (url: string): string =>
+const toAdvertisedUrl = (url: string): string =>
   isWildcard(url) ? url.replace('0.0.0.0', defaultHost()) : url;
 
 /**
  * @param parts each as NAME=URL
- * @throws FlagFault
+ * @throws FlagError
  */
-export function clusterOf(parts: readonly string[], isJoining: boolean): Map<string, string[]> {
+export function parseInitialCluster(
+  parts: readonly string[],
+  isJoining: boolean,
+): Map<string, string[]> {
   const found = new Map<string, string[]>();
   for (const part of parts) {
     // `member add` prints earlier members without a name if they have never started.
     if (isJoining && part.startsWith('=')) continue;
     const [, name, url] = /^([^=]+?)\s*=\s*(.+)$/.exec(part) ?? [];
     if (name === undefined || url === undefined) {
-      throw new FlagFault(
+      throw new FlagError(
         phrase`${setting('initial-cluster')} must be a list of NAME=URL, got ${part}`,
       );
     }
-    found.set(name, unique([...(found.get(name) ?? []), checked('initial-cluster', url)]));
+    found.set(name, unique([...(found.get(name) ?? []), validateUrl('initial-cluster', url)]));
   }
   return found;
 }

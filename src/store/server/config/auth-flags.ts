@@ -3,7 +3,7 @@
 import { phrase, setting } from '../../../common/phrase.ts';
 import { maxCost } from '../passwords/bcrypt.ts';
 import { defaults } from './flag-table.ts';
-import { duration, FlagFault } from './flag-values.ts';
+import { FlagError, parseDuration } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
 
 export interface SigningKeys {
@@ -29,42 +29,43 @@ export interface AuthFlags {
   readonly bcryptCost: number;
 }
 
-/** @throws FlagFault */
-export function authOf(given: RawFlags): AuthFlags {
-  const bcryptCost = given.count('bcrypt-cost', 0, maxCost);
-  if (bcryptCost <= 10) given.ignore('bcrypt-cost', 'passwords are hashed with scrypt');
+/** @throws FlagError */
+export function authFlagsOf(rawFlags: RawFlags): AuthFlags {
+  const bcryptCost = rawFlags.integer('bcrypt-cost', 0, maxCost);
+  if (bcryptCost <= 10) rawFlags.ignore('bcrypt-cost', 'passwords are hashed with scrypt');
   return {
-    tokenTtlMs: 1000 * (given.count('auth-token-ttl', 0) || Number(defaults['auth-token-ttl'])),
-    signing: signingOf(given.text('auth-token') || 'simple'),
+    tokenTtlMs:
+      1000 * (rawFlags.integer('auth-token-ttl', 0) || Number(defaults['auth-token-ttl'])),
+    signing: parseSigningFlags(rawFlags.text('auth-token') || 'simple'),
     bcryptCost,
   };
 }
 
 const signingOptions = ['pub-key', 'priv-key', 'sign-method', 'ttl'];
 
-function signingOf(text: string): SigningFlags | null {
+function parseSigningFlags(text: string): SigningFlags | null {
   const [kind, ...options] = text.split(',');
   if (kind === 'simple') return null;
   if (kind !== 'jwt') {
-    throw new FlagFault(
+    throw new FlagError(
       phrase`${setting('auth-token')} must be simple or jwt,OPTIONS, got ${text}`,
     );
   }
-  const given = new Map<string, string>();
+  const values = new Map<string, string>();
   for (const option of options) {
     const [name = '', value] = option.split(/=(.*)/s);
-    if (!signingOptions.includes(name) || !value || given.has(name)) {
+    if (!signingOptions.includes(name) || !value || values.has(name)) {
       const names = signingOptions.join('=…, ');
-      throw new FlagFault(
+      throw new FlagError(
         phrase`${setting('auth-token')} accepts ${names}=…, each once, got ${option}`,
       );
     }
-    given.set(name, value);
+    values.set(name, value);
   }
   return {
-    method: given.get('sign-method') ?? '',
-    publicKeyFile: given.get('pub-key') ?? null,
-    privateKeyFile: given.get('priv-key') ?? null,
-    ttlMs: duration('auth-token ttl', given.get('ttl') ?? '5m'),
+    method: values.get('sign-method') ?? '',
+    publicKeyFile: values.get('pub-key') ?? null,
+    privateKeyFile: values.get('priv-key') ?? null,
+    ttlMs: parseDuration('auth-token ttl', values.get('ttl') ?? '5m'),
   };
 }

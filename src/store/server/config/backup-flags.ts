@@ -3,7 +3,7 @@
 import { join, resolve, sep } from 'node:path';
 import { phrase, setting } from '../../../common/phrase.ts';
 import type { DirectoryFlags } from './directory-flags.ts';
-import { FlagFault } from './flag-values.ts';
+import { FlagError } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
 
 export interface BackupFlags {
@@ -15,40 +15,42 @@ export interface BackupFlags {
 }
 
 /** The subdirectories of a data directory whose files a member deletes. */
-const managed = ['state', 'damaged'] as const;
+const managedDirectories = ['state', 'damaged'] as const;
 
 const isWithin = (path: string, outer: string): boolean =>
   join(path, sep).startsWith(join(resolve(outer), sep));
 
-export function backupsOf(
-  given: RawFlags,
+export function backupFlagsOf(
+  rawFlags: RawFlags,
   { dataDir, walDir }: DirectoryFlags,
 ): BackupFlags | null {
-  const intervalMs = Math.min(given.duration('backup-interval'), Number.MAX_SAFE_INTEGER);
-  const keep = given.count('backup-keep', 1);
-  const named = given.text('backup-dir');
-  if (named === '') {
-    const lone = (['backup-interval', 'backup-keep'] as const).find((name) => given.has(name));
-    if (lone === undefined) return null;
-    throw new FlagFault(
-      phrase`${setting(lone)} needs ${setting('backup-dir')}, the directory for the backups`,
+  const intervalMs = Math.min(rawFlags.duration('backup-interval'), Number.MAX_SAFE_INTEGER);
+  const keep = rawFlags.integer('backup-keep', 1);
+  const configuredDir = rawFlags.text('backup-dir');
+  if (configuredDir === '') {
+    const dependentFlag = (['backup-interval', 'backup-keep'] as const).find((name) =>
+      rawFlags.has(name),
+    );
+    if (dependentFlag === undefined) return null;
+    throw new FlagError(
+      phrase`${setting(dependentFlag)} needs ${setting('backup-dir')}, the directory for the backups`,
     );
   }
-  if (/^[a-z][a-z\d+]*:\/\//i.test(named)) {
-    throw new FlagFault(
-      phrase`${setting('backup-dir')} must be a local directory, got the URL ${named}`,
+  if (/^[a-z][a-z\d+]*:\/\//i.test(configuredDir)) {
+    throw new FlagError(
+      phrase`${setting('backup-dir')} must be a local directory, got the URL ${configuredDir}`,
     );
   }
-  const directory = resolve(named);
-  const own = walDir === null ? [dataDir] : [dataDir, walDir];
-  const isManaged = managed.some((name) => isWithin(directory, join(dataDir, name)));
-  if (isManaged || own.some((path) => resolve(path) === directory)) {
-    throw new FlagFault(
-      phrase`${setting('backup-dir')} needs a directory of its own: ${named} holds the member's data`,
+  const directory = resolve(configuredDir);
+  const memberDirs = walDir === null ? [dataDir] : [dataDir, walDir];
+  const isManaged = managedDirectories.some((name) => isWithin(directory, join(dataDir, name)));
+  if (isManaged || memberDirs.some((path) => resolve(path) === directory)) {
+    throw new FlagError(
+      phrase`${setting('backup-dir')} needs a directory of its own: ${configuredDir} holds the member's data`,
     );
   }
-  if (own.some((path) => isWithin(directory, path))) {
-    given.remarks.push({
+  if (memberDirs.some((path) => isWithin(directory, path))) {
+    rawFlags.notices.push({
       level: 'warn',
       msg: "the backups are inside the member's directory",
       fields: {

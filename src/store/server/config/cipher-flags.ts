@@ -2,8 +2,8 @@
 
 import { phrase, setting } from '../../../common/phrase.ts';
 import type { Protocol } from '../tls/certificates.ts';
-import { FlagFault } from './flag-values.ts';
-import { type RawFlags, withoutEffect } from './raw-flags.ts';
+import { FlagError } from './flag-values.ts';
+import { noEffectNotice, type RawFlags } from './raw-flags.ts';
 
 /** The TLS 1.3 suites, which are always enabled, as in Go. OpenSSL uses the same names. */
 const tls13Suites = [
@@ -12,22 +12,22 @@ const tls13Suites = [
   'TLS_AES_128_GCM_SHA256',
 ];
 
-const ephemeral = (cipher: string): string[] =>
+const ecdheSuites = (cipher: string): string[] =>
   ['ECDSA', 'RSA'].map((key) => `TLS_ECDHE_${key}_WITH_${cipher}`);
 
 /** Go's TLS 1.2 suites, in order of preference. As in Go, the order in the flag is ignored. */
 const tls12Suites = [
-  ...['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'CHACHA20_POLY1305_SHA256'].flatMap(ephemeral),
-  ...['AES_128_CBC_SHA', 'AES_256_CBC_SHA'].flatMap(ephemeral),
+  ...['AES_128_GCM_SHA256', 'AES_256_GCM_SHA384', 'CHACHA20_POLY1305_SHA256'].flatMap(ecdheSuites),
+  ...['AES_128_CBC_SHA', 'AES_256_CBC_SHA'].flatMap(ecdheSuites),
   ...['128_GCM_SHA256', '256_GCM_SHA384', '128_CBC_SHA', '256_CBC_SHA', '128_CBC_SHA256'].map(
     (cipher) => `TLS_RSA_WITH_AES_${cipher}`,
   ),
-  ...ephemeral('AES_128_CBC_SHA256'),
+  ...ecdheSuites('AES_128_CBC_SHA256'),
 ];
 
 /** The suites that Go supports and Node.js does not. */
 const unsupportedSuites = [
-  ...ephemeral('RC4_128_SHA'),
+  ...ecdheSuites('RC4_128_SHA'),
   'TLS_RSA_WITH_RC4_128_SHA',
   'TLS_RSA_WITH_3DES_EDE_CBC_SHA',
   'TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA',
@@ -39,28 +39,30 @@ const openSslName = (suite: string): string =>
     .replace(/^TLS_(?:RSA_)?|WITH_|CBC_|(?<=AES)_|(?<=POLY1305)_SHA256/g, '')
     .replaceAll('_', '-');
 
-/** @throws FlagFault */
-export function protocolOf(given: RawFlags): Protocol {
+/** @throws FlagError */
+export function protocolOf(rawFlags: RawFlags): Protocol {
   const versionOf = (name: 'tls-min-version' | 'tls-max-version'): string =>
-    given.text(name) && given.choice(name, ['TLS1.2', 'TLS1.3']);
+    rawFlags.text(name) && rawFlags.choice(name, ['TLS1.2', 'TLS1.3']);
   const minVersion = versionOf('tls-min-version') === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2';
   const maxVersion = versionOf('tls-max-version') === 'TLS1.2' ? 'TLSv1.2' : 'TLSv1.3';
   if (minVersion > maxVersion)
-    throw new FlagFault(
+    throw new FlagError(
       phrase`${setting('tls-min-version')} must not be higher than ${setting('tls-max-version')}`,
     );
-  const suites = given.list('cipher-suites').map((it) => it.replace(/POLY1305$/, '$&_SHA256'));
+  const suites = rawFlags.list('cipher-suites').map((it) => it.replace(/POLY1305$/, '$&_SHA256'));
   if (suites.length === 0) return { minVersion, maxVersion };
   if (minVersion === 'TLSv1.3') {
-    throw new FlagFault(
+    throw new FlagError(
       phrase`${setting('cipher-suites')} is for TLS 1.2, which --tls-min-version=TLS1.3 turns off`,
     );
   }
   for (const suite of suites) {
     if (unsupportedSuites.includes(suite)) {
-      given.remarks.push(withoutEffect(`--cipher-suites=${suite}`, 'Node.js lacks RC4 and 3DES'));
+      rawFlags.notices.push(
+        noEffectNotice(`--cipher-suites=${suite}`, 'Node.js lacks RC4 and 3DES'),
+      );
     } else if (!tls12Suites.includes(suite) && !tls13Suites.includes(suite)) {
-      throw new FlagFault(
+      throw new FlagError(
         phrase`${setting('cipher-suites')} expects Go's suite names, such as ${tls12Suites[0] ?? ''}, got ${suite}`,
       );
     }
@@ -69,7 +71,7 @@ export function protocolOf(given: RawFlags): Protocol {
   if (chosen.length > 0)
     return { minVersion, maxVersion, ciphers: [...tls13Suites, ...chosen].join(':') };
   if (maxVersion === 'TLSv1.3') return { minVersion: maxVersion, maxVersion };
-  throw new FlagFault(
+  throw new FlagError(
     phrase`${setting('cipher-suites')} has no suite for --tls-max-version=TLS1.2`,
   );
 }

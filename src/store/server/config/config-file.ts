@@ -1,10 +1,10 @@
 /** Reads the file of `--config-file`: etcd's YAML or JSON. Most keys have the name of their flag. */
 
-import { readTextFile, TextFileFault } from '../../../common/text-file.ts';
-import { type FlagReader, isFlag, isSwitch, stableName } from './flag-reader.ts';
-import { FlagFault } from './flag-values.ts';
-import { withoutEffect } from './raw-flags.ts';
-import { YamlFault } from './yaml/cursor.ts';
+import { readTextFile, TextFileError } from '../../../common/text-file.ts';
+import { type FlagReader, isBooleanFlag, isFlag, stableName } from './flag-reader.ts';
+import { FlagError } from './flag-values.ts';
+import { noEffectNotice } from './raw-flags.ts';
+import { YamlError } from './yaml/cursor.ts';
 import { type Entry, type Mapping, readYaml, type YamlNode } from './yaml/yaml.ts';
 
 /** The maximum file length, in characters. etcd's sample file has 5,000. */
@@ -36,7 +36,7 @@ const discoveryKeys = [
 ];
 
 /** Maps each nested configuration key to its flag name. */
-const nested = new Map<string, string>([
+const nestedKeyFlags = new Map<string, string>([
   ...tlsKeys.map((key) => [`client-transport-security.${key}`, key] as const),
   ...tlsKeys.map((key) => [`peer-transport-security.${key}`, `peer-${key}`] as const),
   ['client-transport-security.allowed-cn', 'client-cert-allowed-cn'],
@@ -54,62 +54,63 @@ const nested = new Map<string, string>([
 ]);
 
 const isSection = (path: string): boolean =>
-  [...nested.keys()].some((key) => key.startsWith(`${path}.`));
+  [...nestedKeyFlags.keys()].some((key) => key.startsWith(`${path}.`));
 
 /** The flags whose value is a list. etcd takes some of them only as a comma-separated string. */
-const isList = /-(?:urls|suites|outputs?|cn|hostname|endpoints|whitelist|gates|cluster)$|^cors$/;
+const listFlagPattern =
+  /-(?:urls|suites|outputs?|cn|hostname|endpoints|whitelist|gates|cluster)$|^cors$/;
 
 /** In a file, etcd reads a bare duration as nanoseconds, except for the heartbeat interval and election timeout. */
-const isDuration = /^(?!heartbeat|election).*-(?:time|interval|duration|timeout)$/;
+const durationFlagPattern = /^(?!heartbeat|election).*-(?:time|interval|duration|timeout)$/;
 
 /** The flags for data location and access control. Misspelling one is an error, not just a warning. */
 const criticalFlags = /-dir$|-file$|auth|allowed|tls|cipher|^cors$|whitelist/;
 
-/** @throws FlagFault with the file and the line */
+/** @throws FlagError with the file and the line */
 export function readConfigFile(file: string, reader: FlagReader): void {
   try {
     const text = readTextFile(file);
     if (text.length > maxLength)
-      throw new FlagFault(`${file} is too long for a configuration file`);
+      throw new FlagError(`${file} is too long for a configuration file`);
     const root = readYaml(text);
     if (root.entries.length === 0) {
-      reader.remarks.push(withoutEffect('--config-file', `${file} has no settings`, 'warn'));
+      reader.notices.push(noEffectNotice('--config-file', `${file} has no settings`, 'warn'));
     }
     readSection(root, '', file, reader);
   } catch (error) {
-    if (error instanceof YamlFault) throw new FlagFault(`${file}:${error.line}: ${error.message}`);
-    throw error instanceof TextFileFault ? new FlagFault(error.message) : error;
+    if (error instanceof YamlError) throw new FlagError(`${file}:${error.line}: ${error.message}`);
+    throw error instanceof TextFileError ? new FlagError(error.message) : error;
   }
 }
 
 function readSection(section: Mapping, prefix: string, file: string, reader: FlagReader): void {
-  const entries = new Map(mergedInto(section).map((entry) => [entry.key.toLowerCase(), entry]));
+  const entries = new Map(expandMergeKey(section).map((entry) => [entry.key.toLowerCase(), entry]));
   for (const entry of section.entries.filter(({ key }) => key !== '<<')) {
     const last = entries.get(entry.key.toLowerCase());
     if (last === entry) continue;
     const source = `${file}:${entry.line}: ${entry.key}`;
-    reader.remarks.push(withoutEffect(source, `line ${last?.line} sets it again`, 'warn'));
+    reader.notices.push(noEffectNotice(source, `line ${last?.line} sets it again`, 'warn'));
   }
   for (const [key, { line, value }] of entries) {
     if (!/^[\w.-]+$/.test(key)) {
-      const shown = JSON.stringify(key).replace(/[^ -~]/gu, encodeURIComponent);
-      throw new YamlFault(line, `invalid setting name ${shown}`);
+      const escapedKey = JSON.stringify(key).replace(/[^ -~]/gu, encodeURIComponent);
+      throw new YamlError(line, `invalid setting name ${escapedKey}`);
     }
     const path = prefix + key;
     const source = `${file}:${line}: ${path}`;
     if (isEmpty(value)) continue;
     if (!isSection(path)) readSetting(path, value, source, reader);
     else if (value.kind === 'mapping') readSection(value, `${path}.`, file, reader);
-    else throw new FlagFault(`${source} must be a section, with indented settings below it`);
+    else throw new FlagError(`${source} must be a section, with indented settings below it`);
   }
 }
 
 /** `<<: *name` as the first key merges in the settings of another section. */
-function mergedInto({ entries }: Mapping): readonly Entry[] {
+function expandMergeKey({ entries }: Mapping): readonly Entry[] {
   return entries.flatMap((entry, at) => {
     if (entry.key !== '<<') return [entry];
-    if (at === 0 && entry.value.kind === 'mapping') return mergedInto(entry.value);
-    throw new YamlFault(entry.line, '<< must be the first key, and name one section');
+    if (at === 0 && entry.value.kind === 'mapping') return expandMergeKey(entry.value);
+    throw new YamlError(entry.line, '<< must be the first key, and name one section');
   });
 }
 
@@ -120,35 +121,38 @@ function isEmpty(node: YamlNode): boolean {
 }
 
 function readSetting(path: string, node: YamlNode, source: string, reader: FlagReader): void {
-  const name = nested.get(path) ?? stableName(path).replace('catch-up', 'catchup');
-  const [right] = [...nested].find(([key, flag]) => key !== path && flag === path) ?? [];
+  const name = nestedKeyFlags.get(path) ?? stableName(path).replace('catch-up', 'catchup');
+  const [nestedKey] =
+    [...nestedKeyFlags].find(([key, flag]) => key !== path && flag === path) ?? [];
   // As in etcd, ignore a TLS setting outside its section. Applying it could lock out clients that etcd accepted.
-  if (right?.includes('-transport-security.') && path !== 'peer-skip-client-san-verification') {
-    reader.remarks.push(withoutEffect(source, `etcd reads this setting only as ${right}`, 'warn'));
+  if (nestedKey?.includes('-transport-security.') && path !== 'peer-skip-client-san-verification') {
+    reader.notices.push(
+      noEffectNotice(source, `etcd reads this setting only as ${nestedKey}`, 'warn'),
+    );
   } else if (isFlag(name) && name !== 'config-file') {
-    reader.take(name, flagValue(name, node, source), source);
+    reader.set(name, flagValue(name, node, source), source);
   } else {
-    const remark = withoutEffect(source, 'unknown setting', 'warn');
+    const notice = noEffectNotice(source, 'unknown setting', 'warn');
     const [section = '', key = ''] = path.split('.');
     const asFlag = { client: key, peer: `peer-${key}` }[section.replace('-transport-security', '')];
     // etcd 3.3 had `ca-file`, which old files still set.
-    if (key === 'ca-file') reader.remarks.push(remark);
-    else reader.noteUnknown(asFlag ?? name, source, remark, criticalFlags);
+    if (key === 'ca-file') reader.notices.push(notice);
+    else reader.recordUnknown(asFlag ?? name, source, notice, criticalFlags);
   }
 }
 
 function flagValue(name: string, node: YamlNode, source: string): string {
-  if (node.kind === 'list' && isList.test(name)) {
+  if (node.kind === 'list' && listFlagPattern.test(name)) {
     const items = node.items.filter((item) => !isEmpty(item));
     return items.map((item) => flagValue('', item, source)).join();
   }
   if (node.kind !== 'scalar') {
-    throw new FlagFault(`${source} must not be a ${node.kind === 'list' ? 'list' : 'section'}`);
+    throw new FlagError(`${source} must not be a ${node.kind === 'list' ? 'list' : 'section'}`);
   }
   const text = node.text.trim();
-  if (isDuration.test(name) && /^\d+$/.test(text)) return `${text}ns`;
-  if (isDuration.test(name) && /^[\d.]+e\+?\d+$/i.test(text)) return `${Number(text)}ns`;
+  if (durationFlagPattern.test(name) && /^\d+$/.test(text)) return `${text}ns`;
+  if (durationFlagPattern.test(name) && /^[\d.]+e\+?\d+$/i.test(text)) return `${Number(text)}ns`;
   // etcd reads YAML 1.1, which has more words for true and false.
-  if (isSwitch(name) && /^(?:y|yes|on)$/i.test(text)) return 'true';
-  return isSwitch(name) && /^(?:n|no|off)$/i.test(text) ? 'false' : text;
+  if (isBooleanFlag(name) && /^(?:y|yes|on)$/i.test(text)) return 'true';
+  return isBooleanFlag(name) && /^(?:n|no|off)$/i.test(text) ? 'false' : text;
 }

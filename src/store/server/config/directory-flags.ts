@@ -18,19 +18,19 @@ export interface DirectoryFlags {
 
 const loopback = /\/\/(?:127\.|localhost:|\[::1])/;
 
-export function directoriesOf(given: RawFlags): DirectoryFlags {
-  const named = given.has('data-dir') ? given.text('data-dir') : '';
-  const etcdDataDir = named || `${given.text('name')}.etcd`;
+export function directoryFlagsOf(rawFlags: RawFlags): DirectoryFlags {
+  const configuredDir = rawFlags.has('data-dir') ? rawFlags.text('data-dir') : '';
+  const etcdDataDir = configuredDir || `${rawFlags.text('name')}.etcd`;
   // Members on one host may share a working directory, as in etcd's Procfile, so each needs its own default data
   // directory.
-  const local = given.list('initial-cluster').filter((member) => loopback.test(member));
-  const isByName =
+  const local = rawFlags.list('initial-cluster').filter((member) => loopback.test(member));
+  const usesEtcdDefault =
     isDataDirectory(etcdDataDir) || (local.length > 1 && !isDataDirectory(defaults['data-dir']));
   return {
-    dataDir: named || (isByName ? etcdDataDir : defaults['data-dir']),
+    dataDir: configuredDir || (usesEtcdDefault ? etcdDataDir : defaults['data-dir']),
     etcdDataDir,
-    walDir: given.text('wal-dir') || null,
-    forcesNewCluster: given.isOn('force-new-cluster'),
+    walDir: rawFlags.text('wal-dir') || null,
+    forcesNewCluster: rawFlags.isOn('force-new-cluster'),
   };
 }
 

@@ -1,7 +1,7 @@
 /** The discovery flags, with which a member without data finds its peers if --initial-cluster does not list them. */
 
 import { phrase, setting, type Text } from '../../../common/phrase.ts';
-import { FlagFault } from './flag-values.ts';
+import { FlagError } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
 
 /** Discovery through the DNS SRV records of a domain. */
@@ -20,7 +20,7 @@ export interface ServiceDiscovery {
   readonly timeoutMs: number;
   /** Whether an endpoint without a scheme has TLS. */
   readonly isSecure: boolean;
-  readonly isVerified: boolean;
+  readonly verifiesCertificates: boolean;
   /** The files' paths; empty for none. */
   readonly files: { readonly ca: string; readonly cert: string; readonly key: string };
   readonly auth: { readonly name: string; readonly password: string } | null;
@@ -42,21 +42,21 @@ const bootstrapFlags = [
 ] as const;
 
 /**
- * @param isStated whether --initial-cluster names members
- * @throws FlagFault
+ * @param hasInitialCluster whether --initial-cluster names members
+ * @throws FlagError
  */
-export function discoveryOf(given: RawFlags, isStated: boolean): Discovery | null {
+export function discoveryOf(rawFlags: RawFlags, hasInitialCluster: boolean): Discovery | null {
   const [method, other] = bootstrapFlags.filter((name) =>
-    name === 'initial-cluster' ? isStated : given.list(name).length > 0,
+    name === 'initial-cluster' ? hasInitialCluster : rawFlags.list(name).length > 0,
   );
   if (method !== undefined && other !== undefined) {
-    throw new FlagFault(
+    throw new FlagError(
       phrase`${setting(method)} and ${setting(other)} both define the members: use only one of them`,
     );
   }
-  if (method === 'discovery-endpoints') return serviceOf(given);
-  if (given.text('discovery-token') !== '') {
-    throw new FlagFault(
+  if (method === 'discovery-endpoints') return serviceOf(rawFlags);
+  if (rawFlags.text('discovery-token') !== '') {
+    throw new FlagError(
       phrase`${setting('discovery-token')} needs ${setting('discovery-endpoints')}`,
     );
   }
@@ -65,33 +65,33 @@ export function discoveryOf(given: RawFlags, isStated: boolean): Discovery | nul
     return { kind: 'impossible', reason };
   }
   if (method !== 'discovery-srv') return null;
-  const name = given.text('discovery-srv-name');
-  return { kind: 'dns', domain: given.text(method), suffix: name && `-${name}` };
+  const name = rawFlags.text('discovery-srv-name');
+  return { kind: 'dns', domain: rawFlags.text(method), suffix: name && `-${name}` };
 }
 
-function serviceOf(given: RawFlags): ServiceDiscovery {
-  const token = given.text('discovery-token');
+function serviceOf(rawFlags: RawFlags): ServiceDiscovery {
+  const token = rawFlags.text('discovery-token');
   if (token === '')
-    throw new FlagFault(
+    throw new FlagError(
       phrase`${setting('discovery-endpoints')} needs ${setting('discovery-token')}`,
     );
-  const [user, secret] = [given.text('discovery-user'), given.text('discovery-password')];
+  const [user, secret] = [rawFlags.text('discovery-user'), rawFlags.text('discovery-password')];
   const [name = '', password = ''] = secret === '' ? user.split(/:(.*)/s) : [user, secret];
   const files = {
-    ca: given.text('discovery-cacert'),
-    cert: given.text('discovery-cert'),
-    key: given.text('discovery-key'),
+    ca: rawFlags.text('discovery-cacert'),
+    cert: rawFlags.text('discovery-cert'),
+    key: rawFlags.text('discovery-key'),
   };
-  const isVerified = !given.isOn('discovery-insecure-skip-tls-verify');
+  const verifiesCertificates = !rawFlags.isOn('discovery-insecure-skip-tls-verify');
   const hasFiles = Object.values(files).some((file) => file !== '');
   return {
     kind: 'service',
-    endpoints: given.list('discovery-endpoints'),
+    endpoints: rawFlags.list('discovery-endpoints'),
     token,
     files,
-    isVerified,
-    timeoutMs: given.duration('discovery-request-timeout', 1),
-    isSecure: hasFiles || !isVerified || !given.isOn('discovery-insecure-transport'),
+    verifiesCertificates,
+    timeoutMs: rawFlags.duration('discovery-request-timeout', 1),
+    isSecure: hasFiles || !verifiesCertificates || !rawFlags.isOn('discovery-insecure-transport'),
     auth: name === '' ? null : { name, password },
   };
 }

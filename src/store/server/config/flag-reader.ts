@@ -1,34 +1,38 @@
 /** Collects settings from flags, environment variables and files, and filters out those that have no effect. */
 
 import { existsSync } from 'node:fs';
-import { nearest } from '../../../common/options.ts';
-import { defaults, switches } from './flag-table.ts';
-import { FlagFault } from './flag-values.ts';
-import { gates, ignoredSwitches, ignoredValues } from './ignored-flags.ts';
-import { type Settings, type StartupNotice, withoutEffect } from './raw-flags.ts';
+import { closestName } from '../../../common/options.ts';
+import { booleanDefaults, defaults } from './flag-table.ts';
+import { FlagError } from './flag-values.ts';
+import { featureGates, ignoredBooleanFlags, ignoredValueFlags } from './ignored-flags.ts';
+import { noEffectNotice, type Settings, type StartupNotice } from './raw-flags.ts';
 
-const ignored = new Map(Object.entries({ ...ignoredSwitches, ...ignoredValues }));
-const names = [...Object.keys({ ...defaults, ...switches }), 'feature-gates', ...ignored.keys()];
+const ignored = new Map(Object.entries({ ...ignoredBooleanFlags, ...ignoredValueFlags }));
+const flagNames = [
+  ...Object.keys({ ...defaults, ...booleanDefaults }),
+  'feature-gates',
+  ...ignored.keys(),
+];
 
-export const isFlag = (name: string): boolean => names.includes(name);
+export const isFlag = (name: string): boolean => flagNames.includes(name);
 
-export const isSwitch = (name: string): boolean =>
-  Object.hasOwn(switches, name) || Object.hasOwn(ignoredSwitches, name);
+export const isBooleanFlag = (name: string): boolean =>
+  Object.hasOwn(booleanDefaults, name) || Object.hasOwn(ignoredBooleanFlags, name);
 
 /** etcd also accepts several flags under the names that they had before they were stable. */
 export const stableName = (name: string): string => name.replace(/^experimental-/, '');
 
 /** The flag that a misspelled name probably means. */
 export const suggestFlag = (name: string): string | null =>
-  nearest(
+  closestName(
     name,
-    names.filter((known) => !ignored.has(known)),
+    flagNames.filter((known) => !ignored.has(known)),
   );
 
-/** Collects settings. Errors are thrown as a FlagFault that names the flag, variable or file line. */
+/** Collects settings. Errors are thrown as a FlagError that names the flag, variable or file line. */
 export class FlagReader {
   readonly settings: Settings = new Map();
-  readonly remarks: StartupNotice[] = [];
+  readonly notices: StartupNotice[] = [];
   readonly #misspellings: { readonly source: string; readonly suggestion: string }[] = [];
 
   /**
@@ -36,19 +40,19 @@ export class FlagReader {
    *
    * @param source the flag or variable as it was given, or the file and line
    */
-  take(name: string, given: string, source: string): void {
+  set(name: string, rawValue: string, source: string): void {
     // Do not validate ignored boolean flags, because scripts use variables such as ETCD_SNAPSHOT for other purposes.
-    const isRead = Object.hasOwn(switches, name) || name === 'enable-v2';
-    const value = isRead ? switchValue(given, source) : given;
-    if (name === 'feature-gates') return this.#takeGates(value, source);
+    const isValidated = Object.hasOwn(booleanDefaults, name) || name === 'enable-v2';
+    const value = isValidated ? parseBoolean(rawValue, source) : rawValue;
+    if (name === 'feature-gates') return this.#setFeatureGates(value, source);
     // Ignoring this flag would turn an etcd proxy into a member with its own keyspace.
     if (name === 'proxy' && !['', 'off', 'false'].includes(value)) {
-      throw new FlagFault(`${source} is not supported: the store is not a proxy for etcd's v2 API`);
+      throw new FlagError(`${source} is not supported: the store is not a proxy for etcd's v2 API`);
     }
     const reason = ignored.get(name);
     if (reason === undefined) return void this.settings.set(name, { value, source });
     const level = name === 'enable-v2' && value === 'true' ? 'warn' : 'info';
-    this.remarks.push(withoutEffect(source, reason, level));
+    this.notices.push(noEffectNotice(source, reason, level));
   }
 
   /**
@@ -56,60 +60,62 @@ export class FlagReader {
    *
    * @param critical matches the flags for which a misspelling is an error
    */
-  noteUnknown(name: string, source: string, remark: StartupNotice, critical: RegExp): void {
+  recordUnknown(name: string, source: string, notice: StartupNotice, critical: RegExp): void {
     const suggestion = suggestFlag(name);
-    if (suggestion === null) return void this.remarks.push(remark);
+    if (suggestion === null) return void this.notices.push(notice);
     if (critical.test(suggestion)) this.#misspellings.push({ source, suggestion });
-    this.remarks.push({ ...remark, fields: { ...remark.fields, 'did-you-mean': suggestion } });
+    this.notices.push({ ...notice, fields: { ...notice.fields, 'did-you-mean': suggestion } });
   }
 
   /** Rejects an unknown name that looks like a critical flag, unless that flag is set too. */
   checkSpelling(): void {
-    const wrong = this.#misspellings.find(({ suggestion }) => !this.settings.has(suggestion));
-    if (wrong)
-      throw new FlagFault(`${wrong.source} is unknown: did you mean --${wrong.suggestion}?`);
+    const misspelling = this.#misspellings.find(({ suggestion }) => !this.settings.has(suggestion));
+    if (misspelling)
+      throw new FlagError(
+        `${misspelling.source} is unknown: did you mean --${misspelling.suggestion}?`,
+      );
   }
 
   /**
    * Removes the spaces, line ends and quotes that a shell or systemd would have removed, and that `docker --env-file`
    * and Compose pass on. A path that exists stays as it is, because data may be there.
    */
-  cleaned(name: string, given: string, source: string): string {
+  cleanValue(name: string, rawValue: string, source: string): string {
     // A password may begin and end with anything.
-    if (name === 'discovery-password' || name === 'discovery-user') return given;
-    const trimmed = given.trim();
+    if (name === 'discovery-password' || name === 'discovery-user') return rawValue;
+    const trimmed = rawValue.trim();
     const value = (/^(["'])(.*)\1$/s.exec(trimmed)?.[2] ?? trimmed).trim();
     const isHalfQuoted = /^["']|["']$/.test(value);
-    if (value === given && !isHalfQuoted) return given;
-    const isKept = value !== '' && existsSync(given);
-    if (isHalfQuoted && !isKept) throw new FlagFault(`${source} has a stray quote: ${value}`);
+    if (value === rawValue && !isHalfQuoted) return rawValue;
+    const isKept = value !== '' && existsSync(rawValue);
+    if (isHalfQuoted && !isKept) throw new FlagError(`${source} has a stray quote: ${value}`);
     const msg = isKept
       ? 'the surrounding whitespace or quotes are kept as part of this path, because that exact path exists'
       : 'whitespace or quotes around this value were removed';
-    this.remarks.push({ level: 'warn', msg, fields: { setting: source } });
-    return isKept ? given : value;
+    this.notices.push({ level: 'warn', msg, fields: { setting: source } });
+    return isKept ? rawValue : value;
   }
 
-  #takeGates(list: string, source: string): void {
+  #setFeatureGates(list: string, source: string): void {
     const pairs = list.split(',').map((pair) => pair.split('=').map((part) => part.trim()));
-    for (const [name = '', given = ''] of pairs.filter(([gate]) => gate !== '')) {
-      const value = switchValue(given, `${source} ${name}`);
-      const gate = Object.hasOwn(gates, name) ? gates[name] : undefined;
+    for (const [name = '', rawValue = ''] of pairs.filter(([gate]) => gate !== '')) {
+      const value = parseBoolean(rawValue, `${source} ${name}`);
+      const gate = Object.hasOwn(featureGates, name) ? featureGates[name] : undefined;
       if (name === 'AllAlpha') {
-        for (const each of Object.values(gates)) {
-          if ('flag' in each && !this.settings.has(each.flag)) this.take(each.flag, value, source);
+        for (const each of Object.values(featureGates)) {
+          if ('flag' in each && !this.settings.has(each.flag)) this.set(each.flag, value, source);
         }
       } else if (gate === undefined) {
-        throw new FlagFault(`${source}: unknown feature gate ${name}`);
-      } else if ('flag' in gate) this.take(gate.flag, value, source);
-      else this.remarks.push(withoutEffect(`${source} ${name}`, gate.reason));
+        throw new FlagError(`${source}: unknown feature gate ${name}`);
+      } else if ('flag' in gate) this.set(gate.flag, value, source);
+      else this.notices.push(noEffectNotice(`${source} ${name}`, gate.reason));
     }
   }
 }
 
 /** Parses a boolean in any spelling that Go accepts. */
-function switchValue(given: string, source: string): string {
-  if (/^(?:1|t|T|true|True|TRUE)$/.test(given)) return 'true';
-  if (/^(?:0|f|F|false|False|FALSE)$/.test(given)) return 'false';
-  throw new FlagFault(`${source} must be true or false, got ${given}`);
+function parseBoolean(rawValue: string, source: string): string {
+  if (/^(?:1|t|T|true|True|TRUE)$/.test(rawValue)) return 'true';
+  if (/^(?:0|f|F|false|False|FALSE)$/.test(rawValue)) return 'false';
+  throw new FlagError(`${source} must be true or false, got ${rawValue}`);
 }

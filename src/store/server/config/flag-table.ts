@@ -95,7 +95,7 @@ export const defaults = {
 } as const;
 
 /** Boolean flags. */
-export const switches = {
+export const booleanDefaults = {
   'unsafe-no-fsync': false,
   rejoin: false,
   'force-new-cluster': false,
@@ -119,12 +119,12 @@ export const switches = {
   'enable-grpc-gateway': true,
 } as const;
 
-export type ValueName = keyof typeof defaults;
-export type SwitchName = keyof typeof switches;
-export type FlagName = ValueName | SwitchName;
+export type ValueFlagName = keyof typeof defaults;
+export type BooleanFlagName = keyof typeof booleanDefaults;
+export type FlagName = ValueFlagName | BooleanFlagName;
 
 /** The flags that etcd does not have. */
-export const ownFlags: readonly string[] = [
+export const nonEtcdFlags: readonly string[] = [
   'local',
   'rejoin',
   'preferred-leader',

@@ -1,17 +1,17 @@
 /** The settings of a member, from flags with etcd's names. */
 
-import { type AddressFlags, addressesOf } from './address-flags.ts';
-import { type AuthFlags, authOf } from './auth-flags.ts';
-import { type BackupFlags, backupsOf } from './backup-flags.ts';
-import { type ConnectionFlags, connectionsOf } from './connection-flags.ts';
-import { type DirectoryFlags, directoriesOf } from './directory-flags.ts';
-import { FlagFault } from './flag-values.ts';
-import { type HttpFlags, httpOf } from './http-flags.ts';
+import { type AddressFlags, addressFlagsOf } from './address-flags.ts';
+import { type AuthFlags, authFlagsOf } from './auth-flags.ts';
+import { type BackupFlags, backupFlagsOf } from './backup-flags.ts';
+import { type ConnectionFlags, connectionFlagsOf } from './connection-flags.ts';
+import { type DirectoryFlags, directoryFlagsOf } from './directory-flags.ts';
+import { FlagError } from './flag-values.ts';
+import { type HttpFlags, httpFlagsOf } from './http-flags.ts';
 import { type LogFlags, logFlagsOf } from './log-flags.ts';
 import type { RawFlags, StartupNotice } from './raw-flags.ts';
 import { type Environment, readFlags } from './read-flags.ts';
-import { type TlsFlags, tlsOf } from './tls-flags.ts';
-import { type TuningFlags, tuningOf } from './tuning-flags.ts';
+import { type TlsFlags, tlsFlagsOf } from './tls-flags.ts';
+import { type TuningFlags, tuningFlagsOf } from './tuning-flags.ts';
 
 export interface MemberFlags
   extends AddressFlags,
@@ -25,7 +25,7 @@ export interface MemberFlags
   /** Whether this member rejoins under the same name if it has lost its data. */
   readonly isRejoining: boolean;
   /** Whether to reject membership changes that would leave no working majority. */
-  readonly isReconfigChecked: boolean;
+  readonly isStrictReconfig: boolean;
   /** The maximum number of learners. Infinite unless `--max-learners` is set. */
   readonly maxLearners: number;
   /** The path of the audit log, or null. */
@@ -34,7 +34,7 @@ export interface MemberFlags
   readonly backups: BackupFlags | null;
   /** The name of the member that leads whenever it can, or null. */
   readonly preferredLeader: string | null;
-  readonly isWithoutSync: boolean;
+  readonly skipsFsync: boolean;
   readonly http: HttpFlags;
   /** The permissions of Unix sockets for clients. Default: those that the umask allows. */
   readonly socketMode?: number;
@@ -45,46 +45,46 @@ export interface MemberFlags
   /** The number of members that `--local` starts; 0 to run a single member. */
   readonly local: number;
   /** Messages to log at startup, such as for settings that have no effect. */
-  readonly remarks: readonly StartupNotice[];
+  readonly notices: readonly StartupNotice[];
 }
 
-/** @throws FlagFault naming the flag or variable that is wrong */
+/** @throws FlagError naming the flag or variable that is wrong */
 export const parseMemberFlags = (args: readonly string[], env: Environment): MemberFlags =>
   memberFlagsOf(readFlags(args, env));
 
-/** @throws FlagFault naming the flag or variable that is wrong */
-export function memberFlagsOf(given: RawFlags): MemberFlags {
+/** @throws FlagError naming the flag or variable that is wrong */
+export function memberFlagsOf(rawFlags: RawFlags): MemberFlags {
   try {
-    return flagsOf(given);
+    return flagsOf(rawFlags);
   } catch (error) {
-    throw error instanceof FlagFault ? given.located(error) : error;
+    throw error instanceof FlagError ? rawFlags.withSource(error) : error;
   }
 }
 
-function flagsOf(given: RawFlags): MemberFlags {
-  const directories = directoriesOf(given);
-  const addresses = addressesOf(given, directories.dataDir);
+function flagsOf(rawFlags: RawFlags): MemberFlags {
+  const directories = directoryFlagsOf(rawFlags);
+  const addresses = addressFlagsOf(rawFlags, directories.dataDir);
   return {
     ...addresses,
-    ...connectionsOf(given),
+    ...connectionFlagsOf(rawFlags),
     ...directories,
-    ...tlsOf(given, addresses),
-    isRejoining: given.isOn('rejoin'),
-    isReconfigChecked: given.isOn('strict-reconfig-check'),
-    maxLearners: given.text('max-learners')
-      ? given.count('max-learners', 0)
+    ...tlsFlagsOf(rawFlags, addresses),
+    isRejoining: rawFlags.isOn('rejoin'),
+    isStrictReconfig: rawFlags.isOn('strict-reconfig-check'),
+    maxLearners: rawFlags.text('max-learners')
+      ? rawFlags.integer('max-learners', 0)
       : Number.POSITIVE_INFINITY,
-    clusterToken: given.text('discovery-token') || given.text('initial-cluster-token'),
-    ...tuningOf(given),
-    ...authOf(given),
-    ...logFlagsOf(given),
-    auditLog: given.text('audit-log') || null,
-    backups: backupsOf(given, directories),
-    preferredLeader: given.text('preferred-leader') || null,
-    hasCertificateUsers: given.isOn('client-cert-auth'),
-    isWithoutSync: given.isOn('unsafe-no-fsync'),
-    http: httpOf(given),
-    local: given.count('local', 0, 9),
-    remarks: given.remarks,
+    clusterToken: rawFlags.text('discovery-token') || rawFlags.text('initial-cluster-token'),
+    ...tuningFlagsOf(rawFlags),
+    ...authFlagsOf(rawFlags),
+    ...logFlagsOf(rawFlags),
+    auditLog: rawFlags.text('audit-log') || null,
+    backups: backupFlagsOf(rawFlags, directories),
+    preferredLeader: rawFlags.text('preferred-leader') || null,
+    hasCertificateUsers: rawFlags.isOn('client-cert-auth'),
+    skipsFsync: rawFlags.isOn('unsafe-no-fsync'),
+    http: httpFlagsOf(rawFlags),
+    local: rawFlags.integer('local', 0, 9),
+    notices: rawFlags.notices,
   };
 }

@@ -2,7 +2,7 @@
 
 import { phrase, setting } from '../../../common/phrase.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
-import { FlagFault } from './flag-values.ts';
+import { FlagError } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
 
 export interface HttpFlags {
@@ -14,16 +14,19 @@ export interface HttpFlags {
   readonly hasGateway: boolean;
 }
 
-/** @throws FlagFault for a malformed origin */
-export function httpOf(given: RawFlags): HttpFlags {
+/** @throws FlagError for a malformed origin */
+export function httpFlagsOf(rawFlags: RawFlags): HttpFlags {
   return {
-    origins: setOf(given.list('cors'), originOf),
-    hosts: setOf(given.list('host-whitelist'), hostNameOf),
-    hasGateway: given.isOn('enable-grpc-gateway'),
+    origins: allowlistOf(rawFlags.list('cors'), originOf),
+    hosts: allowlistOf(rawFlags.list('host-whitelist'), hostNameOf),
+    hasGateway: rawFlags.isOn('enable-grpc-gateway'),
   };
 }
 
-const setOf = (list: readonly string[], normalize: (text: string) => string): Set<string> | null =>
+const allowlistOf = (
+  list: readonly string[],
+  normalize: (text: string) => string,
+): Set<string> | null =>
   list.length === 0 || list.includes('*') ? null : new Set(list.map(normalize));
 
 /** A host in lower case, without its port, and without the brackets and the zone of IPv6. */
@@ -36,7 +39,7 @@ export function hostNameOf(host: string): string {
 function originOf(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url?.host && url.pathname.length <= 1) return `${url.protocol}//${url.host}`;
-  throw new FlagFault(
+  throw new FlagError(
     phrase`${setting('cors')} must be * or origins such as https://example.com:8443, got ${text}`,
   );
 }

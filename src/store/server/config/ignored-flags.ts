@@ -1,7 +1,7 @@
 /** The flags of etcd 3.4 to 3.7 that have no effect in this store, each with the reason. */
 
 const engine = "it tunes etcd's storage engine, which the store does not use";
-const pace = 'election and network timeouts adapt automatically';
+const adaptiveTimeouts = 'election and network timeouts adapt automatically';
 const log = 'the log is kept as long as a member needs it';
 const leases = 'leases longer than a minute always keep their remaining TTL across elections';
 const versions = 'the features of a new version turn on when all members run it';
@@ -14,8 +14,8 @@ const retired = 'etcd has removed this setting';
 type Reasons = { readonly [name: string]: string };
 
 /** Boolean flags. */
-export const ignoredSwitches: Reasons = {
-  'initial-election-tick-advance': pace,
+export const ignoredBooleanFlags: Reasons = {
+  'initial-election-tick-advance': adaptiveTimeouts,
   'pre-vote': 'pre-vote is always on',
   'memory-mlock': engine,
   'stop-grpc-service-on-defrag': engine,
@@ -35,9 +35,9 @@ export const ignoredSwitches: Reasons = {
 };
 
 /** Flags that have a value. */
-export const ignoredValues: Reasons = {
-  'raft-read-timeout': pace,
-  'raft-write-timeout': pace,
+export const ignoredValueFlags: Reasons = {
+  'raft-read-timeout': adaptiveTimeouts,
+  'raft-write-timeout': adaptiveTimeouts,
   'max-snapshots': log,
   'max-wals': log,
   'snapshot-catchup-entries': log,
@@ -81,7 +81,7 @@ export const ignoredValues: Reasons = {
 };
 
 /** etcd's feature gates: the boolean flag that each maps to, or why it has no effect. */
-export const gates: { readonly [name: string]: { flag: string } | { reason: string } } = {
+export const featureGates: { readonly [name: string]: { flag: string } | { reason: string } } = {
   InitialCorruptCheck: { flag: 'initial-corrupt-check' },
   CompactHashCheck: { flag: 'compact-hash-check-enabled' },
   LeaseCheckpoint: { reason: leases },

@@ -6,40 +6,42 @@ import { phrase, setting } from '../../../common/phrase.ts';
 import type { LogOutputOptions } from '../log/log-outputs.ts';
 import { type LogLevel, logLevels } from '../log/logger.ts';
 import type { Rotation } from '../log/rotation.ts';
-import { FlagFault, unitsMs } from './flag-values.ts';
+import { FlagError, unitsMs } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
 
 export interface LogFlags extends LogOutputOptions {
   readonly logLevel: LogLevel;
 }
 
-/** @throws FlagFault */
-export function logFlagsOf(given: RawFlags): LogFlags {
-  if (given.choice('logger', ['zap', 'capnslog']) === 'capnslog') {
-    given.ignore(
+/** @throws FlagError */
+export function logFlagsOf(rawFlags: RawFlags): LogFlags {
+  if (rawFlags.choice('logger', ['zap', 'capnslog']) === 'capnslog') {
+    rawFlags.ignore(
       'logger',
       phrase`lines use the format of zap; ${setting('log-format')} console is easier to read`,
     );
   }
-  const logOutputs = outputsOf(given);
+  const logOutputs = outputsOf(rawFlags);
   return {
-    logLevel: given.isOn('debug') ? 'debug' : levelOf(given),
-    logFormat: given.text('log-format') ? given.choice('log-format', ['json', 'console']) : 'json',
+    logLevel: rawFlags.isOn('debug') ? 'debug' : levelOf(rawFlags),
+    logFormat: rawFlags.text('log-format')
+      ? rawFlags.choice('log-format', ['json', 'console'])
+      : 'json',
     logOutputs,
-    logRotation: rotationOf(given, logOutputs),
+    logRotation: rotationOf(rawFlags, logOutputs),
   };
 }
 
-const otherLevels: ReadonlyMap<string, LogLevel> = new Map([
+const levelAliases: ReadonlyMap<string, LogLevel> = new Map([
   ['', 'info'],
   ['warning', 'warn'],
   ['dpanic', 'panic'],
 ]);
 
-function levelOf(given: RawFlags): LogLevel {
-  const text = given.text('log-level').toLowerCase();
-  const found = otherLevels.get(text) ?? logLevels.find((level) => level === text);
-  return found ?? given.choice('log-level', logLevels);
+function levelOf(rawFlags: RawFlags): LogLevel {
+  const text = rawFlags.text('log-level').toLowerCase();
+  const found = levelAliases.get(text) ?? logLevels.find((level) => level === text);
+  return found ?? rawFlags.choice('log-level', logLevels);
 }
 
 /** The names of outputs that are not files. A socket, such as the journal's, cannot be opened by its name in /dev. */
@@ -52,11 +54,11 @@ const streams: ReadonlyMap<string, string> = new Map([
   ['systemd/journal', 'systemd/journal'],
 ]);
 
-function outputsOf(given: RawFlags): string[] {
+function outputsOf(rawFlags: RawFlags): string[] {
   // --log-output is the flag's name up to etcd 3.4. As in that version, it overrides --log-outputs unless it is
   // "default".
-  const isOld = given.list('log-output').some((output) => output !== 'default');
-  const names = given.list(isOld ? 'log-output' : 'log-outputs');
+  const usesLegacyFlag = rawFlags.list('log-output').some((output) => output !== 'default');
+  const names = rawFlags.list(usesLegacyFlag ? 'log-output' : 'log-outputs');
   const outputs = new Set(names.map((name) => streams.get(name) ?? pathOf(name)));
   // As in etcd, /dev/null disables all other outputs too.
   if (outputs.has('/dev/null')) return [];
@@ -68,36 +70,37 @@ function pathOf(name: string): string {
   try {
     return /^\w+:\/\//.test(name) ? fileURLToPath(name) : resolve(name);
   } catch {
-    throw new FlagFault(
+    throw new FlagError(
       phrase`${setting('log-outputs')} expects stdout, stderr, systemd/journal or files, got ${name}`,
     );
   }
 }
 
-function rotationOf(given: RawFlags, outputs: readonly string[]): Rotation | null {
+function rotationOf(rawFlags: RawFlags, outputs: readonly string[]): Rotation | null {
   const name = 'log-rotation-config-json';
-  if (!given.isOn('enable-log-rotation')) {
-    given.ignore(name, phrase`${setting('enable-log-rotation')} is off`);
+  if (!rawFlags.isOn('enable-log-rotation')) {
+    rawFlags.ignore(name, phrase`${setting('enable-log-rotation')} is off`);
     return null;
   }
   if (outputs.every((output) => streams.has(output))) {
-    given.ignore('enable-log-rotation', phrase`${setting('log-outputs')} names no file`);
+    rawFlags.ignore('enable-log-rotation', phrase`${setting('log-outputs')} names no file`);
     return null;
   }
-  const settings = settingsOf(given.text(name));
-  const fault = (key: string, kind: string): FlagFault =>
-    new FlagFault(
+  const settings = settingsOf(rawFlags.text(name));
+  const invalidValue = (key: string, kind: string): FlagError =>
+    new FlagError(
       phrase`${key} in ${setting(name)} must be ${kind}, got ${JSON.stringify(settings.get(key))}`,
     );
   /** As in etcd, 0 stands for the default. */
-  const count = (key: string, otherwise: number): number => {
+  const count = (key: string, fallback: number): number => {
     const value = settings.get(key) ?? 0;
-    if (typeof value !== 'number' || !Number.isInteger(value)) throw fault(key, 'an integer');
-    return value > 0 ? value : otherwise;
+    if (typeof value !== 'number' || !Number.isInteger(value))
+      throw invalidValue(key, 'an integer');
+    return value > 0 ? value : fallback;
   };
   const isOn = (key: string): boolean => {
     const value = settings.get(key) ?? false;
-    if (typeof value !== 'boolean') throw fault(key, 'true or false');
+    if (typeof value !== 'boolean') throw invalidValue(key, 'true or false');
     return value;
   };
   return {
@@ -119,7 +122,7 @@ function settingsOf(json: string): ReadonlyMap<string, unknown> {
   } catch {
     // The error below has a better message.
   }
-  throw new FlagFault(
+  throw new FlagError(
     phrase`${setting('log-rotation-config-json')} must be JSON such as {"maxsize": 100}, got ${json}`,
   );
 }

@@ -41,13 +41,13 @@ export function raftSettings(flags: RaftFlags, seed: number): Settings {
   const { logBytes, snapshotChunkBytes } = flags.thresholds;
   const { trailingEntries, maxInflightBytes } = defaultSettings;
   // A snapshot slows a member down, so the members take theirs at different times.
-  const share = 1 - (seed % 300) / 1000;
-  const snapshotEntries = Math.ceil(snapshotCount * share);
+  const jitterFactor = 1 - (seed % 300) / 1000;
+  const snapshotEntries = Math.ceil(snapshotCount * jitterFactor);
   return {
     ...defaultSettings,
     ...(times === null ? {} : electionSettings(times)),
     snapshotEntries,
-    snapshotBytes: Math.ceil(logBytes * share),
+    snapshotBytes: Math.ceil(logBytes * jitterFactor),
     maxSnapshotChunkBytes: snapshotChunkBytes,
     maxUncommittedBytes: 2 * logBytes,
     maxInflightBytes: Math.min(maxInflightBytes, logBytes),

@@ -3,13 +3,13 @@
 import { phrase, setting, settingsIn, type Text } from '../../../common/phrase.ts';
 import type { LogLevel } from '../log/logger.ts';
 import {
+  type BooleanFlagName,
+  booleanDefaults,
   defaults,
   type FlagName,
-  type SwitchName,
-  switches,
-  type ValueName,
+  type ValueFlagName,
 } from './flag-table.ts';
-import { duration, FlagFault, numberOf } from './flag-values.ts';
+import { FlagError, parseDuration, parseGoNumber } from './flag-values.ts';
 
 /** A message to log at startup. */
 export interface StartupNotice {
@@ -26,16 +26,16 @@ export interface Setting {
 
 export type Settings = Map<string, Setting>;
 
-const allDefaults = { ...defaults, ...switches };
+const allDefaults = { ...defaults, ...booleanDefaults };
 
-/** Typed access to the raw flag values. Each accessor throws a FlagFault that names the flag. */
+/** Typed access to the raw flag values. Each accessor throws a FlagError that names the flag. */
 export class RawFlags {
   readonly #settings: Settings;
-  readonly remarks: StartupNotice[];
+  readonly notices: StartupNotice[];
 
-  constructor(settings: Settings, remarks: StartupNotice[]) {
+  constructor(settings: Settings, notices: StartupNotice[]) {
     this.#settings = settings;
-    this.remarks = remarks;
+    this.notices = notices;
   }
 
   has(name: FlagName): boolean {
@@ -50,54 +50,54 @@ export class RawFlags {
     return this.#settings.get(name)?.value ?? String(allDefaults[name]);
   }
 
-  isOn(name: SwitchName): boolean {
+  isOn(name: BooleanFlagName): boolean {
     return this.text(name) === 'true';
   }
 
   /** Splits a comma-separated value, and drops empty items. */
-  list(name: ValueName): string[] {
+  list(name: ValueFlagName): string[] {
     const parts = this.text(name).split(',');
     return parts.map((part) => part.trim()).filter((part) => part !== '');
   }
 
-  count(name: ValueName, min: number, max: number = Number.POSITIVE_INFINITY): number {
+  integer(name: ValueFlagName, min: number, max: number = Number.POSITIVE_INFINITY): number {
     const text = this.text(name);
-    const number = numberOf(text);
+    const number = parseGoNumber(text);
     if (Number.isInteger(number) && number >= min && number <= max) return number;
     const from = Number.isFinite(min) ? ` from ${min}` : '';
     const to = Number.isFinite(max) ? ` to ${max}` : '';
-    throw new FlagFault(phrase`${setting(name)} must be an integer${from}${to}, got ${text}`);
+    throw new FlagError(phrase`${setting(name)} must be an integer${from}${to}, got ${text}`);
   }
 
   /** Parses a duration into milliseconds. */
-  duration(name: ValueName, minMs?: number): number {
-    return duration(name, this.text(name), minMs);
+  duration(name: ValueFlagName, minMs?: number): number {
+    return parseDuration(name, this.text(name), minMs);
   }
 
-  choice<const Choice extends string>(name: ValueName, choices: readonly Choice[]): Choice {
+  choice<const Choice extends string>(name: ValueFlagName, choices: readonly Choice[]): Choice {
     const text = this.text(name);
     const found = choices.find((choice) => choice === text);
     if (found !== undefined) return found;
-    throw new FlagFault(phrase`${setting(name)} must be ${choices.join(' or ')}, got ${text}`);
+    throw new FlagError(phrase`${setting(name)} must be ${choices.join(' or ')}, got ${text}`);
   }
 
   /** Logs that this flag has no effect, if it was given. */
   ignore(name: FlagName, reason: Text): void {
     const source = this.#settings.get(name)?.source;
-    if (source !== undefined) this.remarks.push(withoutEffect(source, reason));
+    if (source !== undefined) this.notices.push(noEffectNotice(source, reason));
   }
 
   /** Adds the source of the flag to an error, unless it is the command line. */
-  located(error: FlagFault): FlagFault {
+  withSource(error: FlagError): FlagError {
     const source = settingsIn(error.text)
       .map((name) => this.#settings.get(name)?.source)
       .find(Boolean);
     if (source === undefined || source.startsWith('-')) return error;
-    return new FlagFault(phrase`${source}: ${error.text}`);
+    return new FlagError(phrase`${source}: ${error.text}`);
   }
 }
 
-export const withoutEffect = (
+export const noEffectNotice = (
   source: string,
   reason: Text,
   level: LogLevel = 'info',

@@ -1,15 +1,22 @@
 /** The TLS flags for client and peer connections. */
 
 import { join } from 'node:path';
-import { bareSetting, either, joined, phrase, setting, type Text } from '../../../common/phrase.ts';
+import {
+  bareSetting,
+  byAudience,
+  joinPhrases,
+  phrase,
+  setting,
+  type Text,
+} from '../../../common/phrase.ts';
 import { withoutZone } from '../../../common/socket-address.ts';
 import type { Problem } from '../log/problems.ts';
 import type { CertificateFiles, KeyPair, Protocol } from '../tls/certificates.ts';
 import type { AddressFlags } from './address-flags.ts';
 import { protocolOf } from './cipher-flags.ts';
-import { directoriesOf } from './directory-flags.ts';
-import type { FlagName, ValueName } from './flag-table.ts';
-import { FlagFault, unitsMs } from './flag-values.ts';
+import { directoryFlagsOf } from './directory-flags.ts';
+import type { FlagName, ValueFlagName } from './flag-table.ts';
+import { FlagError, unitsMs } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
 import { isPeerUrl, isSecure, socketAddressOf } from './urls.ts';
 
@@ -23,7 +30,7 @@ export interface TlsFlags {
 
 type Side = 'client' | 'peer';
 
-const namesOf = (side: Side) => {
+const flagNamesOf = (side: Side) => {
   const prefix = side === 'peer' ? 'peer-' : '';
   return {
     auto: `${prefix}auto-tls`,
@@ -37,72 +44,72 @@ const namesOf = (side: Side) => {
   } as const;
 };
 
-/** @throws FlagFault */
-export function tlsOf(given: RawFlags, addresses: AddressFlags): TlsFlags {
+/** @throws FlagError */
+export function tlsFlagsOf(rawFlags: RawFlags, addresses: AddressFlags): TlsFlags {
   const { listenClientUrls, listenPeerUrls } = addresses;
-  const protocol = protocolOf(given);
-  const clientTls = clientTlsOf(given, addresses, protocol);
-  const peerTls = peerTlsOf(given, addresses, protocol);
+  const protocol = protocolOf(rawFlags);
+  const clientTls = clientTlsOf(rawFlags, addresses, protocol);
+  const peerTls = peerTlsOf(rawFlags, addresses, protocol);
   const disabledChecks = new Map<string, Problem>();
   for (const [side, files, urls] of [
     ['client', clientTls, listenClientUrls],
     ['peer', peerTls, listenPeerUrls],
   ] as const) {
-    const problem = disabledCheck(side, given, files, urls);
+    const problem = disabledCheckProblem(side, rawFlags, files, urls);
     if (problem !== null) disabledChecks.set(`unchecked:${side}`, problem);
-    else if (files !== null && urls.some(isSecure)) warnIfOpen(side, given, files);
+    else if (files !== null && urls.some(isSecure)) warnIfOpen(side, rawFlags, files);
   }
   return { clientTls, peerTls, disabledChecks };
 }
 
 /** Whether a flag is set to something other than empty or false. Config files often list disabled settings too. */
-const isSet = (given: RawFlags, name: FlagName): boolean =>
-  !['', 'false'].includes(given.text(name));
+const isSet = (rawFlags: RawFlags, name: FlagName): boolean =>
+  !['', 'false'].includes(rawFlags.text(name));
 
-function ignore(given: RawFlags, names: readonly FlagName[], reason: Text): void {
-  for (const name of names) if (isSet(given, name)) given.ignore(name, reason);
+function ignore(rawFlags: RawFlags, names: readonly FlagName[], reason: Text): void {
+  for (const name of names) if (isSet(rawFlags, name)) rawFlags.ignore(name, reason);
 }
 
 function clientTlsOf(
-  given: RawFlags,
+  rawFlags: RawFlags,
   { listenClientUrls, listenMetricsUrls, advertiseClientUrls }: AddressFlags,
   protocol: Protocol,
 ): CertificateFiles | null {
   const urls = [...listenClientUrls, ...listenMetricsUrls];
   if (!urls.some(isSecure)) {
-    ignore(given, ['auto-tls', 'cert-file', 'key-file'], 'no client URL uses https');
+    ignore(rawFlags, ['auto-tls', 'cert-file', 'key-file'], 'no client URL uses https');
     return null;
   }
-  const files = filesOf('client', given, urls, advertiseClientUrls.filter(isPeerUrl), protocol);
+  const files = filesOf('client', rawFlags, urls, advertiseClientUrls.filter(isPeerUrl), protocol);
   // With --auto-tls, etcd ignores the CA. The store still checks certificates against it.
   const requiresClientCert =
-    files.ca !== null || (given.isOn('client-cert-auth') && files.own === null);
+    files.ca !== null || (rawFlags.isOn('client-cert-auth') && files.own === null);
   return { ...files, requiresClientCert, trustsSystem: requiresClientCert && files.ca === null };
 }
 
 function peerTlsOf(
-  given: RawFlags,
+  rawFlags: RawFlags,
   { listenPeerUrls, advertisePeerUrls, initialCluster }: AddressFlags,
   protocol: Protocol,
 ): CertificateFiles | null {
   const peerUrls = [...advertisePeerUrls, ...[...initialCluster.values()].flat()];
-  const files = filesOf('peer', given, listenPeerUrls, peerUrls, protocol);
+  const files = filesOf('peer', rawFlags, listenPeerUrls, peerUrls, protocol);
   const { pair, ca, rules, own } = files;
   if (own !== null) {
-    const none = { ...rules, commonNames: [], hosts: [] };
-    return { ...files, ca: null, crl: null, rules: none };
+    const withoutAllowlists = { ...rules, commonNames: [], hosts: [] };
+    return { ...files, ca: null, crl: null, rules: withoutAllowlists };
   }
-  const clientPair = pairOf(given, 'peer-client-cert-file', 'peer-client-key-file');
+  const clientPair = pairOf(rawFlags, 'peer-client-cert-file', 'peer-client-key-file');
   // Load a peer certificate even if all URLs are http: when TLS is rolled out, every member needs its certificate
   // before the first member switches to https.
   if (pair === null && !peerUrls.some(isSecure)) return null;
-  const skips = 'peer-skip-client-san-verification';
-  const isStrict = given.has(skips) && !given.isOn(skips);
+  const skipFlag = 'peer-skip-client-san-verification';
+  const isStrict = rawFlags.has(skipFlag) && !rawFlags.isOn(skipFlag);
   return {
     ...files,
     clientPair,
     trustsSystem: ca === null,
-    requiresClientCert: ca !== null || given.isOn('peer-client-cert-auth'),
+    requiresClientCert: ca !== null || rawFlags.isOn('peer-client-cert-auth'),
     // Check the host name when public CAs are trusted: anyone can get their certificates, but only for their own host.
     rules: { ...rules, checksServerHost: isStrict || ca === null, checksClientAddress: isStrict },
   };
@@ -111,40 +118,40 @@ function peerTlsOf(
 /** The settings that client and peer TLS share. The caller decides whether certificates are required. */
 function filesOf(
   side: Side,
-  given: RawFlags,
+  rawFlags: RawFlags,
   listenUrls: readonly string[],
   advertisedUrls: readonly string[],
   protocol: Protocol,
 ): CertificateFiles {
-  const names = namesOf(side);
-  const pair = pairOf(given, names.cert, names.key);
-  if (pair !== null) ignore(given, [names.auto], phrase`${setting(names.cert)} is set`);
-  const isSelfSigned = pair === null && given.isOn(names.auto);
+  const names = flagNamesOf(side);
+  const pair = pairOf(rawFlags, names.cert, names.key);
+  if (pair !== null) ignore(rawFlags, [names.auto], phrase`${setting(names.cert)} is set`);
+  const isSelfSigned = pair === null && rawFlags.isOn(names.auto);
   const secure = listenUrls.find(isSecure);
   if (secure !== undefined && pair === null && !isSelfSigned) {
     const operator = phrase`${setting(names.cert)} and ${setting(names.key)}`;
-    throw new FlagFault(
-      phrase`${secure} needs ${either({ operator, programmer: 'the option tls' })}`,
+    throw new FlagError(
+      phrase`${secure} needs ${byAudience({ operator, programmer: 'the option tls' })}`,
     );
   }
-  const [commonNames, hosts] = [given.list(names.commonNames), given.list(names.hosts)];
+  const [commonNames, hosts] = [rawFlags.list(names.commonNames), rawFlags.list(names.hosts)];
   if (pair !== null && commonNames.length > 0 && hosts.length > 0) {
-    throw new FlagFault(
+    throw new FlagError(
       phrase`${setting(names.commonNames)} and ${setting(names.hosts)} are mutually exclusive`,
     );
   }
   const fixture = (name: string): string =>
-    join(directoriesOf(given).dataDir, 'fixtures', side, name);
+    join(directoryFlagsOf(rawFlags).dataDir, 'fixtures', side, name);
   // In a config file, 0 stands for the default.
-  const years = given.count('self-signed-cert-validity', 0, 1000) || 1;
+  const years = rawFlags.integer('self-signed-cert-validity', 0, 1000) || 1;
   return {
     pair: isSelfSigned ? { cert: fixture('cert.pem'), key: fixture('key.pem') } : pair,
     clientPair: null,
     requiresClientCert: false,
     trustsSystem: false,
     protocol,
-    ca: given.text(names.ca) || null,
-    crl: given.text(names.crl) || null,
+    ca: rawFlags.text(names.ca) || null,
+    crl: rawFlags.text(names.crl) || null,
     rules: { commonNames, hosts, checksServerHost: false, checksClientAddress: false },
     own: isSelfSigned
       ? {
@@ -164,26 +171,37 @@ function hostsOf(urls: readonly string[]): string[] {
   ];
 }
 
-function pairOf(given: RawFlags, certName: ValueName, keyName: ValueName): KeyPair | null {
-  const [cert, key] = [given.text(certName), given.text(keyName)];
+function pairOf(
+  rawFlags: RawFlags,
+  certName: ValueFlagName,
+  keyName: ValueFlagName,
+): KeyPair | null {
+  const [cert, key] = [rawFlags.text(certName), rawFlags.text(keyName)];
   if (cert !== '' && key !== '') return { cert, key };
   if (cert === key) return null;
-  const [has, lacks] = cert === '' ? [keyName, certName] : [certName, keyName];
-  throw new FlagFault(phrase`${setting(has)} needs ${setting(lacks)}`);
+  const [present, missing] = cert === '' ? [keyName, certName] : [certName, keyName];
+  throw new FlagError(phrase`${setting(present)} needs ${setting(missing)}`);
 }
 
-function disabledCheck(
+function disabledCheckProblem(
   side: Side,
-  given: RawFlags,
+  rawFlags: RawFlags,
   files: CertificateFiles | null,
   listenUrls: readonly string[],
 ): Problem | null {
-  const { auto, cert, key, ca, auth, crl, commonNames, hosts } = namesOf(side);
-  const asked = [auth, ca, crl, commonNames, hosts].filter((name) => isSet(given, name));
+  const { auto, cert, key, ca, auth, crl, commonNames, hosts } = flagNamesOf(side);
+  const verificationFlags = [auth, ca, crl, commonNames, hosts].filter((name) =>
+    isSet(rawFlags, name),
+  );
   const isEncrypted = listenUrls.some(isSecure);
   // Avoid a duplicate warning: `Peers` already reports a member that has a peer certificate but listens on http.
-  const isMoving = side === 'peer' && !isEncrypted && files?.pair;
-  if (asked.length === 0 || isMoving || (isEncrypted && files?.requiresClientCert)) return null;
+  const isMigratingToTls = side === 'peer' && !isEncrypted && files?.pair;
+  if (
+    verificationFlags.length === 0 ||
+    isMigratingToTls ||
+    (isEncrypted && files?.requiresClientCert)
+  )
+    return null;
   const [reason, remedy] = !isEncrypted
     ? [
         phrase`no address in ${setting(`listen-${side}-urls`)} is https`,
@@ -195,8 +213,8 @@ function disabledCheck(
           phrase`use ${setting(cert)}, ${setting(key)} and ${setting(ca)} instead of ${setting(auto)}`,
         ]
       : [phrase`${setting(ca)} is not set`, phrase`set ${setting(ca)}`];
-  const flags = joined(
-    asked.map((name) => setting(name)),
+  const flags = joinPhrases(
+    verificationFlags.map((name) => setting(name)),
     ', ',
   );
   return {
@@ -207,13 +225,13 @@ function disabledCheck(
 }
 
 /** Warns if an https port trusts every system CA, or if the peer port requires no client certificate. */
-function warnIfOpen(side: Side, given: RawFlags, files: CertificateFiles): void {
+function warnIfOpen(side: Side, rawFlags: RawFlags, files: CertificateFiles): void {
   const { requiresClientCert, trustsSystem, rules } = files;
-  const { ca } = namesOf(side);
+  const { ca } = flagNamesOf(side);
   const hasNames = rules.commonNames.length + rules.hosts.length > 0;
   const warn = (msg: string, cause: Text): void => {
     const remedy = phrase`use certificates from a CA that signs only for this cluster, and name it in ${setting(ca)}`;
-    given.remarks.push({ level: 'warn', msg, fields: { cause, remedy } });
+    rawFlags.notices.push({ level: 'warn', msg, fields: { cause, remedy } });
   };
   if (requiresClientCert && trustsSystem && !hasNames) {
     warn('every system CA is trusted', phrase`the ${side} port has no ${bareSetting(ca)}`);

@@ -1,12 +1,12 @@
 /** Converts between member URLs and transport addresses. The schemes are http, https, unix and unixs. */
 
 import {
-  addressText,
   authorityOf,
-  everyHost,
+  formatAddress,
   type SocketAddress,
   unixAddress,
   urlAddress,
+  wildcardHost,
 } from '../../../common/socket-address.ts';
 import { plainScheme } from '../../../transport/index.ts';
 
@@ -31,11 +31,11 @@ export function socketAddressOf(url: string): SocketAddress {
 }
 
 /** Whether the URL has port 0, for which the OS chooses a free port. */
-export const hasAnyPort = (url: string): boolean => !isUnix(url) && url.endsWith(':0');
+export const hasEphemeralPort = (url: string): boolean => !isUnix(url) && url.endsWith(':0');
 
 /** Replaces port 0 with the port that the OS has chosen. */
 export const withPort = (url: string, port: number): string =>
-  hasAnyPort(url) ? url.replace(/0$/, String(port)) : url;
+  hasEphemeralPort(url) ? url.replace(/0$/, String(port)) : url;
 
 /** The address of a URL, independent of TLS: host:port, or unix://PATH. */
 export const hostOf = (url: string): string =>
@@ -54,8 +54,8 @@ export const dialAddressOf = (url: string): string =>
     : `${isSecure(url) ? '' : plainScheme}${hostOf(url)}`;
 
 /** As in Go, 0.0.0.0 includes IPv6, and localhost is 127.0.0.1 regardless of how it resolves. */
-const listeningHosts = new Map([
-  ['0.0.0.0', everyHost],
+const listenHostAliases = new Map([
+  ['0.0.0.0', wildcardHost],
   ['localhost', '127.0.0.1'],
 ]);
 
@@ -75,22 +75,24 @@ export interface Binding {
 export function bindingsOf(urls: readonly string[]): Binding[] {
   const sockets = new Map<string, Binding>();
   for (const url of urls) {
-    const stated = socketAddressOf(url);
-    const address = { ...stated, host: listeningHosts.get(stated.host) ?? stated.host };
-    const key = hasAnyPort(url) ? url : addressText(address);
+    const parsed = socketAddressOf(url);
+    const address = { ...parsed, host: listenHostAliases.get(parsed.host) ?? parsed.host };
+    const key = hasEphemeralPort(url) ? url : formatAddress(address);
     const known = sockets.get(key) ?? { url, address, hasPlain: false, hasTls: false };
     sockets.set(key, { ...known, [isSecure(url) ? 'hasTls' : 'hasPlain']: true });
   }
-  const isWildcard = ({ address }: Binding): boolean => [everyHost, '::'].includes(address.host);
-  const includes = (wide: Binding, { address, hasPlain, hasTls }: Binding): boolean =>
-    isWildcard(wide) &&
+  const isWildcard = ({ address }: Binding): boolean => [wildcardHost, '::'].includes(address.host);
+  const covers = (wildcard: Binding, { address, hasPlain, hasTls }: Binding): boolean =>
+    isWildcard(wildcard) &&
     address.port > 0 &&
-    address.port === wide.address.port &&
-    (wide.hasPlain || !hasPlain) &&
-    (wide.hasTls || !hasTls);
+    address.port === wildcard.address.port &&
+    (wildcard.hasPlain || !hasPlain) &&
+    (wildcard.hasTls || !hasTls);
   // Bind wildcard addresses last, because they can fall back to IPv4 if another socket already uses the IPv6 port.
   const all = [...sockets.values()].sort((a, b) => Number(isWildcard(a)) - Number(isWildcard(b)));
-  return all.filter((one, at) => !all.slice(at + 1).some((wide) => includes(wide, one)));
+  return all.filter(
+    (binding, at) => !all.slice(at + 1).some((wildcard) => covers(wildcard, binding)),
+  );
 }
 
 /** Converts URLs to the peer transport's comma-separated listen addresses. */

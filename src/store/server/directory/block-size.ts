@@ -7,12 +7,12 @@
 import { execFileSync } from 'node:child_process';
 import type { StatsFs } from 'node:fs';
 
-const usualBytes = 4096;
+const typicalBlockBytes = 4096;
 
 /** The file system type of FUSE, which includes virtiofs. (statfs(2)) */
-const fuse = 0x65735546;
+const fuseMagic = 0x65735546;
 
-const known = new Map<string, number>();
+const cache = new Map<string, number>();
 
 /**
  * Returns the block size for a `statfs` result. If `bsize` is unusually large, the first call runs `stat`
@@ -23,15 +23,16 @@ export function blockBytesOf(
   { type, bsize, frsize }: Pick<StatsFs, 'type' | 'bsize'> & { readonly frsize?: number },
 ): number {
   if (frsize) return frsize;
-  if (bsize <= usualBytes || process.platform !== 'linux') return bsize;
+  if (bsize <= typicalBlockBytes || process.platform !== 'linux') return bsize;
   const key = `${type} ${bsize} ${path}`;
-  const bytes = known.get(key) ?? askStat(path) ?? (type === fuse ? usualBytes : bsize);
-  known.set(key, bytes);
+  const bytes =
+    cache.get(key) ?? blockBytesFromStat(path) ?? (type === fuseMagic ? typicalBlockBytes : bsize);
+  cache.set(key, bytes);
   return bytes;
 }
 
 /** Gets the block size from the program `stat`. Null if that fails, as in an image without it. */
-function askStat(path: string): number | null {
+function blockBytesFromStat(path: string): number | null {
   try {
     const options = { stdio: 'pipe', timeout: 2000, killSignal: 'SIGKILL' } as const;
     return Number(execFileSync('stat', ['-f', '-c', '%S', '--', path], options)) || null;

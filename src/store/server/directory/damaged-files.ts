@@ -11,7 +11,7 @@ import {
   type membersFile,
   segmentsIn,
   storeFilesAmong,
-  whileLocked,
+  withDirectoryLock,
 } from './files.ts';
 import { dataPointer, logPointer, writePointers } from './log-directory.ts';
 
@@ -19,9 +19,12 @@ export interface MemberDamagedFiles extends Pick<DamagedFiles, 'mayHeal' | 'dele
   /**
    * Moves the files to a quarantine folder, and returns its path.
    *
-   * @param kept small files of the data directory that are intact, and that the next incarnation needs
+   * @param filesToKeep small files of the data directory that are intact, and that the next incarnation needs
    */
-  quarantine(approval: RepairApproval, kept: readonly (typeof membersFile)[]): Promise<string>;
+  quarantine(
+    approval: RepairApproval,
+    filesToKeep: readonly (typeof membersFile)[],
+  ): Promise<string>;
 }
 
 export function damagedFilesOf(
@@ -32,8 +35,8 @@ export function damagedFilesOf(
   const walDir =
     flags.walDir === null || isSameDirectory(flags.walDir, dataDir) ? null : flags.walDir;
   const files = new DamagedFiles(dataDir, walDir === null ? [] : [walDir], folders);
-  const quarantine: MemberDamagedFiles['quarantine'] = async (approval, kept) => {
-    const others: readonly string[] = [identityFile, stateFile, ...kept];
+  const quarantine: MemberDamagedFiles['quarantine'] = async (approval, filesToKeep) => {
+    const others: readonly string[] = [identityFile, stateFile, ...filesToKeep];
     const found = storeFilesAmong(await folders.namesIn(dataDir));
     // Move the segments last. After a crash, they may be the only files that still name the node.
     const names = [identityFile, ...found.filter((name) => !others.includes(name)).reverse()];
@@ -50,8 +53,8 @@ export function damagedFilesOf(
   };
   return {
     mayHeal: () => files.mayHeal(),
-    deleteAllExcept: (kept) => files.deleteAllExcept(kept),
+    deleteAllExcept: (filesToKeep) => files.deleteAllExcept(filesToKeep),
     quarantine: (...parts) =>
-      whileLocked(dataDir, () => quarantine(...parts), folders.disk(dataDir)),
+      withDirectoryLock(dataDir, () => quarantine(...parts), folders.disk(dataDir)),
   };
 }

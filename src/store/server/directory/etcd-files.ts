@@ -10,8 +10,8 @@ export const etcdSegmentsIn = (directory: string): string[] =>
 
 /** The files of etcd's write-ahead log, in order. */
 export function etcdSegments(directory: string, walDir: string | null): string[] {
-  const named = walDir === null ? [] : etcdSegmentsIn(walDir);
-  return named.length > 0 ? named : etcdSegmentsIn(join(directory, 'member', 'wal'));
+  const inWalDir = walDir === null ? [] : etcdSegmentsIn(walDir);
+  return inWalDir.length > 0 ? inWalDir : etcdSegmentsIn(join(directory, 'member', 'wal'));
 }
 
 /** Whether a directory has etcd's database or log. The store's own `--wal-dir` may be member/wal, too. */

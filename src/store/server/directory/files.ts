@@ -35,7 +35,7 @@ export const samplesFile = 'compaction.json';
  * A marker file that records that `--force-new-cluster` has taken effect. Without it, every restart with the flag would
  * remove the members added since.
  */
-export const forcedMark = 'force-new-cluster-was-set';
+export const forceNewClusterMarker = 'force-new-cluster-was-set';
 
 /** Lists a directory in sorted order. Returns an empty list if it does not exist. */
 export function namesIn(directory: string): string[] {
@@ -72,7 +72,7 @@ export function removeAll(directory: string, names: readonly string[]): void {
 }
 
 /** Fsyncs a directory, which makes its entries durable. */
-export function sync(directory: string): void {
+export function syncDirectory(directory: string): void {
   try {
     syncFile(directory);
   } catch (error) {
@@ -106,13 +106,13 @@ export function replaceFile(path: string, contents: string | Uint8Array): void {
     // The process that wrote the file may have ended before the sync.
     syncFile(path);
   } else {
-    const draft = `${path}.tmp`;
-    writeFileSync(draft, contents);
-    syncFile(draft);
-    renameSync(draft, path);
+    const tempPath = `${path}.tmp`;
+    writeFileSync(tempPath, contents);
+    syncFile(tempPath);
+    renameSync(tempPath, path);
   }
   // Without this sync, a power failure can undo the rename.
-  sync(dirname(path));
+  syncDirectory(dirname(path));
 }
 
 /** Whether two paths lead to one directory that exists. */
@@ -126,7 +126,7 @@ export function isSameDirectory(...paths: readonly [string, string]): boolean {
  *
  * @throws StoreRefusal when it is in use
  */
-export async function whileLocked<Result>(
+export async function withDirectoryLock<Result>(
   directory: string,
   work: () => Result | Promise<Result>,
   disk: Disk = nodeDisk(directory),

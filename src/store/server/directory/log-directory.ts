@@ -5,14 +5,20 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { bareSetting, joined, phrase, rejoinSetting, setting } from '../../../common/phrase.ts';
+import {
+  bareSetting,
+  joinPhrases,
+  phrase,
+  rejoinSetting,
+  setting,
+} from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
-import { shellWord } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-word.ts';
 import { openToRead } from '../../../persistence/disk.ts';
 import { changedText, damageOf, type FileDamage } from '../../../persistence/file-damage.ts';
-import { identityDraft, readIdentity } from '../../../persistence/identity.ts';
+import { identityTempFile, readIdentity } from '../../../persistence/identity.ts';
 import { type Disk, nodeDisk } from '../../../persistence/index.ts';
-import { DataFault } from './data-fault.ts';
+import { DataError } from './data-fault.ts';
 import {
   hasStore,
   isSameDirectory,
@@ -20,8 +26,8 @@ import {
   replaceFile,
   segmentsIn,
   storeFilesIn,
-  sync,
-  whileLocked,
+  syncDirectory,
+  withDirectoryLock,
 } from './files.ts';
 import { damagedFile, realFiles, type TextFiles } from './text-files.ts';
 
@@ -32,16 +38,19 @@ export const logPointer = 'log-directory';
 export const dataPointer = 'data-directory';
 
 /** Reads a pointer file. Null if it is missing or damaged; a start with `--wal-dir` then rewrites it. */
-function pointerIn(
+function readPointer(
   directory: string,
   name: string,
   files: Pick<TextFiles, 'read'> = realFiles,
 ): string | null {
-  const path = pathOrDamage(join(directory, name), files);
+  const path = readPathOrDamage(join(directory, name), files);
   return typeof path === 'string' ? resolve(directory, path) : null;
 }
 
-function pathOrDamage(file: string, files: Pick<TextFiles, 'read'>): string | FileDamage | null {
+function readPathOrDamage(
+  file: string,
+  files: Pick<TextFiles, 'read'>,
+): string | FileDamage | null {
   try {
     const text = files.read(file);
     if (text === null) return null;
@@ -58,28 +67,28 @@ function pathOrDamage(file: string, files: Pick<TextFiles, 'read'>): string | Fi
  * Finds corruption in the two files that link the data and WAL directories. A corrupted path that is still well-formed
  * goes undetected, because it looks like a moved directory.
  */
-export function pointerDamage(
+export function findPointerDamage(
   dataDir: string,
-  walDir: string | null = pointerIn(dataDir, logPointer),
+  walDir: string | null = readPointer(dataDir, logPointer),
 ): FileDamage[] {
   const files = [
     join(dataDir, logPointer),
     ...(walDir === null ? [] : [join(walDir, dataPointer)]),
   ];
   return files.flatMap((file) => {
-    const found = pathOrDamage(file, realFiles);
+    const found = readPathOrDamage(file, realFiles);
     return found === null || typeof found === 'string' ? [] : found;
   });
 }
 
 /** The data directory whose log is in this directory, or null. */
-export const dataDirectoryOf = (walDir: string): string | null => pointerIn(walDir, dataPointer);
+export const dataDirectoryOf = (walDir: string): string | null => readPointer(walDir, dataPointer);
 
 /** Another data directory that uses the log in `walDir`, such as the original of a copy. Null if there is none. */
 function otherOwner(dataDir: string, walDir: string): string | null {
   const owner = dataDirectoryOf(walDir);
   if (owner === null || isSameDirectory(owner, dataDir)) return null;
-  const isUsed = isSameDirectory(pointerIn(owner, logPointer) ?? owner, walDir);
+  const isUsed = isSameDirectory(readPointer(owner, logPointer) ?? owner, walDir);
   return isUsed && segmentsIn(walDir).length > 0 ? owner : null;
 }
 
@@ -87,17 +96,17 @@ function otherOwner(dataDir: string, walDir: string): string | null {
  * The shell-quoted paths of all of a member's files. They are listed one by one, because etcd's files may share the
  * directory.
  */
-export function memberFiles(dataDir: string): string {
-  const walDir = pointerIn(dataDir, logPointer);
+export function quotedMemberFiles(dataDir: string): string {
+  const walDir = readPointer(dataDir, logPointer);
   const paths = storeFilesIn(dataDir).map((name) => join(dataDir, name));
   if (walDir !== null) {
     const segments = otherOwner(dataDir, walDir) === null ? segmentsIn(walDir) : [];
     paths.push(join(dataDir, logPointer), ...segments.map((name) => join(walDir, name)));
   }
-  return paths.map(shellWord).join(' ');
+  return paths.map(shellQuote).join(' ');
 }
 
-function missingLog(dataDir: string, walDir: string): Error {
+function missingLogError(dataDir: string, walDir: string): Error {
   // A valid pointer back to the data directory proves that the right disk is mounted.
   const isMounted = isSameDirectory(dataDirectoryOf(walDir) ?? walDir, dataDir);
   if (isMounted && !isSameDirectory(walDir, dataDir)) {
@@ -106,13 +115,13 @@ function missingLog(dataDir: string, walDir: string): Error {
       'all segments of the log are missing. If you have moved them, start the member with the --wal-dir that has them',
     );
   }
-  return new DataFault(
-    joined([
+  return new DataError(
+    joinPhrases([
       `the log of ${dataDir} is not in ${walDir}.`,
       phrase`Mount its disk, or start the member with the ${bareSetting('wal-dir')} that has it,`,
       `even if ${join(dataDir, logPointer)} is damaged.`,
       phrase`If the log is lost, start the member with ${rejoinSetting}`,
-      `after moving these files away: ${memberFiles(dataDir)}`,
+      `after moving these files away: ${quotedMemberFiles(dataDir)}`,
     ]),
   );
 }
@@ -120,23 +129,23 @@ function missingLog(dataDir: string, walDir: string): Error {
 /**
  * Returns a `Disk` for the log store that spans the data directory and the WAL directory.
  *
- * @throws DataFault or StoreRefusal when the WAL directory contains no log
+ * @throws DataError or StoreRefusal when the WAL directory contains no log
  */
 export function logStoreDisk(
   dataDir: string,
   diskOf: (path: string) => Disk = nodeDisk,
   files: Pick<TextFiles, 'read'> = realFiles,
 ): Disk {
-  const [data, walDir] = [diskOf(dataDir), pointerIn(dataDir, logPointer, files)];
+  const [data, walDir] = [diskOf(dataDir), readPointer(dataDir, logPointer, files)];
   if (walDir === null) return data;
-  if (hasStore(dataDir) && segmentsIn(walDir).length === 0) throw missingLog(dataDir, walDir);
+  if (hasStore(dataDir) && segmentsIn(walDir).length === 0) throw missingLogError(dataDir, walDir);
   const log = diskOf(walDir);
   // Also matches the temporary files and backups of a repair, whose names start with the segment's name.
   const isLogFile = (name: string): boolean => /^\d{10}\.wal/.test(name);
-  const at = (name: string): Disk => (isLogFile(name) ? log : data);
+  const diskFor = (name: string): Disk => (isLogFile(name) ? log : data);
   return {
     path: data.path,
-    pathOf: (name) => join(at(name).path, name),
+    pathOf: (name) => join(diskFor(name).path, name),
     async acquire() {
       await data.acquire();
       await log.acquire().catch(async (error: unknown) => {
@@ -150,21 +159,21 @@ export function logStoreDisk(
       ...(await data.list()).filter((name) => !isLogFile(name)),
       ...(await log.list()).filter(isLogFile),
     ],
-    read: (name, offset, length) => at(name).read(name, offset, length),
-    openToRead: (name) => openToRead(at(name), name),
-    open: (name) => at(name).open(name),
-    rename: (from, to) => at(from).rename(from, to),
-    remove: (name) => at(name).remove(name),
+    read: (name, offset, length) => diskFor(name).read(name, offset, length),
+    openToRead: (name) => openToRead(diskFor(name), name),
+    open: (name) => diskFor(name).open(name),
+    rename: (from, to) => diskFor(from).rename(from, to),
+    remove: (name) => diskFor(name).remove(name),
     syncNames: async () => void (await Promise.all([log.syncNames(), data.syncNames()])),
   };
 }
 
 /** Deletes a log that is in a separate WAL directory. The next log is created in the data directory. */
 export function removeLogDirectory(dataDir: string): void {
-  const walDir = pointerIn(dataDir, logPointer);
+  const walDir = readPointer(dataDir, logPointer);
   if (walDir === null) return;
   if (otherOwner(dataDir, walDir) === null) removeAll(walDir, segmentsIn(walDir));
-  sync(walDir);
+  syncDirectory(walDir);
   removeAll(dataDir, [logPointer]);
 }
 
@@ -175,17 +184,17 @@ export function removeLogDirectory(dataDir: string): void {
  * @throws Error when the member would start without its log, or with another member's log
  */
 export async function placeLog(dataDir: string, walDir: string | null): Promise<void> {
-  const [from, to] = [pointerIn(dataDir, logPointer) ?? dataDir, walDir ?? dataDir];
+  const [from, to] = [readPointer(dataDir, logPointer) ?? dataDir, walDir ?? dataDir];
   const isDataDirectory = (path: string): boolean =>
     resolve(path) === resolve(dataDir) || isSameDirectory(path, dataDir);
   const isSameLocation = resolve(from) === resolve(to) || isSameDirectory(from, to);
   // If the data directory was moved or copied, the WAL directory's pointer is stale and must be checked.
   if (isSameLocation && (isDataDirectory(to) || isDataDirectory(dataDirectoryOf(to) ?? to))) return;
-  await whileLocked(dataDir, async () => {
+  await withDirectoryLock(dataDir, async () => {
     const owner = otherOwner(dataDir, to);
     if (owner !== null) {
       throw new PhrasedError(
-        joined([
+        joinPhrases([
           `${to} has a log that does not belong to ${dataDir}, but to ${owner}.`,
           phrase`A copy of a data directory needs a copy of the log in its own ${bareSetting('wal-dir')}.`,
           `If the copy replaces ${owner}, move the original away`,
@@ -193,30 +202,32 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
       );
     }
     const isLogAtTarget = await hasLogOf(dataDir, to);
-    const isLeft = !isSameLocation && !isDataDirectory(from) && otherOwner(dataDir, from) === null;
-    if (isLeft && (await hasLogOf(dataDir, from))) {
+    const mayRemainAtSource =
+      !isSameLocation && !isDataDirectory(from) && otherOwner(dataDir, from) === null;
+    if (mayRemainAtSource && (await hasLogOf(dataDir, from))) {
       throw new PhrasedError(
-        joined([
+        joinPhrases([
           `the log of ${dataDir} is in ${from}.`,
-          phrase`Start the member with ${setting('wal-dir', shellWord(from))}, or move the log:`,
-          `mkdir -p ${shellWord(to)} && mv ${shellWord(from)}/??????????.wal ${shellWord(to)}/`,
+          phrase`Start the member with ${setting('wal-dir', shellQuote(from))}, or move the log:`,
+          `mkdir -p ${shellQuote(to)} && mv ${shellQuote(from)}/??????????.wal ${shellQuote(to)}/`,
         ]),
       );
     }
     if (!isLogAtTarget && segmentsIn(to).length > 0) {
       throw new PhrasedError(
-        joined([
+        joinPhrases([
           `${to} has a log that does not belong to ${dataDir}.`,
           phrase`Correct ${setting('data-dir')} or ${setting('wal-dir')}.`,
-          `If the data directory of that log was lost or replaced, move ${shellWord(to)}/??????????.wal away`,
+          `If the data directory of that log was lost or replaced, move ${shellQuote(to)}/??????????.wal away`,
         ]),
       );
     }
-    const moving = isDataDirectory(from) ? segmentsIn(from) : [];
-    if (hasStore(dataDir) && !isLogAtTarget && moving.length === 0) throw missingLog(dataDir, to);
+    const segmentsToMove = isDataDirectory(from) ? segmentsIn(from) : [];
+    if (hasStore(dataDir) && !isLogAtTarget && segmentsToMove.length === 0)
+      throw missingLogError(dataDir, to);
     if (isDataDirectory(to)) return removeAll(dataDir, [logPointer]);
-    await whileLocked(to, () => {
-      moveSegments(moving, dataDir, to);
+    await withDirectoryLock(to, () => {
+      moveSegments(segmentsToMove, dataDir, to);
       writePointers(dataDir, to);
     });
   });
@@ -227,14 +238,17 @@ export function writePointers(dataDir: string, walDir: string): void {
   replaceFile(join(walDir, dataPointer), `${resolve(dataDir)}\n`);
   // Store a relative path if the WAL directory is inside the data directory, so that it stays valid after a move or
   // copy.
-  const within = relative(dataDir, walDir);
-  replaceFile(join(dataDir, logPointer), `${within.startsWith('..') ? resolve(walDir) : within}\n`);
+  const relativePath = relative(dataDir, walDir);
+  replaceFile(
+    join(dataDir, logPointer),
+    `${relativePath.startsWith('..') ? resolve(walDir) : relativePath}\n`,
+  );
 }
 
 /** Whether `directory` holds the log of `dataDir`, judged by the store ID in each segment's first record. */
 async function hasLogOf(dataDir: string, directory: string): Promise<boolean> {
   const segments = segmentsIn(directory);
-  if (!hasStore(dataDir)) return segments.length > 0 && existsSync(join(dataDir, identityDraft));
+  if (!hasStore(dataDir)) return segments.length > 0 && existsSync(join(dataDir, identityTempFile));
   const { store } = await readIdentity(nodeDisk(dataDir));
   for (const name of segments) {
     if (Buffer.from(await nodeDisk(directory).read(name, 0, 4096)).includes(store)) return true;
@@ -252,10 +266,10 @@ function moveSegments(names: readonly string[], from: string, to: string): void 
   if (!isSame || (present.length > 0 && copied.length === 0)) {
     throw new Error(
       `both ${from} and ${to} contain a log of this member. It last used the one in ${from}: ` +
-        `move ${shellWord(to)}/??????????.wal away`,
+        `move ${shellQuote(to)}/??????????.wal away`,
     );
   }
   for (const name of names) replaceFile(join(to, name), read(from, name));
   removeAll(from, names);
-  sync(from);
+  syncDirectory(from);
 }

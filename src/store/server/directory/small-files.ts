@@ -32,29 +32,29 @@ export class SmallFiles implements TextFiles {
   }
 
   replace(path: string, text: string): void {
-    this.#note(path, null);
+    this.#remember(path, null);
     this.#files.replace(path, text);
-    this.#note(path, text);
+    this.#remember(path, text);
   }
 
-  async replaceSoon(path: string, text: string): Promise<void> {
-    this.#note(path, null);
-    await this.#files.replaceSoon(path, text);
-    this.#note(path, text);
+  async replaceUnsynced(path: string, text: string): Promise<void> {
+    this.#remember(path, null);
+    await this.#files.replaceUnsynced(path, text);
+    this.#remember(path, text);
   }
 
   createDirectory(path: string): Promise<void> {
     return this.#files.createDirectory(path);
   }
 
-  #note(path: string, text: string | null): void {
+  #remember(path: string, text: string | null): void {
     if (this.#contents.has(path)) this.#contents.set(path, text);
   }
 
   async *scrub(): AsyncIterable<ScrubStep> {
     for (const [path, text] of this.#contents) {
       if (text === null) continue;
-      const found = this.#find(path);
+      const found = this.#readOrDamage(path);
       if (found === text) {
         yield { bytes: text.length };
         continue;
@@ -65,7 +65,7 @@ export class SmallFiles implements TextFiles {
     }
   }
 
-  #find(path: string): string | FileDamage {
+  #readOrDamage(path: string): string | FileDamage {
     try {
       return this.#files.read(path) ?? { where: path, what: missingText };
     } catch (error) {

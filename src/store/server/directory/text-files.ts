@@ -19,7 +19,7 @@ export interface TextFiles {
   /** Replaces a file atomically and durably. */
   replace(path: string, text: string): void;
   /** Like `replace`, but without a sync. A crash may leave the file damaged. */
-  replaceSoon(path: string, text: string): Promise<void>;
+  replaceUnsynced(path: string, text: string): Promise<void>;
   createDirectory(path: string): Promise<void>;
 }
 
@@ -38,7 +38,7 @@ function read(path: string): string | null {
 export const realFiles: TextFiles = {
   read,
   replace: replaceFile,
-  async replaceSoon(path, text) {
+  async replaceUnsynced(path, text) {
     await writeFile(`${path}.tmp`, text);
     await rename(`${path}.tmp`, path);
   },

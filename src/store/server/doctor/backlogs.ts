@@ -12,10 +12,10 @@ export const pollMs = 250;
  * size threshold ignores a single lost packet, which delays only a few bytes. The round trip threshold allows for TCP
  * slow start, which needs six round trips for the largest request.
  */
-const full = { bytes: 32 * 1024, ms: 500, roundTrips: 6 };
+const saturationThresholds = { bytes: 32 * 1024, ms: 500, roundTrips: 6 };
 
 /** A link is too slow if it was full for 5 of the last 30 s. */
-const tooSlow = { ms: 5000, ofMs: 30_000 };
+const tooSlow = { ms: 5000, windowMs: 30_000 };
 
 /** A link has recovered when it has not been full for this time, in milliseconds. */
 const recoveryMs = 15_000;
@@ -33,7 +33,7 @@ export function backlogReasons(
   const { fullMs, bytesPerSecond } = link;
   const rate = bytesPerSecond === 0 ? '' : `, and carried about ${rateText(bytesPerSecond)}`;
   return {
-    cause: `the link was saturated for ${Math.ceil(fullMs / 1000)} of the last ${tooSlow.ofMs / 1000} s${rate}`,
+    cause: `the link was saturated for ${Math.ceil(fullMs / 1000)} of the last ${tooSlow.windowMs / 1000} s${rate}`,
     remedy:
       'give the link more bandwidth, or write fewer bytes. If it should carry more, look for lost packets ("ss -ti") ' +
       'and high CPU load. If a member is catching up, wait. See docs/store/networks.md',
@@ -47,20 +47,24 @@ class Backlog {
   /** The number of consecutive checks, up to now, at which many bytes were queued. */
   #busyPolls = 0;
   /** The round-trip time without queueing delay. */
-  #emptyRoundTripMs = Number.POSITIVE_INFINITY;
+  #baseRoundTripMs = Number.POSITIVE_INFINITY;
 
   get fullMs(): number {
     return pollMs * this.#samples.filter(Boolean).length;
   }
 
   poll(link: LinkMeasures | undefined): void {
-    const { waitingBytes = 0, backlogMs = 0, roundTripMs = this.#emptyRoundTripMs } = link ?? {};
-    const isBusy = waitingBytes >= full.bytes;
+    const { waitingBytes = 0, backlogMs = 0, roundTripMs = this.#baseRoundTripMs } = link ?? {};
+    const isBusy = waitingBytes >= saturationThresholds.bytes;
     this.#busyPolls = isBusy ? this.#busyPolls + 1 : 0;
     const isQueued = isBusy || this.fullMs > 0;
-    this.#emptyRoundTripMs = isQueued ? Math.min(this.#emptyRoundTripMs, roundTripMs) : roundTripMs;
-    const samples = [...this.#samples, false].slice(-tooSlow.ofMs / pollMs);
-    if (isBusy && backlogMs >= Math.max(full.ms, full.roundTrips * this.#emptyRoundTripMs)) {
+    this.#baseRoundTripMs = isQueued ? Math.min(this.#baseRoundTripMs, roundTripMs) : roundTripMs;
+    const samples = [...this.#samples, false].slice(-tooSlow.windowMs / pollMs);
+    if (
+      isBusy &&
+      backlogMs >=
+        Math.max(saturationThresholds.ms, saturationThresholds.roundTrips * this.#baseRoundTripMs)
+    ) {
       // Backdate the saturation to when the oldest bytes were queued, but only for as long as the peer was responsive.
       samples.fill(true, -Math.min(this.#busyPolls, Math.ceil(backlogMs / pollMs)));
     }

@@ -2,21 +2,23 @@
 
 import { majority } from '../../../raft/index.ts';
 import type { KnownMember, MemberHealth, Report } from '../../api/doctor.ts';
-import { trueVersion } from '../config/version.ts';
+import { actualVersion } from '../config/version.ts';
 
 /** The feature level of the first version that sends health reports for the doctor command. */
 const reportingLevel = 4;
 
 /** Whether a member's version is too old to send health reports. */
-export const isEarlier = ({ version, level }: Pick<KnownMember, 'version' | 'level'>): boolean =>
-  version !== '' && level < reportingLevel;
+export const predatesReports = ({
+  version,
+  level,
+}: Pick<KnownMember, 'version' | 'level'>): boolean => version !== '' && level < reportingLevel;
 
 /** The merged information about one member. */
 export interface MemberView extends MemberHealth {
   /** This member as listed in the report of the leader, or else of the most up-to-date member. */
   readonly known: KnownMember;
   readonly report: Report | undefined;
-  readonly isEarlier: boolean;
+  readonly predatesReports: boolean;
   /** The damage that the member reports, or last reported to another member. Empty if there is none. */
   readonly damage: string;
   /** Whether any other member has an open connection to this one. */
@@ -24,13 +26,13 @@ export interface MemberView extends MemberHealth {
   /** Whether the member lacks entries that were committed some seconds ago. */
   readonly isLagging: boolean;
   /** Whether the cluster can rely on this member for a quorum now. */
-  readonly works: boolean;
+  readonly isWorking: boolean;
 }
 
 export interface ClusterView {
   readonly members: readonly MemberView[];
   /** The report of the leader, or else of the most advanced member. */
-  readonly main: Report;
+  readonly primaryReport: Report;
   readonly leader: MemberView | undefined;
   readonly voters: readonly MemberView[];
   /** How many more voters may fail; negative if the quorum is lost. */
@@ -40,15 +42,19 @@ export interface ClusterView {
 /** @param reports one or more reports, each from a different member of the same cluster */
 export function clusterViewOf(reports: readonly Report[]): ClusterView {
   const leaderNode = leaderIn(reports);
-  const full = reports.filter(({ isBrief }) => !isBrief);
+  const fullReports = reports.filter(({ isBrief }) => !isBrief);
   // Use the leader's report only if it names itself as leader, because the report may predate the election.
-  const leading = full.find(({ node, leader }) => node === leaderNode && leader === node);
-  const main =
-    leading ??
-    (full.length > 0 ? full : reports).reduce((a, b) => (b.appliedIndex > a.appliedIndex ? b : a));
-  const sources = { reports, main, leading, leaderNode };
+  const leaderReport = fullReports.find(
+    ({ node, leader }) => node === leaderNode && leader === node,
+  );
+  const primaryReport =
+    leaderReport ??
+    (fullReports.length > 0 ? fullReports : reports).reduce((a, b) =>
+      b.appliedIndex > a.appliedIndex ? b : a,
+    );
+  const sources = { reports, primaryReport, leaderReport, leaderNode };
   const members = withLevels(
-    main.members.map((known) => memberViewOf(known, sources)),
+    primaryReport.members.map((known) => memberViewOf(known, sources)),
     reports,
   );
   members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
@@ -61,50 +67,58 @@ export function clusterViewOf(reports: readonly Report[]): ClusterView {
   );
   // A leader without a quorum steps down, so assume a quorum if there is a leader whose report is missing. That leader
   // may reach members that the others cannot.
-  const isTrusted = leader !== undefined && leading === undefined;
-  return { members, main, leader, voters, spareVoters: Math.max(tolerance, isTrusted ? 0 : -1) };
+  const assumesQuorum = leader !== undefined && leaderReport === undefined;
+  return {
+    members,
+    primaryReport,
+    leader,
+    voters,
+    spareVoters: Math.max(tolerance, assumesQuorum ? 0 : -1),
+  };
 }
 
 /** The size of a majority. */
 export const quorumOf = (voters: readonly MemberView[]): number => majority(voters.length);
 
 const faultToleranceOf = (voters: readonly MemberView[]): number =>
-  voters.filter(({ works }) => works).length - quorumOf(voters);
+  voters.filter(({ isWorking }) => isWorking).length - quorumOf(voters);
 
 /** The reported leader of the highest term, unless that node's own report contradicts it. */
 function leaderIn(reports: readonly Report[]): string | undefined {
-  const newest = Math.max(...reports.map(({ term, takesPart }) => (takesPart ? term : 0)));
-  const current = reports.filter(({ term }) => term === newest);
-  const named = current.find(({ leader }) => leader !== '')?.leader;
-  return current.some(({ node, leader }) => node === named && leader !== named) ? undefined : named;
+  const highestTerm = Math.max(...reports.map(({ term, takesPart }) => (takesPart ? term : 0)));
+  const current = reports.filter(({ term }) => term === highestTerm);
+  const reportedLeader = current.find(({ leader }) => leader !== '')?.leader;
+  return current.some(({ node, leader }) => node === reportedLeader && leader !== reportedLeader)
+    ? undefined
+    : reportedLeader;
 }
 
 interface Sources {
   readonly reports: readonly Report[];
-  readonly main: Report;
+  readonly primaryReport: Report;
   /** The full report of the leader. */
-  readonly leading: Report | undefined;
+  readonly leaderReport: Report | undefined;
   readonly leaderNode: string | undefined;
 }
 
 function memberViewOf(
   known: KnownMember,
-  { reports, main, leading, leaderNode }: Sources,
+  { reports, primaryReport, leaderReport, leaderNode }: Sources,
 ): MemberView {
   const { node, listed, matchIndex } = known;
-  const isFollowing = leading !== undefined && known.isFollowing;
-  const report = reports.find((one) => one.node === node);
+  const isFollowing = leaderReport !== undefined && known.isFollowing;
+  const report = reports.find((candidate) => candidate.node === node);
   const views = viewsOf(node, reports);
-  const [about = known] = views.filter(({ version }) => version !== '');
+  const [versionInfo = known] = views.filter(({ version }) => version !== '');
   const isLeader = node === leaderNode;
   const isConnected = views.some((view) => view.isConnected);
   // An open connection is weak evidence that a member is up, because it outlives a pause by some seconds. Rely on it
   // only for versions that cannot send a report.
-  const isHeard = leading ? isFollowing : isEarlier(about) && isConnected;
-  const isUp = report !== undefined || isLeader || isHeard;
+  const isSeenAlive = leaderReport ? isFollowing : predatesReports(versionInfo) && isConnected;
+  const isUp = report !== undefined || isLeader || isSeenAlive;
   const follows = isFollowing || (leaderNode !== undefined && report?.leader === leaderNode);
   const index = report?.appliedIndex ?? (isFollowing ? matchIndex : undefined);
-  const isLogBehind = isFollowing && matchIndex < main.earlierCommitIndex;
+  const isLogBehind = isFollowing && matchIndex < primaryReport.earlierCommitIndex;
   const isVoter = known.isVoter || known.isOutgoing;
   const ID = listed?.ID ?? 0n;
   return {
@@ -113,17 +127,20 @@ function memberViewOf(
     clientURLs: listed?.clientURLs ?? [],
     state: isUp ? 'up' : listed?.name === '' ? 'not started' : 'unreachable',
     role: isLeader ? 'leader' : !isVoter ? 'learner' : follows ? 'follower' : 'voter',
-    version: trueVersion(about),
-    lag: index === undefined ? -1 : lagOf(main, isLogBehind ? Math.min(index, matchIndex) : index),
+    version: actualVersion(versionInfo),
+    lag:
+      index === undefined
+        ? -1
+        : lagOf(primaryReport, isLogBehind ? Math.min(index, matchIndex) : index),
     syncMicros: report?.slowSyncMicros ?? 0,
     stateBytes: report?.stateBytes ?? 0,
     known,
     report,
     isConnected,
     damage: (report ? views[0] : views.find(({ damage }) => damage))?.damage ?? '',
-    isEarlier: isEarlier(about),
-    isLagging: isLogBehind || (index !== undefined && index < main.earlierCommitIndex),
-    works: leading
+    predatesReports: predatesReports(versionInfo),
+    isLagging: isLogBehind || (index !== undefined && index < primaryReport.earlierCommitIndex),
+    isWorking: leaderReport
       ? isLeader || (isFollowing && !isLogBehind)
       : isUp && (report === undefined || (leaderNode === undefined ? report.takesPart : follows)),
   };
@@ -135,16 +152,18 @@ const lagOf = ({ commitIndex }: Report, index: number): number => Math.max(0, co
 const viewsOf = (node: string, reports: readonly Report[]): KnownMember[] =>
   reports
     .toSorted((a, b) => Number(b.node === node) - Number(a.node === node))
-    .flatMap(({ members }) => members.filter((one) => one.node === node));
+    .flatMap(({ members }) => members.filter((candidate) => candidate.node === node));
 
 /** Appends the feature level to version strings that differ only in their level. */
 function withLevels(members: readonly MemberView[], reports: readonly Report[]): MemberView[] {
   const levelOf = ({ known }: MemberView): number | undefined =>
     viewsOf(known.node, reports).find(({ version }) => version !== '')?.level;
-  return members.map((one) => {
+  return members.map((candidate) => {
     const isAmbiguous = members.some(
-      (other) => other.version === one.version && levelOf(other) !== levelOf(one),
+      (other) => other.version === candidate.version && levelOf(other) !== levelOf(candidate),
     );
-    return isAmbiguous ? { ...one, version: `${one.version} (level ${levelOf(one)})` } : one;
+    return isAmbiguous
+      ? { ...candidate, version: `${candidate.version} (level ${levelOf(candidate)})` }
+      : candidate;
   });
 }

@@ -14,34 +14,34 @@ import {
   quotaFindings,
 } from './data-findings.ts';
 import {
-  absenceFindings,
-  changeFindings,
   linkFindings,
+  membershipChangeFindings,
   progressFindings,
   quorumFindings,
+  unreachableFindings,
   versionFindings,
 } from './member-findings.ts';
-import { linksOf, speedFindings } from './network-findings.ts';
+import { linksOf, slowLinkFindings } from './network-findings.ts';
 import {
-  counted,
-  groupsOf,
+  countText,
+  groupBy,
   type MemberProblem,
   namesOf,
   reasonsOf,
   type TakeProblems,
 } from './wording.ts';
 
-const checks: readonly ((cluster: ClusterView, take: TakeProblems) => Finding[])[] = [
+const checks: readonly ((cluster: ClusterView, takeProblems: TakeProblems) => Finding[])[] = [
   quorumFindings,
   corruptionFindings,
-  absenceFindings,
+  unreachableFindings,
   linkFindings,
-  speedFindings,
+  slowLinkFindings,
   quotaFindings,
   fullDiskFindings,
   diskFindings,
   progressFindings,
-  changeFindings,
+  membershipChangeFindings,
   versionFindings,
   historyFindings,
 ];
@@ -66,25 +66,28 @@ const verdictTexts: { readonly [verdict in Verdict]: string } = {
 
 /**
  * @param reports one or more reports, each from a different member of the same cluster
- * @param more additional findings made by the client
+ * @param clientFindings additional findings made by the client
  */
-export function diagnose(reports: readonly Report[], more: readonly Finding[] = []): Diagnosis {
+export function diagnose(
+  reports: readonly Report[],
+  clientFindings: readonly Finding[] = [],
+): Diagnosis {
   const cluster = clusterViewOf(reports);
   let problems = cluster.members.flatMap(({ name, report }) =>
     (report?.problems ?? []).map((problem): MemberProblem => ({ name, ...problem })),
   );
-  const take: TakeProblems = (isWanted) => {
-    const taken = problems.filter(isWanted);
+  const takeProblems: TakeProblems = (predicate) => {
+    const taken = problems.filter(predicate);
     problems = problems.filter((problem) => !taken.includes(problem));
     return taken;
   };
-  const lost = take(({ kind }) => kind === 'majority' && cluster.leader === undefined);
-  const examined = checks.flatMap((examine) => examine(cluster, take));
+  const lost = takeProblems(({ kind }) => kind === 'majority' && cluster.leader === undefined);
+  const checkFindings = checks.flatMap((check) => check(cluster, takeProblems));
   // Members that lost their data look like dead members or broken links, so the other findings would mislead.
   const all: Finding[] =
     lost.length > 0
       ? [{ severity: 'broken', what: 'Too many voters have lost their data', ...reasonsOf(lost) }]
-      : [...examined, ...problemFindings(problems), ...more];
+      : [...checkFindings, ...problemFindings(problems), ...clientFindings];
   const findings = severities.flatMap((severity) => all.filter((it) => it.severity === severity));
   const worst = findings[0]?.severity ?? 'note';
   const verdict = worst === 'note' ? 'well' : worst;
@@ -105,7 +108,7 @@ export function diagnose(reports: readonly Report[], more: readonly Finding[] = 
  * Turns the member warnings that no check has used into findings. A warning shared by several members is listed once.
  */
 function problemFindings(problems: readonly MemberProblem[]): Finding[] {
-  return groupsOf(problems, ({ what, peer }) => `${what}\n${peer}`).map((group) => {
+  return groupBy(problems, ({ what, peer }) => `${what}\n${peer}`).map((group) => {
     const [{ kind, what, peer }] = group;
     return {
       severity: externallyCausedKinds.includes(kind) ? 'note' : 'attention',
@@ -116,16 +119,17 @@ function problemFindings(problems: readonly MemberProblem[]): Finding[] {
 }
 
 function quorumText({ members, leader, voters, spareVoters }: ClusterView): string {
-  const working = voters.filter(({ works }) => works).length;
-  const count = `${working} of ${counted(voters.length, 'voter')} ${working === 1 ? 'works' : 'work'}`;
+  const working = voters.filter(({ isWorking }) => isWorking).length;
+  const count = `${working} of ${countText(voters.length, 'voter')} ${working === 1 ? 'works' : 'work'}`;
   const reporters = namesOf(members.filter(({ report }) => report !== undefined));
   if (spareVoters < 0) return `As far as ${reporters} can see, ${count}, which is not a quorum.`;
   if (leader === undefined) return `${count}, but there is no leader.`;
-  const reserve = spareVoters === 0 ? 'no further failure' : counted(spareVoters, 'more failure');
-  return `${leader.name} leads, and ${count}. The cluster tolerates ${reserve}.`;
+  const tolerance =
+    spareVoters === 0 ? 'no further failure' : countText(spareVoters, 'more failure');
+  return `${leader.name} leads, and ${count}. The cluster tolerates ${tolerance}.`;
 }
 
-function healthOf(seen: MemberView): MemberHealth {
-  const { ID, name, clientURLs, state, role, version, lag, syncMicros, stateBytes } = seen;
+function healthOf(view: MemberView): MemberHealth {
+  const { ID, name, clientURLs, state, role, version, lag, syncMicros, stateBytes } = view;
   return { ID, name, clientURLs, state, role, version, lag, syncMicros, stateBytes };
 }

@@ -11,7 +11,7 @@ import { diagnosis, doctorMethod, type Report, report } from '../../api/doctor.t
 import { apiError } from '../../api/errors.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, type Methods, unary } from '../net/unary.ts';
-import { isEarlier } from './cluster-view.ts';
+import { predatesReports } from './cluster-view.ts';
 import { diagnose } from './diagnose.ts';
 import type { Reporter } from './reporter.ts';
 
@@ -37,7 +37,7 @@ export interface DoctorOptions {
  * Bounds on the timeout for a missing report, in milliseconds. Within them, the timeout follows the link latency and
  * the Raft timers. The response must arrive before the client times out, which is after 5 s for `raftwright ctl`.
  */
-const waitMs = { least: 1000, most: 3000 };
+const reportTimeoutMs = { min: 1000, max: 3000 };
 
 /**
  * While a report is missing, all members are asked this many times. The retries make up for lost messages, and replace
@@ -57,7 +57,7 @@ interface Round {
 }
 
 export class Doctor {
-  readonly methods: Methods = { [doctorMethod]: unary((_, call) => this.#ask(call)) };
+  readonly methods: Methods = { [doctorMethod]: unary((_, call) => this.#collect(call)) };
   readonly #options: DoctorOptions;
   #rounds = 0;
   #round: Round | null = null;
@@ -75,38 +75,42 @@ export class Doctor {
     if (this.#round?.number === round && report.node === from) this.#add(this.#round, report);
   }
 
-  #ask(call: UnaryCall): void {
+  #collect(call: UnaryCall): void {
     if (this.#round !== null) {
       if (this.#round.calls.length >= maxCalls) throw apiError('tooManyRequests');
       return void this.#round.calls.push(call);
     }
     const { reporter, clock, sendToPeer } = this.#options;
-    const totalMs = Math.min(Math.max(waitMs.least, 2 * reporter.responseTimeoutMs), waitMs.most);
+    const totalMs = Math.min(
+      Math.max(reportTimeoutMs.min, 2 * reporter.responseTimeoutMs),
+      reportTimeoutMs.max,
+    );
     let attempts = 0;
-    const askAll = (): void => {
+    const requestReports = (): void => {
       if (attempts++ === maxAttempts) return this.#end(round);
-      const own = reporter.report();
+      const ownReport = reporter.report();
       const request = reportMessage.encode({ round: round.number });
-      for (const { node } of own.members) if (node !== own.node) sendToPeer(node, request);
-      this.#add(round, own);
+      for (const { node } of ownReport.members)
+        if (node !== ownReport.node) sendToPeer(node, request);
+      this.#add(round, ownReport);
     };
     const round: Round = {
       number: ++this.#rounds,
       calls: [call],
       reports: new Map(),
-      cancel: clock.every(totalMs / maxAttempts, askAll),
+      cancel: clock.every(totalMs / maxAttempts, requestReports),
     };
     this.#round = round;
-    askAll();
+    requestReports();
   }
 
   #add(round: Round, added: Report): void {
     const { reports } = round;
     reports.set(added.node, added);
-    const mayAnswer = [...reports.values()]
+    const expected = [...reports.values()]
       .flatMap(({ members }) => members)
-      .filter((known) => known.isConnected && !isEarlier(known));
-    if (mayAnswer.every(({ node }) => reports.has(node))) this.#end(round);
+      .filter((known) => known.isConnected && !predatesReports(known));
+    if (expected.every(({ node }) => reports.has(node))) this.#end(round);
   }
 
   #end({ calls, reports, cancel }: Round): void {
@@ -119,23 +123,28 @@ export class Doctor {
     for (const call of calls) {
       attempt(call, () => {
         const isRoot = call.identity && member.machine.access.isRoot(call.identity.user);
-        const shown = hasUsers && !isRoot ? all.map(withoutDetails) : all;
-        call.reply(member.header(member.machine.keys.revision), diagnosis.encode(diagnose(shown)));
+        const visibleReports = hasUsers && !isRoot ? all.map(redactDetails) : all;
+        call.reply(
+          member.header(member.machine.keys.revision),
+          diagnosis.encode(diagnose(visibleReports)),
+        );
       });
     }
   }
 }
 
-const hidden = {
+const redacted = {
   cause: 'only root may see the cause',
   remedy: 'retry as root, or read the log of the member',
 };
 
 /** Redacts problem details, which name files, keys and users. Slow link problems contain only numbers, and are kept. */
-const withoutDetails = (full: Report): Report => ({
+const redactDetails = (full: Report): Report => ({
   ...full,
-  members: full.members.map((known) => (known.damage ? { ...known, damage: hidden.cause } : known)),
+  members: full.members.map((known) =>
+    known.damage ? { ...known, damage: redacted.cause } : known,
+  ),
   problems: full.problems.map((problem) =>
-    problem.kind === 'link' ? problem : { ...problem, ...hidden },
+    problem.kind === 'link' ? problem : { ...problem, ...redacted },
   ),
 });

@@ -2,32 +2,32 @@
 
 import type { Finding } from '../../api/doctor.ts';
 import { type ClusterView, type MemberView, quorumOf } from './cluster-view.ts';
-import { isHeldUpByLinks } from './network-findings.ts';
+import { isDelayedByLinks } from './network-findings.ts';
 import {
-  counted,
-  groupsOf,
+  countText,
+  groupBy,
   type MemberProblem,
   namesOf,
+  namesWithVerb,
   reasonsOf,
-  subject,
   type TakeProblems,
 } from './wording.ts';
 
-export function quorumFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
-  const { members, main, leader, voters, spareVoters } = cluster;
+export function quorumFindings(cluster: ClusterView, takeProblems: TakeProblems): Finding[] {
+  const { members, primaryReport, leader, voters, spareVoters } = cluster;
   const severity = 'broken';
   if (spareVoters < 0) {
     const missing = members.filter(
-      ({ known, works }) => !works && (known.isVoter || known.isOutgoing),
+      ({ known, isWorking }) => !isWorking && (known.isVoter || known.isOutgoing),
     );
-    const answering = members.filter(({ report }) => report !== undefined);
+    const responding = members.filter(({ report }) => report !== undefined);
     const isCutOff = missing.some(({ state }) => state !== 'up');
-    const partitionHint = `. If the others are running, the network is partitioned, and they may work without ${namesOf(answering)}`;
+    const partitionHint = `. If the others are running, the network is partitioned, and they may work without ${namesOf(responding)}`;
     return [
       {
         severity,
         what: 'There is no quorum',
-        cause: `it needs ${counted(quorumOf(voters), 'voter')}, and ${subject(missing, 'does', 'do')} not participate${isCutOff ? partitionHint : ''}`,
+        cause: `it needs ${countText(quorumOf(voters), 'voter')}, and ${namesWithVerb(missing, 'does', 'do')} not participate${isCutOff ? partitionHint : ''}`,
         remedy:
           'bring these members up, each on its own data directory. Only if they are permanently lost, see "When a majority is lost" in docs/store/backup.md',
       },
@@ -39,11 +39,12 @@ export function quorumFindings(cluster: ClusterView, take: TakeProblems): Findin
         'an election is under way, or the voters cannot reach each other or write to their disks',
       remedy: 'retry in a few seconds. If it persists, repair the links and disks of the voters',
     };
-    const problems = take(({ kind }) => kind === 'leader');
+    const problems = takeProblems(({ kind }) => kind === 'leader');
     const what = 'Enough voters are running, but there is no leader';
     return [{ severity, what, ...(problems.length > 0 ? reasonsOf(problems) : defaults) }];
   }
-  if (main !== leader.report || !main.isStuck || isHeldUpByLinks(cluster)) return [];
+  if (primaryReport !== leader.report || !primaryReport.isStuck || isDelayedByLinks(cluster))
+    return [];
   return [
     {
       severity,
@@ -60,35 +61,37 @@ export const isAbout = ({ name, known }: MemberView, { kind, peer }: MemberProbl
 const addressOf = ({ known }: MemberView): string =>
   known.listed?.peerURLs.join() || 'its peer address';
 
-const hex = ({ ID }: MemberView): string => ID.toString(16);
+const hexIdOf = ({ ID }: MemberView): string => ID.toString(16);
 
-export function absenceFindings(
+export function unreachableFindings(
   { members, spareVoters }: ClusterView,
-  take: TakeProblems,
+  takeProblems: TakeProblems,
 ): Finding[] {
   // Skip corrupt members, which `corruptionFindings` reports.
   const absent = members.filter(({ state, damage }) => state !== 'up' && damage === '');
-  return absent.map((one): Finding => {
-    const problems = take((problem) => isAbout(one, problem));
-    const removal = `"raftwright ctl member remove ${hex(one)}"`;
+  return absent.map((member): Finding => {
+    const problems = takeProblems((problem) => isAbout(member, problem));
+    const removal = `"raftwright ctl member remove ${hexIdOf(member)}"`;
     // Suggest removing the member only if there is a quorum to commit the removal.
     const lastResort = spareVoters < 0 ? '' : `. If it is permanently lost, run ${removal}`;
-    const isAdded = one.state === 'not started';
+    const isAdded = member.state === 'not started';
     const defaults = isAdded
       ? {
-          cause: `no member has joined from ${addressOf(one)}`,
+          cause: `no member has joined from ${addressOf(member)}`,
           remedy: `start it with --initial-cluster-state existing, or undo the change with ${removal}`,
         }
       : {
-          cause: one.isConnected
-            ? `it accepts connections at ${addressOf(one)}, but sends nothing: it is paused, or cannot connect back`
-            : `no member responds at ${addressOf(one)}: it is stopped, paused or partitioned`,
+          cause: member.isConnected
+            ? `it accepts connections at ${addressOf(member)}, but sends nothing: it is paused, or cannot connect back`
+            : `no member responds at ${addressOf(member)}: it is stopped, paused or partitioned`,
           remedy: `start it, or check its log, its machine and the network${lastResort}`,
         };
     const reasons = problems.length > 0 ? reasonsOf(problems) : defaults;
     return {
       severity: 'attention',
-      what: isAdded ? `${one.name} was added, but has not started` : `${one.name} is unreachable`,
+      what: isAdded
+        ? `${member.name} was added, but has not started`
+        : `${member.name} is unreachable`,
       cause: reasons.cause,
       remedy: isAdded ? defaults.remedy : reasons.remedy,
     };
@@ -112,19 +115,19 @@ function brokenLinks({ members }: ClusterView): Link[] {
 }
 
 /** Diagnoses broken links. The links of one member are reported together, because they probably share a cause. */
-export function linkFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
+export function linkFindings(cluster: ClusterView, takeProblems: TakeProblems): Finding[] {
   const findings: Finding[] = [];
-  for (let left = brokenLinks(cluster); left.length > 0; ) {
-    const linksOf = (one: MemberView): Link[] =>
-      left.filter(({ from, to }) => from === one || to === one);
+  for (let remaining = brokenLinks(cluster); remaining.length > 0; ) {
+    const linksOf = (member: MemberView): Link[] =>
+      remaining.filter(({ from, to }) => from === member || to === member);
     const center = cluster.members.reduce((a, b) =>
       linksOf(b).length > linksOf(a).length ? b : a,
     );
     const links = linksOf(center);
-    left = left.filter((link) => !links.includes(link));
+    remaining = remaining.filter((link) => !links.includes(link));
     const isBetween = (problem: MemberProblem, a: MemberView, b: MemberView): boolean =>
       problem.name === a.name && isAbout(b, problem);
-    const problems = take((it) =>
+    const problems = takeProblems((it) =>
       links.some(({ from, to }) => isBetween(it, from, to) || isBetween(it, to, from)),
     );
     const targets = [...new Set(links.map(({ to }) => addressOf(to)))];
@@ -155,16 +158,16 @@ function linksText(center: MemberView, links: readonly Link[]): string {
 /**
  * Diagnoses running members that send no report, have not joined, lag or have no leader. Reports one issue per member.
  */
-export function progressFindings(cluster: ClusterView, take: TakeProblems): Finding[] {
+export function progressFindings(cluster: ClusterView, takeProblems: TakeProblems): Finding[] {
   const { members, leader } = cluster;
   const unlinked = new Set(brokenLinks(cluster).flatMap(({ from, to }) => [from, to]));
-  const faultOf = (one: MemberView): Omit<Finding, 'severity'> | undefined => {
-    const { name, report, lag } = one;
-    const problems = take((it) => it.kind === 'leader' && it.name === name);
+  const findingOf = (member: MemberView): Omit<Finding, 'severity'> | undefined => {
+    const { name, report, lag } = member;
+    const problems = takeProblems((it) => it.kind === 'leader' && it.name === name);
     const logged = problems.length > 0 && reasonsOf(problems);
     // If the member has a broken link, `linkFindings` already reports the cause.
-    const isExplained = unlinked.has(one);
-    if (report === undefined && !one.isEarlier && !isExplained) {
+    const isExplained = unlinked.has(member);
+    if (report === undefined && !member.predatesReports && !isExplained) {
       return {
         what: `${name} is running, but its report has not arrived`,
         cause:
@@ -181,8 +184,8 @@ export function progressFindings(cluster: ClusterView, take: TakeProblems): Find
       };
     }
     if (leader === undefined) return undefined;
-    if (one.isLagging && !(isExplained && report?.leader === '')) {
-      const what = `${name} lags ${counted(lag, 'entry', 'entries')} behind`;
+    if (member.isLagging && !(isExplained && report?.leader === '')) {
+      const what = `${name} lags ${countText(lag, 'entry', 'entries')} behind`;
       if (report?.problems.some(({ kind }) => kind === 'space'))
         return {
           what,
@@ -206,17 +209,18 @@ export function progressFindings(cluster: ClusterView, take: TakeProblems): Find
     };
   };
   return members
-    .flatMap((one) => (one.state === 'up' && faultOf(one)) || [])
-    .map((fault) => ({ severity: 'attention', ...fault }));
+    .flatMap((member) => (member.state === 'up' && findingOf(member)) || [])
+    .map((finding) => ({ severity: 'attention', ...finding }));
 }
 
 /** Findings about membership changes in progress. */
-export function changeFindings({ members, leader, voters }: ClusterView): Finding[] {
+export function membershipChangeFindings({ members, leader, voters }: ClusterView): Finding[] {
   const isJoint = members.some(({ known }) => known.isOutgoing);
-  const findings = members.flatMap((one): Finding[] => {
-    const { name, known, report, state } = one;
-    const isMoving = isJoint && known.isVoter !== known.isOutgoing;
-    const change = known.listed?.pending || (isMoving && (known.isVoter ? 'promotion' : 'removal'));
+  const findings = members.flatMap((member): Finding[] => {
+    const { name, known, report, state } = member;
+    const isChangingRole = isJoint && known.isVoter !== known.isOutgoing;
+    const change =
+      known.listed?.pending || (isChangingRole && (known.isVoter ? 'promotion' : 'removal'));
     const found: Finding[] = [];
     if (change && state !== 'not started') {
       found.push({
@@ -228,12 +232,12 @@ export function changeFindings({ members, leader, voters }: ClusterView): Findin
             : 'the change was accepted, and completes when the member responds and has nearly caught up',
         remedy: `keep ${name} and the other members running until the change is complete`,
       });
-    } else if (one.role === 'learner' && state === 'up' && leader !== undefined) {
+    } else if (member.role === 'learner' && state === 'up' && leader !== undefined) {
       found.push({
         severity: 'note',
         what: `${name} is a learner`,
         cause: 'the member was added with --learner, and does not count towards the quorum',
-        remedy: `to give it a vote, run "raftwright ctl member promote ${hex(one)}"`,
+        remedy: `to give it a vote, run "raftwright ctl member promote ${hexIdOf(member)}"`,
       });
     }
     if (report?.isDrained) {
@@ -252,7 +256,7 @@ export function changeFindings({ members, leader, voters }: ClusterView): Findin
     ...findings,
     {
       severity: 'note',
-      what: `The cluster has ${counted(voters.length, 'voter')}`,
+      what: `The cluster has ${countText(voters.length, 'voter')}`,
       cause: `an even number of voters tolerates no more failures than ${voters.length - 1} would`,
       remedy: 'add or remove a voter',
     },
@@ -261,15 +265,15 @@ export function changeFindings({ members, leader, voters }: ClusterView): Findin
 
 export function versionFindings({ members }: ClusterView): Finding[] {
   const running = members.filter(({ state, version }) => state === 'up' && version !== '');
-  const groups = groupsOf(running, ({ version }) => version);
-  const earlier = running.filter(({ isEarlier }) => isEarlier);
-  const unchecked = `. The disks, links and certificates of ${namesOf(earlier)} cannot be checked`;
+  const groups = groupBy(running, ({ version }) => version);
+  const oldMembers = running.filter(({ predatesReports }) => predatesReports);
+  const unchecked = `. The disks, links and certificates of ${namesOf(oldMembers)} cannot be checked`;
   const brief = members.filter(({ report }) => report?.isBrief);
   if (groups.length < 2 && brief.length > 0) {
     return [
       {
         severity: 'note',
-        what: `${subject(brief, 'is', 'are')} only partly checked`,
+        what: `${namesWithVerb(brief, 'is', 'are')} only partly checked`,
         cause:
           'etcd and raftwright 0.2.0 do not report on links, disks, certificates and the history',
         remedy: 'run raftwright 0.3.0 or newer on all members',
@@ -277,12 +281,14 @@ export function versionFindings({ members }: ClusterView): Finding[] {
     ];
   }
   if (groups.length < 2) return [];
-  const versions = groups.map((group) => `${subject(group, 'runs', 'run')} ${group[0].version}`);
+  const versions = groups.map(
+    (group) => `${namesWithVerb(group, 'runs', 'run')} ${group[0].version}`,
+  );
   return [
     {
       severity: 'attention',
       what: 'The members run different versions',
-      cause: `${versions.join('; ')}${earlier.length > 0 ? unchecked : ''}`,
+      cause: `${versions.join('; ')}${oldMembers.length > 0 ? unchecked : ''}`,
       remedy: 'finish the upgrade, one member at a time: see "Upgrade" in docs/store/deploy.md',
     },
   ];

@@ -17,21 +17,22 @@ export function linksOf({ members }: ClusterView): Link[] {
 }
 
 /** A send backlog of this age is enough to explain a slow commit, in milliseconds. */
-const explainingMs = 1000;
+const significantBacklogMs = 1000;
 
 /** Whether saturated links keep the leader's entries from reaching a quorum. Writes are then slow, but not stuck. */
-export function isHeldUpByLinks({ main, voters }: ClusterView): boolean {
+export function isDelayedByLinks({ primaryReport, voters }: ClusterView): boolean {
   const isBehindLink = ({ known }: MemberView): boolean =>
-    main.links.some(
-      ({ to, fullMs, backlogMs }) => to === known.node && (fullMs > 0 || backlogMs >= explainingMs),
+    primaryReport.links.some(
+      ({ to, fullMs, backlogMs }) =>
+        to === known.node && (fullMs > 0 || backlogMs >= significantBacklogMs),
     );
-  const working = voters.filter(({ works }) => works);
+  const working = voters.filter(({ isWorking }) => isWorking);
   return working.filter((voter) => !isBehindLink(voter)).length < quorumOf(voters);
 }
 
 /** Diagnoses saturated links. A member's outbound links are reported together, because they probably share a cause. */
-export function speedFindings({ members }: ClusterView, take: TakeProblems): Finding[] {
-  const logged = take(({ kind }) => kind === 'link');
+export function slowLinkFindings({ members }: ClusterView, takeProblems: TakeProblems): Finding[] {
+  const logged = takeProblems(({ kind }) => kind === 'link');
   const running = members.filter(({ state }) => state === 'up');
   return running.flatMap((from): Finding[] => {
     const slow = running.flatMap(({ name, known }) => {
@@ -43,12 +44,12 @@ export function speedFindings({ members }: ClusterView, take: TakeProblems): Fin
     const [first] = slow;
     if (first === undefined) return [];
     const causes = slow.map(({ name, cause }) => `to ${name}: ${cause}`);
-    const isLasting = slow.some((link) => link.isLasting);
+    const isSustained = slow.some((link) => link.isLasting);
     const [noun, is, was] = slow.length === 1 ? ['link', 'is', 'was'] : ['links', 'are', 'were'];
-    const state = isLasting ? `${is} too slow for the load` : `${was} briefly saturated`;
+    const state = isSustained ? `${is} too slow for the load` : `${was} briefly saturated`;
     return [
       {
-        severity: isLasting ? 'attention' : 'note',
+        severity: isSustained ? 'attention' : 'note',
         what: `The ${noun} from ${from.name} to ${namesOf(slow)} ${state}`,
         cause: slow.length === 1 ? first.cause : causes.join('\n'),
         remedy: first.remedy,

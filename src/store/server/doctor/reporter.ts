@@ -8,9 +8,9 @@ import type { BackupSchedule } from '../backup-schedule/schedule.ts';
 import { listedMembers, nodesOf } from '../cluster/cluster-service.ts';
 import type { Levels } from '../cluster/levels.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { ownLevel } from '../config/version.ts';
+import { maxSupportedLevel } from '../config/version.ts';
 import type { Health } from '../health/health.ts';
-import type { LogDisk } from '../health/log-disk.ts';
+import type { LogDiskMonitor } from '../health/log-disk.ts';
 import { kindOf, type OpenProblem, type Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { earliestExpiry } from '../tls/certificates.ts';
@@ -35,8 +35,8 @@ export interface ReporterOptions {
   /** The package version. */
   readonly version: string;
   readonly levels: Pick<Levels, 'detailsOf'>;
-  readonly syncs: Pick<LogDisk, 'summary'>;
-  readonly health: Pick<Health, 'examine'>;
+  readonly syncs: Pick<LogDiskMonitor, 'summary'>;
+  readonly health: Pick<Health, 'evaluate'>;
   readonly isDrained: () => boolean;
   readonly backups: Pick<BackupSchedule, 'ageMs' | 'intervalMs'> | null;
 }
@@ -48,7 +48,7 @@ export interface ReporterOptions {
 const sampleAgeSeconds = { least: 3, most: 30 };
 
 /** The maximum number of problems of one kind in a report. Untrusted clients can cause many. */
-const maxOfKind = 10;
+const maxProblemsPerKind = 10;
 
 /** The maximum length of a problem's cause, which may quote client input. */
 const maxTextLength = 1000;
@@ -67,8 +67,8 @@ export class Reporter {
     clock.every(pollMs, () => this.#pollLinks());
     this.#compaction = { revision: 0, atMs: clock.now() };
     clock.every(1000, () => {
-      const kept = this.#samples.push(member.replica.status());
-      if (kept > sampleAgeSeconds.most + 1) this.#samples.shift();
+      const sampleCount = this.#samples.push(member.replica.status());
+      if (sampleCount > sampleAgeSeconds.most + 1) this.#samples.shift();
       const revision = member.machine.keys.compactRevision;
       if (revision !== this.#compaction.revision)
         this.#compaction = { revision, atMs: clock.now() };
@@ -83,12 +83,12 @@ export class Reporter {
 
   report(): Report {
     const { member, flags, guard, clock, problems, syncs, isDrained, backups } = this.#options;
-    const conditions = this.#options.health.examine();
+    const conditions = this.#options.health.evaluate();
     const { keys, size, access } = member.machine;
     const status = member.replica.status();
     const { currentTerm: term, commitIndex, appliedIndex } = status;
-    const { least, most } = sampleAgeSeconds;
-    const seconds = Math.min(Math.max(least, Math.ceil(this.responseTimeoutMs / 1000) + 1), most);
+    const { least: min, most: max } = sampleAgeSeconds;
+    const seconds = Math.min(Math.max(min, Math.ceil(this.responseTimeoutMs / 1000) + 1), max);
     const earlier = this.#samples.at(-seconds - 1);
     return {
       node: member.node,
@@ -121,13 +121,13 @@ export class Reporter {
           ? undefined
           : { intervalMs: Math.round(backups.intervalMs), ageMs: Math.round(backups.ageMs ?? -1) },
       members: this.#members(status),
-      problems: reported(problems.open),
+      problems: toReportedProblems(problems.open),
       links: this.#links(),
     };
   }
 
   #links(): Link[] {
-    return this.#measured().map(({ node, name, measures }) => ({
+    return this.#measuredLinks().map(({ node, name, measures }) => ({
       from: this.#options.member.node,
       to: node,
       roundTripMicros: Math.ceil(1000 * measures.roundTripMs),
@@ -142,14 +142,14 @@ export class Reporter {
     const status = this.#options.member.replica.status();
     // Ignore unresponsive peers. Data also queues up for a paused or partitioned peer, which does not indicate a slow
     // link.
-    const responsive = this.#measured().filter(
+    const responsive = this.#measuredLinks().filter(
       ({ node }) => node === status.leader || this.#isResponsive(node, status),
     );
     this.#backlogs.poll(new Map(responsive.map(({ name, measures }) => [name, measures])));
   }
 
   /** The members that this one is connected to, with the measurements of their links. */
-  #measured(): { node: string; name: string; measures: LinkMeasures }[] {
+  #measuredLinks(): { node: string; name: string; measures: LinkMeasures }[] {
     const { member, guard } = this.#options;
     const listed = listedMembers(member);
     return nodesOf(member).flatMap((node, at) => {
@@ -174,7 +174,7 @@ export class Reporter {
     const { member, flags, guard, levels, version } = this.#options;
     const listed = listedMembers(member);
     // A new member is not in its own list until it has received the log.
-    const own = {
+    const ownEntry = {
       ID: member.id,
       name: flags.name,
       isLearner: true,
@@ -182,11 +182,12 @@ export class Reporter {
       clientURLs: flags.advertiseClientUrls,
     };
     return [...new Set([...nodesOf(member), member.node])].map((node, at) => {
-      const about = node === member.node ? { version, level: ownLevel } : levels.detailsOf(node);
+      const about =
+        node === member.node ? { version, level: maxSupportedLevel } : levels.detailsOf(node);
       const { matchIndex = 0 } = peers.find((it) => it.peer === node) ?? {};
       return {
         node,
-        listed: listed[at] ?? own,
+        listed: listed[at] ?? ownEntry,
         isVoter: membership.voters.some((voter) => voter === node),
         isOutgoing: membership.outgoing.some((voter) => voter === node),
         isCorrupt: member.machine.roster.corrupt.has(node),
@@ -202,13 +203,13 @@ export class Reporter {
   }
 }
 
-function reported(open: readonly OpenProblem[]): ReportedProblem[] {
+function toReportedProblems(open: readonly OpenProblem[]): ReportedProblem[] {
   const counts = new Map<string, number>();
   return open.flatMap(({ key, peer = '', what, cause, remedy }) => {
     const kind = kindOf(key);
     const count = counts.get(kind) ?? 0;
     counts.set(kind, count + 1);
-    if (count >= maxOfKind) return [];
+    if (count >= maxProblemsPerKind) return [];
     return { kind, peer, what, cause: cause.slice(0, maxTextLength), remedy };
   });
 }

@@ -13,19 +13,22 @@ export function namesOf(members: readonly Named[]): string {
 }
 
 /** Formats member names followed by a verb that agrees with them: `n1 is`, or `n1 and n2 are`. */
-export const subject = (members: readonly Named[], one: string, many: string): string =>
-  `${namesOf(members)} ${members.length === 1 ? one : many}`;
+export const namesWithVerb = (
+  members: readonly Named[],
+  singular: string,
+  plural: string,
+): string => `${namesOf(members)} ${members.length === 1 ? singular : plural}`;
 
 /** Formats a count with its noun, such as `1 entry` or `2,000 entries`. */
-export const counted = (count: number, one: string, many = `${one}s`): string =>
-  `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? one : many}`;
+export const countText = (count: number, singular: string, plural = `${singular}s`): string =>
+  `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')} ${count === 1 ? singular : plural}`;
 
 /** Formats a time in microseconds as `0.4 ms` or `120 ms`. */
 export const timeText = (micros: number): string =>
   `${(micros / 1000).toFixed(micros < 10_000 ? 1 : 0)} ms`;
 
 /** Groups items by key, in order of first appearance. */
-export function groupsOf<Item>(
+export function groupBy<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => string,
 ): (readonly [Item, ...Item[]])[] {
@@ -42,7 +45,7 @@ export function groupsOf<Item>(
 export interface MemberProblem extends ReportedProblem, Named {}
 
 /** Removes and returns the matching member warnings, so that the diagnosis does not list a warning twice. */
-export type TakeProblems = (isWanted: (problem: MemberProblem) => boolean) => MemberProblem[];
+export type TakeProblems = (predicate: (problem: MemberProblem) => boolean) => MemberProblem[];
 
 /** The cause and remedy that one member reports for a problem. */
 export type Reason = Pick<MemberProblem, 'name' | 'cause' | 'remedy'>;
@@ -52,7 +55,7 @@ const maxReasons = 3;
 
 /** The causes and remedies of some problems, without duplicates. */
 export function reasonsOf(problems: readonly Reason[]): Pick<Finding, 'cause' | 'remedy'> {
-  const causes = groupsOf(problems, ({ cause }) => cause).slice(0, maxReasons);
+  const causes = groupBy(problems, ({ cause }) => cause).slice(0, maxReasons);
   const remedies = new Set(
     causes.map((group) => group[0].remedy.replaceAll('this member', () => namesOf(group))),
   );

@@ -7,7 +7,7 @@
  */
 
 import { etcdctl, phrase, rejoinSetting, setting, type Text } from '../../../common/phrase.ts';
-import { sizeText } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/size-text.ts';
 import { hasQuorum, type RaftStatus } from '../../../raft/index.ts';
 import type { FileMonitor } from '../../../startup/file-monitor.ts';
 import { isVoter } from '../cluster/cluster-service.ts';
@@ -16,7 +16,7 @@ import { graceMs } from '../cluster/link-watch.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Quota } from '../kv/quota.ts';
-import { compactedShare } from '../kv/space-compaction.ts';
+import { compactionStartFraction } from '../kv/space-compaction.ts';
 import type { Problem } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
@@ -24,50 +24,50 @@ import type { Outage } from '../member/outage.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import type { DiskSpace } from '../space/disk-space.ts';
 import type { SpaceReports } from '../space/reports.ts';
-import { awaitingApproval, damaged, unreadable } from './file-problems.ts';
-import { leaderless, lostMajority } from './leader-problems.ts';
-import type { LogDisk } from './log-disk.ts';
+import { awaitingApprovalProblem, damagedProblem, unreadableProblem } from './file-problems.ts';
+import { lostMajorityProblem, noLeaderProblem } from './leader-problems.ts';
+import type { LogDiskMonitor } from './log-disk.ts';
 import {
-  cannotCatchUp,
+  cannotCatchUpProblem,
   compactCommand,
-  compactionBlocked,
+  compactionBlockedProblem,
+  diskFullProblem,
   fullestOf,
-  nearlyFull,
-  refusedPuts,
-  stalled,
+  nearlyFullProblem,
+  putsRejectedProblem,
 } from './space-problems.ts';
 import type { StallDetector } from './stall-detector.ts';
 
 /** The checks of /readyz, as etcd names them. */
-export const checks = [
+export const readinessChecks = [
   'data_corruption',
   'serializable_read',
   'linearizable_read',
   'non_learner',
 ] as const;
 
-export type Check = (typeof checks)[number];
+export type ReadinessCheck = (typeof readinessChecks)[number];
 
 export interface Condition extends Problem {
   /** The readiness check that fails while the condition holds. */
-  readonly fails?: Check | false;
+  readonly failedCheck?: ReadinessCheck | false;
   /** Takes the member out of service: see outage-gate.ts. */
   readonly outage?: Outage | false;
   readonly alarm?: { readonly name: 'NOSPACE' | 'CORRUPT'; readonly nodes: readonly string[] };
   /** The grace period before the condition is logged as a warning. Its other effects apply immediately. */
-  readonly quietMs?: number;
+  readonly logDelayMs?: number;
 }
 
 export interface HealthInputs {
   readonly member: Member;
   readonly status: RaftStatus;
   readonly flags: MemberFlags;
-  readonly peers: Pick<Peers, 'guard' | 'nameOf' | 'reaches' | 'isRenewalDue'>;
-  readonly leadership: Pick<Leadership, 'series'>;
+  readonly peers: Pick<Peers, 'guard' | 'nameOf' | 'isReachable' | 'isRenewalDue'>;
+  readonly leadership: Pick<Leadership, 'flapping'>;
   readonly files: Pick<FileMonitor, 'damaged' | 'unreadable'>;
-  readonly logDisk: LogDisk;
+  readonly logDisk: LogDiskMonitor;
   readonly stalls: Pick<StallDetector, 'isStalled' | 'poll' | 'hasNoticeFrom'>;
-  readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'areDisksFull' | 'history'>;
+  readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'areDisksFull' | 'spaceCompaction'>;
   readonly space: Pick<DiskSpace, 'volumes' | 'intake' | 'isFreeing' | 'holdsCollector'>;
   readonly reports: Pick<SpaceReports, 'known' | 'successors'>;
 }
@@ -75,10 +75,10 @@ export interface HealthInputs {
 /** @param isOpen whether the condition held at the previous evaluation */
 type ConditionCheck = (inputs: HealthInputs, isOpen: boolean) => Condition | null;
 
-const always = Number.POSITIVE_INFINITY;
+const neverLogged = Number.POSITIVE_INFINITY;
 
 /** The quota usage at which the warning is raised and cleared. The hysteresis prevents flapping. */
-export const quotaShares = { begin: 0.8, end: 0.75 } as const;
+export const quotaWarningFractions = { begin: 0.8, end: 0.75 } as const;
 
 export const quotaRemedy: Text = phrase`compact the history ("${compactCommand}", or ${setting('auto-compaction-retention')}), delete keys, or raise ${setting('quota-backend-bytes')}`;
 
@@ -91,17 +91,17 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       cause: stallCauses[outage],
       remedy:
         'see the other warnings of this member, and check its disk and network. It serves clients again when it has caught up',
-      fails: 'linearizable_read',
+      failedCheck: 'linearizable_read',
       outage,
       // Catching up after startup is normal.
-      quietMs: inputs.member.hasCaughtUp ? 0 : 60_000,
+      logDelayMs: inputs.member.hasCaughtUp ? 0 : 60_000,
     };
   },
 
   leader({ member, status, peers }) {
     if (status.leader !== null) return null;
-    const quietMs = Math.max(graceMs, 4 * member.replica.patienceMs());
-    return { ...leaderless(status, peers), fails: 'linearizable_read', quietMs };
+    const logDelayMs = Math.max(graceMs, 4 * member.replica.patienceMs());
+    return { ...noLeaderProblem(status, peers), failedCheck: 'linearizable_read', logDelayMs };
   },
 
   /** The voters that still have their data are not a quorum, so they cannot let the others rejoin. */
@@ -109,13 +109,13 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     // A member without data knows only the initial voters, so it cannot judge the quorum.
     if (status.leader !== null || !member.isParticipating) return null;
     if (hasQuorum(status.membership, (node) => !peers.guard.hasLostData(node))) return null;
-    return { ...lostMajority(status, peers), quietMs: 2 * quorumWaitMs(member) };
+    return { ...lostMajorityProblem(status, peers), logDelayMs: 2 * quorumWaitMs(member) };
   },
 
-  elections: ({ leadership: { series } }) =>
-    series && {
+  elections: ({ leadership: { flapping } }) =>
+    flapping && {
       what: 'the leader changes often',
-      cause: `${series.count} elections within ${Math.ceil(series.spanMs / 1000)} s`,
+      cause: `${flapping.count} elections within ${Math.ceil(flapping.spanMs / 1000)} s`,
       remedy: phrase`look for members that restart, or are starved of CPU, and for slow disks and lost packets. On a slow network, raise ${setting('election-timeout')}`,
     },
 
@@ -125,8 +125,8 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       what: 'this member is a learner',
       cause: 'the member was added as a learner',
       remedy: phrase`to give it a vote, run "${etcdctl} member promote"`,
-      fails: 'non_learner',
-      quietMs: always,
+      failedCheck: 'non_learner',
+      logDelayMs: neverLogged,
     };
   },
 
@@ -140,8 +140,8 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       cause:
         'the member must catch up before it becomes a voter, and the others must record its address',
       remedy: 'keep all other members running until this one is ready',
-      fails: 'non_learner',
-      quietMs: 60_000,
+      failedCheck: 'non_learner',
+      logDelayMs: 60_000,
     };
   },
 
@@ -151,44 +151,44 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       what: 'the restore is not finished',
       cause: 'a majority must agree on the first revision of the restored cluster',
       remedy: 'start a majority of the members',
-      fails: 'serializable_read',
-      quietMs: always,
+      failedCheck: 'serializable_read',
+      logDelayMs: neverLogged,
     };
   },
 
   /** The WAL disk is slow. The member stays ready unless its disk is much slower than those of the majority. */
   disk({ logDisk }) {
-    if (logDisk.slowness === null) return null;
+    if (logDisk.slownessCause === null) return null;
     return {
       what: 'the disk is slow',
-      cause: logDisk.slowness,
+      cause: logDisk.slownessCause,
       remedy:
         'look for other users of the disk ("iostat -x 1") and for its errors ("dmesg"), or move the data directory to a dedicated SSD',
-      fails: logDisk.isBehindMajority && 'linearizable_read',
+      failedCheck: logDisk.isBehindMajority && 'linearizable_read',
     };
   },
 
   unreadable: ({ files, peers }) =>
     files.unreadable && {
-      ...unreadable(files.unreadable),
-      fails: !peers.guard.isDamageWidespread && 'serializable_read',
+      ...unreadableProblem(files.unreadable),
+      failedCheck: !peers.guard.isDamageWidespread && 'serializable_read',
     },
 
   damage({ member, flags, files, peers }) {
     if (files.damaged === null) return null;
-    const serves =
+    const keepsServing =
       peers.guard.isDamageWidespread && !member.machine.roster.corrupt.has(member.node);
     return {
-      ...damaged(files.damaged, flags),
-      ...(serves && {
+      ...damagedProblem(files.damaged, flags),
+      ...(keepsServing && {
         what: 'this member is damaged, but keeps serving because no voter is intact',
       }),
-      fails: !serves && 'data_corruption',
+      failedCheck: !keepsServing && 'data_corruption',
       alarm: { name: 'CORRUPT', nodes: [member.node] },
     };
   },
 
-  consent: ({ files }) => files.damaged && awaitingApproval(files.damaged),
+  consent: ({ files }) => files.damaged && awaitingApprovalProblem(files.damaged),
 
   /**
    * Another member reports corruption. This raises the alarm but logs nothing, because that member logs the warning.
@@ -203,7 +203,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       cause: nodes.map((node) => `${peers.nameOf(node)}: ${member.damageOf(node)}`).join('; '),
       remedy: 'read the log of that member',
       alarm: { name: 'CORRUPT', nodes },
-      quietMs: always,
+      logDelayMs: neverLogged,
     };
   },
 
@@ -220,22 +220,24 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       peer,
       cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
       remedy: phrase`check the disk and the memory of ${peer}, and restart it with ${rejoinSetting}, unless it has that flag. It then replaces itself${when}`,
-      fails: nodes.includes(member.node) && 'data_corruption',
+      failedCheck: nodes.includes(member.node) && 'data_corruption',
       outage: nodes.includes(member.node) && 'corrupt',
       alarm: { name: 'CORRUPT', nodes },
-      quietMs: whileReplaying(member),
+      logDelayMs: replayLogDelayMs(member),
     };
   },
 
   quota({ member, quota }, isOpen) {
-    const share = member.machine.size.databaseBytes / quota.bytes;
-    const threshold = quota.history ? compactedShare : quotaShares[isOpen ? 'end' : 'begin'];
-    if (share < threshold || (share > 1 && !isOpen)) return null;
+    const usage = member.machine.size.databaseBytes / quota.bytes;
+    const threshold = quota.spaceCompaction
+      ? compactionStartFraction
+      : quotaWarningFractions[isOpen ? 'end' : 'begin'];
+    if (usage < threshold || (usage > 1 && !isOpen)) return null;
     return {
       what: 'the quota is nearly used up',
       ...quotaReasons(member, quota),
       // Delay the warning while a compaction for space may still help.
-      quietMs: whileReplaying(member) + (quota.history ? 10_000 : 0),
+      logDelayMs: replayLogDelayMs(member) + (quota.spaceCompaction ? 10_000 : 0),
     };
   },
 
@@ -246,8 +248,8 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       what: 'alarm NOSPACE: the quota is used up, and puts are refused',
       cause,
       remedy: phrase`${remedy}. The alarm then clears automatically`,
-      alarm: noSpace(member, quota),
-      quietMs: whileReplaying(member),
+      alarm: noSpaceAlarm(member, quota),
+      logDelayMs: replayLogDelayMs(member),
     };
   },
 
@@ -255,20 +257,25 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     if (!quota.areDisksFull) return null;
     const isShort = (node: string): boolean => (reports.known.get(node)?.putBytes ?? 1) <= 0;
     const names = status.membership.voters.filter(isShort).map((node) => peers.nameOf(node));
-    const problem = refusedPuts(fullestOf(space.volumes), names.join(', '));
-    return { ...problem, alarm: noSpace(member, quota) };
+    const problem = putsRejectedProblem(fullestOf(space.volumes), names.join(', '));
+    return { ...problem, alarm: noSpaceAlarm(member, quota) };
   },
 
   space({ space: { volumes, intake, isFreeing } }, isOpen) {
     const { shortfall } = intake;
     const full = volumes.find(({ isStalled }) => isStalled);
-    if (full !== undefined) return { ...stalled(full), fails: 'linearizable_read' };
+    if (full !== undefined) return { ...diskFullProblem(full), failedCheck: 'linearizable_read' };
     if (shortfall === null || (isFreeing && !isOpen)) return null;
-    return { ...cannotCatchUp(fullestOf(volumes), shortfall), fails: 'linearizable_read' };
+    return {
+      ...cannotCatchUpProblem(fullestOf(volumes), shortfall),
+      failedCheck: 'linearizable_read',
+    };
   },
 
   'space:garbage'({ space: { volumes, holdsCollector, isFreeing } }, isOpen) {
-    return holdsCollector && (isOpen || !isFreeing) ? compactionBlocked(fullestOf(volumes)) : null;
+    return holdsCollector && (isOpen || !isFreeing)
+      ? compactionBlockedProblem(fullestOf(volumes))
+      : null;
   },
 
   /**
@@ -280,7 +287,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       const enoughBytes = Math.min(1024 ** 3, totalBytes / 10);
       return !hasHiddenLimit && freeBytes < enoughBytes * (isOpen ? 2 : 1);
     });
-    return low ? nearlyFull(low) : null;
+    return low ? nearlyFullProblem(low) : null;
   },
 };
 
@@ -298,12 +305,14 @@ function outageOf({ status, space }: HealthInputs): keyof typeof stallCauses {
 }
 
 /** Suppresses a warning during log replay, when the member passes through earlier states. */
-const whileReplaying = ({ hasCaughtUp }: Member): number => (hasCaughtUp ? 0 : always);
+const replayLogDelayMs = ({ hasCaughtUp }: Member): number => (hasCaughtUp ? 0 : neverLogged);
 
-const noSpace = ({ node }: Member, { alarm }: HealthInputs['quota']) =>
+const noSpaceAlarm = ({ node }: Member, { alarm }: HealthInputs['quota']) =>
   ({ name: 'NOSPACE', nodes: alarm === 'disarmed' ? [] : [node] }) as const;
 
-const quotaReasons = ({ machine }: Member, { bytes, history }: HealthInputs['quota']) => ({
-  cause: `the keys and their history take ${sizeText(machine.size.databaseBytes)}, and the quota is ${sizeText(bytes)}`,
-  remedy: history ? phrase`delete keys, or raise ${setting('quota-backend-bytes')}` : quotaRemedy,
+const quotaReasons = ({ machine }: Member, { bytes, spaceCompaction }: HealthInputs['quota']) => ({
+  cause: `the keys and their history take ${formatSize(machine.size.databaseBytes)}, and the quota is ${formatSize(bytes)}`,
+  remedy: spaceCompaction
+    ? phrase`delete keys, or raise ${setting('quota-backend-bytes')}`
+    : quotaRemedy,
 });

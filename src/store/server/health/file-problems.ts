@@ -5,11 +5,11 @@
 
 import { join } from 'node:path';
 import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/phrase.ts';
-import { shellWord } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-word.ts';
 import { stateFile } from '../../../identity/index.ts';
 import { damageText } from '../../../persistence/file-damage.ts';
-import type { ReadFailure } from '../../../persistence/read-failure.ts';
-import { damagedFolder, healingsPerDay } from '../../../startup/damaged-files.ts';
+import type { ReadError } from '../../../persistence/read-failure.ts';
+import { damagedFolder, maxHealingsPerDay } from '../../../startup/damaged-files.ts';
 import type { DamageStatus, Repairability } from '../../../startup/repairability.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
@@ -19,7 +19,7 @@ const approvalTimeoutMs = 10_000;
 
 export function remedyOf(repairability: Repairability, flags: MemberFlags): Text {
   const { dataDir } = flags;
-  const verify = phrase`"${raftwright} wal verify ${shellWord(dataDir)}" reports which data is readable`;
+  const verify = phrase`"${raftwright} wal verify ${shellQuote(dataDir)}" reports which data is readable`;
   switch (repairability) {
     case 'heals':
       return 'check its disk ("dmesg"). The member repairs itself as soon as an intact majority approves';
@@ -27,28 +27,34 @@ export function remedyOf(repairability: Repairability, flags: MemberFlags): Text
       return phrase`start it with ${rejoinSetting}, so that it gets a new copy of the data from the other members. Check its disk ("dmesg"). ${verify}`;
     case 'tooOften':
       return (
-        `replace its disk, because it has repaired itself ${healingsPerDay} times within 24 hours. ` +
-        `To allow another repair sooner, delete ${shellWord(join(dataDir, damagedFolder))}`
+        `replace its disk, because it has repaired itself ${maxHealingsPerDay} times within 24 hours. ` +
+        `To allow another repair sooner, delete ${shellQuote(join(dataDir, damagedFolder))}`
       );
     case 'alone':
       return phrase`keep its directory, because no other member has a copy. While it runs, take a backup. Check its disk ("dmesg"). ${verify}, and what a repair would lose. Only then restore a backup`;
     case 'noMajority':
       return phrase`${rejoinSetting} needs three voters. If another member is rejoining, wait for it. If this member is running, add a third voter. If it cannot run, the other voter has all acknowledged writes: see "When a majority is lost" in docs/store/backup.md`;
     case 'dispensable':
-      return `delete ${shellWord(join(dataDir, stateFile))}, and start it again. No writes are lost`;
+      return `delete ${shellQuote(join(dataDir, stateFile))}, and start it again. No writes are lost`;
     case 'unsupported':
     case 'unknown':
-      return phrase`move ${shellWord(dataDir)} away, and start it with ${rejoinSetting}: too little data is left to identify its cluster. ${verify}`;
+      return phrase`move ${shellQuote(dataDir)} away, and start it with ${rejoinSetting}: too little data is left to identify its cluster. ${verify}`;
   }
 }
 
-export const damaged = ({ damage, repairability }: DamageStatus, flags: MemberFlags): Problem => ({
+export const damagedProblem = (
+  { damage, repairability }: DamageStatus,
+  flags: MemberFlags,
+): Problem => ({
   what: 'this member is damaged, and is not ready',
   cause: damageText(damage),
   remedy: remedyOf(repairability, flags),
 });
 
-export function awaitingApproval({ repairability, repairRequest }: DamageStatus): Problem | null {
+export function awaitingApprovalProblem({
+  repairability,
+  repairRequest,
+}: DamageStatus): Problem | null {
   if (
     repairability !== 'heals' ||
     repairRequest === null ||
@@ -57,13 +63,13 @@ export function awaitingApproval({ repairability, repairRequest }: DamageStatus)
     return null;
   return {
     what: 'this member is waiting for an intact majority to approve its repair',
-    cause: repairRequest.obstacle,
+    cause: repairRequest.reason,
     remedy:
       'start the members that do not respond. If no majority is intact, keep all files, and see docs/store/damage.md#when-no-majority-is-intact',
   };
 }
 
-export const unreadable = ({ message }: ReadFailure): Problem => ({
+export const unreadableProblem = ({ message }: ReadError): Problem => ({
   what: 'cannot read a file from the disk',
   cause: message,
   remedy:

@@ -8,7 +8,7 @@ import type { Log } from '../log/logger.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Outage } from '../member/outage.ts';
 import { wait } from '../pauses.ts';
-import { repeatMs } from '../space/reports.ts';
+import { reportIntervalMs } from '../space/reports.ts';
 import { type Condition, conditions, type HealthInputs } from './conditions.ts';
 import { pollMs } from './log-disk.ts';
 
@@ -36,30 +36,30 @@ export class Health {
       const status = member.replica.status();
       logDisk.poll(status, member.replica.patienceMs());
       stalls.poll(status);
-      this.examine();
+      this.evaluate();
       const { successors } = reports;
       // Wait before transferring leadership: the other disks may be full too, with their space reports still in flight.
       fullMs = successors.length > 0 ? fullMs + pollMs : 0;
-      if (fullMs > 1.5 * repeatMs) this.#transferLeadership('the disk is full', successors);
+      if (fullMs > 1.5 * reportIntervalMs) this.#transferLeadership('the disk is full', successors);
       else if (logDisk.isBehindMajority) this.#transferLeadership('the disk has stalled');
-      else if (stalls.isStalled && logDisk.slowness === null)
+      else if (stalls.isStalled && logDisk.slownessCause === null)
         this.#transferLeadership('this member has stalled in applying the log');
     });
   }
 
   /** Returns the conditions that hold now, and logs their changes. */
-  examine(): ReadonlyMap<string, Condition> {
+  evaluate(): ReadonlyMap<string, Condition> {
     const { clock, member, problems } = this.#options;
     const inputs = { ...this.#options, status: member.replica.status() };
     const nowMs = clock.now();
     let outage: Outage | null = null;
-    for (const [key, row] of Object.entries(conditions)) {
-      const condition = row(inputs, this.#open.has(key));
+    for (const [key, check] of Object.entries(conditions)) {
+      const condition = check(inputs, this.#open.has(key));
       if (condition?.outage) outage = condition.outage;
       const sinceMs = this.#open.get(key)?.sinceMs ?? nowMs;
       if (condition === null) this.#open.delete(key);
       else this.#open.set(key, { ...condition, sinceMs });
-      problems.set(key, nowMs - sinceMs >= (condition?.quietMs ?? 0) ? condition : null);
+      problems.set(key, nowMs - sinceMs >= (condition?.logDelayMs ?? 0) ? condition : null);
     }
     if (outage !== null && member.outage === null)
       member.thresholds.onMode?.('a member is out of service');
@@ -74,7 +74,7 @@ export class Health {
   }
 
   get alarms(): Alarm[] {
-    const all = [...this.examine().values()].flatMap(({ alarm }) => alarm ?? []);
+    const all = [...this.evaluate().values()].flatMap(({ alarm }) => alarm ?? []);
     return (['NOSPACE', 'CORRUPT'] as const).flatMap((name) => {
       const nodes = new Set(all.flatMap((alarm) => (alarm.name === name ? alarm.nodes : [])));
       return [...nodes].sort().map((node) => ({ node, name }));
@@ -86,28 +86,30 @@ export class Health {
    * read, because log replay passes through old configurations. Being a permanent learner does not count, because
    * the quorum never needs one.
    */
-  get obstacles(): Condition[] {
-    return [...this.examine()].flatMap(([key, it]) => (it.fails && key !== 'learner' ? it : []));
+  get readinessBlockers(): Condition[] {
+    return [...this.evaluate()].flatMap(([key, it]) =>
+      it.failedCheck && key !== 'learner' ? it : [],
+    );
   }
 
   /** Resolves when the member is ready, or is the only voter. Call it after the member has caught up with the log. */
   async whenReady(): Promise<void> {
     const { clock, member } = this.#options;
     const isAlone = (): boolean => member.replica.status().membership.voters.join() === member.node;
-    while (!isAlone() && this.obstacles.length > 0) await wait(clock, pollMs / 5);
+    while (!isAlone() && this.readinessBlockers.length > 0) await wait(clock, pollMs / 5);
   }
 
-  #transferLeadership(reason: string, among?: readonly string[]): void {
+  #transferLeadership(reason: string, candidates?: readonly string[]): void {
     const { clock, log, member, peers, stalls } = this.#options;
-    const successor = peers.guard.successors.find(
-      (node) => among?.includes(node) ?? !stalls.hasNoticeFrom(node),
+    const successor = peers.guard.transferTargets.find(
+      (node) => candidates?.includes(node) ?? !stalls.hasNoticeFrom(node),
     );
     if (successor === undefined || clock.now() < this.#nextTransferMs) return;
     // Rate-limit transfers, because each attempt blocks writes for up to one election timeout.
     this.#nextTransferMs = clock.now() + 4 * member.replica.patienceMs();
     const peer = peers.nameOf(successor);
     log('info', `transferring leadership, because ${reason}`, { peer });
-    if (among !== undefined) member.thresholds.onMode?.('a full leader hands over');
+    if (candidates !== undefined) member.thresholds.onMode?.('a full leader hands over');
     void member.replica.transferLeadership(successor);
   }
 }

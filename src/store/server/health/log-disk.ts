@@ -9,7 +9,7 @@ import type { Report } from '../../api/doctor.ts';
 const maxSamples = 128;
 
 /** Syncs older than this are ignored. In milliseconds. */
-const recentMs = 5 * 60_000;
+const sampleWindowMs = 5 * 60_000;
 
 export const pollMs = 250;
 
@@ -17,7 +17,7 @@ export const pollMs = 250;
  * The disk counts as slow after `syncs` consecutive fsyncs of at least `ms`. Isolated slow ones also occur under CPU
  * load.
  */
-const slow = { syncs: 10, ms: 50 };
+const slowThresholds = { syncs: 10, ms: 50 };
 
 /** A log write counts as stalled after this many milliseconds. */
 const stallMs = 1500;
@@ -26,7 +26,7 @@ const stallMs = 1500;
  * How much slower than the majority a disk must be to count as behind. Even an equally fast disk can take twice as long
  * for an entry that just missed an fsync.
  */
-const worseFactor = 4;
+const slowdownFactor = 4;
 
 /** The disk counts as slow for this long after the last symptom, so that repeated stalls form one condition. */
 const recoveryMs = 10_000;
@@ -34,12 +34,12 @@ const recoveryMs = 10_000;
 /** An entry that is not yet durable locally. Times are counted in polls, so process pauses are excluded. */
 interface PendingEntry {
   readonly index: number;
-  ownMs: number;
+  localMs: number;
   /** How long the entry waited until it was committed. */
   majorityMs: number;
 }
 
-export class LogDisk {
+export class LogDiskMonitor {
   /** Whether this disk stalls, while a majority writes the same entries several times faster. */
   isBehindMajority = false;
   #behindAtMs = Number.NEGATIVE_INFINITY;
@@ -48,7 +48,7 @@ export class LogDisk {
   #slowSyncs = 0;
   #lastSymptom: { readonly cause: string; readonly atMs: number } | null = null;
   readonly #clock: Pick<Clock, 'now'>;
-  readonly #tookMs = new Float64Array(maxSamples);
+  readonly #durationsMs = new Float64Array(maxSamples);
   readonly #endedMs = new Float64Array(maxSamples).fill(Number.NEGATIVE_INFINITY);
   #next = 0;
 
@@ -60,13 +60,13 @@ export class LogDisk {
   wrapObserver(other: DiskObserver): Required<DiskObserver> {
     return {
       onPersisted: (bytes, writeMs, syncMs) => {
-        this.#tookMs[this.#next] = writeMs + syncMs;
+        this.#durationsMs[this.#next] = writeMs + syncMs;
         this.#endedMs[this.#next] = this.#clock.now();
         this.#next = (this.#next + 1) % maxSamples;
-        this.#slowSyncs = writeMs + syncMs < slow.ms ? 0 : this.#slowSyncs + 1;
-        if (this.#slowSyncs >= slow.syncs) {
+        this.#slowSyncs = writeMs + syncMs < slowThresholds.ms ? 0 : this.#slowSyncs + 1;
+        if (this.#slowSyncs >= slowThresholds.syncs) {
           const lastMs = Math.round(writeMs + syncMs);
-          this.#note(
+          this.#recordSymptom(
             `${this.#slowSyncs} consecutive log fsyncs were slow, and the last took ${lastMs} ms`,
           );
         }
@@ -83,22 +83,22 @@ export class LogDisk {
     const waiting = this.#waiting.filter(({ index }) => index > durableIndex && index <= lastIndex);
     const isNew = lastIndex > (waiting.at(-1)?.index ?? durableIndex);
     if (isNew && waiting.length < maxSamples)
-      waiting.push({ index: lastIndex, ownMs: 0, majorityMs: 0 });
+      waiting.push({ index: lastIndex, localMs: 0, majorityMs: 0 });
     this.#waiting = waiting;
-    const ownMs = waiting[0]?.ownMs ?? 0;
+    const localMs = waiting[0]?.localMs ?? 0;
     for (const entry of waiting) {
-      entry.ownMs += pollMs;
+      entry.localMs += pollMs;
       if (entry.index > Math.max(commitIndex, leaderCommit)) entry.majorityMs += pollMs;
     }
-    const limits = waiting.map(({ majorityMs }) => worseFactor * majorityMs);
-    this.isBehindMajority = ownMs >= Math.max(stallMs, electionMs, ...limits);
+    const limits = waiting.map(({ majorityMs }) => slowdownFactor * majorityMs);
+    this.isBehindMajority = localMs >= Math.max(stallMs, electionMs, ...limits);
     if (this.isBehindMajority) this.#behindAtMs = this.#clock.now();
-    if (ownMs < stallMs) return;
+    if (localMs < stallMs) return;
     this.#stalledAtMs = this.#clock.now();
-    this.#note(`a write to the log has stalled for ${ownMs / 1000} s`);
+    this.#recordSymptom(`a write to the log has stalled for ${localMs / 1000} s`);
   }
 
-  #note(cause: string): void {
+  #recordSymptom(cause: string): void {
     this.#lastSymptom = { cause, atMs: this.#clock.now() };
   }
 
@@ -112,7 +112,7 @@ export class LogDisk {
   }
 
   /** Why the disk counts as slow, or null. */
-  get slowness(): string | null {
+  get slownessCause(): string | null {
     return this.#lastSymptom && this.#clock.now() - this.#lastSymptom.atMs < recoveryMs
       ? this.#lastSymptom.cause
       : null;
@@ -120,11 +120,11 @@ export class LogDisk {
 
   /** Summarizes recent fsync latencies. The cumulative metrics would hide a disk that has only recently become slow. */
   summary(): Pick<Report, 'syncCount' | 'usualSyncMicros' | 'slowSyncMicros'> {
-    const sinceMs = this.#clock.now() - recentMs;
-    const recent = this.#tookMs.filter((_, at) => (this.#endedMs[at] ?? 0) > sinceMs).sort();
+    const sinceMs = this.#clock.now() - sampleWindowMs;
+    const recent = this.#durationsMs.filter((_, at) => (this.#endedMs[at] ?? 0) > sinceMs).sort();
     // Round the rank down, so that a single outlier does not determine the quantile.
-    const quantile = (share: number): number =>
-      Math.ceil(1000 * (recent[Math.floor((recent.length - 1) * share)] ?? 0));
+    const quantile = (fraction: number): number =>
+      Math.ceil(1000 * (recent[Math.floor((recent.length - 1) * fraction)] ?? 0));
     return {
       syncCount: recent.length,
       usualSyncMicros: quantile(0.5),

@@ -32,7 +32,7 @@ export type IsServed = (outage: Outage, request: Buffer) => boolean;
 const isPartitioned = (outage: Outage): boolean => outage === 'partitioned';
 
 /** A member with a full disk still forwards calls that free space, and relays the leader's results. */
-const isFull = (outage: Outage): boolean => outage === 'diskFull';
+const isDiskFullOutage = (outage: Outage): boolean => outage === 'diskFull';
 
 const isLocalRange: IsServed = (outage, request) =>
   isPartitioned(outage) && rangeRequest.decode(request).serializable;
@@ -46,9 +46,9 @@ export const servedInOutage: { readonly [path: string]: IsServed } = {
   '/etcdserverpb.KV/Txn': (outage, request) =>
     isPartitioned(outage) && isSerializable(receivedTxn.decode(request)),
   [snapshotMethod]: isPartitioned,
-  '/etcdserverpb.KV/Compact': isFull,
-  '/etcdserverpb.Lease/LeaseRevoke': isFull,
+  '/etcdserverpb.KV/Compact': isDiskFullOutage,
+  '/etcdserverpb.Lease/LeaseRevoke': isDiskFullOutage,
   // Reject deletions that return the previous values, because the leader does not relay large results.
   '/etcdserverpb.KV/DeleteRange': (outage, request) =>
-    isFull(outage) && !deleteRangeRequest.decode(request).prevKv,
+    isDiskFullOutage(outage) && !deleteRangeRequest.decode(request).prevKv,
 };

@@ -14,19 +14,19 @@ import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { wait } from '../pauses.ts';
 import type { Intake } from '../space/intake.ts';
-import { type LogDisk, pollMs } from './log-disk.ts';
+import { type LogDiskMonitor, pollMs } from './log-disk.ts';
 
 /** A member is stalled after this many election timeouts. Streams that require a leader end earlier. */
-const timeouts = 3;
+const stallElectionTimeouts = 3;
 
 /**
  * Peers are notified after a probe read makes no progress for this long. The value is the same on all members, unlike
  * their election timeouts.
  */
-const lateMs = 2 * pollMs;
+const notifyAfterMs = 2 * pollMs;
 
 /** A stall within this time after a recovery is a relapse. */
-const relapseMs = 60_000;
+const relapseWindowMs = 60_000;
 
 const retryMs = 50;
 
@@ -36,7 +36,7 @@ export interface StallDetectorOptions {
   readonly member: Member;
   readonly peers: Pick<Peers, 'guard' | 'isStopped'>;
   readonly intake: Pick<Intake, 'shortfall' | 'snapshotIndex'>;
-  readonly logDisk: Pick<LogDisk, 'wasRecentlyBehind' | 'isStallShared'>;
+  readonly logDisk: Pick<LogDiskMonitor, 'wasRecentlyBehind' | 'isStallShared'>;
   readonly clock: Clock;
   /** Notifies another member that this member's probe read is late. The message may be lost. */
   readonly notify: (node: string) => void;
@@ -52,7 +52,7 @@ export class StallDetector {
   /** How long the probe has waited without progress. */
   #waitedMs = 0;
   /** The trailing part of `#waitedMs` during which other members may have been serving. */
-  #aloneMs = 0;
+  #stalledAloneMs = 0;
   #recoveredAtMs = Number.NEGATIVE_INFINITY;
   #previous = { appliedIndex: 0, commitIndex: 0, revision: 0 };
 
@@ -72,7 +72,7 @@ export class StallDetector {
   poll(status: RaftStatus): void {
     const { member } = this.#options;
     this.#expireNotices();
-    if (this.#isProbing) this.#wait(status);
+    if (this.#isProbing) this.#trackPendingProbe(status);
     else if (this.#needsProbe(status)) void this.#probeUntilHealthy();
     this.#previous = {
       appliedIndex: status.appliedIndex,
@@ -100,7 +100,7 @@ export class StallDetector {
 
   async #probeUntilHealthy(): Promise<void> {
     const { clock, logDisk } = this.#options;
-    const isRelapse = clock.now() - this.#recoveredAtMs < relapseMs;
+    const isRelapse = clock.now() - this.#recoveredAtMs < relapseWindowMs;
     // Without this check, a member with a very slow disk would return to service after every fsync.
     const mayFlap = (): boolean => this.isStalled && isRelapse && logDisk.wasRecentlyBehind;
     this.#isProbing = true;
@@ -108,7 +108,7 @@ export class StallDetector {
     if (this.isStalled) this.#recoveredAtMs = clock.now();
     this.#isProbing = false;
     this.#waitedMs = 0;
-    this.#aloneMs = 0;
+    this.#stalledAloneMs = 0;
     this.isStalled = false;
   }
 
@@ -123,15 +123,16 @@ export class StallDetector {
     return kind === 'done' || !this.#isBehind(member.replica.status());
   }
 
-  #wait(status: RaftStatus): void {
+  #trackPendingProbe(status: RaftStatus): void {
     const { member, notify } = this.#options;
     const isWaiting = this.isStalled || !(this.#isApplying(status) || this.#isReceiving(status));
     const isAlone = isWaiting && this.#mayOthersServe(status);
     this.#waitedMs = isWaiting ? this.#waitedMs + pollMs : 0;
-    this.#aloneMs = isAlone ? this.#aloneMs + pollMs : 0;
+    this.#stalledAloneMs = isAlone ? this.#stalledAloneMs + pollMs : 0;
     if (!isAlone) this.isStalled = false;
-    else if (this.#aloneMs >= timeouts * quorumWaitMs(member)) this.isStalled = true;
-    if (this.#waitedMs < lateMs) return;
+    else if (this.#stalledAloneMs >= stallElectionTimeouts * quorumWaitMs(member))
+      this.isStalled = true;
+    if (this.#waitedMs < notifyAfterMs) return;
     for (const node of membersOf(status.membership)) if (node !== member.node) notify(node);
   }
 

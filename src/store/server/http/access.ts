@@ -10,19 +10,19 @@ import {
   textResponse,
 } from '../net/http-exchange.ts';
 
-const allowing = (origin: string): ResponseHeaders => ({
+const allowOriginHeaders = (origin: string): ResponseHeaders => ({
   'Access-Control-Allow-Origin': origin,
   'Access-Control-Allow-Methods': 'POST, GET, OPTIONS, PUT, DELETE',
   'Access-Control-Allow-Headers': 'accept, content-type, authorization',
 });
 
-const forAll = allowing('*');
+const allowAllHeaders = allowOriginHeaders('*');
 
 /** The CORS headers of a response. */
-export function corsFields({ origins }: HttpFlags, exchange: HttpExchange): ResponseHeaders {
-  if (origins === null) return forAll;
+export function corsHeaders({ origins }: HttpFlags, exchange: HttpExchange): ResponseHeaders {
+  if (origins === null) return allowAllHeaders;
   const origin = exchange.header('origin') ?? '';
-  return { Vary: 'Origin', ...(origins.has(origin) && allowing(origin)) };
+  return { Vary: 'Origin', ...(origins.has(origin) && allowOriginHeaders(origin)) };
 }
 
 /**

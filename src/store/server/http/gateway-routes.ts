@@ -40,11 +40,13 @@ const timeToLive = route(
 const { proclaimRequest, leaderRequest, leaderResponse } = concurrency;
 const { campaignRequest, campaignResponse } = concurrency;
 
-const changeMember = (name: string): Route =>
+const memberChangeRoute = (name: string): Route =>
   route(`Cluster/${name}`, maintenance.memberUpdateRequest, maintenance.memberListResponse);
 
-const change = <Request extends object>(name: string, request: MessageType<Request>): Route =>
-  route(`Auth/${name}`, request, headerResponse);
+const authChangeRoute = <Request extends object>(
+  name: string,
+  request: MessageType<Request>,
+): Route => route(`Auth/${name}`, request, headerResponse);
 
 /** Keyed by the path after `/v3/`. */
 export const routes: { readonly [path: string]: Route } = {
@@ -104,27 +106,27 @@ export const routes: { readonly [path: string]: Route } = {
     maintenance.downgradeResponse,
   ),
   'maintenance/snapshot': route('Maintenance/Snapshot', emptyMessage, maintenance.snapshotResponse),
-  'auth/enable': change('AuthEnable', emptyMessage),
-  'auth/disable': change('AuthDisable', emptyMessage),
+  'auth/enable': authChangeRoute('AuthEnable', emptyMessage),
+  'auth/disable': authChangeRoute('AuthDisable', emptyMessage),
   'auth/status': route('Auth/AuthStatus', emptyMessage, auth.authStatusResponse),
   'auth/authenticate': route(
     'Auth/Authenticate',
     auth.authenticateRequest,
     auth.authenticateResponse,
   ),
-  'auth/user/add': change('UserAdd', auth.userAddRequest),
+  'auth/user/add': authChangeRoute('UserAdd', auth.userAddRequest),
   'auth/user/get': route('Auth/UserGet', auth.nameRequest, auth.rolesResponse),
   'auth/user/list': route('Auth/UserList', emptyMessage, auth.userListResponse),
-  'auth/user/delete': change('UserDelete', auth.nameRequest),
-  'auth/user/changepw': change('UserChangePassword', auth.passwordRequest),
-  'auth/user/grant': change('UserGrantRole', auth.userGrantRoleRequest),
-  'auth/user/revoke': change('UserRevokeRole', auth.userRevokeRoleRequest),
-  'auth/role/add': change('RoleAdd', auth.nameRequest),
+  'auth/user/delete': authChangeRoute('UserDelete', auth.nameRequest),
+  'auth/user/changepw': authChangeRoute('UserChangePassword', auth.passwordRequest),
+  'auth/user/grant': authChangeRoute('UserGrantRole', auth.userGrantRoleRequest),
+  'auth/user/revoke': authChangeRoute('UserRevokeRole', auth.userRevokeRoleRequest),
+  'auth/role/add': authChangeRoute('RoleAdd', auth.nameRequest),
   'auth/role/get': route('Auth/RoleGet', auth.roleRequest, auth.roleGetResponse),
   'auth/role/list': route('Auth/RoleList', emptyMessage, auth.rolesResponse),
-  'auth/role/delete': change('RoleDelete', auth.roleRequest),
-  'auth/role/grant': change('RoleGrantPermission', auth.grantPermissionRequest),
-  'auth/role/revoke': change('RoleRevokePermission', auth.revokePermissionRequest),
+  'auth/role/delete': authChangeRoute('RoleDelete', auth.roleRequest),
+  'auth/role/grant': authChangeRoute('RoleGrantPermission', auth.grantPermissionRequest),
+  'auth/role/revoke': authChangeRoute('RoleRevokePermission', auth.revokePermissionRequest),
   'maintenance/transfer-leadership': route(
     'Maintenance/MoveLeader',
     maintenance.moveLeaderRequest,
@@ -135,9 +137,9 @@ export const routes: { readonly [path: string]: Route } = {
     maintenance.memberAddRequest,
     maintenance.memberAddResponse,
   ),
-  'cluster/member/remove': changeMember('MemberRemove'),
-  'cluster/member/update': changeMember('MemberUpdate'),
-  'cluster/member/promote': changeMember('MemberPromote'),
+  'cluster/member/remove': memberChangeRoute('MemberRemove'),
+  'cluster/member/update': memberChangeRoute('MemberUpdate'),
+  'cluster/member/promote': memberChangeRoute('MemberPromote'),
   'cluster/member/list': route(
     'Cluster/MemberList',
     maintenance.memberListRequest,

@@ -11,16 +11,16 @@ import {
   type OpenStreams,
 } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError, parseTimeout } from '../../../rpc/grpc/status.ts';
-import { type Account, unlimited } from '../../../rpc/memory-shares.ts';
+import { type MemoryAccount, unlimitedAccount } from '../../../rpc/memory-shares.ts';
 import { fromJson } from '../../../rpc/protobuf/json.ts';
-import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { ProtobufError } from '../../../rpc/protobuf/reader.ts';
 import { type HttpExchange, type ResponseHeaders, send } from '../net/http-exchange.ts';
 import { type Route, routes } from './gateway-routes.ts';
-import { errorAnswer, JsonCall } from './json-call.ts';
-import { JsonValues } from './json-values.ts';
+import { errorResponse, JsonCall } from './json-call.ts';
+import { JsonSplitter } from './json-values.ts';
 
 /** The client-streaming RPCs, which accept any number of requests. */
-const withManyRequests: ReadonlySet<Route | undefined> = new Set([
+const clientStreamingRoutes: ReadonlySet<Route | undefined> = new Set([
   routes['watch'],
   routes['lease/keepalive'],
 ]);
@@ -45,18 +45,18 @@ export interface GatewayOptions {
   /** Counts the calls, like those over gRPC. */
   readonly observer?: CallObserver;
   /** Default: no limits. */
-  readonly account?: Account;
+  readonly account?: MemoryAccount;
 }
 
 /** @param headers additional response headers */
-export async function answerJson(
-  { methods, maxMessageBytes, openStreams, observer, account = unlimited }: GatewayOptions,
+export async function serveJson(
+  { methods, maxMessageBytes, openStreams, observer, account = unlimitedAccount }: GatewayOptions,
   path: string,
   exchange: HttpExchange,
-  fields: ResponseHeaders,
+  headers: ResponseHeaders,
 ): Promise<void> {
   const refuse = (code: number, message: string): void =>
-    send(exchange, errorAnswer({ code, message }), fields);
+    send(exchange, errorResponse({ code, message }), headers);
   const route = routeAt(path);
   const method = methods.get(route?.method ?? '');
   if (route === undefined || method === undefined) return refuse(codes.notFound, 'Not Found');
@@ -69,7 +69,7 @@ export async function answerJson(
   exchange.upgrade?.();
   const call = new JsonCall({
     exchange,
-    fields,
+    fields: headers,
     response: route.response,
     isStream: method.kind === 'stream',
     account,
@@ -123,7 +123,7 @@ async function readRequests(
       call.abort(toGrpcError(error));
     }
   };
-  const take = (value: unknown): void => {
+  const dispatch = (value: unknown): void => {
     const message = route.request.encode(fromJson(route.request, value));
     if (message.length > maxMessageBytes) {
       throw new GrpcError(
@@ -131,18 +131,18 @@ async function readRequests(
         `grpc: received message larger than max (${message.length} vs. ${maxMessageBytes})`,
       );
     }
-    isReading = withManyRequests.has(route);
+    isReading = clientStreamingRoutes.has(route);
     receiver ??= begin();
     if (!call.isOver) receiver.onMessage(message);
     if (!isReading && !call.isOver) receiver.onEnd();
   };
   // Base64 makes values longer by a third.
-  const values = new JsonValues(2 * maxMessageBytes, (value) => {
-    take(value);
+  const values = new JsonSplitter(2 * maxMessageBytes, (value) => {
+    dispatch(value);
     if (!isReading || call.isOver) values.stop();
   });
   step(() => {
-    if (withManyRequests.has(route)) receiver = begin();
+    if (clientStreamingRoutes.has(route)) receiver = begin();
   });
   try {
     // Drain the body, because the connection's next request follows it.
@@ -150,16 +150,16 @@ async function readRequests(
       step(() => {
         if (account.answers.isOverdrawn) throw account.refuse();
         values.push(part);
-        const more = values.keptBytes - chargedBytes;
-        if (more > 0 && !account.arriving.hasCapacity(more)) throw account.refuse();
+        const extraBytes = values.bufferedBytes - chargedBytes;
+        if (extraBytes > 0 && !account.arriving.hasCapacity(extraBytes)) throw account.refuse();
       });
       if (call.isOver) values.stop();
-      charge(values.keptBytes);
+      charge(values.bufferedBytes);
     }
     step(() => {
       values.end();
       // An empty body stands for a request without fields.
-      if (receiver === null) take({});
+      if (receiver === null) dispatch({});
       else receiver.onEnd();
     });
   } catch {
@@ -171,7 +171,7 @@ async function readRequests(
 
 function toGrpcError(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
-  const isMalformed = error instanceof ProtobufFault || error instanceof SyntaxError;
+  const isMalformed = error instanceof ProtobufError || error instanceof SyntaxError;
   return isMalformed
     ? new GrpcError(codes.invalidArgument, error.message)
     : new GrpcError(codes.internal, String(error));

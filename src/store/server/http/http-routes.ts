@@ -7,7 +7,7 @@ import { type Registry, textFormat } from '../../../observe/metrics/index.ts';
 import { renderStorePage } from '../../../observe/pages/store.ts';
 import type { HttpFlags } from '../config/http-flags.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
-import { type Check, checks } from '../health/conditions.ts';
+import { type ReadinessCheck, readinessChecks } from '../health/conditions.ts';
 import type { Health } from '../health/health.ts';
 import type { Problems } from '../log/problems.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
@@ -19,8 +19,8 @@ import {
   textResponse as text,
 } from '../net/http-exchange.ts';
 import { probeMethods } from '../net/probes.ts';
-import { checkHost, checkOrigin, corsFields } from './access.ts';
-import { answerJson, type GatewayOptions, isGatewayPath, routeAt } from './gateway.ts';
+import { checkHost, checkOrigin, corsHeaders } from './access.ts';
+import { type GatewayOptions, isGatewayPath, routeAt, serveJson } from './gateway.ts';
 import type { RecentMetrics } from './recent-metrics.ts';
 
 export interface HttpOptions extends GatewayOptions {
@@ -50,14 +50,14 @@ let page: string | null = null;
 const healthTimeoutMs = 5000;
 
 /** Serves an HTTP request. If the handler throws, responds with status 500 and rejects the returned promise. */
-export async function answerHttp(options: HttpOptions, exchange: HttpExchange): Promise<void> {
+export async function serveHttp(options: HttpOptions, exchange: HttpExchange): Promise<void> {
   const { flags, problems } = options;
   const { verb, target } = exchange;
   if (verb === 'OPTIONS' && target === '*') return send(exchange, empty);
   const misdirected = flags && checkHost(flags, exchange, problems);
   if (misdirected) return send(exchange, misdirected);
-  const fields = flags ? corsFields(flags, exchange) : {};
-  const reply = (answer: HttpResponse): void => send(exchange, answer, fields);
+  const fields = flags ? corsHeaders(flags, exchange) : {};
+  const reply = (response: HttpResponse): void => send(exchange, response, fields);
   // OPTIONS is used for CORS preflights and HAProxy's health checks.
   if (flags && verb === 'OPTIONS') return reply(empty);
   const parsed = parseTarget(target);
@@ -69,17 +69,17 @@ export async function answerHttp(options: HttpOptions, exchange: HttpExchange): 
     return reply({ status: 307, fields: { Location: clean }, body: '' });
   }
   if (flags?.hasGateway && isGatewayPath(path)) {
-    const foreign = checkOrigin(flags, exchange, problems);
-    return foreign ? reply(foreign) : answerJson(options, path, exchange, fields);
+    const originRejection = checkOrigin(flags, exchange, problems);
+    return originRejection ? reply(originRejection) : serveJson(options, path, exchange, fields);
   }
-  let answer = text(500, 'internal error: see the log of this member\n');
+  let response = text(500, 'internal error: see the log of this member\n');
   try {
     const route = routeOf(options, path, url.searchParams);
-    if (route === null) answer = notFound;
-    else if (verb === 'GET' || verb === 'HEAD' || path === '/metrics') answer = await route();
-    else answer = { ...notAllowed, fields: { Allow: 'GET, HEAD', ...notAllowed.fields } };
+    if (route === null) response = notFound;
+    else if (verb === 'GET' || verb === 'HEAD' || path === '/metrics') response = await route();
+    else response = { ...notAllowed, fields: { Allow: 'GET, HEAD', ...notAllowed.fields } };
   } finally {
-    reply(answer);
+    reply(response);
   }
 }
 
@@ -105,23 +105,24 @@ function routeOf(
   path: string,
   query: URLSearchParams,
 ): (() => HttpResponse | Promise<HttpResponse>) | null {
-  const [, kind, only] = /^\/(livez|readyz)(?:\/(\w+))?$/.exec(path) ?? [];
+  const [, kind, singleCheck] = /^\/(livez|readyz)(?:\/(\w+))?$/.exec(path) ?? [];
   if (kind !== undefined) {
     const excluded = query.getAll('exclude');
-    const asked = (kind === 'livez' ? liveChecks : checks).filter((name) =>
-      only === undefined ? !excluded.includes(name) : name === only,
+    const selectedChecks = (kind === 'livez' ? liveChecks : readinessChecks).filter((name) =>
+      singleCheck === undefined ? !excluded.includes(name) : name === singleCheck,
     );
-    if (only !== undefined && asked.length === 0) return null;
+    if (singleCheck !== undefined && selectedChecks.length === 0) return null;
     return async () => {
-      const failed = kind === 'livez' ? new Map() : await failedChecks(member, health, asked);
-      return probe(asked, failed, query.has('verbose'));
+      const failed =
+        kind === 'livez' ? new Map() : await failedChecks(member, health, selectedChecks);
+      return probeResponse(selectedChecks, failed, query.has('verbose'));
     };
   }
   switch (path) {
     case '/version':
       return () => {
-        const common = clusterVersion(member.machine.roster.level);
-        return json(200, { etcdserver: apiVersion, etcdcluster: common, storage: common });
+        const version = clusterVersion(member.machine.roster.level);
+        return json(200, { etcdserver: apiVersion, etcdcluster: version, storage: version });
       };
     case '/health':
       return async () => {
@@ -145,7 +146,7 @@ function routeOf(
         });
       };
     case '/recent':
-      return () => json(200, recent.after(query.get('life'), Number(query.get('after'))));
+      return () => json(200, recent.samplesAfter(query.get('life'), Number(query.get('after'))));
     case '/':
       return () => {
         if (!flags?.hasGateway) return text(200, 'see /metrics, /health, /livez and /readyz\n');
@@ -163,41 +164,47 @@ async function unhealthyReason(
   health: Health,
   query: URLSearchParams,
 ): Promise<string> {
-  const fails = (check: Check): boolean => health.obstacles.some((it) => it.fails === check);
+  const fails = (check: ReadinessCheck): boolean =>
+    health.readinessBlockers.some((it) => it.failedCheck === check);
   const alarm = health.alarms
     .filter(({ name }) => !query.getAll('exclude').includes(name))
     .find(({ name }) => name === 'NOSPACE' || fails('data_corruption'));
   if (alarm !== undefined) return `ALARM ${alarm.name}`;
   // Liveness probes use `serializable=true`.
   if (query.get('serializable') === 'true')
-    return health.examine().has('restore') ? 'RESTORE NOT FINISHED' : '';
-  if (health.examine().has('leader')) return 'RAFT NO LEADER';
-  if (await isReadLate(member, health)) return 'RAFT NO LEADER';
-  return health.obstacles.find(({ alarm }) => alarm === undefined)?.what ?? '';
+    return health.evaluate().has('restore') ? 'RESTORE NOT FINISHED' : '';
+  if (health.evaluate().has('leader')) return 'RAFT NO LEADER';
+  if (await hasReadFailed(member, health)) return 'RAFT NO LEADER';
+  return health.readinessBlockers.find(({ alarm }) => alarm === undefined)?.what ?? '';
 }
 
 /** The checks that /livez lists. They never fail, because a restart would not fix any of the health conditions. */
-const liveChecks: readonly Check[] = ['serializable_read'];
+const liveChecks: readonly ReadinessCheck[] = ['serializable_read'];
 
 /**
  * Returns the reason for each failing readiness check. Does a linearizable read first, so that it sees the latest
  * state.
  */
-async function failedChecks(member: Member, health: Health, asked: readonly Check[]) {
-  const failed = new Map<Check, string>();
-  if (asked.includes('linearizable_read') && (await isReadLate(member, health)))
+async function failedChecks(
+  member: Member,
+  health: Health,
+  selectedChecks: readonly ReadinessCheck[],
+) {
+  const failed = new Map<ReadinessCheck, string>();
+  if (selectedChecks.includes('linearizable_read') && (await hasReadFailed(member, health)))
     failed.set('linearizable_read', 'no quorum has confirmed a read in time');
-  for (const { fails, what } of health.examine().values()) if (fails) failed.set(fails, what);
+  for (const { failedCheck, what } of health.evaluate().values())
+    if (failedCheck) failed.set(failedCheck, what);
   return failed;
 }
 
-function probe(
-  asked: readonly Check[],
-  failed: Map<Check, string>,
+function probeResponse(
+  selectedChecks: readonly ReadinessCheck[],
+  failed: Map<ReadinessCheck, string>,
   isVerbose: boolean,
 ): HttpResponse {
-  const isOk = !asked.some((name) => failed.has(name));
-  const lines = asked.map((name) =>
+  const isOk = !selectedChecks.some((name) => failed.has(name));
+  const lines = selectedChecks.map((name) =>
     failed.has(name) ? `[-]${name} failed\n   ${failed.get(name)}\n` : `[+]${name} ok\n`,
   );
   if (isOk && !isVerbose) return text(200, 'ok\n');
@@ -207,8 +214,9 @@ function probe(
 /**
  * Whether a linearizable read fails or times out. Returns false without reading if that check is already known to fail.
  */
-async function isReadLate(member: Member, health: Health): Promise<boolean> {
-  if (health.obstacles.some(({ fails }) => fails === 'linearizable_read')) return false;
+async function hasReadFailed(member: Member, health: Health): Promise<boolean> {
+  if (health.readinessBlockers.some(({ failedCheck }) => failedCheck === 'linearizable_read'))
+    return false;
   return new Promise((resolve) => {
     const timeoutMs = Math.max(healthTimeoutMs, 2 * member.replica.patienceMs());
     const call = { timeoutMs, fail: () => resolve(true) };

@@ -2,15 +2,15 @@
 
 import { after } from '../../../common/timers.ts';
 import {
+  type ChunkedReply,
   cancellation,
-  type LongReply,
   type OnCallEnd,
   type OnHandled,
   type StreamCall,
 } from '../../../rpc/grpc/server.ts';
 import { codes, type GrpcError } from '../../../rpc/grpc/status.ts';
-import type { Account } from '../../../rpc/memory-shares.ts';
-import { JsonText, jsonText } from '../../../rpc/protobuf/json-text.ts';
+import type { MemoryAccount } from '../../../rpc/memory-shares.ts';
+import { IncrementalJsonEncoder, toJsonChunks } from '../../../rpc/protobuf/json-text.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import {
   type HttpExchange,
@@ -23,7 +23,7 @@ import { isShort, MessageWriter } from './message-writer.ts';
 type CallError = Pick<GrpcError, 'message'> & { readonly code: number };
 
 /** The HTTP status for each gRPC status code. */
-const statuses: { readonly [code: number]: number } = {
+const httpStatuses: { readonly [code: number]: number } = {
   [codes.cancelled]: 499,
   [codes.invalidArgument]: 400,
   [codes.deadlineExceeded]: 504,
@@ -39,16 +39,16 @@ const statuses: { readonly [code: number]: number } = {
   [codes.unauthenticated]: 401,
 };
 
-const jsonFields = { 'Content-Type': 'application/json', 'X-Content-Type-Options': 'nosniff' };
-const successFields = { 'Grpc-Metadata-Content-Type': 'application/grpc', ...jsonFields };
+const jsonHeaders = { 'Content-Type': 'application/json', 'X-Content-Type-Options': 'nosniff' };
+const successHeaders = { 'Grpc-Metadata-Content-Type': 'application/grpc', ...jsonHeaders };
 
-const statusOf = (code: number): number => statuses[code] ?? 500;
+const statusOf = (code: number): number => httpStatuses[code] ?? 500;
 
-export function errorAnswer({ code, message }: CallError): HttpResponse {
+export function errorResponse({ code, message }: CallError): HttpResponse {
   const challenge = code === codes.unauthenticated && {
     'WWW-Authenticate': message.replace(/[^ -~]/g, '?'),
   };
-  const fields = { ...jsonFields, ...challenge };
+  const fields = { ...jsonHeaders, ...challenge };
   return { status: statusOf(code), fields, body: JSON.stringify({ code, message }) };
 }
 
@@ -63,7 +63,7 @@ export interface JsonCallOptions {
   readonly fields: ResponseHeaders;
   readonly response: MessageType<object>;
   readonly isStream: boolean;
-  readonly account: Account;
+  readonly account: MemoryAccount;
   readonly timeoutMs: number;
   /** The call removes itself from this set when it ends. */
   readonly openStreams: { delete(call: JsonCall): unknown } | undefined;
@@ -73,7 +73,7 @@ export interface JsonCallOptions {
 export class JsonCall implements StreamCall {
   readonly #options: JsonCallOptions;
   readonly #writer: MessageWriter;
-  readonly account: Account;
+  readonly account: MemoryAccount;
   readonly timeoutMs: number;
   /** Whether the streaming handler has started. From then on, an error is sent as a JSON line like any response. */
   hasBegun = false;
@@ -141,13 +141,13 @@ export class JsonCall implements StreamCall {
     if (this.#hasStatus) return;
     this.#hasStatus = true;
     const { exchange, fields } = this.#options;
-    exchange.begin(status, { ...fields, ...(status === 200 ? successFields : jsonFields) });
+    exchange.begin(status, { ...fields, ...(status === 200 ? successHeaders : jsonHeaders) });
   }
 
   /** Sends the whole response. */
-  #answer(answer: HttpResponse): void {
-    this.account.sent(answer.body.length);
-    send(this.#options.exchange, answer, this.#options.fields);
+  #respond(httpResponse: HttpResponse): void {
+    this.account.sent(httpResponse.body.length);
+    send(this.#options.exchange, httpResponse, this.#options.fields);
   }
 
   #join(parts: readonly Uint8Array[]): Buffer {
@@ -156,8 +156,8 @@ export class JsonCall implements StreamCall {
     return message;
   }
 
-  beginReply(): LongReply {
-    const text = new JsonText(this.#options.response);
+  beginReply(): ChunkedReply {
+    const text = new IncrementalJsonEncoder(this.#options.response);
     if (!this.isOver) {
       this.#begin();
       this.#options.exchange.announce?.(null);
@@ -182,7 +182,7 @@ export class JsonCall implements StreamCall {
     this.#begin();
     this.#writer.addMessage(function* () {
       yield '{"result":';
-      yield* jsonText(response, message);
+      yield* toJsonChunks(response, message);
       yield `}${exchange.lineEnd}`;
     }, message.length);
   }
@@ -195,10 +195,10 @@ export class JsonCall implements StreamCall {
       return this.end();
     }
     const message = this.#join(parts);
-    const text = (): Iterable<string> => jsonText(response, message);
+    const text = (): Iterable<string> => toJsonChunks(response, message);
     if (isShort(message.length)) {
       this.#close(null);
-      return this.#answer({ status: 200, fields: successFields, body: [...text()].join('') });
+      return this.#respond({ status: 200, fields: successHeaders, body: [...text()].join('') });
     }
     this.#begin();
     this.#writer.addMessage(text, message.length);
@@ -222,7 +222,7 @@ export class JsonCall implements StreamCall {
       const line = JSON.stringify({ error }) + exchange.lineEnd;
       this.#writer.addMessage(() => [line], line.length);
       this.#writer.end();
-    } else if (!this.#hasStatus) this.#answer(errorAnswer(error));
+    } else if (!this.#hasStatus) this.#respond(errorResponse(error));
     // Abort, because a success status has already been sent.
     else exchange.abort();
   }

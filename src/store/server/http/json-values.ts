@@ -13,7 +13,7 @@ const longNumber = /[\d.]{16}/;
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Parses JSON with large numbers as strings, which protobuf's JSON mapping treats as equivalent. */
-function parseExactly(json: string): unknown {
+function parseLossless(json: string): unknown {
   // Parse the original text first, because the added quotes could turn invalid JSON into valid JSON.
   const rounded = JSON.parse(json);
   if (!longNumber.test(json)) return rounded;
@@ -22,10 +22,10 @@ function parseExactly(json: string): unknown {
   return JSON.parse(json.replace(stringOrNumber, quoted));
 }
 
-export class JsonValues {
+export class JsonSplitter {
   readonly #maxBytes: number;
   readonly #onValue: (value: unknown) => void;
-  readonly #kept = new ReassemblyBuffer();
+  readonly #buffer = new ReassemblyBuffer();
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
@@ -37,14 +37,14 @@ export class JsonValues {
   }
 
   /** The buffered size of the next, incomplete value. */
-  get keptBytes(): number {
-    return this.#kept.length;
+  get bufferedBytes(): number {
+    return this.#buffer.length;
   }
 
   /** Ignores all further bytes. */
   stop(): void {
     this.#isStopped = true;
-    this.#kept.take();
+    this.#buffer.take();
   }
 
   /** @throws SyntaxError for something that is not a JSON object; GrpcError for a very long one */
@@ -63,21 +63,21 @@ export class JsonValues {
       else if (this.#depth === 0 && (byte ?? 0) > space)
         throw new SyntaxError('the request is not a JSON object');
       else if (byte === close && --this.#depth === 0) {
-        this.#kept.add(part.subarray(start, at + 1));
+        this.#buffer.add(part.subarray(start, at + 1));
         start = at + 1;
-        this.#onValue(parseExactly(this.#kept.take().toString()));
+        this.#onValue(parseLossless(this.#buffer.take().toString()));
         if (this.#isStopped) return;
       }
     }
-    this.#kept.add(part.subarray(start));
-    if (this.#kept.length > this.#maxBytes) {
+    this.#buffer.add(part.subarray(start));
+    if (this.#buffer.length > this.#maxBytes) {
       throw new GrpcError(codes.resourceExhausted, 'the request is too large');
     }
   }
 
   /** @throws SyntaxError if incomplete input remains */
   end(): void {
-    const rest = this.#kept.take().toString().trim();
+    const rest = this.#buffer.take().toString().trim();
     if (rest !== '')
       throw new SyntaxError(`the request is not a JSON object: ${rest.slice(0, 100)}`);
   }

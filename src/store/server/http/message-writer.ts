@@ -6,7 +6,7 @@
 
 import { realLoop } from '../../../replica/event-loop.ts';
 import { realClock } from '../../../replica/index.ts';
-import type { Account } from '../../../rpc/memory-shares.ts';
+import type { MemoryAccount } from '../../../rpc/memory-shares.ts';
 import type { HttpExchange } from '../net/http-exchange.ts';
 import { nextCheckMs, sharedPauses, wait } from '../pauses.ts';
 
@@ -25,14 +25,14 @@ interface PendingMessage {
 
 export class MessageWriter {
   readonly #exchange: HttpExchange;
-  readonly #account: Account;
+  readonly #account: MemoryAccount;
   /** The queue of messages. The first is being written. */
   readonly #queue: PendingMessage[] = [];
   #heldBytes = 0;
   #isEnding = false;
   #isDropped = false;
 
-  constructor(exchange: HttpExchange, account: Account) {
+  constructor(exchange: HttpExchange, account: MemoryAccount) {
     this.#exchange = exchange;
     this.#account = account;
   }
@@ -60,12 +60,12 @@ export class MessageWriter {
 
   /** Discards all messages when the client has disconnected. */
   drop(): void {
-    this.#hold(-this.#heldBytes);
+    this.#charge(-this.#heldBytes);
     this.#isDropped = true;
     this.#queue.length = 0;
   }
 
-  #hold(bytes: number): void {
+  #charge(bytes: number): void {
     if (this.#isDropped) return;
     this.#heldBytes += bytes;
     this.#account.answers.add(bytes);
@@ -73,7 +73,7 @@ export class MessageWriter {
 
   #add(message: PendingMessage): void {
     if (this.#isDropped) return;
-    this.#hold(message.bytes);
+    this.#charge(message.bytes);
     if (this.#queue.push(message) === 1) void this.#writeAll();
   }
 
@@ -83,25 +83,25 @@ export class MessageWriter {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
       if (next.isLong) await this.#writeLong(next.text, pause);
       else this.#write([...next.text()].join(''));
-      this.#hold(-next.bytes);
-      if (this.#queue.length > 1 || this.#isQueued) await this.#untilReady(pause);
+      this.#charge(-next.bytes);
+      if (this.#queue.length > 1 || this.#hasBackpressure) await this.#waitForDrain(pause);
       this.#queue.shift();
     }
     if (this.#isEnding) this.end();
   }
 
   async #writeLong(text: PendingMessage['text'], pause: () => Promise<void> | null): Promise<void> {
-    let kept: string[] | null = null;
+    let buffered: string[] | null = null;
     if (this.#exchange.announce !== undefined) {
-      kept = [];
+      buffered = [];
       let bytes = 0;
       for (const piece of text()) {
-        if (kept !== null && this.#account.answers.hasCapacity(piece.length)) {
-          this.#hold(piece.length);
-          kept.push(piece);
+        if (buffered !== null && this.#account.answers.hasCapacity(piece.length)) {
+          this.#charge(piece.length);
+          buffered.push(piece);
         } else {
-          for (const { length } of kept ?? []) this.#hold(-length);
-          kept = null;
+          for (const { length } of buffered ?? []) this.#charge(-length);
+          buffered = null;
         }
         bytes += Buffer.byteLength(piece);
         await pause();
@@ -109,28 +109,28 @@ export class MessageWriter {
       }
       this.#exchange.announce(bytes);
     }
-    for (const piece of kept === null ? text() : this.#takeAll(kept)) {
-      await this.#untilReady(pause);
+    for (const piece of buffered === null ? text() : this.#takeAll(buffered)) {
+      await this.#waitForDrain(pause);
       if (this.#isDropped) return;
       this.#write(piece);
     }
   }
 
-  *#takeAll(kept: string[]): Iterable<string> {
-    for (let piece = kept.shift(); piece !== undefined; piece = kept.shift()) {
+  *#takeAll(buffered: string[]): Iterable<string> {
+    for (let piece = buffered.shift(); piece !== undefined; piece = buffered.shift()) {
       yield piece;
-      this.#hold(-piece.length);
+      this.#charge(-piece.length);
     }
   }
 
   /** Waits for the send buffer to drain. Node.js would otherwise coalesce the writes, hiding the client's progress. */
-  async #untilReady(pause: () => Promise<void> | null): Promise<void> {
+  async #waitForDrain(pause: () => Promise<void> | null): Promise<void> {
     await pause();
     const sinceMs = performance.now();
-    while (this.#isQueued) await wait(realClock, nextCheckMs(performance.now() - sinceMs));
+    while (this.#hasBackpressure) await wait(realClock, nextCheckMs(performance.now() - sinceMs));
   }
 
-  get #isQueued(): boolean {
+  get #hasBackpressure(): boolean {
     return this.#exchange.waitingBytes > maxQueuedBytes && !this.#isDropped;
   }
 

@@ -5,24 +5,24 @@ import type { CollectedFamily, Registry } from '../../../observe/metrics/index.t
 import type {
   Counts,
   HistogramName,
-  Moment,
+  MetricsSample,
   Recent,
   ValueName,
 } from '../../../observe/pages/store-recent.ts';
 import type { Clock } from '../../../replica/index.ts';
 
-const everyMs = 1000;
+const sampleIntervalMs = 1000;
 const maxSamples = 300;
 
 /** A metric family, and a label filter for the samples to sum. */
-type Source = readonly [family: string, isMeant?: (labels: readonly string[]) => boolean];
+type MetricSource = readonly [family: string, isMeant?: (labels: readonly string[]) => boolean];
 
 type CallLabels = readonly string[];
 
 const hasOneOf =
-  (...wanted: string[]) =>
+  (...names: string[]) =>
   (call: CallLabels): boolean =>
-    call.some((label) => wanted.includes(label));
+    call.some((label) => names.includes(label));
 const isRead = hasOneOf('Range', 'RangeStream');
 const isWrite = hasOneOf('Put', 'Txn', 'DeleteRange', 'LeaseGrant', 'LeaseRevoke');
 const isOk = hasOneOf('OK');
@@ -30,7 +30,7 @@ const isOk = hasOneOf('OK');
 const handled = 'grpc_server_handled_total';
 const handling = 'grpc_server_handling_seconds';
 
-const values: { readonly [name in ValueName]: Source } = {
+const values: { readonly [name in ValueName]: MetricSource } = {
   reads: [handled, (call) => isRead(call) && isOk(call)],
   writes: [handled, (call) => isWrite(call) && isOk(call)],
   failures: [handled, (call) => (isRead(call) || isWrite(call)) && !isOk(call)],
@@ -44,7 +44,7 @@ const values: { readonly [name in ValueName]: Source } = {
   leases: ['raftwright_leases'],
 };
 
-const histograms: { readonly [name in HistogramName]: Source } = {
+const histograms: { readonly [name in HistogramName]: MetricSource } = {
   readSeconds: [handling, isRead],
   writeSeconds: [handling, isWrite],
   syncSeconds: ['raft_wal_fsync_duration_seconds'],
@@ -59,7 +59,7 @@ export class RecentMetrics {
   readonly #clock: Pick<Clock, 'now' | 'every'>;
   readonly #incarnation = randomUUID();
   readonly #bounds: { [name: string]: readonly number[] } = {};
-  readonly #samples: Moment[] = [];
+  readonly #samples: MetricsSample[] = [];
 
   constructor(registry: Registry, clock: Pick<Clock, 'now' | 'every'>) {
     this.#registry = registry;
@@ -67,14 +67,14 @@ export class RecentMetrics {
   }
 
   /** Records a sample each second, until the clock's timers end. */
-  begin(): void {
-    this.#clock.every(everyMs, () => this.#sample());
+  start(): void {
+    this.#clock.every(sampleIntervalMs, () => this.#sample());
   }
 
   /** Returns the samples after `atMs`, or all of them if the reader last saw another incarnation of this member. */
-  after(incarnation: string | null, atMs: number): Recent {
+  samplesAfter(incarnation: string | null, atMs: number): Recent {
     const moments = this.#samples.filter(
-      (moment) => incarnation !== this.#incarnation || moment.atMs > atMs,
+      (sample) => incarnation !== this.#incarnation || sample.atMs > atMs,
     );
     return { life: this.#incarnation, nowMs: this.#clock.now(), bounds: this.#bounds, moments };
   }
@@ -107,7 +107,7 @@ export class RecentMetrics {
 /** Sums a metric's matching samples. Without samples, a gauge yields null and a counter yields 0. */
 function sumOf(
   family: CollectedFamily | undefined,
-  matches: Source[1] = () => true,
+  matches: MetricSource[1] = () => true,
 ): number | null {
   if (family === undefined || family.type === 'histogram') return null;
   if (family.type === 'gauge' && family.samples.length === 0) return null;

@@ -3,7 +3,7 @@
  * In those cases its disk usage is estimated, and it waits as long as space may still be freed.
  */
 
-import { sizeText } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/size-text.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { GrpcError } from '../../../rpc/grpc/status.ts';
@@ -20,7 +20,7 @@ import {
   type Write,
 } from '../space/size-estimate.ts';
 import type { Quota } from './quota.ts';
-import { Reads } from './reads.ts';
+import { ReadScheduler } from './reads.ts';
 
 export interface AdmissionOptions {
   readonly member: Member;
@@ -36,14 +36,14 @@ export class Admission {
    * Runs the reads that estimate a write's disk usage. They have their own concurrency limit, so that writes never wait
    * for a client's long read.
    */
-  readonly #reads: Reads;
+  readonly #reads: ReadScheduler;
   /** One callback for each waiting call, oldest first. Each checks whether its wait is over. */
   readonly #queue = new Set<() => void>();
 
   constructor(options: AdmissionOptions) {
     const { member, clock } = options;
     this.#options = options;
-    this.#reads = new Reads(member.thresholds, clock, member.loop);
+    this.#reads = new ReadScheduler(member.thresholds, clock, member.loop);
   }
 
   /** Calls `next` once there is space for the write, or fails the call. */
@@ -53,22 +53,22 @@ export class Admission {
       if (write.hasPut) quota.alarm = null;
       return next(request);
     }
-    const kept = Buffer.from(request);
-    const admitting = (): Promise<void> => this.#admit(call, write, kept.length);
-    hold(call, kept.length, admitting, () => next(kept));
+    const copy = Buffer.from(request);
+    const admitting = (): Promise<void> => this.#admit(call, write, copy.length);
+    chargeWhileWaiting(call, copy.length, admitting, () => next(copy));
   }
 
   /** Calls `next` when the size of the database is exact, or after a timeout. */
-  whenExact(call: UnaryCall, next: () => void): void {
+  whenSizeExact(call: UnaryCall, next: () => void): void {
     const { member, quota } = this.#options;
     if (quota.isSettled) return next();
     const waiting = (): Promise<void> =>
-      this.#wait(call, member.thresholds.sizeWaitMs, () => this.#settle());
-    hold(call, 0, waiting, next);
+      this.#wait(call, member.thresholds.sizeWaitMs, () => this.#settleSize());
+    chargeWhileWaiting(call, 0, waiting, next);
   }
 
   /** Rechecks the waiting calls. Call it when the database size or a member's reported free space has changed. */
-  readonly advance = (): void => {
+  readonly recheck = (): void => {
     for (const check of this.#queue) check();
   };
 
@@ -78,9 +78,11 @@ export class Admission {
     const estimate = await this.#estimateSize(call, write, requestBytes);
     let verdict: number = verdicts.wait;
     await this.#wait(call, member.thresholds.spaceWaitMs, () => {
-      if (hasPut && quota.isExceeded) verdict = this.#settle() ? verdicts.refuse : verdicts.wait;
+      if (hasPut && quota.isExceeded)
+        verdict = this.#settleSize() ? verdicts.refuse : verdicts.wait;
       else verdict = reports.ask(estimate, hasPut, call);
-      if (verdict === verdicts.refuse && quota.history?.reclaimSpace()) verdict = verdicts.wait;
+      if (verdict === verdicts.refuse && quota.spaceCompaction?.reclaimSpace())
+        verdict = verdicts.wait;
       if (verdict === verdicts.wait) member.thresholds.onMode?.('a write waits for space');
       return verdict !== verdicts.wait;
     });
@@ -92,7 +94,7 @@ export class Admission {
     if (!quota.isFull) {
       this.#options.problems.note('space:write', {
         what: 'a write is too large for the remaining disk space',
-        cause: `the write may need ${sizeText(estimate.bytes + estimate.rangeBytes)} at a majority of the voters`,
+        cause: `the write may need ${formatSize(estimate.bytes + estimate.rangeBytes)} at a majority of the voters`,
         remedy: 'add space, compact the history, or split the write',
       });
     }
@@ -117,15 +119,15 @@ export class Admission {
   }
 
   /** Returns whether the database size is final. If not, and the quota is exceeded, starts a compaction. */
-  #settle(): boolean {
+  #settleSize(): boolean {
     const { member, quota } = this.#options;
     if (quota.isSettled) return true;
     member.thresholds.onMode?.('a call waits for the size');
-    if (quota.isExceeded) void quota.history?.reclaimSpace();
+    if (quota.isExceeded) void quota.spaceCompaction?.reclaimSpace();
     return false;
   }
 
-  #wait(call: UnaryCall, longestMs: number, isDone: () => boolean): Promise<void> {
+  #wait(call: UnaryCall, maxWaitMs: number, isDone: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       if (call.isOver || isDone()) return resolve();
       const end = (): void => {
@@ -134,7 +136,7 @@ export class Admission {
         resolve();
       };
       const check = (): void => void ((call.isOver || isDone()) && end());
-      const cancel = this.#options.clock.after(Math.min(longestMs, call.timeoutMs / 2), end);
+      const cancel = this.#options.clock.after(Math.min(maxWaitMs, call.timeoutMs / 2), end);
       this.#queue.add(check);
     });
   }
@@ -144,7 +146,12 @@ const deletionAdvice =
   'this deletion needs more disk space than is left. Compact the history. Then delete fewer keys at a time, and compact after each batch. Or add space';
 
 /** Charges a call's memory to its client during a wait. An error ends the call. */
-function hold(call: UnaryCall, bytes: number, wait: () => Promise<void>, next: () => void): void {
+function chargeWhileWaiting(
+  call: UnaryCall,
+  bytes: number,
+  wait: () => Promise<void>,
+  next: () => void,
+): void {
   const { account } = call;
   if (!account.requests.take(callBytes + bytes)) throw account.refuse();
   wait()

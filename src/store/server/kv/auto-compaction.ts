@@ -19,7 +19,7 @@ export interface AutoCompactionOptions {
 }
 
 /** The interval between compactions is a tenth of the retention, but at most this, in milliseconds. */
-const longestIntervalMs = 5 * 60_000;
+const maxIntervalMs = 5 * 60_000;
 
 /** The approximate maximum number of revision samples per retention period. */
 const maxSamples = 500;
@@ -36,17 +36,17 @@ export function compactRegularly(options: AutoCompactionOptions): void {
     });
   };
   if (retention.mode === 'revision') {
-    clock.every(longestIntervalMs, () => compact(keyspace().revision - retention.revisions));
+    clock.every(maxIntervalMs, () => compact(keyspace().revision - retention.revisions));
     return;
   }
-  const intervalMs = Math.min(longestIntervalMs, Math.max(1000, retention.ms / 10));
+  const intervalMs = Math.min(maxIntervalMs, Math.max(1000, retention.ms / 10));
   /** The samples, oldest first. Downtime is unknown, and does not count towards their age. */
   let samples: readonly Sample[] = file.load();
   let polledMs = clock.now();
   clock.every(intervalMs, () => {
-    const passedMs = clock.now() - polledMs;
-    polledMs += passedMs;
-    samples = samples.map(({ ageMs, revision }) => ({ ageMs: ageMs + passedMs, revision }));
+    const elapsedMs = clock.now() - polledMs;
+    polledMs += elapsedMs;
+    samples = samples.map(({ ageMs, revision }) => ({ ageMs: ageMs + elapsedMs, revision }));
     const { revision } = keyspace();
     const newest = samples.at(-1);
     if (
@@ -56,9 +56,9 @@ export function compactRegularly(options: AutoCompactionOptions): void {
       samples = [...samples, { ageMs: 0, revision }];
     }
     // Keep the newest sample outside the retention period, so that this or a later leader can retry its compaction.
-    const old = samples.findLastIndex(({ ageMs }) => ageMs >= retention.ms);
-    compact(samples[old]?.revision ?? 0);
-    samples = samples.slice(Math.max(0, old));
+    const lastExpired = samples.findLastIndex(({ ageMs }) => ageMs >= retention.ms);
+    compact(samples[lastExpired]?.revision ?? 0);
+    samples = samples.slice(Math.max(0, lastExpired));
     return file.save(samples);
   });
 }

@@ -16,10 +16,10 @@ import type { Member } from '../member/member.ts';
 import { attempt, grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import type { GarbageCollection } from '../state/garbage-collection.ts';
 import type { Admission } from './admission.ts';
-import { mayBeTooLarge, returnedRanges, tryRanges } from './large-results.ts';
+import { checkRangesFit, mayBeTooLarge, returnedRanges } from './large-results.ts';
 import { ReadBatches } from './read-batches.ts';
-import { answerRange, answerTransaction } from './read-responses.ts';
-import type { Reads } from './reads.ts';
+import { serveRange, serveTransaction } from './read-responses.ts';
+import type { ReadScheduler } from './reads.ts';
 
 export interface KvLimits {
   readonly maxRequestBytes: number;
@@ -34,22 +34,22 @@ const overheadBytes = 20;
 
 export function kvService(
   member: Member,
-  reads: Reads,
+  reads: ReadScheduler,
   limits: KvLimits,
-  garbage: Pick<GarbageCollection, 'collect'>,
+  garbageCollection: Pick<GarbageCollection, 'collect'>,
 ): Methods {
   const batches = new ReadBatches(member);
   const read = (
     request: Buffer,
     call: UnaryCall,
     isLocal: boolean,
-    answer: () => void | Promise<void>,
+    respond: () => void | Promise<void>,
   ): void => {
     const run = (): void => {
       if (call.isOver) return;
-      attempt(call, () => void answer()?.catch((error: unknown) => call.fail(grpcErrorOf(error))));
+      attempt(call, () => void respond()?.catch((error: unknown) => call.fail(grpcErrorOf(error))));
     };
-    if (isLocal) member.queryOwn(run, call.timeoutMs, (error) => call.fail(error));
+    if (isLocal) member.queryOwnWrites(run, call.timeoutMs, (error) => call.fail(error));
     else batches.add(run, call, request.length);
   };
   const write = (
@@ -62,23 +62,23 @@ export function kvService(
     if (request.length + overheadBytes > maxRequestBytes) throw apiError('requestTooLarge');
     const ranges = returnedRanges(operation);
     if (!mayBeTooLarge(ranges, member, call, maxRequestBytes))
-      return member.answer(kind, request, call);
+      return member.proposeAndReply(kind, request, call);
     member
       .rightsOf(call)
       ?.transact(receivedTxn.create({ success: [operation as ReceivedOperation] }));
     const { account } = call;
     if (!account.requests.take(request.length)) throw account.refuse();
-    const kept = Buffer.from(request);
-    tryRanges(ranges, member, reads, call)
-      .finally(() => account.requests.release(kept.length))
-      .then(() => call.isOver || member.answer(kind, kept, call))
+    const copy = Buffer.from(request);
+    checkRangesFit(ranges, member, reads, call)
+      .finally(() => account.requests.release(copy.length))
+      .then(() => call.isOver || member.proposeAndReply(kind, copy, call))
       .catch((error: unknown) => call.fail(grpcErrorOf(error)));
   };
   return {
     '/etcdserverpb.KV/Range': unary((bytes, call) => {
       const request = rangeRequest.decode(bytes);
       checkRange(request);
-      read(bytes, call, request.serializable, () => answerRange(member, reads, request, call));
+      read(bytes, call, request.serializable, () => serveRange(member, reads, request, call));
     }),
     '/etcdserverpb.KV/Put': unary((bytes, call) => {
       const requestPut = receivedPut.decode(bytes);
@@ -109,14 +109,14 @@ export function kvService(
         return limits.admission.admit(bytes, call, kind, send);
       }
       read(bytes, call, isSerializable(request), () =>
-        answerTransaction(member, reads, request, call),
+        serveTransaction(member, reads, request, call),
       );
     }),
     '/etcdserverpb.KV/Compact': unary((bytes, call) => {
       const { physical } = compactionRequest.decode(bytes);
       member.command(commandKinds.compact, bytes, call, (_, revision) => {
         const reply = (): void => call.reply(member.header(revision));
-        if (physical) void garbage.collect().then(reply);
+        if (physical) void garbageCollection.collect().then(reply);
         else reply();
       });
     }),

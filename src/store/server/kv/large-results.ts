@@ -10,7 +10,7 @@ import { readRange } from '../../mvcc/ranges.ts';
 import { type Operation, type RangeRequest, RefusedRequest } from '../../mvcc/requests.ts';
 import type { Member } from '../member/member.ts';
 import { maxHeldBytes, viewFor } from './read-responses.ts';
-import type { Reads } from './reads.ts';
+import type { ReadScheduler } from './reads.ts';
 
 /** The key ranges that an operation may return, in either branch of a transaction. */
 export function returnedRanges(
@@ -25,35 +25,35 @@ export function returnedRanges(
     found.push(rangeRequest.create({ key, rangeEnd }));
   }
   if (requestTxn === undefined) return found;
-  for (const within of requestTxn.success) returnedRanges(within, found);
-  for (const within of requestTxn.failure) returnedRanges(within, found);
+  for (const nested of requestTxn.success) returnedRanges(nested, found);
+  for (const nested of requestTxn.failure) returnedRanges(nested, found);
   return found;
 }
 
 /**
  * Whether the result of reading these ranges could exceed the memory limit.
  *
- * @param pairBytes the size of the largest possible key-value pair
+ * @param maxPairBytes the size of the largest possible key-value pair
  */
 export function mayBeTooLarge(
   ranges: readonly RangeRequest[],
   { machine }: Member,
   call: UnaryCall,
-  pairBytes: number,
+  maxPairBytes: number,
 ): boolean {
   const { bytes } = machine.size;
   let maxBytes = 0;
   for (const { rangeEnd } of ranges)
-    maxBytes += rangeEnd === '' ? Math.min(pairBytes, bytes) : bytes;
+    maxBytes += rangeEnd === '' ? Math.min(maxPairBytes, bytes) : bytes;
   // A single key-value pair can always be returned.
-  return maxBytes > Math.max(pairBytes, maxHeldBytes(call));
+  return maxBytes > Math.max(maxPairBytes, maxHeldBytes(call));
 }
 
 /** Reads the ranges from this member's local state, and rejects if they do not fit in memory. */
-export async function tryRanges(
+export async function checkRangesFit(
   ranges: readonly RangeRequest[],
   member: Member,
-  reads: Reads,
+  reads: ReadScheduler,
   call: UnaryCall,
 ): Promise<void> {
   member.thresholds.onMode?.('a write tries its ranges first');

@@ -10,7 +10,7 @@ export class Quota {
   /** The last change of the NOSPACE alarm: a refused put has raised it, or a client has disarmed it. */
   alarm: 'raised' | 'disarmed' | null = null;
   /** Null if the member does not compact for space. */
-  readonly history: SpaceCompaction | null;
+  readonly spaceCompaction: SpaceCompaction | null;
   readonly #member: Pick<Member, 'machine' | 'hasCaughtUp'>;
   readonly #disks: Pick<SpaceReports, 'isShort'>;
 
@@ -18,16 +18,16 @@ export class Quota {
     member: Pick<Member, 'machine' | 'hasCaughtUp'>,
     bytes: number,
     disks: Pick<SpaceReports, 'isShort'>,
-    history: SpaceCompaction | null = null,
+    spaceCompaction: SpaceCompaction | null = null,
   ) {
     this.#member = member;
     this.bytes = bytes;
     this.#disks = disks;
-    this.history = history;
+    this.spaceCompaction = spaceCompaction;
   }
 
   /** Records that a client has disarmed the alarm. Ignored during log replay. */
-  noteDisarmed(): void {
+  recordDisarmed(): void {
     if (this.#member.hasCaughtUp) this.alarm = 'disarmed';
   }
 
@@ -40,12 +40,12 @@ export class Quota {
 
   /** Whether the quota is exceeded, and stays so until an operator acts. */
   get isUsedUp(): boolean {
-    return this.isExceeded && !this.history?.mayHelp;
+    return this.isExceeded && !this.spaceCompaction?.mayHelp;
   }
 
   /** Whether the disks of a quorum are full, and stay so until an operator acts. */
   get areDisksFull(): boolean {
-    return this.#disks.isShort && !this.history?.mayHelp;
+    return this.#disks.isShort && !this.spaceCompaction?.mayHelp;
   }
 
   /** Whether puts are refused. */

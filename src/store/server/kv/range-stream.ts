@@ -16,12 +16,12 @@ import { isInOrder, streamResponse } from '../../mvcc/ranges.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, type Methods, streaming } from '../net/unary.ts';
-import type { ReadSlot, Reads } from './reads.ts';
+import type { ReadScheduler, ReadSlot } from './reads.ts';
 
 /** The number of key-value pairs in the stream's first message. The number doubles with each message. */
-const firstPairs = 10;
+const initialPairsPerMessage = 10;
 
-export function rangeStream(member: Member, reads: Reads): Methods {
+export function rangeStream(member: Member, reads: ReadScheduler): Methods {
   const handle = (bytes: Buffer, call: StreamCall): void => {
     const request = rangeRequest.decode(bytes);
     checkRange(request);
@@ -33,7 +33,8 @@ export function rangeStream(member: Member, reads: Reads): Methods {
     const run = async (): Promise<void> =>
       reads.run(call, parts, (slot) => send(member, request, call, slot));
     const read = (): void => void run().catch((error: unknown) => call.fail(grpcErrorOf(error)));
-    if (request.serializable) member.queryOwn(read, call.timeoutMs, (error) => call.fail(error));
+    if (request.serializable)
+      member.queryOwnWrites(read, call.timeoutMs, (error) => call.fail(error));
     else member.query(read, call);
   };
   return { '/etcdserverpb.KV/RangeStream': streaming(handle) };
@@ -52,9 +53,9 @@ function* send(
   member.rightsOf(call)?.read(request);
   let part: KeyValue[] = [];
   let bytes = 0;
-  let pairs = firstPairs;
+  let pairs = initialPairsPerMessage;
   const unsent: Uint8Array[] = [];
-  let wholeBytes = 0;
+  let totalBytes = 0;
   const flush = (): void => {
     slot.release();
     for (const message of unsent.splice(0)) call.send(message);
@@ -63,33 +64,33 @@ function* send(
   const respond = (rangeResponse: Partial<RangeResponse>): boolean => {
     const message = rangeStreamResponse.encode({ rangeResponse } as RangeStreamResponse);
     unsent.push(message);
-    wholeBytes += message.length;
-    if (wholeBytes <= member.thresholds.smallAnswerBytes && slot.hold(message.length)) return false;
+    totalBytes += message.length;
+    if (totalBytes <= member.thresholds.smallAnswerBytes && slot.hold(message.length)) return false;
     if (!slot.beginStreaming()) return false;
     flush();
     return true;
   };
-  const take = async (kvs: readonly KeyValue[]): Promise<void> => {
+  const onPairs = async (kvs: readonly KeyValue[]): Promise<void> => {
     for (const kv of kvs) {
       if (part.length >= pairs || bytes >= member.thresholds.streamPartBytes) {
         const isSent = respond({ kvs: part });
-        if (slot.lacking !== null) return;
+        if (slot.awaitedSlot !== null) return;
         part = [];
         bytes = 0;
         pairs *= 2;
-        if (isSent) await slot.untilRead();
+        if (isSent) await slot.waitForDrain();
       }
       part.push(kv);
       bytes += kv.key.length + kv.value.length;
     }
   };
   const state = { onLong: slot.onLong, ...slot.view(member.machine.keys) };
-  const reading = streamResponse(state, request, take);
+  const reading = streamResponse(state, request, onPairs);
   const { more, count, revision } = yield* reading;
   // The header without its tag and its length.
   const header = responseHeader.decode(member.header(revision).subarray(2));
   respond({ header, kvs: part, more, count });
-  if (slot.lacking !== null) return;
+  if (slot.awaitedSlot !== null) return;
   flush();
   call.end();
 }

@@ -4,7 +4,7 @@
  */
 
 import { defaultTickMs } from '../../../replica/index.ts';
-import { callBytes, unlimited } from '../../../rpc/memory-shares.ts';
+import { callBytes, unlimitedAccount } from '../../../rpc/memory-shares.ts';
 import {
   type Member,
   type RequestContext,
@@ -13,7 +13,7 @@ import {
 } from '../member/member.ts';
 import { attempt } from '../net/unary.ts';
 
-interface Read {
+interface QueuedRead {
   readonly read: () => void;
   readonly call: RequestContext;
   /** The bytes that are charged to the caller's account. */
@@ -30,7 +30,7 @@ function roundedMs(timeoutMs: number): number {
 export class ReadBatches {
   readonly #member: Pick<Member, 'query' | 'loop'>;
   /** The reads of this event loop turn, by their rounded timeout. */
-  #next = new Map<number, Read[]>();
+  #pending = new Map<number, QueuedRead[]>();
 
   constructor(member: Pick<Member, 'query' | 'loop'>) {
     this.#member = member;
@@ -38,21 +38,21 @@ export class ReadBatches {
 
   /** Queues a linearizable read. Rejects it if the client's connection has too many open requests. */
   add(read: () => void, call: RequestContext, requestBytes: number): void {
-    const { account = unlimited } = call;
+    const { account = unlimitedAccount } = call;
     const bytes = callBytes + requestBytes;
     if (!account.requests.take(bytes)) return call.fail(account.refuse());
-    if (this.#next.size === 0) this.#member.loop.afterRequests(() => this.#begin());
+    if (this.#pending.size === 0) this.#member.loop.afterRequests(() => this.#flush());
     const timeoutMs = roundedMs(call.timeoutMs);
-    const reads = this.#next.get(timeoutMs);
-    if (reads === undefined) this.#next.set(timeoutMs, [{ read, call, bytes }]);
+    const reads = this.#pending.get(timeoutMs);
+    if (reads === undefined) this.#pending.set(timeoutMs, [{ read, call, bytes }]);
     else reads.push({ read, call, bytes });
   }
 
-  #begin(): void {
-    const batches = this.#next;
-    this.#next = new Map();
+  #flush(): void {
+    const batches = this.#pending;
+    this.#pending = new Map();
     for (const [timeoutMs, reads] of batches) {
-      const end = (each: (read: Read) => void): void => {
+      const end = (each: (read: QueuedRead) => void): void => {
         for (const read of reads.splice(0)) {
           read.call.account?.requests.release(read.bytes);
           each(read);

@@ -19,15 +19,15 @@ import type { TxnRequest } from '../../mvcc/requests.ts';
 import type { StepEnd, Steps } from '../../mvcc/steps.ts';
 import { encodeKvs, encodeRange, encodeTxn, maxEncodedBytes } from '../machine/responses.ts';
 import type { Member } from '../member/member.ts';
-import type { ReadSlot, Reads } from './reads.ts';
+import type { ReadScheduler, ReadSlot } from './reads.ts';
 
 /** The maximum size of a message that etcd sends, in bytes. */
 const maxResponseBytes = 2 ** 31 - 1;
 
 /** Serves a range request. Returns a promise only if the read must wait. */
-export function answerRange(
+export function serveRange(
   member: Member,
-  reads: Reads,
+  reads: ReadScheduler,
   request: RangeRequest,
   call: UnaryCall,
 ): void | Promise<void> {
@@ -69,7 +69,7 @@ function* sendRange(
     for (const part of encodeKvs(kvs)) {
       bytes += part.length;
       if (parts !== null && mayStream && !slot.hold(part.length)) {
-        for (const earlier of parts) releaseBlock(earlier);
+        for (const buffered of parts) releaseBlock(buffered);
         parts = null;
         slot.release();
         if (!slot.beginStreaming()) return null;
@@ -77,7 +77,7 @@ function* sendRange(
       if (parts === null) releaseBlock(part);
       else parts.push(part);
     }
-    if (bytes > maxResponseBytes) throw tooLong(bytes);
+    if (bytes > maxResponseBytes) throw messageTooLargeError(bytes);
   };
   const { more, count } = yield* streamResponse(state, request, add);
   const last = rangeResponse.encode({ more, count });
@@ -94,7 +94,7 @@ function* sendRange(
         size += maxEncodedBytes(kvs[at] as KeyValue);
       }
       for (const part of encodeKvs(kvs.slice(from, at))) reply.add(part);
-      await slot.untilRead();
+      await slot.waitForDrain();
     }
   };
   yield* streamResponse(state, request, send);
@@ -103,9 +103,9 @@ function* sendRange(
 }
 
 /** Runs a read-only transaction on a view of the keyspace. */
-export function answerTransaction(
+export function serveTransaction(
   member: Member,
-  reads: Reads,
+  reads: ReadScheduler,
   request: TxnRequest,
   call: UnaryCall,
 ): void | Promise<void> {
@@ -114,7 +114,7 @@ export function answerTransaction(
     const state = viewFor(member, call, slot);
     const result = yield* readTransaction(state, request);
     const parts = yield* encodeTxn(result, state.thresholds.stepEntries);
-    member.machine.counts.noteTransaction(result);
+    member.machine.counts.recordTransaction(result);
     call.reply(member.header(state.revision), ...parts);
   });
 }
@@ -139,18 +139,18 @@ export function viewFor(member: Member, call: UnaryCall, slot: ReadSlot): RangeS
     heldBytes += bytes;
     if (slot.hold(bytes)) return;
     const maxBytes = maxHeldBytes(call);
-    throw heldBytes > maxBytes ? tooLarge(maxBytes) : call.account.refuse();
+    throw heldBytes > maxBytes ? memoryLimitError(maxBytes) : call.account.refuse();
   };
   return { hold, onLong: slot.onLong, ...slot.view(member.machine.keys) };
 }
 
-const tooLong = (bytes: number): GrpcError =>
+const messageTooLargeError = (bytes: number): GrpcError =>
   new GrpcError(
     codes.resourceExhausted,
     `grpc: trying to send message larger than max (${bytes} vs. ${maxResponseBytes})`,
   );
 
-const tooLarge = (maxBytes: number): GrpcError =>
+const memoryLimitError = (maxBytes: number): GrpcError =>
   new GrpcError(
     codes.resourceExhausted,
     `the answer needs more than ${maxBytes} bytes of this member's memory: ` +

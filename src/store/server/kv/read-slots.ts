@@ -1,9 +1,9 @@
 /** Limits concurrent reads. Each running read holds a slot; other reads wait in a queue until their deadline. */
 
 import type { Clock } from '../../../replica/index.ts';
-import { DeadlineQueue, type Queued } from '../../../replica/overload/deadline-queue.ts';
+import { DeadlineQueue, type QueuedRequest } from '../../../replica/overload/deadline-queue.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
-import { type Account, callBytes } from '../../../rpc/memory-shares.ts';
+import { callBytes, type MemoryAccount } from '../../../rpc/memory-shares.ts';
 import { requestTimeoutMs, slowRequestMs } from '../member/member.ts';
 
 type Caller = Pick<UnaryCall, 'account' | 'timeoutMs' | 'elapsedMs' | 'isOver'>;
@@ -11,7 +11,7 @@ type Caller = Pick<UnaryCall, 'account' | 'timeoutMs' | 'elapsedMs' | 'isOver'>;
 /** Frees a slot. */
 export type Release = () => void;
 
-interface Waiting extends Queued {
+interface Waiter extends QueuedRequest {
   readonly call: Caller;
   readonly resolve: (release: Release) => void;
   readonly reject: (error: unknown) => void;
@@ -26,10 +26,10 @@ export class ReadSlots {
   readonly #isAdaptive: boolean;
   #slots: number;
   /** The estimated duration of the last read, had no other reads run concurrently. */
-  #aloneMs = 0;
+  #uncontendedMs = 0;
   #running = 0;
-  readonly #runningOf = new Map<Account, number>();
-  readonly #waiting: DeadlineQueue<Waiting>;
+  readonly #runningByAccount = new Map<MemoryAccount, number>();
+  readonly #waiting: DeadlineQueue<Waiter>;
 
   /** @param isAdaptive whether fewer slots are used while the reads slow each other down too much */
   constructor(maxSlots: number, clock: Pick<Clock, 'after' | 'now'>, isAdaptive = false) {
@@ -47,7 +47,7 @@ export class ReadSlots {
     });
   }
 
-  get isWaitedFor(): boolean {
+  get hasWaiters(): boolean {
     return this.#waiting.size > 0;
   }
 
@@ -75,7 +75,7 @@ export class ReadSlots {
   #hasSlotFor({ account, timeoutMs }: Caller): boolean {
     // A limit that was lowered by reads with short timeouts must not apply to reads with long ones.
     const slots = Math.max(this.#slots, this.#slotsWithin(timeoutMs));
-    return (this.#runningOf.get(account) ?? 0) < slots - this.#running;
+    return (this.#runningByAccount.get(account) ?? 0) < slots - this.#running;
   }
 
   #occupy({ account, timeoutMs }: Caller): Release {
@@ -86,26 +86,26 @@ export class ReadSlots {
       const heldMs = this.#clock.now() - startMs;
       if (this.#isAdaptive) this.#adapt(Math.max(runningAtStart, this.#running), heldMs, timeoutMs);
       this.#count(account, -1);
-      this.#waiting.noteServed(1, heldMs);
+      this.#waiting.recordServed(1, heldMs);
       this.#admit();
     };
   }
 
   /** Adjusts the concurrency limit after a read that took `heldMs` with `running` concurrent reads. */
   #adapt(running: number, heldMs: number, timeoutMs: number): void {
-    this.#aloneMs = heldMs / running;
+    this.#uncontendedMs = heldMs / running;
     const slots = this.#slotsWithin(timeoutMs);
     this.#slots = slots < running ? slots : Math.max(this.#slots, slots);
   }
 
   /** How many reads as expensive as the last one can run concurrently and still finish well within `timeoutMs`. */
   #slotsWithin(timeoutMs: number): number {
-    const fitting = Math.floor((runningFraction * timeoutMs) / Math.max(1, this.#aloneMs));
+    const fitting = Math.floor((runningFraction * timeoutMs) / Math.max(1, this.#uncontendedMs));
     return Math.max(1, Math.min(this.#maxSlots, fitting));
   }
 
   #admit(): void {
-    while (this.isWaitedFor && this.#running < this.#maxSlots) {
+    while (this.hasWaiters && this.#running < this.#maxSlots) {
       const next = this.#waiting.take(1, ({ call }) => this.#hasSlotFor(call));
       if (next === null) return;
       next.call.account.requests.release(callBytes);
@@ -113,10 +113,10 @@ export class ReadSlots {
     }
   }
 
-  #count(account: Account, change: number): void {
+  #count(account: MemoryAccount, change: number): void {
     this.#running += change;
-    const own = (this.#runningOf.get(account) ?? 0) + change;
-    if (own === 0) this.#runningOf.delete(account);
-    else this.#runningOf.set(account, own);
+    const accountRunning = (this.#runningByAccount.get(account) ?? 0) + change;
+    if (accountRunning === 0) this.#runningByAccount.delete(account);
+    else this.#runningByAccount.set(account, accountRunning);
   }
 }

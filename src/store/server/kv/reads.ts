@@ -16,14 +16,14 @@ import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import type { Account } from '../../../rpc/memory-shares.ts';
+import type { MemoryAccount } from '../../../rpc/memory-shares.ts';
 import type { KeyspaceView } from '../../mvcc/keyspace.ts';
 import type { RangeState } from '../../mvcc/ranges.ts';
 import { awaited, type Pause, runSteps, type Steps, until } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { KeyReader } from '../machine/readers.ts';
 import { progressBytes } from '../net/client.ts';
-import { isUnread, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
+import { hasBacklog, nextCheckMs, sharedPauses, wait } from '../pauses.ts';
 import { ReadSlots, type Release } from './read-slots.ts';
 
 /** The estimated working memory of a running read, excluding its response. */
@@ -31,7 +31,7 @@ const oneKeyBytes = 2 * 1024 * 1024;
 const rangeBytes = 5 * 1024 * 1024;
 
 /** A read is aborted after this time without progress, because it pins obsolete SSTables on disk. */
-const abandonedMs = 5 * 60_000;
+const stallTimeoutMs = 5 * 60_000;
 
 /** The separate concurrency limit of each class of read. */
 type Slots = { readonly [kind in 'oneKey' | 'quick' | 'long' | 'streaming']: ReadSlots };
@@ -46,7 +46,7 @@ interface ReadContext {
 /** A read, as a generator of steps. It may be restarted until it begins streaming to its client. */
 type Read = (slot: ReadSlot) => Steps<void>;
 
-export class Reads {
+export class ReadScheduler {
   readonly #context: ReadContext;
 
   constructor(thresholds: Thresholds, clock: Pick<Clock, 'after' | 'now'>, loop: EventLoop) {
@@ -79,11 +79,11 @@ export class Reads {
       const slot = new ReadSlot(this.#context, call, first, release, quickSteps);
       try {
         if (call.isOver) return;
-        const steps = until(read(slot), () => slot.lacking !== null);
+        const steps = until(read(slot), () => slot.awaitedSlot !== null);
         yield runSteps(steps, () => slot.pause());
-        if (slot.lacking === null) return;
-        thresholds.onMode?.(`a read waits for a ${slot.lacking} slot`);
-        first = slots[slot.lacking];
+        if (slot.awaitedSlot === null) return;
+        thresholds.onMode?.(`a read waits for a ${slot.awaitedSlot} slot`);
+        first = slots[slot.awaitedSlot];
       } finally {
         slot.end();
       }
@@ -99,7 +99,7 @@ export class ReadSlot {
    * The class of concurrency slot that the read needed but could not get. The read stops after its current step, and
    * restarts when such a slot is free.
    */
-  lacking: 'long' | 'streaming' | null = null;
+  awaitedSlot: 'long' | 'streaming' | null = null;
   readonly #context: ReadContext;
   readonly #call: UnaryCall;
   #slots: ReadSlots;
@@ -136,7 +136,7 @@ export class ReadSlot {
 
   /** @throws GrpcError when the client is gone */
   pause(): Promise<void> | null {
-    if (this.lacking !== null) return null;
+    if (this.awaitedSlot !== null) return null;
     if (this.#call.isOver) throw disconnectedError();
     if (--this.#quickSteps < 0 && !this.#moveTo('long')) return null;
     return this.#context.pause();
@@ -147,10 +147,10 @@ export class ReadSlot {
    */
   hold(bytes: number): boolean {
     const { account } = this.#call;
-    const wholeBytes = this.#heldBytes + bytes;
-    if (bytes > 0 && !mayHold(account, bytes, wholeBytes, this.#context.thresholds)) return false;
+    const totalBytes = this.#heldBytes + bytes;
+    if (bytes > 0 && !mayHold(account, bytes, totalBytes, this.#context.thresholds)) return false;
     account.answers.add(bytes);
-    this.#heldBytes = wholeBytes;
+    this.#heldBytes = totalBytes;
     return true;
   }
 
@@ -175,27 +175,27 @@ export class ReadSlot {
       this.#releaseSlot();
       this.#releaseSlot = release;
       this.#slots = slots[kind];
-    } else this.lacking = kind;
-    return this.lacking === null;
+    } else this.awaitedSlot = kind;
+    return this.awaitedSlot === null;
   }
 
   /**
    * Applies backpressure to a streaming read: resolves when the client has read most of what was sent. Rejects if the
    * client stalls, and does so sooner if other reads are waiting to stream.
    */
-  async untilRead(): Promise<void> {
+  async waitForDrain(): Promise<void> {
     const { slots, thresholds, clock } = this.#context;
     const call = this.#call;
     let sinceMs = clock.now();
     let waitingBytes = call.waitingBytes;
-    while (isUnread(call, thresholds.unreadBytes)) {
+    while (hasBacklog(call, thresholds.unreadBytes)) {
       thresholds.onMode?.('a read waits for its client');
       if (call.waitingBytes <= waitingBytes - progressBytes) {
         sinceMs = clock.now();
         waitingBytes = call.waitingBytes;
       }
       const waitedMs = clock.now() - sinceMs;
-      if (waitedMs >= (slots.streaming.isWaitedFor ? call.account.stalledMs : abandonedMs))
+      if (waitedMs >= (slots.streaming.hasWaiters ? call.account.stalledMs : stallTimeoutMs))
         throw call.account.refuse();
       await wait(clock, nextCheckMs(waitedMs));
     }
@@ -209,15 +209,15 @@ export class ReadSlot {
   }
 }
 
-/** Whether there is memory to grow a response by `bytes`, to a total of `wholeBytes`. */
+/** Whether there is memory to grow a response by `bytes`, to a total of `totalBytes`. */
 export function mayHold(
-  { answers }: Account,
+  { answers }: MemoryAccount,
   bytes: number,
-  wholeBytes: number,
+  totalBytes: number,
   { freeReadBytes, smallAnswerBytes }: Thresholds,
 ): boolean {
-  if (wholeBytes <= freeReadBytes) return true;
-  return wholeBytes <= smallAnswerBytes
+  if (totalBytes <= freeReadBytes) return true;
+  return totalBytes <= smallAnswerBytes
     ? answers.hasCapacityForSmall(bytes)
     : answers.hasCapacity(bytes);
 }

@@ -55,7 +55,7 @@ export class SampleFile {
     if (this.#isSaving) return;
     this.#isSaving = true;
     try {
-      await this.#files.replaceSoon(
+      await this.#files.replaceUnsynced(
         this.#path,
         stringifyWithChecksum({ cluster: this.#cluster(), samples }),
       );

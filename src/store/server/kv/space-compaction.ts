@@ -14,7 +14,7 @@ import type { GarbageCollection } from '../state/garbage-collection.ts';
 
 export interface SpaceCompactionOptions {
   readonly member: Pick<Member, 'machine' | 'hasCaughtUp' | 'thresholds'>;
-  readonly garbage: Pick<GarbageCollection, 'collect'>;
+  readonly garbageCollection: Pick<GarbageCollection, 'collect'>;
   readonly quotaBytes: number;
   readonly disks: Pick<SpaceReports, 'ofQuorum'>;
   readonly clock: Pick<Clock, 'every'>;
@@ -26,10 +26,10 @@ export interface SpaceCompactionOptions {
 const pollMs = 1000;
 
 /** The fraction of the quota at which compaction begins. The rest is headroom for writes that arrive meanwhile. */
-export const compactedShare = 0.95;
+export const compactionStartFraction = 0.95;
 
 /** The fraction of the history that one compaction drops: proactively, and when a write is waiting for space. */
-const stepShares = { early: 1 / 4, urgent: 1 / 2 } as const;
+const stepFractions = { early: 1 / 4, urgent: 1 / 2 } as const;
 
 export class SpaceCompaction {
   readonly #options: SpaceCompactionOptions;
@@ -40,7 +40,7 @@ export class SpaceCompaction {
   constructor(options: SpaceCompactionOptions) {
     this.#options = options;
     options.clock.every(pollMs, () => {
-      if (this.#isNearlyFull) void this.#begin(stepShares.early);
+      if (this.#isNearlyFull) void this.#startStep(stepFractions.early);
     });
   }
 
@@ -51,7 +51,7 @@ export class SpaceCompaction {
 
   /** Runs one compaction to make room for a write. Returns null if there is no history left to compact. */
   reclaimSpace(): Promise<void> | null {
-    return this.#begin(stepShares.urgent);
+    return this.#startStep(stepFractions.urgent);
   }
 
   get #historyRevisions(): number {
@@ -64,7 +64,7 @@ export class SpaceCompaction {
   get #isNearlyFull(): boolean {
     const { member, quotaBytes, disks } = this.#options;
     const { databaseBytes } = member.machine.size;
-    if (databaseBytes > compactedShare * quotaBytes) return true;
+    if (databaseBytes > compactionStartFraction * quotaBytes) return true;
     const availableBytes = disks.ofQuorum(({ putBytes, reserveBytes, isFreeing }) => {
       // The space that the last compaction has freed takes a while to show on the disk.
       const isLastStepEnough = isFreeing && databaseBytes < this.#steppedAtBytes;
@@ -73,26 +73,26 @@ export class SpaceCompaction {
     return availableBytes < 0;
   }
 
-  #begin(share: number): Promise<void> | null {
+  #startStep(fraction: number): Promise<void> | null {
     if (!this.mayHelp) return null;
-    this.#step ??= this.#compact(share).finally(() => {
+    this.#step ??= this.#compact(fraction).finally(() => {
       this.#step = null;
     });
     return this.#step;
   }
 
-  async #compact(share: number): Promise<void> {
-    const { member, garbage, compact, log } = this.#options;
+  async #compact(fraction: number): Promise<void> {
+    const { member, garbageCollection, compact, log } = this.#options;
     const { isSizeExact, isDeletionPostponed, databaseBytes } = member.machine.size;
     const newest = member.machine.keys.revision;
     // Do not compact again until the space freed by the previous compaction is known, because that may be enough.
     if (isSizeExact || isDeletionPostponed) {
       member.thresholds.onMode?.('little space causes a compaction');
       this.#steppedAtBytes = databaseBytes;
-      const revision = newest - Math.floor((1 - share) * this.#historyRevisions);
+      const revision = newest - Math.floor((1 - fraction) * this.#historyRevisions);
       if (await compact(revision))
         log('info', 'compacted the oldest history to free space', { revision });
     }
-    await garbage.collect();
+    await garbageCollection.collect();
   }
 }

@@ -21,7 +21,7 @@ import type { LeaseExpiry } from '../machine/lease-expiry.ts';
 export class LeaseAges {
   readonly leases: LeaseReader;
   readonly #thresholds: Thresholds;
-  #countedMs = 0;
+  #elapsedMs = 0;
   /** When each lease was granted or renewed, in `#countedMs`. */
   readonly #renewedMs = new Map<Lease, number>();
   /** The time of renewal for leases that `#renewedMs` lacks. */
@@ -29,7 +29,7 @@ export class LeaseAges {
   /** The newest term whose leader is known to write renewals to the log. */
   #loggedTerm: number | null = null;
   /** The leases whose age should be fetched from the leader. Null until `unknownAges` is first read. */
-  #unsure: Set<Lease> | null = null;
+  #unknownAges: Set<Lease> | null = null;
 
   constructor(leases: LeaseReader, thresholds: Thresholds) {
     this.leases = leases;
@@ -41,12 +41,12 @@ export class LeaseAges {
 
   /** Advances all lease ages. Call it only for time during which there was a leader. */
   advance(ms: number): void {
-    this.#countedMs += ms;
+    this.#elapsedMs += ms;
   }
 
   /** The remaining TTL that a new leader must assign to a lease, in milliseconds. */
-  leftMs(lease: Lease): number {
-    const ageMs = this.#countedMs - (this.#renewedMs.get(lease) ?? this.#defaultRenewedMs);
+  remainingMs(lease: Lease): number {
+    const ageMs = this.#elapsedMs - (this.#renewedMs.get(lease) ?? this.#defaultRenewedMs);
     const ttlMs = 1000 * lease.ttl;
     return Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + this.#thresholds.longLeaseMs);
   }
@@ -54,21 +54,21 @@ export class LeaseAges {
   /** Resets a lease's age when a log entry grants or renews it. */
   restart(lease: Lease): void {
     if (!this.isLong(lease)) return;
-    this.#renewedMs.set(lease, this.#countedMs);
-    this.#unsure?.delete(lease);
+    this.#renewedMs.set(lease, this.#elapsedMs);
+    this.#unknownAges?.delete(lease);
   }
 
   forget(lease: Lease): void {
     this.#renewedMs.delete(lease);
-    this.#unsure?.delete(lease);
+    this.#unknownAges?.delete(lease);
   }
 
   /** Updates the lease ages before the state machine applies a lease expiry command. */
-  follow({ term, renewed, logsRenewals }: LeaseExpiry): void {
+  observeExpiry({ term, renewed, logsRenewals }: LeaseExpiry): void {
     if (term > this.leases.term && this.#loggedTerm !== this.leases.term) {
       this.#renewedMs.clear();
-      this.#unsure?.clear();
-      this.#defaultRenewedMs = this.#countedMs;
+      this.#unknownAges?.clear();
+      this.#defaultRenewedMs = this.#elapsedMs;
     }
     if (logsRenewals && term >= this.leases.term) this.#loggedTerm = term;
     for (const id of renewed) {
@@ -78,9 +78,9 @@ export class LeaseAges {
   }
 
   /** The leases whose age must be fetched from the leader. Use it only after this member has caught up with the log. */
-  get unsure(): ReadonlySet<Lease> {
-    this.#unsure ??= new Set([...this.leases.all()].filter(this.isLong));
-    return this.#unsure;
+  get unknownAges(): ReadonlySet<Lease> {
+    this.#unknownAges ??= new Set([...this.leases.all()].filter(this.isLong));
+    return this.#unknownAges;
   }
 
   /**
@@ -90,11 +90,11 @@ export class LeaseAges {
    * @param loggedTerm the leader's term; 0 if it does not write renewals to the log
    */
   learn(lease: Lease, seconds: number, loggedTerm: number): void {
-    if (!this.#unsure?.delete(lease) || seconds < 0 || loggedTerm === 0) return;
+    if (!this.#unknownAges?.delete(lease) || seconds < 0 || loggedTerm === 0) return;
     this.#thresholds.onMode?.('a member learns the age of a lease');
     if (loggedTerm === this.leases.term) this.#loggedTerm = loggedTerm;
-    const renewedMs = this.#countedMs - 1000 * (lease.ttl - seconds - 1);
-    const ownMs = this.#renewedMs.get(lease) ?? this.#defaultRenewedMs;
-    this.#renewedMs.set(lease, Math.min(renewedMs, ownMs));
+    const renewedMs = this.#elapsedMs - 1000 * (lease.ttl - seconds - 1);
+    const localRenewedMs = this.#renewedMs.get(lease) ?? this.#defaultRenewedMs;
+    this.#renewedMs.set(lease, Math.min(renewedMs, localRenewedMs));
   }
 }

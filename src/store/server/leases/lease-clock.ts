@@ -45,8 +45,8 @@ const expiring = Number.NEGATIVE_INFINITY;
 
 interface Timing {
   readonly lease: Lease;
-  /** The deadline, on the time scale of `#passedMs`. */
-  endMs: number;
+  /** The deadline, on the time scale of `#elapsedMs`. */
+  deadlineMs: number;
   /** The lease's bucket in the timer wheel `#periods`. */
   period: number;
   /** The clock time at which this leader proposed the last logged renewal. */
@@ -60,11 +60,11 @@ interface Timing {
 export class LeaseClock {
   readonly #options: LeaseClockOptions;
   /** The term in which this member leads; null when it does not. */
-  #leading: number | null = null;
+  #leaderTerm: number | null = null;
   /** Whether this leader's term announcement has been applied, which allows it to renew and expire leases. */
   #isCounting = false;
   /** The elapsed time, excluding periods in which this process was stalled. */
-  #passedMs = 0;
+  #elapsedMs = 0;
   #polledMs: number;
   readonly #timings = new Map<Lease, Timing>();
   /**
@@ -90,7 +90,7 @@ export class LeaseClock {
 
   /** The term in which this member, as leader, tracks lease deadlines; 0 if it does not. */
   get term(): number {
-    return this.#isCounting ? (this.#leading ?? 0) : 0;
+    return this.#isCounting ? (this.#leaderTerm ?? 0) : 0;
   }
 
   /** The ages of the state machine's current leases. */
@@ -102,8 +102,8 @@ export class LeaseClock {
 
   /** Called with the term when this member becomes leader, and with null when it stops leading. */
   lead(term: number | null): void {
-    if (term === this.#leading) return;
-    this.#leading = term;
+    if (term === this.#leaderTerm) return;
+    this.#leaderTerm = term;
     this.#isCounting = false;
     this.#timings.clear();
     this.#periods.clear();
@@ -112,14 +112,15 @@ export class LeaseClock {
 
   async #announce(term: number): Promise<void> {
     while (!(await this.#submit(term, {}))) {
-      if (this.#leading !== term) return;
+      if (this.#leaderTerm !== term) return;
       await wait(this.#options.clock, pollMs);
     }
-    if (this.#leading !== term) return;
+    if (this.#leaderTerm !== term) return;
     this.#isCounting = true;
     const { ages } = this;
     const allowanceMs = this.#options.allowanceMs();
-    for (const lease of ages.leases.all()) this.#begin(lease, ages.leftMs(lease) + allowanceMs);
+    for (const lease of ages.leases.all())
+      this.#startTiming(lease, ages.remainingMs(lease) + allowanceMs);
   }
 
   #submit(term: number, fields: Partial<LeaseExpiry>): Promise<boolean> {
@@ -128,7 +129,7 @@ export class LeaseClock {
 
   granted(lease: Lease): void {
     this.ages.restart(lease);
-    if (this.#isCounting) this.#begin(lease, 1000 * lease.ttl);
+    if (this.#isCounting) this.#startTiming(lease, 1000 * lease.ttl);
   }
 
   /** Prevents leases from expiring until the returned function is called. Their TTL then restarts. */
@@ -153,7 +154,7 @@ export class LeaseClock {
     const due: Timing[] = [];
     for (const id of ids) {
       const timing = this.#timingOf(id);
-      if (timing === undefined || timing.isLogging || timing.endMs === expiring) continue;
+      if (timing === undefined || timing.isLogging || timing.deadlineMs === expiring) continue;
       if (!this.#isUnlogged(timing, longLeaseMs / 2)) continue;
       timing.isLogging = true;
       due.push(timing);
@@ -182,7 +183,7 @@ export class LeaseClock {
    */
   renew(id: bigint): number {
     const timing = this.#timingOf(id);
-    if (timing === undefined || timing.endMs === expiring) return 0;
+    if (timing === undefined || timing.deadlineMs === expiring) return 0;
     this.#extend(timing);
     const { longLeaseMs } = this.#options.thresholds;
     if (this.#isUnlogged(timing, longLeaseMs)) return Math.floor(longLeaseMs / 1000);
@@ -190,14 +191,14 @@ export class LeaseClock {
   }
 
   #extend(timing: Timing): void {
-    if (timing.endMs !== expiring) timing.endMs = this.#nowMs + 1000 * timing.lease.ttl;
+    if (timing.deadlineMs !== expiring) timing.deadlineMs = this.#nowMs + 1000 * timing.lease.ttl;
   }
 
   /** A lease's remaining TTL, in whole seconds; -1 if there is no such lease. */
   remaining(id: bigint): number {
     const timing = this.#timingOf(id);
     if (timing === undefined) return -1;
-    const seconds = Math.floor((timing.endMs - this.#nowMs) / 1000);
+    const seconds = Math.floor((timing.deadlineMs - this.#nowMs) / 1000);
     return Math.max(0, Math.min(seconds, timing.lease.ttl));
   }
 
@@ -208,21 +209,21 @@ export class LeaseClock {
 
   get #nowMs(): number {
     const sinceMs = this.#options.clock.now() - this.#polledMs;
-    return this.#passedMs + Math.min(sinceMs, 2 * pollMs);
+    return this.#elapsedMs + Math.min(sinceMs, 2 * pollMs);
   }
 
-  #begin(lease: Lease, leftMs: number): void {
-    const endMs = this.#nowMs + leftMs;
-    const timing = { lease, endMs, period: 0, loggedMs: null, isLogging: false, holds: 0 };
+  #startTiming(lease: Lease, remainingMs: number): void {
+    const deadlineMs = this.#nowMs + remainingMs;
+    const timing = { lease, deadlineMs, period: 0, loggedMs: null, isLogging: false, holds: 0 };
     this.#timings.set(lease, timing);
     this.#schedule(timing);
   }
 
   #schedule(timing: Timing): void {
-    timing.period = Math.max(this.#period + 1, Math.ceil(timing.endMs / pollMs));
-    const known = this.#periods.get(timing.period);
-    if (known === undefined) this.#periods.set(timing.period, new Set([timing]));
-    else known.add(timing);
+    timing.period = Math.max(this.#period + 1, Math.ceil(timing.deadlineMs / pollMs));
+    const bucket = this.#periods.get(timing.period);
+    if (bucket === undefined) this.#periods.set(timing.period, new Set([timing]));
+    else bucket.add(timing);
   }
 
   ended(lease: Lease): void {
@@ -230,15 +231,15 @@ export class LeaseClock {
     const timing = this.#timings.get(lease);
     if (timing === undefined) return;
     this.#timings.delete(lease);
-    const others = this.#periods.get(timing.period);
-    if (others?.delete(timing) && others.size === 0) this.#periods.delete(timing.period);
+    const bucket = this.#periods.get(timing.period);
+    if (bucket?.delete(timing) && bucket.size === 0) this.#periods.delete(timing.period);
   }
 
   /** Advances the timer wheel. Returns a promise if any leases are due. */
   #poll(): Promise<void> | null {
     const nowMs = this.#nowMs;
-    if (this.#options.hasLeader()) this.ages.advance(nowMs - this.#passedMs);
-    this.#passedMs = nowMs;
+    if (this.#options.hasLeader()) this.ages.advance(nowMs - this.#elapsedMs);
+    this.#elapsedMs = nowMs;
     this.#polledMs = this.#options.clock.now();
     const expired: Timing[] = [];
     while (this.#period < Math.floor(nowMs / pollMs)) {
@@ -246,7 +247,7 @@ export class LeaseClock {
       const candidates = this.#periods.get(this.#period) ?? [];
       this.#periods.delete(this.#period);
       for (const timing of candidates) {
-        if (timing.endMs > nowMs) this.#schedule(timing);
+        if (timing.deadlineMs > nowMs) this.#schedule(timing);
         else expired.push(timing);
       }
     }
@@ -259,24 +260,24 @@ export class LeaseClock {
     const { clock, thresholds } = this.#options;
     for (
       let at = 0;
-      at < timings.length && term === this.#leading;
+      at < timings.length && term === this.#leaderTerm;
       at += thresholds.expiredLeases
     ) {
-      const some = timings.slice(at, at + thresholds.expiredLeases);
-      await Promise.race([this.#expireSome(term, some), wait(clock, expiryPauseMs)]);
+      const batch = timings.slice(at, at + thresholds.expiredLeases);
+      await Promise.race([this.#expireBatch(term, batch), wait(clock, expiryPauseMs)]);
     }
   }
 
   /** Proposes the expiry of the leases that are still due, and reschedules the rest. */
-  async #expireSome(term: number, timings: readonly Timing[]): Promise<void> {
-    const limitMs = this.#passedMs - this.#options.roundTripMs();
+  async #expireBatch(term: number, timings: readonly Timing[]): Promise<void> {
+    const limitMs = this.#elapsedMs - this.#options.roundTripMs();
     const isTracked = ({ lease }: Timing): boolean => this.#timings.has(lease);
     // Meanwhile, the leases may have been renewed, or revoked and granted again with the same id.
-    const due = timings.filter((it) => isTracked(it) && it.holds === 0 && it.endMs <= limitMs);
+    const due = timings.filter((it) => isTracked(it) && it.holds === 0 && it.deadlineMs <= limitMs);
     const ids = due.map(({ lease }) => lease.id);
-    for (const timing of due) timing.endMs = expiring;
+    for (const timing of due) timing.deadlineMs = expiring;
     if (ids.length > 0 && (await this.#submit(term, { ids }))) this.expiredCount += ids.length;
-    if (term !== this.#leading) return;
+    if (term !== this.#leaderTerm) return;
     for (const timing of timings) if (isTracked(timing)) this.#schedule(timing);
   }
 }

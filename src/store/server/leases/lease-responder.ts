@@ -19,12 +19,12 @@ export interface LeaseResponderOptions {
 }
 
 /** How long a lease renewal waits for its log entry, in milliseconds; raised to two round trips on slow networks. */
-const loggingMs = 1000;
+const logWriteTimeoutMs = 1000;
 
 export class LeaseResponder {
   readonly #options: LeaseResponderOptions;
   /** The requests in progress, keyed by number and sender. */
-  readonly #open = new Set<string>();
+  readonly #inFlight = new Set<string>();
   renewedCount = 0;
 
   constructor(options: LeaseResponderOptions) {
@@ -35,19 +35,19 @@ export class LeaseResponder {
   async answer(from: string, request: LeaseMessage): Promise<LeaseMessage | null> {
     const { leaseClock } = this.#options;
     const key = `${request.number} ${from}`;
-    if (this.#open.has(key)) return null;
-    this.#open.add(key);
+    if (this.#inFlight.has(key)) return null;
+    this.#inFlight.add(key);
     if (!leaseClock.isCounting) await leaseClock.announcement;
     const release = leaseClock.hold(request.isRenewal ? request.ids : []);
     try {
-      return leaseClock.isCounting ? await this.#answerAsLeader(from, request) : null;
+      return leaseClock.isCounting ? await this.#respondAsLeader(from, request) : null;
     } finally {
       release();
-      this.#open.delete(key);
+      this.#inFlight.delete(key);
     }
   }
 
-  async #answerAsLeader(from: string, request: LeaseMessage): Promise<LeaseMessage | null> {
+  async #respondAsLeader(from: string, request: LeaseMessage): Promise<LeaseMessage | null> {
     const { member, leaseClock, clock } = this.#options;
     const { term } = leaseClock;
     const logging = request.isRenewal ? leaseClock.logRenewals(request.ids) : null;
@@ -76,7 +76,7 @@ export class LeaseResponder {
    */
   #awaitLog(logging: Promise<boolean>): Promise<boolean> {
     const { member, clock } = this.#options;
-    const waitMs = Math.max(loggingMs, 2 * roundTripMs(member));
+    const waitMs = Math.max(logWriteTimeoutMs, 2 * roundTripMs(member));
     const untilMs = clock.now() + waitMs;
     return new Promise((resolve) => {
       const cancel = clock.after(waitMs, () => resolve(false));

@@ -21,10 +21,10 @@ import { attempt, type Methods, unary } from '../net/unary.ts';
 import type { LeaseTime, LeaseTimes } from './lease-times.ts';
 
 /** The minimum and maximum TTL in seconds, as in etcd. */
-const ttls = { least: 2, most: 9_000_000_000 };
+const ttlLimits = { min: 2, max: 9_000_000_000 };
 
 /** The maximum number of unanswered lease renewals on a keep-alive stream. */
-const maxOpenRenewals = 100_000;
+const maxPendingRenewals = 100_000;
 
 /**
  * A lease lasts at least this many round trips. A renewal may take two, and clients wait a third of the TTL between
@@ -37,7 +37,7 @@ function minTtl(member: Member, times: MemberFlags['electionTimes']): number {
   const { heartbeatMs = 1, electionMs = 0 } = times ?? {};
   const byFlags = heartbeatMs * Math.floor(1.5 * Math.floor(electionMs / heartbeatMs));
   const minMs = Math.max(byFlags, minRoundTrips * roundTripMs(member));
-  return Math.max(ttls.least, Math.ceil(minMs / 1000));
+  return Math.max(ttlLimits.min, Math.ceil(minMs / 1000));
 }
 
 type LeaseLimits = Pick<KvLimits, 'admission' | 'checkLeases'> & Pick<MemberFlags, 'electionTimes'>;
@@ -53,22 +53,22 @@ export function leaseService(
       const { TTL, ID } = leaseGrantRequest.decode(bytes);
       admission.admit(bytes, call, { hasPut: true }, () => {
         checkLeases();
-        if (TTL > ttls.most) throw apiError('ttlTooLarge');
+        if (TTL > ttlLimits.max) throw apiError('ttlTooLarge');
         const minSeconds = minTtl(member, electionTimes);
         const request = { TTL: Math.max(TTL, minSeconds), ID: ID || newLeaseId() };
-        member.answer(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
+        member.proposeAndReply(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
       });
     }),
     '/etcdserverpb.Lease/LeaseRevoke': unary((bytes, call) => {
       // Decode before proposing: a malformed request would stop every member that applies it.
       const revokedKeys = member.machine.leases.get(leaseRequest.decode(bytes).ID)?.keys;
       admission.admit(bytes, call, { hasPut: false, revokedKeys }, (admitted) =>
-        member.answer(commandKinds.leaseRevoke, admitted, call),
+        member.proposeAndReply(commandKinds.leaseRevoke, admitted, call),
       );
     }),
     '/etcdserverpb.Lease/LeaseKeepAlive': {
       kind: 'stream',
-      handle: (call) => new KeepAlives(member, times, call),
+      handle: (call) => new KeepAliveStream(member, times, call),
     },
     '/etcdserverpb.Lease/LeaseTimeToLive': unary((bytes, call) => {
       const { ID, keys } = leaseTimeToLiveRequest.decode(bytes);
@@ -78,8 +78,8 @@ export function leaseService(
         revision: number,
       ): void => {
         const exists = lease !== undefined && seconds >= 0;
-        const known = exists && { grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
-        const response = { ID, TTL: exists ? seconds : -1, ...known };
+        const details = exists && { grantedTTL: lease.ttl, keys: keys ? [...lease.keys] : [] };
+        const response = { ID, TTL: exists ? seconds : -1, ...details };
         replyWithinLimit(member, call, revision, leaseTimeToLiveResponse.encode(response));
       };
       const read = ({ seconds, ttl, revision }: LeaseTime): void => {
@@ -123,11 +123,11 @@ function replyWithinLimit(
 }
 
 /** Handles a keep-alive stream, and responds in request order. */
-class KeepAlives implements MessageReceiver {
+class KeepAliveStream implements MessageReceiver {
   readonly #member: Member;
   readonly #times: LeaseTimes;
   readonly #call: StreamCall;
-  readonly #open: { readonly id: bigint; time: LeaseTime | null }[] = [];
+  readonly #pending: { readonly id: bigint; time: LeaseTime | null }[] = [];
   #hasEnded = false;
 
   constructor(member: Member, times: LeaseTimes, call: StreamCall) {
@@ -140,26 +140,26 @@ class KeepAlives implements MessageReceiver {
     const { ID: id } = leaseRequest.decode(bytes);
     attempt(this.#call, () => this.#member.rightsOf(this.#call)?.writeLease(id));
     if (this.#call.isOver) return;
-    if (this.#open.length >= maxOpenRenewals) throw apiError('tooManyRequests');
+    if (this.#pending.length >= maxPendingRenewals) throw apiError('tooManyRequests');
     const renewal = { id, time: null as LeaseTime | null };
-    this.#open.push(renewal);
-    const answer = (time: LeaseTime): void => {
+    this.#pending.push(renewal);
+    const onResponse = (time: LeaseTime): void => {
       renewal.time = time;
       this.#reply();
     };
-    this.#times.ask(true, id, answer, (error) => this.#call.fail(error));
+    this.#times.ask(true, id, onResponse, (error) => this.#call.fail(error));
   }
 
   #reply(): void {
     let answered = 0;
-    for (const { id, time } of this.#open) {
+    for (const { id, time } of this.#pending) {
       if (time === null) break;
       answered++;
       const body = leaseKeepAliveResponse.encode({ ID: id, TTL: time.seconds });
       this.#call.send(this.#member.header(time.revision), body);
     }
-    this.#open.splice(0, answered);
-    if (this.#hasEnded && this.#open.length === 0) this.#call.end();
+    this.#pending.splice(0, answered);
+    if (this.#hasEnded && this.#pending.length === 0) this.#call.end();
   }
 
   onEnd(): void {

@@ -41,10 +41,10 @@ export function newLeaseId(randomBytes: (length: number) => Buffer): bigint {
 const pollMs = 100;
 
 /** The minimum interval before a request is resent to the same leader, in milliseconds. */
-const repeatMs = 500;
+const minResendMs = 500;
 
 /** How often to look for leases whose age is not known, in milliseconds. */
-const agesMs = 250;
+const agePollMs = 250;
 
 export class LeaseTimes {
   readonly #options: LeaseTimesOptions;
@@ -52,16 +52,16 @@ export class LeaseTimes {
   #isFlushDue = false;
   #nextNumber: number;
   /** The response callback of each pending request, keyed by request number. */
-  readonly #asked = new Map<number, (answer: LeaseMessage) => void>();
+  readonly #responseHandlers = new Map<number, (answer: LeaseMessage) => void>();
   readonly #responder: LeaseResponder;
   /** The number of pending requests made for `LeaseAges`. */
-  #openAges = 0;
+  #pendingAgeRequests = 0;
 
   constructor(options: LeaseTimesOptions) {
     this.#options = options;
     this.#nextNumber = options.firstNumber;
     this.#responder = new LeaseResponder(options);
-    options.clock.every(agesMs, () => this.#learnAges());
+    options.clock.every(agePollMs, () => this.#learnAges());
   }
 
   get renewedCount(): number {
@@ -72,17 +72,22 @@ export class LeaseTimes {
   #learnAges(): void {
     const { member, leaseClock } = this.#options;
     const { leader } = member.replica;
-    if (this.#openAges > 0 || !member.hasCaughtUp || leader === null || leader === member.node)
+    if (
+      this.#pendingAgeRequests > 0 ||
+      !member.hasCaughtUp ||
+      leader === null ||
+      leader === member.node
+    )
       return;
     const { ages } = leaseClock;
-    const end = (): void => void this.#openAges--;
-    for (const lease of ages.unsure) {
+    const end = (): void => void this.#pendingAgeRequests--;
+    for (const lease of ages.unknownAges) {
       const learn = ({ seconds, term }: LeaseTime): void => {
         end();
         ages.learn(lease, seconds, term);
       };
       this.ask(false, lease.id, learn, end);
-      if (++this.#openAges === member.thresholds.askedLeases) return;
+      if (++this.#pendingAgeRequests === member.thresholds.askedLeases) return;
     }
   }
 
@@ -131,33 +136,38 @@ export class LeaseTimes {
     const number = this.#nextNumber++;
     const untilMs = clock.now() + member.timeoutMs;
     // Fallback if the leader sends no revision. As in etcd, a lease reported as alive had not expired at this revision.
-    const { revision: known } = member;
-    let last = { term: 0, againMs: 0 };
+    const { revision: localRevision } = member;
+    let last = { term: 0, resendAtMs: 0 };
     const poll = (): void => {
       const { leader, currentTerm: term } = member.replica.status();
       const nowMs = clock.now();
       if (nowMs >= untilMs) {
         end();
         for (const { fail } of requests) fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
-      } else if (leader !== null && (term !== last.term || nowMs >= last.againMs)) {
+      } else if (leader !== null && (term !== last.term || nowMs >= last.resendAtMs)) {
         // Allow for the leader's own quorum round trip, but resend a lost request well before its deadline.
         const responseTimeoutMs = member.replica.measures(leader)?.patienceMs ?? 0;
         const waitMs = Math.min(2 * responseTimeoutMs, member.timeoutMs / 3);
-        last = { term, againMs: nowMs + Math.max(repeatMs, waitMs) };
+        last = { term, resendAtMs: nowMs + Math.max(minResendMs, waitMs) };
         this.#send(leader, leaseMessage.create({ number, isRenewal, ids, term }));
       }
     };
     const cancel = clock.every(pollMs, poll);
     const end = (): void => {
       cancel();
-      this.#asked.delete(number);
+      this.#responseHandlers.delete(number);
     };
-    this.#asked.set(number, ({ times, ttls, term, revision }) => {
+    this.#responseHandlers.set(number, ({ times, ttls, term, revision }) => {
       // A deposed leader may answer after a long stall.
       if (term !== 0 && term < member.raftTerm) return;
       end();
       for (const [at, { answer }] of requests.entries()) {
-        answer({ seconds: times[at] ?? 0, term, ttl: ttls[at], revision: revision || known });
+        answer({
+          seconds: times[at] ?? 0,
+          term,
+          ttl: ttls[at],
+          revision: revision || localRevision,
+        });
       }
     });
     poll();
@@ -175,7 +185,7 @@ export class LeaseTimes {
   }
 
   #handle(from: string, message: LeaseMessage): void {
-    if (message.isAnswer) return this.#asked.get(message.number)?.(message);
+    if (message.isAnswer) return this.#responseHandlers.get(message.number)?.(message);
     void this.#responder.answer(from, message).then((answer) => answer && this.#send(from, answer));
   }
 }

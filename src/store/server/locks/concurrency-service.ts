@@ -20,52 +20,61 @@ import { interrupted } from '../member/outage.ts';
 import { grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import { type Candidacy, type Locks, unknownError } from './locks.ts';
 
-export function concurrencyServices(member: Member, all: Locks, admission: Admission): Methods {
+export function concurrencyServices(
+  member: Member,
+  baseLocks: Locks,
+  admission: Admission,
+): Methods {
   const run = (handle: Handler, request: Buffer, call: UnaryCall): void => {
-    handle(Buffer.from(request), all.as(call), signalOf(member, call)).then(
+    handle(Buffer.from(request), baseLocks.as(call), signalOf(member, call)).then(
       (parts) => call.reply(...parts),
       (error) => call.fail(clientErrorOf(error)),
     );
   };
-  const waiting = (handle: Handler): Method => unary((bytes, call) => run(handle, bytes, call));
-  const putting = (handle: Handler): Method =>
+  const plainMethod = (handle: Handler): Method => unary((bytes, call) => run(handle, bytes, call));
+  const putMethod = (handle: Handler): Method =>
     unary((bytes, call) =>
       admission.admit(bytes, call, { hasPut: true }, (admitted) => run(handle, admitted, call)),
     );
   return {
-    '/v3lockpb.Lock/Lock': putting(async (bytes, locks, signal) => {
+    '/v3lockpb.Lock/Lock': putMethod(async (bytes, locks, signal) => {
       const { name, lease } = lockRequest.decode(bytes);
       const { key, wonAt } = await locks.acquire(name, lease, '', signal);
       return [member.header(wonAt), lockResponse.encode({ key })];
     }),
-    '/v3lockpb.Lock/Unlock': waiting(async (bytes, locks) => {
+    '/v3lockpb.Lock/Unlock': plainMethod(async (bytes, locks) => {
       const revision = await locks.delete(unlockRequest.decode(bytes).key);
       return [member.header(revision)];
     }),
-    '/v3electionpb.Election/Campaign': putting(async (bytes, locks, signal) => {
+    '/v3electionpb.Election/Campaign': putMethod(async (bytes, locks, signal) => {
       const { name, lease, value } = campaignRequest.decode(bytes);
-      const won = await locks.acquire(name, lease, value, signal);
-      const leader = { name, key: won.key, rev: won.revision, lease: won.lease };
+      const acquisition = await locks.acquire(name, lease, value, signal);
+      const leader = {
+        name,
+        key: acquisition.key,
+        rev: acquisition.revision,
+        lease: acquisition.lease,
+      };
       // As in etcd, the header has the revision at which the candidate's key was written, not the one at which it won.
-      return [member.header(won.enteredAt), campaignResponse.encode({ leader })];
+      return [member.header(acquisition.enteredAt), campaignResponse.encode({ leader })];
     }),
-    '/v3electionpb.Election/Proclaim': putting(async (bytes, locks) => {
+    '/v3electionpb.Election/Proclaim': putMethod(async (bytes, locks) => {
       const { leader, value } = proclaimRequest.decode(bytes);
       const revision = await locks.proclaim(candidacyOf(leader), value);
       return [member.header(revision)];
     }),
-    '/v3electionpb.Election/Resign': waiting(async (bytes, locks) => {
+    '/v3electionpb.Election/Resign': plainMethod(async (bytes, locks) => {
       const revision = await locks.resign(candidacyOf(proclaimRequest.decode(bytes).leader));
       return [member.header(revision)];
     }),
-    '/v3electionpb.Election/Leader': waiting(async (bytes, locks) => {
+    '/v3electionpb.Election/Leader': plainMethod(async (bytes, locks) => {
       const { kv, revision } = await locks.first(leaderRequest.decode(bytes).name);
       if (kv === undefined) throw unknownError('election: no leader');
       return [member.header(revision), leaderResponse.encode({ kv })];
     }),
     '/v3electionpb.Election/Observe': {
       kind: 'stream',
-      handle: (call) => observe(member, all.as(call), call),
+      handle: (call) => observe(member, baseLocks.as(call), call),
     },
   };
 }
@@ -86,8 +95,8 @@ type Handler = (
 
 function signalOf(member: Member, call: UnaryCall): AbortSignal {
   const controller = new AbortController();
-  const late = new GrpcError(codes.deadlineExceeded, 'context deadline exceeded');
-  call.onCancel = () => controller.abort(member.outage === null ? late : interrupted);
+  const deadlineError = new GrpcError(codes.deadlineExceeded, 'context deadline exceeded');
+  call.onCancel = () => controller.abort(member.outage === null ? deadlineError : interrupted);
   call.limitTime?.();
   return controller.signal;
 }
@@ -97,8 +106,8 @@ function signalOf(member: Member, call: UnaryCall): AbortSignal {
  */
 function clientErrorOf(error: unknown): GrpcError {
   const { code, message } = grpcErrorOf(error);
-  const isOwn = code === codes.notFound || code === codes.invalidArgument;
-  return isOwn ? unknownError(message) : new GrpcError(code, message);
+  const becomesUnknown = code === codes.notFound || code === codes.invalidArgument;
+  return becomesUnknown ? unknownError(message) : new GrpcError(code, message);
 }
 
 /** Streams the current leader of an election, and each change of leader. */

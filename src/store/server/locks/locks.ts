@@ -98,17 +98,17 @@ export class Locks {
     value: string,
     signal: AbortSignal,
   ): Promise<Acquisition> {
-    const granted = lease === 0n ? await this.#grant() : lease;
-    const stopRenewing = lease === 0n ? this.#keepAlive(granted) : () => {};
+    const leaseId = lease === 0n ? await this.#grant() : lease;
+    const stopRenewing = lease === 0n ? this.#keepAlive(leaseId) : () => {};
     let candidacy: Omit<Acquisition, 'wonAt'> | null = null;
     try {
-      candidacy = await this.#enqueue(name, granted, value);
+      candidacy = await this.#enqueue(name, leaseId, value);
       return { wonAt: await this.#waitUntilFirst(name, candidacy, signal), ...candidacy };
     } catch (error) {
       // Omit `sender`, so that load shedding cannot drop the cleanup. A leftover lock key would block all other
       // clients.
       const cleanup = new Locks({ ...this.#options, sender: undefined });
-      if (lease === 0n) cleanup.#revoke(granted).catch(() => {});
+      if (lease === 0n) cleanup.#revoke(leaseId).catch(() => {});
       // Another call with the same lease may have recreated the key, so delete it only at this revision.
       else if (candidacy !== null && signal.reason !== interrupted)
         cleanup.resign(candidacy).catch(() => {});
@@ -128,8 +128,11 @@ export class Locks {
     );
     if (succeeded) return { key, lease, revision, enteredAt: revision };
     const candidacy = { key, lease, revision: found?.createRevision ?? 0 };
-    const isOther = found !== undefined && found.value !== value;
-    return { enteredAt: isOther ? await this.proclaim(candidacy, value) : revision, ...candidacy };
+    const hasOtherValue = found !== undefined && found.value !== value;
+    return {
+      enteredAt: hasOtherValue ? await this.proclaim(candidacy, value) : revision,
+      ...candidacy,
+    };
   }
 
   /** Waits until the key is first in the queue, and returns a revision at which it was. */

@@ -26,8 +26,8 @@ const isStorageError = (error: unknown): error is StoreRefusal | EngineFault =>
 
 function codeOf(error: unknown): string {
   const storageCode = isStorageError(error) ? codes[error.problem] : null;
-  const own = error instanceof PhrasedError ? error.failureCode : storageCode;
-  return own ?? systemCodeOf(error) ?? 'FAILED';
+  const specificCode = error instanceof PhrasedError ? error.failureCode : storageCode;
+  return specificCode ?? systemCodeOf(error) ?? 'FAILED';
 }
 
 /** @param directory the data directory */

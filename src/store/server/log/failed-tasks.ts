@@ -8,8 +8,8 @@
 import { messageOf } from '../../../common/message-of.ts';
 import { systemCodeOf, systemRemedy } from '../../../common/system-remedy.ts';
 import { damageOf } from '../../../persistence/file-damage.ts';
-import { readFailureOf } from '../../../persistence/read-failure.ts';
-import { reasonOf } from '../../../replica/applier.ts';
+import { readErrorOf } from '../../../persistence/read-failure.ts';
+import { haltReasonOf } from '../../../replica/applier.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from './problems.ts';
 
@@ -18,13 +18,13 @@ import type { Problems } from './problems.ts';
  * running.
  */
 export function catchingClock(clock: Clock, problems: Pick<Problems, 'note'>): Clock {
-  const note = (error: unknown): void => noteFailedTask(problems, error);
+  const report = (error: unknown): void => reportFailedTask(problems, error);
   const guarded = (action: () => unknown) => (): void => {
     try {
       const result = action();
-      if (result instanceof Promise) result.catch(note);
+      if (result instanceof Promise) result.catch(report);
     } catch (error) {
-      note(error);
+      report(error);
     }
   };
   return {
@@ -46,16 +46,16 @@ export function surviveSystemErrors(
 ): void {
   const handle = (error: unknown): void =>
     systemCodeOf(error) === null && damageOf(error) === null
-      ? end(reasonOf(error))
-      : noteFailedTask(member.problems, error);
+      ? end(haltReasonOf(error))
+      : reportFailedTask(member.problems, error);
   process.on('uncaughtException', handle);
   process.on('unhandledRejection', handle);
 }
 
 /** Reports a task's error. Repeated errors with the same code are merged into one problem. */
-export function noteFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
+export function reportFailedTask(problems: Pick<Problems, 'note'>, error: unknown): void {
   // Skip storage errors, which the log store or storage engine has already reported with specific advice.
-  if (damageOf(error) !== null || readFailureOf(error) !== null) return;
+  if (damageOf(error) !== null || readErrorOf(error) !== null) return;
   const code = systemCodeOf(error);
   const stack = code === null && error instanceof Error ? error.stack : undefined;
   problems.note(`task:${code ?? 'error'}`, {

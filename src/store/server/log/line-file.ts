@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { constants, type Stats, writeSync } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { AuxiliaryVolume, Hanging } from '../../../common/auxiliary-volume.ts';
+import { AuxiliaryVolume, VolumeTimeoutError } from '../../../common/auxiliary-volume.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Clock } from '../../../replica/index.ts';
 
@@ -23,11 +23,11 @@ export interface OpenFile {
   };
   readonly stats: Pick<Stats, 'dev' | 'ino' | 'isFile'>;
   /** Whether the file ends with a partial line, as it may after a crash. */
-  readonly isCutOff: boolean;
+  readonly hasPartialLine: boolean;
   /**
    * Whether to write synchronously when the thread pool is exhausted, so that a hanging data disk can still be logged.
    */
-  readonly isLastResort?: boolean;
+  readonly hasSyncFallback?: boolean;
 }
 
 export interface LineFileOptions {
@@ -41,13 +41,13 @@ export interface LineFileOptions {
 }
 
 /** The maximum number of buffered bytes. The last line may exceed it. */
-export const maxWaitingBytes: number = 4 * 1024 * 1024;
+export const maxBufferedBytes: number = 4 * 1024 * 1024;
 
 /** How often the file is synced, or tried again after a failure, in milliseconds. */
 const pollMs = 1000;
 
 /** How soon a pipe that was full is tried again, in milliseconds. */
-const pipeMs = 10;
+const pipeRetryMs = 10;
 
 /** A write counts as stalled after this long without progress, in milliseconds. */
 const stallMs = 3000;
@@ -63,7 +63,7 @@ export const unopened: Omit<OpenFile, 'volume' | 'mode'> = {
     close: async () => {},
   },
   stats: { dev: -1, ino: -1, isFile: () => false },
-  isCutOff: false,
+  hasPartialLine: false,
 };
 
 /**
@@ -81,7 +81,7 @@ export async function openFile(
   try {
     return await volume.withDeadline(() => opening);
   } catch (error) {
-    if (!(error instanceof Hanging) && !isDiskFull(error)) throw error;
+    if (!(error instanceof VolumeTimeoutError) && !isDiskFull(error)) throw error;
     opening.then(closeLater, () => {});
     return file;
   }
@@ -101,8 +101,8 @@ async function openNow({ volume, mode, makesDirectory }: OpenFile): Promise<Open
   try {
     const stats = await handle.stat();
     // The file may be writable but not readable.
-    const isCutOff = await endsWithinLine(path, stats).catch(() => false);
-    return { volume, mode, handle, stats, isCutOff };
+    const hasPartialLine = await endsWithinLine(path, stats).catch(() => false);
+    return { volume, mode, handle, stats, hasPartialLine };
   } catch (error) {
     await handle.close();
     throw error;
@@ -142,16 +142,16 @@ export class LineFile {
     this.#report = report;
     this.#beforeGrowth = beforeGrowth;
     clock.every(pollMs, () => this.#poll());
-    if (file.isCutOff) this.add('');
+    if (file.hasPartialLine) this.add('');
   }
 
   /** Whether the buffer is full, so that no more lines may be added. */
   get isFull(): boolean {
-    return this.#linesBytes + this.#chunk.length >= maxWaitingBytes;
+    return this.#linesBytes + this.#chunk.length >= maxBufferedBytes;
   }
 
   /** The number of lines not yet written. */
-  get waitingLines(): number {
+  get bufferedLines(): number {
     const rest = this.#chunk.toString('latin1', this.#offset);
     return this.#lines.length + rest.split('\n').length - 1;
   }
@@ -187,9 +187,9 @@ export class LineFile {
   #poll(): void {
     const isStalled = this.#writing !== null && this.#clock.now() - this.#progressMs >= stallMs;
     const isStarved = this.#writing !== null && this.#isPoolFull();
-    const isFlushed = isStarved && this.#file.isLastResort;
+    const isFlushed = isStarved && this.#file.hasSyncFallback;
     if (isFlushed) this.flushNow();
-    this.#report(this.#failure ?? (isStalled && !isFlushed ? this.#stall(isStarved) : null));
+    this.#report(this.#failure ?? (isStalled && !isFlushed ? this.#stallError(isStarved) : null));
     this.#isSyncDue = !this.#isSynced;
     if (this.#isSyncDue || this.#failure !== null) void this.#write();
   }
@@ -200,7 +200,7 @@ export class LineFile {
     return this.#pollsWithoutThread++ >= 2;
   }
 
-  #stall(isStarved: boolean): Error {
+  #stallError(isStarved: boolean): Error {
     if (isStarved)
       return new Error(
         'the Node.js thread pool is exhausted, possibly because the data disk hangs',
@@ -227,7 +227,7 @@ export class LineFile {
           if (this.#isSyncDue) await this.#sync();
         });
         if (this.#isPipeFull)
-          await new Promise<void>((resolve) => this.#clock.after(pipeMs, resolve));
+          await new Promise<void>((resolve) => this.#clock.after(pipeRetryMs, resolve));
         this.#failure = null;
       } while (this.#lines.length + this.#chunk.length > 0 && !this.#isClosed);
     } catch (error) {
@@ -239,21 +239,22 @@ export class LineFile {
   async #announceGrowth(): Promise<void> {
     if (this.#beforeGrowth === undefined || this.#linesBytes === 0 || this.#chunk.length > 0)
       return;
-    const named = await stat(this.#file.volume.path).catch(() => null);
-    if (named?.isFile() && named.size > 0) await this.#beforeGrowth(named.size + this.#linesBytes);
+    const pathStats = await stat(this.#file.volume.path).catch(() => null);
+    if (pathStats?.isFile() && pathStats.size > 0)
+      await this.#beforeGrowth(pathStats.size + this.#linesBytes);
   }
 
   /** Opens the file again if it was renamed or deleted. */
   async #reopenIfRotated(): Promise<void> {
     const { volume, stats, handle } = this.#file;
-    const named = await stat(volume.path).catch(() => null);
-    const isSame = named?.ino === stats.ino && named.dev === stats.dev;
-    if (isSame && (named.size > 0 || !stats.isFile())) return;
+    const pathStats = await stat(volume.path).catch(() => null);
+    const isSame = pathStats?.ino === stats.ino && pathStats.dev === stats.dev;
+    if (isSame && (pathStats.size > 0 || !stats.isFile())) return;
     // The file was truncated or replaced, so rewrite a partially written line from its start.
     this.#offset = this.#chunk.subarray(0, this.#offset).lastIndexOf(newline) + 1;
     if (isSame) return;
     this.#file = await openNow(this.#file);
-    if (handle === unopened.handle && this.#file.isCutOff) this.#lines.unshift('');
+    if (handle === unopened.handle && this.#file.hasPartialLine) this.#lines.unshift('');
     // `close` may have given up on a stalled disk while the file was being reopened, so close the new handle here.
     if (this.#isClosed) await this.#file.handle.close();
     await handle.datasync().catch(() => {});

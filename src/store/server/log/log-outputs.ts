@@ -46,7 +46,7 @@ export async function openLogOutputs(
   try {
     for (const name of logOutputs) {
       if (name === 'stdout' || name === 'stderr' || name === 'systemd/journal') {
-        const file = redirected(name === 'stdout' ? 1 : 2);
+        const file = redirectedFile(name === 'stdout' ? 1 : 2);
         outputs.push(file ? toFile(file, null, clock, lossLine) : toStream(name, lossLine));
       } else {
         // As in etcd, the directory is created and the file is made private only if rotation is enabled.
@@ -101,7 +101,7 @@ function isJournal(fd: number): boolean {
 }
 
 /** Returns the regular file to which stdout or stderr is redirected, if any. Such a file has no non-blocking mode. */
-function redirected(fd: number): OpenFile | null {
+function redirectedFile(fd: number): OpenFile | null {
   const [stats, path] = [fstatSync(fd), `/proc/self/fd/${fd}`];
   if (!stats.isFile() || !existsSync(path)) return null;
   // Ignore stderr errors, which occur if Node.js prints a warning while the disk is full.
@@ -116,8 +116,8 @@ function redirected(fd: number): OpenFile | null {
     mode: 0,
     handle,
     stats,
-    isCutOff: false,
-    isLastResort: true,
+    hasPartialLine: false,
+    hasSyncFallback: true,
   };
 }
 

@@ -13,7 +13,7 @@ type Fields = { readonly [name: string]: unknown };
 export type Log = (level: LogLevel, msg: string, fields?: Fields) => void;
 
 /** @param minLevel the lowest level that is written */
-export function logAbove(
+export function createLog(
   minLevel: LogLevel,
   output: { write(line: string, level: LogLevel): void },
   format: LogFormat = 'json',

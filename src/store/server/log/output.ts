@@ -18,7 +18,7 @@ export interface OutputOptions {
 }
 
 /** The maximum number of buffered bytes. */
-export const maxWaitingBytes: number = 256 * 1024;
+export const maxBufferedBytes: number = 256 * 1024;
 
 /** How soon a write is tried again, in milliseconds. */
 const retryMs = 100;
@@ -45,7 +45,7 @@ export class Output {
   write(line: string): void {
     // Retry now rather than on the timer: the output may have recovered, and the process may be about to exit.
     this.#flush();
-    if (this.#waitingBytes >= maxWaitingBytes || this.#lostCount > 0) this.#lostCount++;
+    if (this.#waitingBytes >= maxBufferedBytes || this.#lostCount > 0) this.#lostCount++;
     else this.#add(line);
     if (this.#fault === null) this.#flush();
   }
@@ -99,9 +99,9 @@ export function standardOutput(
   // Accessing the stream puts a socket in non-blocking mode. The handler ignores failed writes of Node.js's own
   // warnings.
   const { fd } = process[name].on('error', () => {});
-  const own = withoutBlocking(fd);
+  const nonBlockingFd = reopenNonBlocking(fd);
   return new Output({
-    write: (bytes) => writeSync(own, bytes),
+    write: (bytes) => writeSync(nonBlockingFd, bytes),
     later: (retry) => afterUnref(retryMs, retry),
     lossLine,
   });
@@ -111,7 +111,7 @@ export function standardOutput(
  * Reopens a terminal or pipe in non-blocking mode. Node.js writes to terminals synchronously, and any process that
  * shares a pipe's descriptor can make it blocking.
  */
-function withoutBlocking(fd: number): number {
+function reopenNonBlocking(fd: number): number {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;
   try {
     const mayStall = isatty(fd) || fstatSync(fd).isFIFO();

@@ -52,7 +52,7 @@ const newCauseMs = 30_000;
 const quietMs = 60_000;
 
 /** The maximum number of open `note` problems per kind, so that untrusted clients cannot crowd out other kinds. */
-const maxSeries = 20;
+const maxProblemsPerKind = 20;
 
 /** Extracts the kind from a problem key, which is `kind` or `kind:subject`. */
 export const kindOf = (key: string): string => key.split(':', 1).join();
@@ -92,10 +92,10 @@ export class Problems {
    * problem.
    */
   note(key: string, problem: Problem): void {
-    const known = this.#open.get(key);
-    if (known === undefined && this.#count(kindOf(key)) >= maxSeries) return;
-    const entry = known ?? this.#begin(key, problem);
-    if (known !== undefined) entry.times++;
+    const existing = this.#open.get(key);
+    if (existing === undefined && this.#count(kindOf(key)) >= maxProblemsPerKind) return;
+    const entry = existing ?? this.#begin(key, problem);
+    if (existing !== undefined) entry.times++;
     entry.problem = problem;
     entry.cancelEnd();
     entry.cancelEnd = this.#clock.after(quietMs, () => this.#end(key));

@@ -10,7 +10,7 @@ const repairedFile = (damage: FileDamage): Problem => ({
   remedy: 'check the disk ("dmesg"), and keep other programs out of the data directory',
 });
 
-export function noteRepairedFile(problems: Pick<Problems, 'note'>, damage: FileDamage): void {
+export function reportRepairedFile(problems: Pick<Problems, 'note'>, damage: FileDamage): void {
   problems.note(`repaired:${damage.where}`, repairedFile(damage));
 }
 

@@ -30,7 +30,7 @@ export class Rotator {
   readonly #nowMs: () => number;
   #rotatedMs = 0;
   /** Resolves when rotated files have been pruned and compressed. Never rejects. */
-  tidied: Promise<void> = Promise.resolve();
+  cleanedUp: Promise<void> = Promise.resolve();
   /** Why the last pruning or compression failed, or null. */
   fault: string | null = null;
 
@@ -40,7 +40,7 @@ export class Rotator {
     this.#volume = new AuxiliaryVolume(path);
     this.#rotation = rotation;
     this.#nowMs = nowMs;
-    this.#tidyLater();
+    this.#cleanUpLater();
   }
 
   /** Rotates the file if `bytes` exceeds its size limit. The caller must be running in the volume's queue. */
@@ -52,7 +52,7 @@ export class Rotator {
     this.#rotatedMs = Math.max(this.#nowMs(), this.#rotatedMs + 1);
     await rename(this.#path, join(dir, `${name}-${this.#stampOf(this.#rotatedMs)}${ext}`));
     // Start pruning before creating the new file, because it may free space on a full disk.
-    this.#tidyLater();
+    this.#cleanUpLater();
     await writeFile(this.#path, '', { flag: 'a' });
     await chmod(this.#path, mode);
   };
@@ -62,24 +62,24 @@ export class Rotator {
     return new Date(ms - offsetMs).toISOString().slice(0, -1).replaceAll(':', '-');
   }
 
-  #tidyLater(): void {
-    this.tidied = this.tidied.then(async () => {
-      this.fault = await this.#tidy().then(
+  #cleanUpLater(): void {
+    this.cleanedUp = this.cleanedUp.then(async () => {
+      this.fault = await this.#cleanUp().then(
         () => null,
         (error: unknown) => `cannot compress or delete rotated files: ${messageOf(error)}`,
       );
     });
   }
 
-  async #tidy(): Promise<void> {
+  async #cleanUp(): Promise<void> {
     const { maxAgeMs, maxBackups, isCompressed } = this.#rotation;
     const { dir, name, ext } = parse(this.#path);
     const nameOf = (stamp: string): string => `${name}-${stamp}${ext}`;
     const files = await this.#volume.run(() => readdir(dir));
     const stamps = files.flatMap((file) => {
       const stamp = file.slice(name.length + 1, name.length + 24);
-      const isOwn = file === nameOf(stamp) || file === `${nameOf(stamp)}.gz`;
-      return isOwn && stampPattern.test(stamp) ? [stamp] : [];
+      const isRotatedFile = file === nameOf(stamp) || file === `${nameOf(stamp)}.gz`;
+      return isRotatedFile && stampPattern.test(stamp) ? [stamp] : [];
     });
     const oldest = this.#stampOf(Math.max(0, this.#nowMs() - maxAgeMs));
     const newestFirst = [...new Set(stamps)].sort().reverse();

@@ -9,16 +9,16 @@
  */
 
 import { leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
-import { Slabs } from '../../../common/slabs.ts';
+import { SlabAllocator } from '../../../common/slabs.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandKinds } from './commands.ts';
 import { putsIn } from './legacy-commands.ts';
 
 /** Slab-allocated, because commands stay in memory until a snapshot covers them. */
-const logMemory = new Slabs();
+const logMemory = new SlabAllocator();
 
-const leftOut = new Uint8Array(0);
+const omittedResult = new Uint8Array(0);
 
 /** Encodes a batch. @param commands one or more commands, none of which is itself a batch */
 export function batchOf(commands: readonly Uint8Array[]): Uint8Array {
@@ -58,13 +58,13 @@ export class BatchResult {
   add(result: Uint8Array): void {
     const isKept = this.#bytes < this.#thresholds.resultBytes;
     if (!isKept) this.#thresholds.onMode?.('a result is left out');
-    this.#results.push(isKept ? result : leftOut);
+    this.#results.push(isKept ? result : omittedResult);
     this.#bytes += result.length;
   }
 
   /** The result of a command that is not a batch. For the legacy `puts` command, this is the result of its last put. */
   get #last(): Uint8Array {
-    return this.#results.at(-1) ?? leftOut;
+    return this.#results.at(-1) ?? omittedResult;
   }
 
   /** Encodes the batch result, yielding after each write's result. */

@@ -6,9 +6,9 @@ import { accessChangeOf } from './access-changes.ts';
 import { commandsIn } from './batch.ts';
 import { clientKinds, commandKinds } from './commands.ts';
 import { leaseExpiry } from './lease-expiry.ts';
-import { restoreEnd } from './restored-revision.ts';
+import { finishRestoreRequest } from './restored-revision.ts';
 import { parseLevelUpgrade, parseMemberChange, parsePublication, parseRenewal } from './roster.ts';
-import { tokenNote } from './token-note.ts';
+import { tokenAnnouncement } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
 import { receivedPut, receivedTxn } from './writes.ts';
 
@@ -24,8 +24,8 @@ const checks: ReadonlyMap<number | undefined, Check> = new Map<number, Check>([
   [commandKinds.leaseRevoke, (request) => leaseRequest.decode(request)],
   [commandKinds.leaseExpire, (request) => leaseExpiry.decode(request)],
   [commandKinds.access, (request) => accessChangeOf(request).check(request.subarray(1))],
-  [commandKinds.token, (request) => tokenNote.decode(request)],
-  [commandKinds.finishRestore, (request) => restoreEnd.decode(request)],
+  [commandKinds.token, (request) => tokenAnnouncement.decode(request)],
+  [commandKinds.finishRestore, (request) => finishRestoreRequest.decode(request)],
   [commandKinds.member, parsePublication],
   [commandKinds.memberChange, parseMemberChange],
   [commandKinds.renewal, parseRenewal],

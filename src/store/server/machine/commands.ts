@@ -39,7 +39,7 @@ export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
  * The feature level that each newer kind requires, because older members stop on an unknown kind. They would silently
  * ignore a new request field, so a request with a new field needs a new kind.
  */
-export const neededLevels: ReadonlyMap<CommandKind, number> = new Map([
+export const requiredLevels: ReadonlyMap<CommandKind, number> = new Map([
   [commandKinds.finishRestore, 3],
   [commandKinds.renewal, 3],
   [commandKinds.batch, 4],

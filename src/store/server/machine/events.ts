@@ -2,7 +2,7 @@
 
 import type { Lease } from '../../mvcc/leases.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
-import type { TokenNote } from './token-note.ts';
+import type { TokenAnnouncement } from './token-note.ts';
 
 export type MachineEvent =
   /** A write was applied, or a snapshot was restored. */
@@ -14,7 +14,7 @@ export type MachineEvent =
   /** The member list may have changed. */
   | { readonly kind: 'members' }
   | { readonly kind: 'spaceDisarmed' }
-  | { readonly kind: 'token'; readonly note: TokenNote }
+  | { readonly kind: 'token'; readonly note: TokenAnnouncement }
   | { readonly kind: 'leaseGranted' | 'leaseEnded'; readonly lease: Lease }
   /** A lease expiry command is about to be applied. */
   | { readonly kind: 'leaseExpiry'; readonly expiry: LeaseExpiry }
@@ -30,4 +30,4 @@ export interface LeaseEnding {
   readonly term: number | null;
 }
 
-export type Announce = (event: MachineEvent) => void;
+export type EmitEvent = (event: MachineEvent) => void;

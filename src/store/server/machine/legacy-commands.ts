@@ -22,7 +22,7 @@ const plainPuts: MessageType<{ readonly puts: readonly PlainPut[] }> = new Messa
 /**
  * Splits a `puts` command, which batched several clients' puts at feature level 2, into single put commands.
  *
- * @throws ProtobufFault when it is malformed
+ * @throws ProtobufError when it is malformed
  */
 export function putsIn(command: Uint8Array): Uint8Array[] {
   const { puts } = plainPuts.decode(command, 1);

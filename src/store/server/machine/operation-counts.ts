@@ -8,17 +8,17 @@ export class OperationCounts {
   ranges = 0;
   transactions = 0;
 
-  noteTransaction(result: TxnResult): void {
+  recordTransaction(result: TxnResult): void {
     this.transactions++;
-    this.#noteAll(result);
+    this.#recordAll(result);
   }
 
-  #noteAll({ responses }: TxnResult): void {
+  #recordAll({ responses }: TxnResult): void {
     for (const response of responses) {
       if (response.kind === 'put') this.puts++;
       else if (response.kind === 'delete') this.deletions++;
       else if (response.kind === 'range') this.ranges++;
-      else this.#noteAll(response.result);
+      else this.#recordAll(response.result);
     }
   }
 }

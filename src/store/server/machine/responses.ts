@@ -26,18 +26,18 @@ function toTxnResponse({ succeeded, responses }: TxnResult): Partial<TxnResponse
   return { succeeded, responses: responses.map(toResponseOp) };
 }
 
-function toResponseOp(answer: OperationResult): ResponseOp {
-  const header = headerWith(answer.result.revision);
+function toResponseOp(operation: OperationResult): ResponseOp {
+  const header = headerWith(operation.result.revision);
   const op: Partial<ResponseOp> = (() => {
-    switch (answer.kind) {
+    switch (operation.kind) {
       case 'range':
-        return { responseRange: { header, ...answer.result } };
+        return { responseRange: { header, ...operation.result } };
       case 'put':
-        return { responsePut: { header, prevKv: answer.result.prevKv } };
+        return { responsePut: { header, prevKv: operation.result.prevKv } };
       case 'delete':
-        return { responseDeleteRange: { header, ...answer.result } };
+        return { responseDeleteRange: { header, ...operation.result } };
       case 'txn': {
-        const response = toTxnResponse(answer.result);
+        const response = toTxnResponse(operation.result);
         return { responseTxn: { header: {}, ...response } as TxnResponse };
       }
     }
@@ -109,8 +109,8 @@ function allocate(bytes: number): Buffer {
 export function* encodeTxn(result: TxnResult, stepPairs: number): Steps<Parts> {
   if (pairsIn(result) <= stepPairs) return [txnResponse.encode(toTxnResponse(result))];
   const parts: Uint8Array[] = [txnResponse.encode({ succeeded: result.succeeded })];
-  for (const answer of result.responses) {
-    for (const part of fieldOf(txnResponse, 'responses', yield* encodeOp(answer, stepPairs)))
+  for (const operation of result.responses) {
+    for (const part of fieldOf(txnResponse, 'responses', yield* encodeOp(operation, stepPairs)))
       parts.push(part);
   }
   return parts;
@@ -126,20 +126,20 @@ function pairsIn({ responses }: TxnResult): number {
   return pairs;
 }
 
-function* encodeOp(answer: OperationResult, stepPairs: number): Steps<Parts> {
-  const header = headerWith(answer.result.revision);
-  switch (answer.kind) {
+function* encodeOp(operation: OperationResult, stepPairs: number): Steps<Parts> {
+  const header = headerWith(operation.result.revision);
+  switch (operation.kind) {
     case 'put':
-      return [responseOp.encode(toResponseOp(answer))];
+      return [responseOp.encode(toResponseOp(operation))];
     case 'range': {
-      const { kvs, more, count } = answer.result;
+      const { kvs, more, count } = operation.result;
       const pairs = yield* encodePairs(kvs, stepPairs, (kvs) => rangeResponse.encode({ kvs }));
       const parts = [rangeResponse.encode({ header }), ...pairs];
       parts.push(rangeResponse.encode({ more, count }));
       return fieldOf(responseOp, 'responseRange', parts);
     }
     case 'delete': {
-      const { deleted, prevKvs } = answer.result;
+      const { deleted, prevKvs } = operation.result;
       const pairs = yield* encodePairs(prevKvs, stepPairs, (prevKvs) =>
         deleteRangeResponse.encode({ prevKvs }),
       );
@@ -148,7 +148,7 @@ function* encodeOp(answer: OperationResult, stepPairs: number): Steps<Parts> {
     }
     case 'txn': {
       const parts: Uint8Array[] = [txnResponse.encode({ header: {} as ResponseHeader })];
-      for (const part of yield* encodeTxn(answer.result, stepPairs)) parts.push(part);
+      for (const part of yield* encodeTxn(operation.result, stepPairs)) parts.push(part);
       return fieldOf(responseOp, 'responseTxn', parts);
     }
   }

@@ -16,12 +16,14 @@ export interface PendingRestore {
 }
 
 /** The request of the command that finishes a restore. */
-export interface RestoreEnd {
+export interface FinishRestoreRequest {
   /** The proposed first revision, derived from the time of day: see `revisionAt`. */
   readonly revision: number;
 }
 
-export const restoreEnd: MessageType<RestoreEnd> = new MessageType({ revision: int(1) });
+export const finishRestoreRequest: MessageType<FinishRestoreRequest> = new MessageType({
+  revision: int(1),
+});
 
 const epochMs = Date.UTC(2025, 0, 1);
 
@@ -32,11 +34,11 @@ const epochMs = Date.UTC(2025, 0, 1);
 const revisionsPerMs = 100;
 
 /** Caps the clock-based revision, so that revisions stay below 2^53 even if the clock is wrong. */
-const highest = 2 ** 52;
+const maxRevision = 2 ** 52;
 
 /** The revision for a time of day, in milliseconds since 1970. */
 export const revisionAt = (timeMs: number): number =>
-  Math.min(highest, Math.max(0, Math.floor(timeMs - epochMs) * revisionsPerMs));
+  Math.min(maxRevision, Math.max(0, Math.floor(timeMs - epochMs) * revisionsPerMs));
 
 /**
  * The amount added to the revision if the clock-based revision is too low. It exceeds what a cluster is likely to have
@@ -48,10 +50,10 @@ export const fallbackBump = 1_000_000_000;
 export function finishRestore(
   { keyspace, access }: { readonly keyspace: Keyspace; readonly access: AccessControl },
   { raisesRevision }: PendingRestore,
-  { revision }: RestoreEnd,
+  { revision }: FinishRestoreRequest,
 ): void {
-  const above = (present: number): number =>
-    revision > present ? revision : present + fallbackBump;
+  const above = (current: number): number =>
+    revision > current ? revision : current + fallbackBump;
   access.invalidateLogins(above(access.revision));
   if (raisesRevision) keyspace.restore(above(keyspace.revision), above(keyspace.revision));
 }

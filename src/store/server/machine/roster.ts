@@ -31,7 +31,7 @@ export type Publication = Pick<MemberRecord, 'name' | 'clientURLs'> &
  * The command that updates a member's record after an address change, a rejoin or a disarmed alarm: see
  * cluster/publish.ts.
  */
-export interface Renewal {
+export interface MemberRenewal {
   readonly node: string;
   /** The new peer URLs, or null if they are unchanged. */
   readonly peerURLs: readonly string[] | null;
@@ -132,16 +132,17 @@ export class Roster {
 
   publish({ name, clientURLs, node = name, peerURLs }: Publication): void {
     if (this.#removed.has(node)) return;
-    const known = this.#members.get(node) ?? { isLearner: false, peerURLs: [] };
+    const existing = this.#members.get(node) ?? { isLearner: false, peerURLs: [] };
     // A restart with old flags must not undo a later update of the peer URLs.
-    const isChanged = known.peerURLs.length > 0;
-    const urls = isChanged ? known.peerURLs : (peerURLs ?? []);
-    this.#members.set(node, { ...known, node, name, clientURLs, peerURLs: urls });
+    const isChanged = existing.peerURLs.length > 0;
+    const urls = isChanged ? existing.peerURLs : (peerURLs ?? []);
+    this.#members.set(node, { ...existing, node, name, clientURLs, peerURLs: urls });
   }
 
-  renew({ node, peerURLs, isReplaced }: Renewal): void {
-    const known = this.#members.get(node);
-    if (known !== undefined && peerURLs !== null) this.#members.set(node, { ...known, peerURLs });
+  renew({ node, peerURLs, isReplaced }: MemberRenewal): void {
+    const existing = this.#members.get(node);
+    if (existing !== undefined && peerURLs !== null)
+      this.#members.set(node, { ...existing, peerURLs });
     // Clear the CORRUPT alarm. If the member's keys still differ, the next corruption check raises it again.
     if (isReplaced) this.#corrupt.delete(node);
   }
@@ -149,7 +150,7 @@ export class Roster {
   /** @throws RefusedRequest */
   change(change: MemberChange): void {
     const { kind, node } = change;
-    const known = this.#members.get(node) ?? {
+    const existing = this.#members.get(node) ?? {
       node,
       name: node,
       peerURLs: [],
@@ -159,19 +160,19 @@ export class Roster {
     if (this.#removed.has(node)) throw new RefusedRequest('memberNotFound');
     switch (kind) {
       case 'add':
-        this.#checkNew(change.peerURLs, node);
+        this.#checkUrlsUnused(change.peerURLs, node);
         this.#members.set(node, { ...change, name: '', clientURLs: [] });
         break;
       case 'update':
-        this.#checkNew(change.peerURLs, node);
-        this.#members.set(node, { ...known, peerURLs: change.peerURLs });
+        this.#checkUrlsUnused(change.peerURLs, node);
+        this.#members.set(node, { ...existing, peerURLs: change.peerURLs });
         break;
       case 'promote':
-        this.#members.set(node, { ...known, isLearner: false });
+        this.#members.set(node, { ...existing, isLearner: false });
         break;
       case 'remove':
-        this.#checkNotLast(known);
-        this.#leaving = [...this.#leaving, known].slice(-maxLeaving);
+        this.#checkNotLast(existing);
+        this.#leaving = [...this.#leaving, existing].slice(-maxLeaving);
         this.#members.delete(node);
         this.#removed.add(node);
         this.#corrupt.delete(node);
@@ -190,7 +191,7 @@ export class Roster {
     if (canVote(leaving) && !others.some(canVote)) throw new RefusedRequest('notEnoughStarted');
   }
 
-  #checkNew(peerURLs: readonly string[], owner: string): void {
+  #checkUrlsUnused(peerURLs: readonly string[], owner: string): void {
     for (const member of this.#members.values()) {
       const isTaken =
         member.node !== owner && member.peerURLs.some((url) => peerURLs.includes(url));
@@ -208,11 +209,11 @@ export function parsePublication(bytes: Uint8Array): Publication {
 }
 
 /** @throws Error when the bytes are not a valid `Renewal` */
-export function parseRenewal(bytes: Uint8Array): Renewal {
-  const value: Partial<Renewal> = JSON.parse(Buffer.from(bytes).toString());
+export function parseRenewal(bytes: Uint8Array): MemberRenewal {
+  const value: Partial<MemberRenewal> = JSON.parse(Buffer.from(bytes).toString());
   const { node, peerURLs } = value;
   const hasURLs = peerURLs === null || (Array.isArray(peerURLs) && peerURLs.every(isPeerUrl));
-  if (typeof node === 'string' && hasURLs) return value as Renewal;
+  if (typeof node === 'string' && hasURLs) return value as MemberRenewal;
   throw new Error('malformed member renewal command');
 }
 

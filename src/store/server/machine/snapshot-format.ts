@@ -3,7 +3,7 @@
  * Numbers and byte strings are encoded as in protobuf. The versions of keys are in the engine's tables.
  */
 
-import { ProtobufFault, Reader } from '../../../rpc/protobuf/reader.ts';
+import { ProtobufError, Reader } from '../../../rpc/protobuf/reader.ts';
 import { Writer } from '../../../rpc/protobuf/writer.ts';
 import type { DeletionProgress } from '../../mvcc/deferred-views.ts';
 import type { Keyspace } from '../../mvcc/keyspace.ts';
@@ -50,7 +50,7 @@ export function leaseParts(
   leases: Iterable<Pick<Lease, 'id' | 'ttl'>>,
   thresholds: Thresholds = defaultThresholds,
 ): Iterable<Uint8Array> {
-  return encoded(leases, thresholds, (writer, { id, ttl }) => {
+  return encodeInParts(leases, thresholds, (writer, { id, ttl }) => {
     writer.varint(tags.lease);
     writer.byteString(String(id));
     writer.varint(ttl);
@@ -70,7 +70,7 @@ function* deferredParts(
   first.byteString(rest.from);
   first.byteString(rest.to ?? '');
   yield first.finish();
-  yield* encoded(
+  yield* encodeInParts(
     rewritten.read(everything, Number.POSITIVE_INFINITY),
     thresholds,
     (writer, [key]) => {
@@ -90,7 +90,7 @@ function headerOf(keyspace: Keyspace): Uint8Array {
   return writer.finish();
 }
 
-function* encoded<Item>(
+function* encodeInParts<Item>(
   items: Iterable<Item>,
   { snapshotPartBytes }: Thresholds,
   write: (writer: Writer, item: Item) => void,
@@ -124,7 +124,7 @@ export class SnapshotReader {
       for (; reader.at < reader.bytes.length; complete = reader.at) this.#readEntry(reader);
     } catch (error) {
       // The end of this entry is in the next part.
-      if (!(error instanceof ProtobufFault)) throw error;
+      if (!(error instanceof ProtobufError)) throw error;
     }
     this.#rest = reader.bytes.subarray(complete);
   }
@@ -137,13 +137,13 @@ export class SnapshotReader {
     for (const [key, lease] of versions.leasedKeys?.() ?? []) leases.restoreKey(key, lease);
   }
 
-  /** @throws ProtobufFault when the entry is truncated. Nothing has changed in that case */
+  /** @throws ProtobufError when the entry is truncated. Nothing has changed in that case */
   #readEntry(reader: Reader): void {
     const { leases, versions, sizes } = this.#keyspace;
     if (!this.#hasBegun) {
-      const found = text(reader);
+      const formatName = text(reader);
       const [revision, compactRevision] = [number(reader), number(reader)];
-      if (!formats.some((format) => format === found))
+      if (!formats.some((format) => format === formatName))
         throw new Error(
           'unknown snapshot format: not a store snapshot, or written by a newer version',
         );
@@ -180,13 +180,13 @@ export class SnapshotReader {
       case tags.kept:
         return sizes.restore(number(reader), this.databaseBytes);
       case tags.deferred: {
-        const place = { revision: number(reader), position: number(reader) };
+        const origin = { revision: number(reader), position: number(reader) };
         const awaitsCompaction = number(reader) === 1;
         const [from, to] = [text(reader), text(reader)];
-        return this.#keyspace.deferred.add(place, { from, to: to || null }, awaitsCompaction);
+        return this.#keyspace.deferred.add(origin, { from, to: to || null }, awaitsCompaction);
       }
       case tags.rewritten:
-        return this.#keyspace.deferred.noteCreated(text(reader));
+        return this.#keyspace.deferred.recordCreated(text(reader));
       default:
         throw new Error(`unknown snapshot entry tag ${tag}`);
     }

@@ -13,16 +13,16 @@ import type { LeaseReader } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { runSteps, runSync, type Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
-import { newFormsLevel } from '../config/version.ts';
+import { extendedSnapshotLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { BatchResult, commandsIn } from './batch.ts';
 import { clientKinds, commandKinds } from './commands.ts';
-import type { Announce } from './events.ts';
+import type { EmitEvent } from './events.ts';
 import { leaseExpiry } from './lease-expiry.ts';
 import { OperationCounts } from './operation-counts.ts';
 import type { KeyReader, MachineReader, SizeReader } from './readers.ts';
 import { encodeDeletion, encodeTxn } from './responses.ts';
-import { finishRestore, type PendingRestore, restoreEnd } from './restored-revision.ts';
+import { finishRestore, finishRestoreRequest, type PendingRestore } from './restored-revision.ts';
 import { encodeLongResult, encodeRefusal, encodeResult } from './results.ts';
 import {
   parseLevelUpgrade,
@@ -33,7 +33,7 @@ import {
 } from './roster.ts';
 import { SnapshotReader, snapshotParts } from './snapshot-format.ts';
 import { decodeSnapshotHeader, encodeSnapshotHeader } from './snapshot-header.ts';
-import { tokenNote } from './token-note.ts';
+import { tokenAnnouncement } from './token-note.ts';
 import { decodeUserCommand } from './user-command.ts';
 import { receivedPut, receivedTxn } from './writes.ts';
 
@@ -56,7 +56,7 @@ export class StoreMachine
 {
   #keyspace: Keyspace;
   readonly #createKeyspace: () => Keyspace;
-  readonly #announce: Announce;
+  readonly #emit: EmitEvent;
   #roster = new Roster();
   #access = new AccessControl();
   #pendingRestore: PendingRestore | undefined;
@@ -68,9 +68,9 @@ export class StoreMachine
   constructor(
     createKeyspace: () => Keyspace,
     disk: KeyStorage | null = null,
-    announce: Announce = () => {},
+    emit: EmitEvent = () => {},
   ) {
-    this.#announce = announce;
+    this.#emit = emit;
     this.#createKeyspace = createKeyspace;
     this.#keyspace = createKeyspace();
     this.#disk = disk;
@@ -118,7 +118,7 @@ export class StoreMachine
 
   /** Turns a new machine into the initial state of a restored cluster. */
   beginRestore(access: AccessState, pending: PendingRestore): void {
-    this.#roster.raise({ level: newFormsLevel, members: [] });
+    this.#roster.raise({ level: extendedSnapshotLevel, members: [] });
     this.#access = new AccessControl(access);
     this.#pendingRestore = pending;
   }
@@ -152,8 +152,8 @@ export class StoreMachine
         if (!(error instanceof RefusedRequest)) throw error;
         results.add(encodeRefusal(error.refusal, keyspace.revision));
       }
-      if (keyspace.deferred.isDue) this.#announce({ kind: 'garbage' });
-      this.#announce({ kind: 'changed' });
+      if (keyspace.deferred.isDue) this.#emit({ kind: 'garbage' });
+      this.#emit({ kind: 'changed' });
       yield;
     }
     return yield* results.encode();
@@ -164,11 +164,11 @@ export class StoreMachine
    *
    * @throws RefusedRequest when permission is denied
    */
-  #permitted(command: Uint8Array): Uint8Array {
+  #authorize(command: Uint8Array): Uint8Array {
     const kind = command[0] ?? 0;
     if (kind === commandKinds.asUser) {
       const { identity, command: inner } = decodeUserCommand(command.subarray(1));
-      this.#checkRights(new Authorizer(this.#access, this.#keyspace.leases, identity), inner);
+      this.#checkPermissions(new Authorizer(this.#access, this.#keyspace.leases, identity), inner);
       return inner;
     }
     // The command was sent before authentication was enabled.
@@ -182,9 +182,9 @@ export class StoreMachine
    * @throws RefusedRequest
    */
   *#execute(write: Uint8Array): Steps<Uint8Array> {
-    const command = this.#permitted(write);
+    const command = this.#authorize(write);
     const keyspace = this.#keyspace;
-    keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
+    keyspace.usesNewFormat = this.#roster.level >= extendedSnapshotLevel;
     const { stepEntries } = keyspace.thresholds;
     const request = command.subarray(1);
     switch (command[0]) {
@@ -200,12 +200,12 @@ export class StoreMachine
       }
       case commandKinds.txn: {
         const result = yield* keyspace.transact(receivedTxn.decode(request));
-        this.counts.noteTransaction(result);
+        this.counts.recordTransaction(result);
         return yield* encodeLongResult(result.revision, yield* encodeTxn(result, stepEntries));
       }
       case commandKinds.leaseGrant: {
         const { ID, TTL } = leaseGrantRequest.decode(request);
-        this.#announce({ kind: 'leaseGranted', lease: keyspace.leases.grant(ID, TTL) });
+        this.#emit({ kind: 'leaseGranted', lease: keyspace.leases.grant(ID, TTL) });
         return encodeResult(keyspace.revision, leaseGrantResponse.encode({ ID, TTL }));
       }
       case commandKinds.leaseRevoke: {
@@ -215,9 +215,9 @@ export class StoreMachine
       case commandKinds.leaseExpire: {
         const expiry = leaseExpiry.decode(request);
         const { term, ids } = expiry;
-        this.#announce({ kind: 'leaseExpiry', expiry });
-        const ending = term >= keyspace.leases.term ? ids : [];
-        return yield* this.#endLeases(ending, term, keyspace.expire(term, ids));
+        this.#emit({ kind: 'leaseExpiry', expiry });
+        const expiredIds = term >= keyspace.leases.term ? ids : [];
+        return yield* this.#endLeases(expiredIds, term, keyspace.expire(term, ids));
       }
       default:
         this.#administer(command[0], request);
@@ -231,38 +231,38 @@ export class StoreMachine
     switch (kind) {
       case commandKinds.compact:
       case commandKinds.ownCompact:
-        this.#announce({ kind: 'compacting' });
+        this.#emit({ kind: 'compacting' });
         keyspace.compact(compactionRequest.decode(request).revision);
-        return this.#announce({ kind: 'garbage' });
+        return this.#emit({ kind: 'garbage' });
       case commandKinds.finishRestore: {
-        const end = restoreEnd.decode(request);
+        const end = finishRestoreRequest.decode(request);
         if (this.#pendingRestore) finishRestore(this, this.#pendingRestore, end);
         this.#pendingRestore = undefined;
-        return this.#announce({ kind: 'garbage' });
+        return this.#emit({ kind: 'garbage' });
       }
       case commandKinds.member:
         this.#roster.publish(parsePublication(request));
-        return this.#announce({ kind: 'members' });
+        return this.#emit({ kind: 'members' });
       case commandKinds.memberChange:
         this.#roster.change(parseMemberChange(request));
-        return this.#announce({ kind: 'members' });
+        return this.#emit({ kind: 'members' });
       case commandKinds.renewal: {
         const renewal = parseRenewal(request);
         this.#roster.renew(renewal);
-        if (renewal.disarmed === 'NOSPACE') this.#announce({ kind: 'spaceDisarmed' });
-        return this.#announce({ kind: 'members' });
+        if (renewal.disarmed === 'NOSPACE') this.#emit({ kind: 'spaceDisarmed' });
+        return this.#emit({ kind: 'members' });
       }
       case commandKinds.corrupt:
         this.#roster.noteCorrupt(Buffer.from(request).toString());
-        return this.#announce({ kind: 'members' });
+        return this.#emit({ kind: 'members' });
       case commandKinds.level:
         this.#roster.raise(parseLevelUpgrade(request));
-        keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
-        return this.#announce({ kind: 'members' });
+        keyspace.usesNewFormat = this.#roster.level >= extendedSnapshotLevel;
+        return this.#emit({ kind: 'members' });
       case commandKinds.access:
         return accessChangeOf(request).apply(this.#access, request.subarray(1));
       case commandKinds.token:
-        return this.#announce({ kind: 'token', note: tokenNote.decode(request) });
+        return this.#emit({ kind: 'token', note: tokenAnnouncement.decode(request) });
       default:
         throw new Error(`unknown command kind ${kind}: written by a newer version`);
     }
@@ -274,29 +274,29 @@ export class StoreMachine
     let { revision } = this.#keyspace;
     for (const lease of leases) {
       if (lease.keys.size > 0) revision++;
-      this.#announce({ kind: 'leaseEnding', lease, revision, term });
+      this.#emit({ kind: 'leaseEnding', lease, revision, term });
     }
     const result = encodeResult(yield* end, emptyBody);
-    for (const lease of leases) this.#announce({ kind: 'leaseEnded', lease });
+    for (const lease of leases) this.#emit({ kind: 'leaseEnded', lease });
     return result;
   }
 
   /** @throws RefusedRequest when permission is denied */
-  #checkRights(rights: Authorizer, command: Uint8Array): void {
+  #checkPermissions(authorizer: Authorizer, command: Uint8Array): void {
     const request = command.subarray(1);
     switch (command[0]) {
       case commandKinds.put:
-        return rights.put(receivedPut.decode(request));
+        return authorizer.put(receivedPut.decode(request));
       case commandKinds.delete:
-        return rights.delete(deleteRangeRequest.decode(request));
+        return authorizer.delete(deleteRangeRequest.decode(request));
       case commandKinds.txn:
-        return rights.transact(receivedTxn.decode(request));
+        return authorizer.transact(receivedTxn.decode(request));
       case commandKinds.leaseGrant:
         return;
       case commandKinds.leaseRevoke:
-        return rights.writeLease(leaseRequest.decode(request).ID);
+        return authorizer.writeLease(leaseRequest.decode(request).ID);
       default:
-        rights.requireRoot();
+        authorizer.requireRoot();
     }
   }
 
@@ -353,12 +353,12 @@ export class StoreMachine
         reader.finish();
         // Reads and watches use the previous keyspace until this point.
         this.#keyspace = keyspace;
-        keyspace.usesNewForms = this.#roster.level >= newFormsLevel;
+        keyspace.usesNewFormat = this.#roster.level >= extendedSnapshotLevel;
         this.#pendingRestore = pendingRestore;
         // The member that took the snapshot may not have finished its garbage collection.
-        this.#announce({ kind: 'garbage' });
-        this.#announce({ kind: 'changed' });
-        this.#announce({ kind: 'members' });
+        this.#emit({ kind: 'garbage' });
+        this.#emit({ kind: 'changed' });
+        this.#emit({ kind: 'members' });
       },
     };
   }

@@ -3,7 +3,7 @@
 import { int, text } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 
-export interface TokenNote {
+export interface TokenAnnouncement {
   readonly user: string;
   /**
    * Identifies the password with which the user logged in, so that changing it invalidates the token: see `Identity`.
@@ -12,7 +12,7 @@ export interface TokenNote {
   readonly digest: string;
 }
 
-export const tokenNote: MessageType<TokenNote> = new MessageType({
+export const tokenAnnouncement: MessageType<TokenAnnouncement> = new MessageType({
   user: text(1),
   since: int(2),
   digest: text(3),

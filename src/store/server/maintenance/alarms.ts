@@ -11,7 +11,7 @@ import type { Alarm, Health } from '../health/health.ts';
 import type { Admission } from '../kv/admission.ts';
 import type { Quota } from '../kv/quota.ts';
 import { commandKinds } from '../machine/commands.ts';
-import type { Renewal } from '../machine/roster.ts';
+import type { MemberRenewal } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/waits.ts';
 import { unary } from '../net/unary.ts';
@@ -24,7 +24,7 @@ const listedSeconds = 5;
 
 export interface AlarmOptions {
   readonly quota: Quota;
-  readonly admission: Pick<Admission, 'whenExact'>;
+  readonly admission: Pick<Admission, 'whenSizeExact'>;
   readonly health: Pick<Health, 'alarms'>;
   readonly clock: Clock;
   /** Makes the members compare their keys soon. */
@@ -56,12 +56,12 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
       const lingers = quota.alarm === 'raised' && !quota.isFull;
       return lingers ? [{ node: member.node, name: 'NOSPACE' }, ...alarms] : alarms;
     };
-    const ofType = (): Alarm[] =>
+    const matchingAlarms = (): Alarm[] =>
       listed().filter(({ name }) => type === 0 || alarmTypes[name] === type);
     if (action === actions.get) {
-      const list = (): void => reply(ofType());
-      if (ofType().length === 0 || replica.leader === null) return list();
-      const listExact = (): void => options.admission.whenExact(call, list);
+      const list = (): void => reply(matchingAlarms());
+      if (matchingAlarms().length === 0 || replica.leader === null) return list();
+      const listExact = (): void => options.admission.whenSizeExact(call, list);
       // Read linearizably, in case the alarm was just disarmed elsewhere. Without a quorum, fall back to local state.
       const waitMs = Math.min(timeoutMs / 2, quorumWaitMs(member));
       return member.query(listExact, { timeoutMs: waitMs, fail: list });
@@ -79,18 +79,18 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
       const isElsewhere = type === alarmTypes.NOSPACE && node !== member.node;
       const name = isElsewhere
         ? quota.isFull && 'NOSPACE'
-        : ofType().find((alarm) => alarm.node === node)?.name;
+        : matchingAlarms().find((alarm) => alarm.node === node)?.name;
       if (node === undefined || !name) return reply([]);
       const isReplaced = name === 'CORRUPT';
       // An alarm caused by a damaged file cannot be disarmed; it clears when the damage is repaired.
       if (isReplaced && !machine.roster.corrupt.has(node)) return reply([]);
-      const renewal: Renewal = { node, peerURLs: null, isReplaced, disarmed: name };
+      const renewal: MemberRenewal = { node, peerURLs: null, isReplaced, disarmed: name };
       // Drop the client's identity, because `renewal` is an internal command, which must not carry a user.
-      const own = { timeoutMs, fail: call.fail.bind(call) };
+      const internalCall = { timeoutMs, fail: call.fail.bind(call) };
       member.command(
         commandKinds.renewal,
         Buffer.from(JSON.stringify(renewal)),
-        own,
+        internalCall,
         (_, revision) => {
           if (isReplaced) compareKeys();
           reply([{ node, name }], revision);

@@ -43,12 +43,12 @@ export interface CorruptionCheckOptions {
 const pollMs = 200;
 
 /** How long a lagging member waits to reach the revision to hash, if periodic checks are off. In milliseconds. */
-const behindMs = 600_000;
+const catchUpTimeoutMs = 600_000;
 
 /**
  * The maximum delay of the first check after startup, in milliseconds. The time of the previous check is not persisted.
  */
-const afterStartMs = 600_000;
+const maxFirstDelayMs = 600_000;
 
 /** How often a leader checks whether a hash comparison is due, in milliseconds. */
 const duePollMs = 1000;
@@ -69,7 +69,7 @@ export class CorruptionCheck {
   constructor(options: CorruptionCheckOptions) {
     this.#options = options;
     const { clock, intervalMs, isFirst } = options;
-    this.#dueMs = clock.now() + Math.min(intervalMs, afterStartMs);
+    this.#dueMs = clock.now() + Math.min(intervalMs, maxFirstDelayMs);
     if (intervalMs > 0) {
       clock.every(Math.min(intervalMs, duePollMs), () => {
         const nowMs = clock.now();
@@ -108,7 +108,7 @@ export class CorruptionCheck {
     const others = [...voters, ...learners].filter((node) => node !== member.node);
     this.#awaited = { nodes: new Set(others), untilMs: clock.now() + quorumWaitMs(member) };
     for (const node of others) sendToPeer(node, request);
-    this.#answer(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
+    this.#startHash(this.#revision, (hash) => this.#add(member.node, this.#revision, hash));
   }
 
   /** Handles a hash request or response from another member. */
@@ -116,28 +116,31 @@ export class CorruptionCheck {
     const { revision, isAnswer, hash } = hashMessage.decode(bytes);
     if (isAnswer) return this.#add(from, revision, hash);
     if (revision === 0) return this.compare();
-    this.#answer(revision, (own) =>
-      this.#options.sendToPeer(from, hashMessage.encode({ revision, isAnswer: true, hash: own })),
+    this.#startHash(revision, (localHash) =>
+      this.#options.sendToPeer(
+        from,
+        hashMessage.encode({ revision, isAnswer: true, hash: localHash }),
+      ),
     );
   }
 
-  #answer(revision: number, answer: (hash: number) => void): void {
+  #startHash(revision: number, onHash: (hash: number) => void): void {
     const { clock, intervalMs } = this.#options;
     this.#dueMs = clock.now() + intervalMs;
     this.#runningHashes++;
-    clock.defer(() => this.#hash(revision, answer).finally(() => this.#runningHashes--));
+    clock.defer(() => this.#hash(revision, onHash).finally(() => this.#runningHashes--));
   }
 
-  async #hash(revision: number, answer: (hash: number) => void): Promise<void> {
+  async #hash(revision: number, onHash: (hash: number) => void): Promise<void> {
     const { member, clock, intervalMs } = this.#options;
-    const untilMs = clock.now() + Math.max(intervalMs || behindMs, quorumWaitMs(member));
+    const untilMs = clock.now() + Math.max(intervalMs || catchUpTimeoutMs, quorumWaitMs(member));
     while (member.machine.keys.revision < revision) {
       if (clock.now() > untilMs) return;
       await wait(clock, pollMs);
     }
     try {
       const pause = pauses(member.loop, () => pace);
-      answer(
+      onHash(
         await releasing(member.machine.keys.view(), (state) => hashOf(state, revision, pause)),
       );
     } catch (error) {
@@ -155,7 +158,7 @@ export class CorruptionCheck {
     this.#awaited.nodes.delete(node);
     const { member, log } = this.#options;
     const { voters } = member.replica.status().membership;
-    const differing = differingFrom(this.#hashes, voters);
+    const differing = divergentMembers(this.#hashes, voters);
     if (differing.length === 0) return;
     log('error', 'members have different keys', { revision, hashes: [...this.#hashes] });
     const call = { timeoutMs: Number.POSITIVE_INFINITY, fail: () => {} };
@@ -171,7 +174,7 @@ export class CorruptionCheck {
  * The members whose hash is not that of a majority of the voters. None if there is no such majority. Learners are
  * compared, but their hashes decide nothing.
  */
-export function differingFrom(
+export function divergentMembers(
   hashes: ReadonlyMap<string, number>,
   voters: readonly string[],
 ): string[] {

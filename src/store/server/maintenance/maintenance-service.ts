@@ -53,7 +53,7 @@ export function maintenanceServices(member: Member, options: MaintenanceOptions)
   };
   return {
     '/etcdserverpb.Maintenance/Status': unary((_, call) =>
-      options.admission.whenExact(call, () =>
+      options.admission.whenSizeExact(call, () =>
         call.reply(member.header(machine.keys.revision), statusOf(member, options)),
       ),
     ),

@@ -34,7 +34,7 @@ import type { WatchHub } from '../watches/watch-hub.ts';
 const slowApplyMs = 100;
 
 interface MeasuredServices {
-  readonly health: Pick<Health, 'examine'>;
+  readonly health: Pick<Health, 'evaluate'>;
   readonly space: Pick<DiskSpace, 'volumes'>;
   readonly hub: WatchHub;
   readonly leaseClock: LeaseClock;
@@ -60,7 +60,7 @@ export interface StoreMetrics {
   /** Registers the metrics that read the member's state. Call it once the member has started. */
   attach(parts: MeasuredParts): void;
   /** Counts the bytes that members exchange. */
-  measured(network: Network): Network;
+  instrument(network: Network): Network;
 }
 
 export function registerStoreMetrics(
@@ -89,7 +89,7 @@ export function registerStoreMetrics(
     labels,
     upperBounds: exponentialBuckets(0.0001, 2, 18),
   });
-  const count = (values: CallLabels): Calls => {
+  const count = (values: CallLabels): CallMetrics => {
     const times = durations.labels(...values);
     // Create the OK series up front, because the dashboard computes active streams as started minus handled.
     const byCode: Pick<Counter, 'inc'>[] = [handled.labels(codeName(0), ...values)];
@@ -103,7 +103,7 @@ export function registerStoreMetrics(
     };
   };
   /** The metrics of each RPC, cached by method path to avoid a label lookup per call. */
-  const known = new Map<string, Calls>();
+  const callsByPath = new Map<string, CallMetrics>();
   const traffic = (name: string, help: string): Counter =>
     registry.counter({ name: `etcd_network_${name}_bytes_total`, help, unit: 'bytes' });
   const fromClients = traffic('client_grpc_received', 'Bytes received from gRPC clients.');
@@ -137,10 +137,10 @@ export function registerStoreMetrics(
     },
     calls: {
       onStarted(path, method) {
-        let calls = known.get(path);
+        let calls = callsByPath.get(path);
         if (calls === undefined) {
           calls = count(labelsOf(path, method));
-          known.set(path, calls);
+          callsByPath.set(path, calls);
         }
         calls.started.inc();
         return calls.onHandled;
@@ -148,16 +148,16 @@ export function registerStoreMetrics(
       onReceived: (bytes) => fromClients.inc(bytes),
       onSent: (bytes) => toClients.inc(bytes),
     },
-    measured: (network) => ({
+    instrument: (network) => ({
       maxMessageBytes: network.maxMessageBytes,
-      async open(place) {
+      async open(endpoint) {
         const receive: NetworkPlace['receive'] = (from, message) => {
           fromPeers.inc(message.length);
-          place.receive(from, message);
+          endpoint.receive(from, message);
         };
         const links = await network.open({
-          ...place,
-          receive: isBorrowing(place) ? borrowing(receive) : receive,
+          ...endpoint,
+          receive: isBorrowing(endpoint) ? borrowing(receive) : receive,
         });
         return {
           get peers() {
@@ -225,7 +225,7 @@ const aliases: readonly [name: string, original: string, labels?: readonly strin
 
 type CallLabels = readonly [method: string, service: string, type: string];
 
-interface Calls {
+interface CallMetrics {
   readonly started: Pick<Counter, 'inc'>;
   readonly onHandled: OnHandled;
 }
@@ -340,7 +340,7 @@ function registerHealth(
   collectorsOf(registry).gauge(
     'raftwright_damaged',
     'Whether this member is damaged: 1 or 0.',
-    () => Number(health.examine().has('damage')),
+    () => Number(health.evaluate().has('damage')),
   );
   registry.collectGauge(
     {
@@ -349,7 +349,7 @@ function registerHealth(
       labels: ['kind'],
     },
     () => {
-      const keys = [...health.examine().keys(), ...problems.open.map(({ key }) => key)];
+      const keys = [...health.evaluate().keys(), ...problems.open.map(({ key }) => key)];
       return [...new Set(keys.map(kindOf))].map((kind) => ({ labels: [kind], value: 1 }));
     },
   );

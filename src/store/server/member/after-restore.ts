@@ -7,7 +7,7 @@ import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
-import { restoreEnd, revisionAt } from '../machine/restored-revision.ts';
+import { finishRestoreRequest, revisionAt } from '../machine/restored-revision.ts';
 import { whyClockIsBehind } from './late-clock.ts';
 import type { Member, RequestContext } from './member.ts';
 
@@ -23,10 +23,15 @@ export function queryAfterRestore(member: Member, read: () => void, call: Reques
     if (!member.machine.isRestorePending) return read();
     if (member.defersRestore)
       return void member.loop.after(pollMs, () => queryAfterRestore(member, read, call));
-    const request = restoreEnd.encode({ revision: revisionAt(timeOfDayMs()) });
+    const request = finishRestoreRequest.encode({ revision: revisionAt(timeOfDayMs()) });
     // Drop the client's identity, because this is an internal command.
-    const own: RequestContext = { timeoutMs: call.timeoutMs, fail: (error) => call.fail(error) };
-    member.command(commandKinds.finishRestore, request, own, () => member.query(read, call));
+    const internalCall: RequestContext = {
+      timeoutMs: call.timeoutMs,
+      fail: (error) => call.fail(error),
+    };
+    member.command(commandKinds.finishRestore, request, internalCall, () =>
+      member.query(read, call),
+    );
   }, call);
 }
 
@@ -44,19 +49,19 @@ export function watchRestoreClock(
   const behind = (): string | null => whyClockIsBehind(timeOfDayMs(), revision);
   if (!machine.isRaisePending || behind() === null) return;
   member.defersRestore = true;
-  let waitsMs = replica.status().membership.voters.length > 1 ? deferredMs : 0;
+  let remainingMs = replica.status().membership.voters.length > 1 ? deferredMs : 0;
   const cancel = clock.every(pollMs, () => {
-    if (member.hasCaughtUp) waitsMs -= pollMs;
+    if (member.hasCaughtUp) remainingMs -= pollMs;
     const cause = behind();
     const isSettled = cause === null || (member.defersRestore && !machine.isRaisePending);
-    if (!isSettled && waitsMs >= 0) return;
+    if (!isSettled && remainingMs >= 0) return;
     member.defersRestore = false;
     if (isSettled) cancel();
-    problems.set('restore-clock', isSettled ? null : lateClock(cause));
+    problems.set('restore-clock', isSettled ? null : clockBehindProblem(cause));
   });
 }
 
-const lateClock = (cause: string): Problem => ({
+const clockBehindProblem = (cause: string): Problem => ({
   what: "the clock is behind, so the restored cluster's revision may have gone backwards",
   cause,
   remedy:

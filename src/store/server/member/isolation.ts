@@ -7,18 +7,18 @@ import type { Member } from './member.ts';
 import { interrupted } from './outage.ts';
 
 /** A member is isolated after this many election timeouts without a leader. etcd waits for two to three. */
-const timeouts = 2.5;
+const isolationTimeouts = 2.5;
 
 /** The shortest time without a leader that counts as isolation, in milliseconds. */
-const leaderlessMs = 1000;
+const minLeaderlessMs = 1000;
 
 export class Isolation {
   isIsolated = false;
   readonly #waiting = new Map<Pick<UnaryCall, 'isOver'>, () => void>();
 
   constructor(member: Member, clock: Clock, health: { durationMs(condition: 'leader'): number }) {
-    clock.every(leaderlessMs / 4, () => {
-      const limitMs = Math.max(leaderlessMs, timeouts * member.replica.patienceMs());
+    clock.every(minLeaderlessMs / 4, () => {
+      const limitMs = Math.max(minLeaderlessMs, isolationTimeouts * member.replica.patienceMs());
       const isIsolated = health.durationMs('leader') >= limitMs || member.outage !== null;
       this.isIsolated = isIsolated;
       // Iterate over a copy, because a callback may register its call again.
@@ -30,7 +30,7 @@ export class Isolation {
   }
 
   /** Calls `action` once, if the member is isolated while the call is open. */
-  during(call: Pick<UnaryCall, 'isOver'>, action: () => void): void {
+  onIsolated(call: Pick<UnaryCall, 'isOver'>, action: () => void): void {
     this.#waiting.set(call, action);
   }
 }
@@ -55,7 +55,7 @@ export function withRequiredLeader(
     const handle: typeof method.handle = (call) => {
       if (requiresLeader(call)) {
         if (replica.leader === null) throw apiError('noLeader');
-        isolation.during(call, () =>
+        isolation.onIsolated(call, () =>
           call.abort(replica.leader === null ? apiError('noLeader') : interrupted),
         );
       }

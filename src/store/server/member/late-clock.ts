@@ -14,7 +14,7 @@ export interface PastTime {
 }
 
 /** A date before this code was written. A clock that shows an earlier one is wrong. */
-const writtenMs = Date.UTC(2026, 0, 1);
+const earliestValidMs = Date.UTC(2026, 0, 1);
 
 /** The clocks of other machines, and the time zones of file systems, may be ahead by this much. In milliseconds. */
 const toleranceMs = 24 * 3_600_000;
@@ -25,7 +25,7 @@ let programMs: number | undefined;
 
 function programDate(): PastTime {
   programMs ??= statSync(fileURLToPath(import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  return { timeMs: Math.max(writtenMs, programMs), event: 'the date of this program' };
+  return { timeMs: Math.max(earliestValidMs, programMs), event: 'the date of this program' };
 }
 
 /**

@@ -6,19 +6,19 @@ import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
 import { type Clock, type Outcome, type Replica, realClock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
-import { type Account, callBytes, unlimited } from '../../../rpc/memory-shares.ts';
+import { callBytes, type MemoryAccount, unlimitedAccount } from '../../../rpc/memory-shares.ts';
 import { apiError } from '../../api/errors.ts';
 import { responseHeader } from '../../api/kv.ts';
 import type { Identity } from '../../mvcc/access.ts';
 import { Authorizer } from '../../mvcc/authorizer.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
-import { type Wait, WriteBatches } from '../batching/write-batches.ts';
+import { WriteBatches, type WriteTimeouts } from '../batching/write-batches.ts';
 import {
   type CommandKind,
   commandKinds,
   commandOf,
   longCommand,
-  neededLevels,
+  requiredLevels,
 } from '../machine/commands.ts';
 import type { MachineReader } from '../machine/readers.ts';
 import { encodeHeader } from '../machine/responses.ts';
@@ -38,7 +38,7 @@ export const requestTimeoutMs = 7000;
 export const slowRequestMs = 60_000;
 
 /** The part of the request timeout that etcd allows for queueing and disk I/O, in milliseconds. */
-const workMs = 5000;
+const queueAndDiskMs = 5000;
 
 /** Hashes names to an etcd-style 64-bit member or cluster ID. Never 0. */
 export function idOf(...names: readonly string[]): bigint {
@@ -59,7 +59,7 @@ export interface MemberOptions {
   readonly damageOf?: Member['damageOf'];
   readonly onCommand?: OnCommand | undefined;
   /** Overrides the feature level that each command kind requires. Only for tests. */
-  readonly neededLevels?: ReadonlyMap<CommandKind, number>;
+  readonly requiredLevels?: ReadonlyMap<CommandKind, number>;
 }
 
 /** The context of a request: its timeout, its client, and a callback for failures. */
@@ -75,7 +75,7 @@ export interface RequestContext {
    * The client's memory account, which is charged while the request is open. Internal requests have no account, so
    * memory limits never reject them.
    */
-  readonly account?: Account;
+  readonly account?: MemoryAccount;
   /** The client call on whose behalf the operation runs, if that is not this object itself. */
   readonly client?: object | undefined;
   /**
@@ -130,21 +130,21 @@ export class Member {
   #acknowledgedIndex = 0;
   /** The highest revision that this member has acknowledged. */
   #acknowledgedRevision = 0;
-  readonly #neededLevels: ReadonlyMap<CommandKind, number>;
+  readonly #requiredLevels: ReadonlyMap<CommandKind, number>;
   /** Reads waiting for the local state to include all writes that this member has acknowledged. */
-  readonly #ownReads = new Set<() => void>();
+  readonly #ownWriteReads = new Set<() => void>();
   /** The encoded ids of the cluster and this member, which begin each header. */
   #ids: Uint8Array = new Uint8Array(0);
   readonly #writes: WriteBatches;
 
   constructor(options: MemberOptions) {
     const { node, cluster, replica, machine, clock = realClock, loop = realLoop } = options;
-    this.#neededLevels = options.neededLevels ?? neededLevels;
+    this.#requiredLevels = options.requiredLevels ?? requiredLevels;
     this.damageOf = options.damageOf ?? (() => null);
     this.#onCommand = options.onCommand;
     this.#name = cluster;
     this.node = node;
-    this.identify(null, { kind: 'unidentified' });
+    this.setIdentity(null, { kind: 'unidentified' });
     this.replica = replica;
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
@@ -167,10 +167,10 @@ export class Member {
 
   /** The request timeout, in milliseconds. As in etcd, it allows for two elections. */
   get timeoutMs(): number {
-    return Math.max(requestTimeoutMs, workMs + 2 * this.replica.patienceMs());
+    return Math.max(requestTimeoutMs, queueAndDiskMs + 2 * this.replica.patienceMs());
   }
 
-  #waitOf({ timeoutMs, elapsedMs = 0 }: RequestContext): Wait {
+  #waitOf({ timeoutMs, elapsedMs = 0 }: RequestContext): WriteTimeouts {
     const clientMs = timeoutMs - elapsedMs;
     return {
       timeoutMs: Math.min(clientMs, this.timeoutMs),
@@ -179,13 +179,13 @@ export class Member {
   }
 
   /** Records the leader and the term. Must be called at each change. */
-  follow(leader: string | null, term: number): void {
+  setLeader(leader: string | null, term: number): void {
     this.raftTerm = term;
-    if (leader === null) for (const read of this.#ownReads) read();
+    if (leader === null) for (const read of this.#ownWriteReads) read();
   }
 
   /** Records the identity of the cluster and its members. Must be called at each change. */
-  identify(cluster: ClusterRecord | null, { kind }: Standing): void {
+  setIdentity(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
     this.isParticipating = kind === 'admitted' || kind === 'unidentified';
     // Clients treat a different cluster ID as a different store, so a member without a cluster sends none.
@@ -212,7 +212,7 @@ export class Member {
   }
 
   /** Whether the local state includes every write that this member has acknowledged. */
-  get hasAcknowledged(): boolean {
+  get hasAppliedAcknowledged(): boolean {
     return this.replica.status().appliedIndex >= this.#acknowledgedIndex;
   }
 
@@ -232,7 +232,7 @@ export class Member {
 
   /** Whether all members support this kind of command: see cluster/levels.ts. */
   supports(kind: CommandKind): boolean {
-    return (this.#neededLevels.get(kind) ?? 0) <= this.machine.roster.level;
+    return (this.#requiredLevels.get(kind) ?? 0) <= this.machine.roster.level;
   }
 
   /**
@@ -248,7 +248,7 @@ export class Member {
     const isTooLong =
       request.length > longCommand.bytes && this.machine.roster.level < longCommand.level;
     if (isTooLong || !this.supports(kind)) return call.fail(apiError('notCapable'));
-    const { account = unlimited } = call;
+    const { account = unlimitedAccount } = call;
     const bytes = callBytes + request.length;
     if (!account.requests.take(bytes)) return call.fail(account.refuse());
     const sent = commandOf(kind, request);
@@ -270,7 +270,7 @@ export class Member {
       if (outcome.kind === 'done' && outcome.result.length > 4 * this.thresholds.leastFileBytes)
         this.#addEmptyEntry();
       attempt(call, () => {
-        onEnd?.(endOf(outcome));
+        onEnd?.(commandOutcomeOf(outcome));
         if (outcome.kind !== 'done' && call.isOver) return;
         if (outcome.kind !== 'done') return call.fail(errorOf(outcome, call.account));
         const { refusal, revision, body } = decodeResult(outcome.result);
@@ -282,7 +282,7 @@ export class Member {
   }
 
   /** Applies a client's command, and replies with its response. */
-  answer(kind: CommandKind, request: Uint8Array, call: UnaryCall): void {
+  proposeAndReply(kind: CommandKind, request: Uint8Array, call: UnaryCall): void {
     this.command(kind, request, call, (body, revision) => call.reply(this.header(revision), body));
   }
 
@@ -342,14 +342,14 @@ export class Member {
    *
    * @param fail is called instead if there is a leader, and the local state does not catch up in time. Default: `read`
    */
-  queryOwn(read: () => void, timeoutMs: number, fail: RequestContext['fail'] = read): void {
-    if (this.replica.leader === null || this.hasAcknowledged) return read();
+  queryOwnWrites(read: () => void, timeoutMs: number, fail: RequestContext['fail'] = read): void {
+    if (this.replica.leader === null || this.hasAppliedAcknowledged) return read();
     const once = (): void => {
-      if (this.#ownReads.delete(once)) read();
+      if (this.#ownWriteReads.delete(once)) read();
     };
-    this.#ownReads.add(once);
+    this.#ownWriteReads.add(once);
     const giveUp: RequestContext['fail'] = (error) => {
-      if (this.#ownReads.delete(once)) fail(error);
+      if (this.#ownWriteReads.delete(once)) fail(error);
     };
     this.query(once, { timeoutMs, fail: giveUp });
   }
@@ -381,7 +381,7 @@ export class Member {
 }
 
 /** @throws TypeError when the result is malformed */
-function endOf(outcome: Outcome<Uint8Array>): CommandOutcome {
+function commandOutcomeOf(outcome: Outcome<Uint8Array>): CommandOutcome {
   if (outcome.kind !== 'done') return { outcome: outcome.kind, error: errorOf(outcome).message };
   const { refusal, revision, body } = decodeResult(outcome.result);
   if (refusal === null) return { outcome: 'done', revision, body };
@@ -391,7 +391,7 @@ function endOf(outcome: Outcome<Uint8Array>): CommandOutcome {
 /** The error for a request that was not answered. UNAVAILABLE says that a write may have happened. */
 function errorOf(
   outcome: Exclude<Outcome<unknown>, { kind: 'done' }>,
-  account?: Account,
+  account?: MemoryAccount,
 ): GrpcError {
   switch (outcome.reason) {
     case 'overloaded':

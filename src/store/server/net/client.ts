@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
 import type { Connection } from '../../../rpc/http2/connection.ts';
 import { errors } from '../../../rpc/http2/protocol.ts';
-import { type Account, type Pool, Share } from '../../../rpc/memory-shares.ts';
+import { type MemoryAccount, type MemoryPool, MemoryShare } from '../../../rpc/memory-shares.ts';
 
 export type ClientSocket = Pick<
   Socket,
@@ -23,16 +23,16 @@ interface SocketInternals {
  * The number of bytes that the kernel has accepted. `writableLength` only falls when a whole write completes, which
  * takes seconds on a slow link. The TCP handle has a finer count, which Node.js uses internally for its own timeouts.
  */
-function takenBytesOf(socket: ClientSocket & SocketInternals): number {
+function acceptedBytesOf(socket: ClientSocket & SocketInternals): number {
   const handle = (socket._parent ?? socket)._handle;
-  const takenBytes = handle ? handle.bytesWritten - handle.writeQueueSize : Number.NaN;
-  return Number.isNaN(takenBytes) ? socket.bytesWritten - socket.writableLength : takenBytes;
+  const acceptedBytes = handle ? handle.bytesWritten - handle.writeQueueSize : Number.NaN;
+  return Number.isNaN(acceptedBytes) ? socket.bytesWritten - socket.writableLength : acceptedBytes;
 }
 
 export interface Pools {
-  readonly calls: Pool;
-  readonly requests: Pool;
-  readonly answers: Pool;
+  readonly calls: MemoryPool;
+  readonly requests: MemoryPool;
+  readonly answers: MemoryPool;
 }
 
 export interface ClientEvents {
@@ -62,7 +62,7 @@ const bufferFillPolls = 2;
 /** The limit on a connection's pending requests. It exists because other clients' requests queue behind them. */
 const maxRequests = 10_000;
 
-class RequestShare extends Share {
+class RequestShare extends MemoryShare {
   #count = 0;
 
   override take(bytes: number): boolean {
@@ -78,10 +78,10 @@ class RequestShare extends Share {
 }
 
 /** Accounts for response memory lazily, only when it is short, so that socket writes need no callback. */
-class ResponseShare extends Share {
+class ResponseShare extends MemoryShare {
   readonly #recount: () => void;
 
-  constructor(pool: Pool, recount: () => void) {
+  constructor(pool: MemoryPool, recount: () => void) {
     super(pool);
     this.#recount = recount;
   }
@@ -93,11 +93,11 @@ class ResponseShare extends Share {
   }
 }
 
-export class Client implements Account {
-  readonly calls: Share;
-  readonly arriving: Share;
-  readonly requests: Share;
-  readonly answers: Share;
+export class Client implements MemoryAccount {
+  readonly calls: MemoryShare;
+  readonly arriving: MemoryShare;
+  readonly requests: MemoryShare;
+  readonly answers: MemoryShare;
   readonly refuse: () => GrpcError;
   /** With TLS, this is replaced by the encrypted socket after the handshake. */
   socket: ClientSocket;
@@ -113,7 +113,7 @@ export class Client implements Account {
   /** When the client last made progress, or had no data pending. */
   progressMs: number;
   #readBytes = 0;
-  #takenBytes = 0;
+  #acceptedBytes = 0;
   #unreadBytes = 0;
   /** The number of consecutive checks at which the member was waiting for this client. */
   #waitingPolls = 0;
@@ -124,8 +124,8 @@ export class Client implements Account {
 
   constructor(socket: ClientSocket, pools: Pools, nowMs: number, events: ClientEvents) {
     this.socket = socket;
-    this.calls = new Share(pools.calls);
-    this.arriving = new Share(pools.requests);
+    this.calls = new MemoryShare(pools.calls);
+    this.arriving = new MemoryShare(pools.requests);
     this.requests = new RequestShare(pools.requests);
     this.answers = new ResponseShare(pools.answers, () => {
       this.countUnread();
@@ -162,13 +162,13 @@ export class Client implements Account {
     if (this.calls.heldBytes > 0 || this.#unreadBytes > 0) this.activeMs = nowMs;
     this.countUnread();
     const { bytesRead } = this.socket;
-    const takenBytes = takenBytesOf(this.socket);
+    const acceptedBytes = acceptedBytesOf(this.socket);
     const isWaitedFor = this.#unreadBytes > 0 || this.arriving.heldBytes > 0;
     this.#waitingPolls = isWaitedFor ? this.#waitingPolls + 1 : 0;
-    if (this.#unreadBytes > 0 && takenBytes - this.#takenBytes < progressBytes) return;
+    if (this.#unreadBytes > 0 && acceptedBytes - this.#acceptedBytes < progressBytes) return;
     if (this.arriving.heldBytes > 0 && bytesRead - this.#readBytes < progressBytes) return;
     this.#isSlow ||= this.#waitingPolls > bufferFillPolls;
-    this.#takenBytes = takenBytes;
+    this.#acceptedBytes = acceptedBytes;
     this.#readBytes = bytesRead;
     this.progressMs = nowMs;
   }
@@ -179,7 +179,7 @@ export class Client implements Account {
    */
   countSilence(): number {
     const activityCount =
-      this.socket.bytesRead + Math.floor(takenBytesOf(this.socket) / progressBytes);
+      this.socket.bytesRead + Math.floor(acceptedBytesOf(this.socket) / progressBytes);
     this.#silentPolls = activityCount === this.#activityCount ? this.#silentPolls + 1 : 0;
     this.#activityCount = activityCount;
     return this.#silentPolls;

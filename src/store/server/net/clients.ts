@@ -6,7 +6,7 @@
 import { remoteHostOf } from '../../../common/socket-address.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { GrpcError } from '../../../rpc/grpc/status.ts';
-import { guaranteedBytes, Pool } from '../../../rpc/memory-shares.ts';
+import { guaranteedBytes, MemoryPool } from '../../../rpc/memory-shares.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Keepalive } from '../config/connection-flags.ts';
@@ -65,9 +65,9 @@ export class Clients {
     this.#options = options;
     const { callsBytes, requestsBytes, answersBytes } = options.thresholds;
     this.#pools = {
-      calls: new Pool(callsBytes),
-      requests: new Pool(requestsBytes),
-      answers: new Pool(answersBytes),
+      calls: new MemoryPool(callsBytes),
+      requests: new MemoryPool(requestsBytes),
+      answers: new MemoryPool(answersBytes),
     };
     const { reservePartSize: partSize, clock } = options;
     const close = (client: Client): void => this.#close(client);
@@ -106,7 +106,7 @@ export class Clients {
   admitCall(client: Client, isProbe: boolean): boolean {
     if (client.reserve === null) return true;
     const reserve = this.#reserves[client.reserve];
-    if (isProbe) reserve.serve(client);
+    if (isProbe) reserve.markActive(client);
     else if (this.#freeConnectionSlot(client.socket)) this.#leaveReserve(client);
     else {
       reserve.startThrottling();
@@ -203,14 +203,14 @@ export class Clients {
     this.#closeSilent();
     this.#requestReconnects();
     const { requests, answers } = this.#pools;
-    if (requests.wasShort || answers.wasShort) this.#closeStalled(nowMs);
-    requests.wasShort = false;
-    answers.wasShort = false;
+    if (requests.wasExhausted || answers.wasExhausted) this.#closeStalled(nowMs);
+    requests.wasExhausted = false;
+    answers.wasExhausted = false;
     // The limit can fall, because a growing state needs more file descriptors for SSTables.
     const excess = this.#excess;
     if (excess <= 0) return;
-    const ordinary = [...this.#open].filter(({ reserve }) => reserve === null);
-    const byUse = ordinary.sort((a, b) => a.activeMs - b.activeMs);
+    const regular = [...this.#open].filter(({ reserve }) => reserve === null);
+    const byUse = regular.sort((a, b) => a.activeMs - b.activeMs);
     for (const client of byUse.slice(0, excess)) this.#close(client);
   }
 
@@ -247,7 +247,9 @@ export class Clients {
    */
   #closeStalled(nowMs: number): void {
     const { thresholds, problems } = this.#options;
-    const stalled = [...this.#open].filter((one) => nowMs - one.progressMs >= one.stalledMs);
+    const stalled = [...this.#open].filter(
+      (client) => nowMs - client.progressMs >= client.stalledMs,
+    );
     const allowedBytes = Math.min(thresholds.requestsBytes, thresholds.answersBytes) / 4;
     let bytes = stalled.reduce((sum, { blockedBytes }) => sum + blockedBytes, 0);
     for (const client of stalled.sort((a, b) => b.blockedBytes - a.blockedBytes)) {

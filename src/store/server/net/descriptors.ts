@@ -23,7 +23,7 @@ export function maxOpenFiles(): number {
 /**
  * The connection limit of the peer port: two for each other member, plus unknown peers, and unfinished handshakes.
  */
-export const peerConnections = (limit: number): number =>
+export const maxPeerConnections = (limit: number): number =>
   Math.min(2048, Math.max(80, Math.floor(limit / 16)));
 
 /**
@@ -41,5 +41,5 @@ export const reservePartSize = (limit: number): number =>
 export const descriptorsForClients = (limit: number, tables: number): number =>
   Math.max(
     minClients,
-    limit - reserved - peerConnections(limit) - 4 * reservePartSize(limit) - 2 * tables,
+    limit - reserved - maxPeerConnections(limit) - 4 * reservePartSize(limit) - 2 * tables,
   );

@@ -6,9 +6,9 @@
  * cannot cause a false match.
  */
 
-import { ConnectionFault, type ConnectionFaultCode } from '../../../transport/index.ts';
+import { ConnectionError, type ConnectionErrorCode } from '../../../transport/index.ts';
 
-export interface Fault {
+export interface ConnectionFailure {
   readonly reason: string;
   /** The error behind the reason, if it has happened in this process. */
   readonly cause?: Error | undefined;
@@ -29,8 +29,8 @@ const certificateCodes = [
   'purpose',
 ] as const;
 
-export type FaultCode =
-  | ConnectionFaultCode
+export type ConnectionFailureCode =
+  | ConnectionErrorCode
   | (typeof certificateCodes)[number]
   | 'callerHasTls'
   | 'http'
@@ -46,13 +46,13 @@ export type FaultCode =
 /** An expired or not yet valid CA gets the same code as the certificate itself would. */
 const orCa = '(?:is not acceptable: its authority "(?:[^"\\\\]|\\\\.)*" )?';
 
-const certificate = (fault: string): RegExp =>
-  RegExp(`^(?:its certificate|the certificate of the caller) (?:${fault})`);
+const certificate = (problem: string): RegExp =>
+  RegExp(`^(?:its certificate|the certificate of the caller) (?:${problem})`);
 
 /**
  * Maps rejection messages to codes. The first match wins, so patterns that begin with an arbitrary node name come last.
  */
-const refusals: readonly (readonly [FaultCode, RegExp])[] = [
+const rejectionPatterns: readonly (readonly [ConnectionFailureCode, RegExp])[] = [
   ['noCertificate', /^the caller has no certificate/],
   ['revoked', certificate('is revoked')],
   ['revocationList', certificate('is refused, because the revocation list')],
@@ -80,12 +80,12 @@ const refusals: readonly (readonly [FaultCode, RegExp])[] = [
 ];
 
 /** Classifies a failure. Returns null for a system error or an unknown rejection. */
-export function codeOf({ reason, cause }: Fault): FaultCode | null {
-  if (cause instanceof ConnectionFault) return cause.fault;
-  return refusals.find(([, pattern]) => pattern.test(reason))?.[0] ?? null;
+export function codeOf({ reason, cause }: ConnectionFailure): ConnectionFailureCode | null {
+  if (cause instanceof ConnectionError) return cause.fault;
+  return rejectionPatterns.find(([, pattern]) => pattern.test(reason))?.[0] ?? null;
 }
 
-export const isCertificateFault = (code: FaultCode | null): boolean =>
+export const isCertificateFailure = (code: ConnectionFailureCode | null): boolean =>
   certificateCodes.some((known) => known === code);
 
 /** Replaces "the caller" at the start of a rejection message with the peer's name. */

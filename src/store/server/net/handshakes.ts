@@ -2,17 +2,21 @@
 
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
-import { either, phrase, setting, type Text } from '../../../common/phrase.ts';
+import { byAudience, phrase, setting, type Text } from '../../../common/phrase.ts';
 import { remoteHostOf } from '../../../common/socket-address.ts';
-import { handshakeFault } from '../../../transport/index.ts';
+import { handshakeErrorOf } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
 import { underlyingSocketOf } from './address.ts';
-import { codeOf, type Fault, type FaultCode } from './fault-codes.ts';
+import { type ConnectionFailure, type ConnectionFailureCode, codeOf } from './fault-codes.ts';
 
-const tool = either({ operator: 'etcdctl', programmer: 'npx raftwright ctl' });
+const tool = byAudience({ operator: 'etcdctl', programmer: 'npx raftwright ctl' });
 
 /** TLS handshake failures and their fixes. Each kind is logged as one warning, however many clients it affects. */
-const kinds: readonly (readonly [kind: string, codes: readonly FaultCode[], remedy: Text])[] = [
+const kinds: readonly (readonly [
+  kind: string,
+  codes: readonly ConnectionFailureCode[],
+  remedy: Text,
+])[] = [
   [
     'revoked',
     ['revoked'],
@@ -68,20 +72,24 @@ export function watchHandshakes(server: Server, problems: Problems): void {
   // A socket caches its remote address only if the address is read while the socket is open.
   server.on('connection', (socket: Socket) => void socket.remoteAddress);
   server.on('tlsClientError', (error, socket) => {
-    const cause = handshakeFault(error);
-    if (cause !== null) noteRefusal(problems, socket, { reason: cause.message, cause });
+    const cause = handshakeErrorOf(error);
+    if (cause !== null) reportRefusal(problems, socket, { reason: cause.message, cause });
     // Node.js leaves the socket open after a handshake timeout.
     socket.destroy();
   });
 }
 
-export function noteRefusal(problems: Problems, socket: TLSSocket, fault: Fault): void {
-  const code = codeOf(fault);
+export function reportRefusal(
+  problems: Problems,
+  socket: TLSSocket,
+  failure: ConnectionFailure,
+): void {
+  const code = codeOf(failure);
   const [kind, , remedy] = kinds.find(([, codes]) => codes.some((it) => it === code)) ?? other;
   problems.note(`client-tls:${kind}`, {
     what: 'a client TLS handshake failed',
     inEtcd: 'rejected connection on client endpoint',
-    cause: `${fault.reason} (a client at ${hostOf(socket)})`,
+    cause: `${failure.reason} (a client at ${hostOf(socket)})`,
     remedy,
   });
 }

@@ -56,13 +56,17 @@ export const textResponse = (status: number, body: string, type = 'text/plain'):
   body,
 });
 
-/** Sends a complete response, with the additional headers in `more`. */
+/** Sends a complete response, with the additional headers in `extraHeaders`. */
 export function send(
   exchange: HttpExchange,
   { status, fields, body }: HttpResponse,
-  more?: ResponseHeaders,
+  extraHeaders?: ResponseHeaders,
 ): void {
-  exchange.begin(status, { 'Content-Length': `${Buffer.byteLength(body)}`, ...fields, ...more });
+  exchange.begin(status, {
+    'Content-Length': `${Buffer.byteLength(body)}`,
+    ...fields,
+    ...extraHeaders,
+  });
   if (exchange.verb !== 'HEAD') exchange.write(body);
   exchange.end();
 }
@@ -70,7 +74,7 @@ export function send(
 export function http1Exchange(request: IncomingMessage, response: ServerResponse): HttpExchange {
   const { socket } = request;
   /** The remaining bytes of the announced chunk. They bypass `response`, which can only write whole chunks. */
-  let leftBytes = 0;
+  let remainingBytes = 0;
   const exchange: HttpExchange = {
     verb: request.method ?? 'GET',
     target: request.url ?? '/',
@@ -85,15 +89,15 @@ export function http1Exchange(request: IncomingMessage, response: ServerResponse
         socket.cork();
         process.nextTick(() => socket.uncork());
       }
-      if (leftBytes === 0) return void response.write(text);
-      leftBytes -= Buffer.byteLength(text);
-      socket.write(leftBytes === 0 ? `${text}\r\n` : text);
+      if (remainingBytes === 0) return void response.write(text);
+      remainingBytes -= Buffer.byteLength(text);
+      socket.write(remainingBytes === 0 ? `${text}\r\n` : text);
     },
     announce(bytes) {
       if (bytes === null || !response.chunkedEncoding) return;
       response.flushHeaders();
       socket.write(`${bytes.toString(16)}\r\n`);
-      leftBytes = bytes;
+      remainingBytes = bytes;
     },
     lineEnd: '\n',
     end: () => void response.end(),

@@ -63,13 +63,13 @@ export class Http1Server {
     }
     this.#events.onBusy(connection.socket);
     connection.last = response;
-    const answer = (): void => this.#answer(connection, request, response);
+    const dispatch = (): void => this.#dispatch(connection, request, response);
     // Delay a pipelined request until earlier responses are sent. Node.js would otherwise buffer its whole response.
-    if (response.socket === null) response.once('socket', () => setImmediate(answer));
-    else answer();
+    if (response.socket === null) response.once('socket', () => setImmediate(dispatch));
+    else dispatch();
   }
 
-  #answer(connection: Connection, request: IncomingMessage, response: ServerResponse): void {
+  #dispatch(connection: Connection, request: IncomingMessage, response: ServerResponse): void {
     const { socket, client } = connection;
     if (socket.destroyed) return;
     if (client.mustReconnect) response.shouldKeepAlive = false;
@@ -95,9 +95,9 @@ export class Http1Server {
     }
     // Java's client, for example, offers an HTTP/2 upgrade, and expects a normal response if it is declined.
     if (!isWebSocket(request)) {
-      const again = Buffer.concat([withoutUpgrade(request), rest]);
+      const plainRequest = Buffer.concat([withoutUpgrade(request), rest]);
       socket.pause();
-      return void setImmediate(() => socket.destroyed || this.serve(socket, client, again));
+      return void setImmediate(() => socket.destroyed || this.serve(socket, client, plainRequest));
     }
     this.#events.onBusy(socket);
     socket.unshift(rest);

@@ -5,7 +5,7 @@
 
 import { type AddressInfo, createServer as createTcpServer, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { listenAt, type SocketAddress } from '../../../common/socket-address.ts';
+import { listenOn, type SocketAddress } from '../../../common/socket-address.ts';
 import { realClock } from '../../../replica/index.ts';
 import {
   type GrpcServerOptions,
@@ -20,7 +20,7 @@ import type { Headers } from '../../../rpc/http2/header-table.ts';
 import { errors, preface } from '../../../rpc/http2/protocol.ts';
 import { headerOf } from '../../../rpc/http2/requests.ts';
 import type { Stream, StreamReceiver } from '../../../rpc/http2/stream.ts';
-import type { Account } from '../../../rpc/memory-shares.ts';
+import type { MemoryAccount } from '../../../rpc/memory-shares.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { addressOf, underlyingSocketOf } from './address.ts';
@@ -28,7 +28,7 @@ import type { Client } from './client.ts';
 import type { Clients } from './clients.ts';
 import { type HttpExchange, http2Exchange, type ResponseHeaders } from './http-exchange.ts';
 import { Http1Server } from './http1-server.ts';
-import { examineCall } from './probes.ts';
+import { classifyCall } from './probes.ts';
 import { SecureServer } from './secure-server.ts';
 
 export interface ListenerOptions
@@ -46,7 +46,11 @@ export interface ListenerOptions
   readonly problems?: Problems;
   /** Whether a client's certificate names its user. */
   readonly hasCertificateUsers?: boolean;
-  readonly onRequest: (exchange: HttpExchange, openStreams: OpenStreams, account: Account) => void;
+  readonly onRequest: (
+    exchange: HttpExchange,
+    openStreams: OpenStreams,
+    account: MemoryAccount,
+  ) => void;
   /** gRPC connections get no response until this resolves, so that their clients use other members. */
   readonly ready: Promise<void>;
 }
@@ -64,7 +68,7 @@ export interface Listener {
 }
 
 /** A connection is closed after this time without its first request, in milliseconds. */
-const silenceMs = 30_000;
+const firstRequestTimeoutMs = 30_000;
 
 /** The first byte of a TLS connection. No HTTP request begins with it. */
 const tlsHandshake = 0x16;
@@ -92,7 +96,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
   const beginIdle = (socket: Socket): void => {
     idle.set(
       socket,
-      realClock.after(silenceMs, () => socket.destroy()),
+      realClock.after(firstRequestTimeoutMs, () => socket.destroy()),
     );
   };
   /** Cancels a socket's idle timeout. Returns whether the socket was idle. */
@@ -163,7 +167,7 @@ export async function listen(options: ListenerOptions): Promise<Listener> {
     });
   });
   // Only a bind error rejects here. Later errors come from `accept`, and are logged without stopping the process.
-  await listenAt(tcp, options);
+  await listenOn(tcp, options);
   return {
     port: options.path === undefined ? (tcp.address() as AddressInfo).port : 0,
     renewTls: (renewed) => tls?.renew(renewed),
@@ -203,9 +207,9 @@ function refuse(
   exchange: HttpExchange,
   status: number,
   { code, message }: GrpcError,
-  more?: ResponseHeaders,
+  extraHeaders?: ResponseHeaders,
 ): void {
-  exchange.begin(status, { 'Content-Type': 'application/json', ...more });
+  exchange.begin(status, { 'Content-Type': 'application/json', ...extraHeaders });
   exchange.write(JSON.stringify({ code, message }));
   exchange.end();
 }
@@ -247,7 +251,7 @@ function serveHttp2(
       stream.reset(errors.refusedStream);
       return null;
     };
-    if (isGrpc(headers)) return examineCall(path, begin);
+    if (isGrpc(headers)) return classifyCall(path, begin);
     return begin(options.isProbeTarget?.(path) === true);
   };
   socket.cork();

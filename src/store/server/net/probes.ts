@@ -25,7 +25,7 @@ const healthRead = rangeRequest.encode({ key: 'health' });
  *
  * @param begin returns null if the call is refused
  */
-export function examineCall(
+export function classifyCall(
   path: string,
   begin: (isProbe: boolean) => StreamReceiver | null,
 ): StreamReceiver | null {

@@ -14,7 +14,7 @@ const turnMs = 100;
 const clientsPerTurn = 4;
 
 /** A client still waiting for the HTTP/2 preface after this many milliseconds is disconnected, so that it backs off. */
-const longestWaitMs = 2000;
+const maxPrefaceWaitMs = 2000;
 
 export interface ReserveOptions {
   /** The maximum number of new connections, and separately of active connections. */
@@ -27,8 +27,8 @@ export interface ReserveOptions {
 export class Reserve {
   readonly #options: ReserveOptions;
   /** The new and the active connections, each ordered oldest first. */
-  readonly #arrived = new Set<Client>();
-  readonly #served = new Set<Client>();
+  readonly #newClients = new Set<Client>();
+  readonly #activeClients = new Set<Client>();
   /** The `sendPreface` callback of each client that is waiting for the rate limit. */
   readonly #pendingPrefaces = new Map<Client, () => void>();
   #isThrottling = false;
@@ -38,25 +38,25 @@ export class Reserve {
   }
 
   get size(): number {
-    return this.#arrived.size + this.#served.size;
+    return this.#newClients.size + this.#activeClients.size;
   }
 
   add(client: Client): void {
-    this.#evictIfFull(this.#arrived);
-    this.#arrived.add(client);
+    this.#evictIfFull(this.#newClients);
+    this.#newClients.add(client);
   }
 
   delete(client: Client): void {
-    this.#arrived.delete(client);
-    this.#served.delete(client);
+    this.#newClients.delete(client);
+    this.#activeClients.delete(client);
     this.#pendingPrefaces.delete(client);
   }
 
   /** Marks a connection as active. Must be called for each probe call. */
-  serve(client: Client): void {
+  markActive(client: Client): void {
     this.delete(client);
-    this.#evictIfFull(this.#served);
-    this.#served.add(client);
+    this.#evictIfFull(this.#activeClients);
+    this.#activeClients.add(client);
   }
 
   /**
@@ -81,17 +81,17 @@ export class Reserve {
   #nextTurn(): void {
     const { clock, close } = this.#options;
     this.#isThrottling = false;
-    const waiting = [...this.#arrived].filter((client) => this.#pendingPrefaces.has(client));
+    const waiting = [...this.#newClients].filter((client) => this.#pendingPrefaces.has(client));
     if (waiting.length > 0) this.startThrottling();
-    for (const [place, client] of sortByHostConnections(waiting).reverse().entries()) {
-      if (place < clientsPerTurn) this.#sendPreface(client);
-      else if (clock.now() - client.activeMs >= longestWaitMs) close(client);
+    for (const [rank, client] of sortByHostConnections(waiting).reverse().entries()) {
+      if (rank < clientsPerTurn) this.#sendPreface(client);
+      else if (clock.now() - client.activeMs >= maxPrefaceWaitMs) close(client);
     }
   }
 
   #sendPreface(client: Client): void {
     const sendPreface = this.#pendingPrefaces.get(client);
-    this.serve(client);
+    this.markActive(client);
     sendPreface?.();
   }
 

@@ -4,10 +4,10 @@ import { Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import { createClientVerifier } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import { noteRefusal, watchHandshakes } from './handshakes.ts';
+import { reportRefusal, watchHandshakes } from './handshakes.ts';
 
 /** The time limit of a handshake, in milliseconds. */
-const handshakeMs = 10_000;
+const handshakeTimeoutMs = 10_000;
 
 export class SecureServer extends Server {
   #tls: Certificates;
@@ -33,9 +33,9 @@ export class SecureServer extends Server {
     this.on('keylog', (_line, socket) => Object.assign(socket, { _rejectUnauthorized: false }));
     this.on('secureConnection', async (socket) => {
       socket.on('error', () => {});
-      const fault = await verdictOf(socket);
-      if (fault === null) return onAccepted(socket);
-      if (problems) noteRefusal(problems, socket, { reason: fault });
+      const rejection = await verdictOf(socket);
+      if (rejection === null) return onAccepted(socket);
+      if (problems) reportRefusal(problems, socket, { reason: rejection });
       socket.destroy();
     });
   }
@@ -51,6 +51,6 @@ const optionsOf = (tls: Certificates): TlsOptions => ({
   ...tls,
   noDelay: true,
   ALPNProtocols: ['h2', 'http/1.1'],
-  handshakeTimeout: handshakeMs,
+  handshakeTimeout: handshakeTimeoutMs,
   rejectUnauthorized: true,
 });

@@ -2,10 +2,10 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { damageOf, damageText } from '../../../persistence/file-damage.ts';
-import { readFailureOf } from '../../../persistence/read-failure.ts';
+import { readErrorOf } from '../../../persistence/read-failure.ts';
 import type { Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
-import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { ProtobufError } from '../../../rpc/protobuf/reader.ts';
 import { apiError } from '../../api/errors.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 
@@ -43,10 +43,10 @@ export function grpcErrorOf(error: unknown): GrpcError {
   if (error instanceof GrpcError) return error;
   if (error instanceof RefusedRequest) return apiError(error.refusal);
   const damage = damageOf(error);
-  const fileError = damage === null ? readFailureOf(error)?.message : damageText(damage);
+  const fileError = damage === null ? readErrorOf(error)?.message : damageText(damage);
   // Report storage errors as UNAVAILABLE, which makes clients try another member.
   if (fileError) return new GrpcError(codes.unavailable, `${fileError}; try another member`);
-  const isMalformed = error instanceof ProtobufFault;
+  const isMalformed = error instanceof ProtobufError;
   const what = isMalformed ? 'grpc: error unmarshalling request' : 'internal error';
   return new GrpcError(codes.internal, `${what}: ${messageOf(error)}`);
 }

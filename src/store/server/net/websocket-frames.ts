@@ -1,6 +1,13 @@
 /** The frames of a WebSocket (RFC 6455, section 5). */
 
-export const opcodes = { more: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
+export const opcodes = {
+  continuation: 0,
+  text: 1,
+  binary: 2,
+  close: 8,
+  ping: 9,
+  pong: 10,
+} as const;
 
 const [finalBit, maskBit] = [0x80, 0x80];
 
@@ -26,11 +33,11 @@ const lineEnd = Buffer.from('\n');
 export class FrameReader {
   readonly #events: FrameEvents;
   /** An incomplete frame header or control frame. */
-  #kept: Buffer = Buffer.alloc(0);
+  #partial: Buffer = Buffer.alloc(0);
   readonly #mask = Buffer.alloc(4);
   #maskAt = 0;
   /** How much of the current frame's data has not arrived yet. */
-  #leftBytes = 0;
+  #remainingBytes = 0;
   #isInMessage = false;
 
   constructor(events: FrameEvents) {
@@ -39,14 +46,14 @@ export class FrameReader {
 
   /** Parses a chunk, and unmasks it in place. Returns false on a protocol violation. */
   push(chunk: Buffer): boolean {
-    let bytes = this.#kept.length === 0 ? chunk : Buffer.concat([this.#kept, chunk]);
+    let bytes = this.#partial.length === 0 ? chunk : Buffer.concat([this.#partial, chunk]);
     while (bytes.length > 0) {
-      const used = this.#leftBytes > 0 ? this.#readData(bytes) : this.#readHead(bytes);
+      const used = this.#remainingBytes > 0 ? this.#readData(bytes) : this.#readHead(bytes);
       if (used === null) return false;
       if (used === 0) break;
       bytes = bytes.subarray(used);
     }
-    this.#kept = Buffer.from(bytes);
+    this.#partial = Buffer.from(bytes);
     return true;
   }
 
@@ -58,7 +65,7 @@ export class FrameReader {
     const isControl = opcode >= opcodes.close;
     const isAllowed = isControl
       ? opcode <= opcodes.pong && isFinal && size < 126
-      : opcode <= opcodes.binary && (opcode === opcodes.more) === this.#isInMessage;
+      : opcode <= opcodes.binary && (opcode === opcodes.continuation) === this.#isInMessage;
     if (!isAllowed || second < maskBit) return null;
     const end = size < 126 ? 6 : size === 126 ? 8 : 14;
     if (bytes.length < (isControl ? end + size : end)) return 0;
@@ -68,7 +75,7 @@ export class FrameReader {
       this.#events.onControl(opcode, this.#unmask(bytes.subarray(end, end + size)));
       return end + size;
     }
-    this.#leftBytes =
+    this.#remainingBytes =
       size < 126 ? size : size === 126 ? bytes.readUInt16BE(2) : Number(bytes.readBigUInt64BE(2));
     this.#isInMessage = !isFinal;
     this.#endMessage();
@@ -76,15 +83,15 @@ export class FrameReader {
   }
 
   #readData(bytes: Buffer): number {
-    const part = bytes.subarray(0, this.#leftBytes);
-    this.#leftBytes -= part.length;
+    const part = bytes.subarray(0, this.#remainingBytes);
+    this.#remainingBytes -= part.length;
     this.#events.onData(this.#unmask(part));
     this.#endMessage();
     return part.length;
   }
 
   #endMessage(): void {
-    if (this.#leftBytes === 0 && !this.#isInMessage) this.#events.onData(lineEnd);
+    if (this.#remainingBytes === 0 && !this.#isInMessage) this.#events.onData(lineEnd);
   }
 
   #unmask(part: Buffer): Buffer {

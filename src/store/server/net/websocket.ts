@@ -40,7 +40,7 @@ export class WebSocketExchange implements HttpExchange {
   #isUpgraded = false;
   #hasEnded = false;
   /** The remaining bytes of the frame that is being written. */
-  #leftBytes = 0;
+  #remainingBytes = 0;
   /** Whether all remaining writes are sent as fragments of a single WebSocket message. */
   #isInFragments = false;
   /** The payload of the last unanswered ping. */
@@ -92,23 +92,23 @@ export class WebSocketExchange implements HttpExchange {
 
   announce(bytes: number | null): void {
     this.#send(frameHead(opcodes.text, bytes ?? 0, bytes !== null));
-    this.#leftBytes = bytes ?? 0;
+    this.#remainingBytes = bytes ?? 0;
     this.#isInFragments = bytes === null;
   }
 
   write(text: string): void {
     if (!this.#isUpgraded) return this.#send(text);
     const bytes = Buffer.byteLength(text);
-    if (this.#leftBytes > 0) {
-      this.#leftBytes -= bytes;
+    if (this.#remainingBytes > 0) {
+      this.#remainingBytes -= bytes;
       this.#send(text);
-      this.#answerPing();
-    } else if (this.#isInFragments) this.#send(frameHead(opcodes.more, bytes, false), text);
+      this.#sendPong();
+    } else if (this.#isInFragments) this.#send(frameHead(opcodes.continuation, bytes, false), text);
     else this.#send(frameHead(opcodes.text, bytes), text);
   }
 
   end(): void {
-    if (this.#isInFragments) this.#send(frameHead(opcodes.more, 0));
+    if (this.#isInFragments) this.#send(frameHead(opcodes.continuation, 0));
     this.#close(closeCodes.normal);
   }
 
@@ -125,7 +125,7 @@ export class WebSocketExchange implements HttpExchange {
   }
 
   #close(code: number): void {
-    if (this.#isUpgraded && this.#leftBytes === 0) {
+    if (this.#isUpgraded && this.#remainingBytes === 0) {
       this.#send(frameHead(opcodes.close, 2), Buffer.of(code >> 8, code & 0xff));
     }
     this.#hasEnded = true;
@@ -142,8 +142,9 @@ export class WebSocketExchange implements HttpExchange {
   }
 
   /** Sends a pending pong, unless a frame is partly written or the send buffer is full. */
-  #answerPing(): void {
-    if (this.#ping === null || this.#leftBytes > 0 || this.waitingBytes > maxWaitingBytes) return;
+  #sendPong(): void {
+    if (this.#ping === null || this.#remainingBytes > 0 || this.waitingBytes > maxWaitingBytes)
+      return;
     this.#send(Buffer.concat([frameHead(opcodes.pong, this.#ping.length), this.#ping]));
     this.#ping = null;
   }
@@ -162,7 +163,7 @@ export class WebSocketExchange implements HttpExchange {
       for await (const chunk of this.#socket) {
         if (this.#hasEnded) continue;
         const isValid = frames.push(chunk);
-        this.#answerPing();
+        this.#sendPong();
         yield Buffer.concat(parts.splice(0));
         if (!isValid) this.#onDisconnect(closeCodes.protocolError);
         else if (isClosed) this.#onDisconnect();

@@ -47,11 +47,11 @@ async function derive(
   const saltWords = [0, 4, 8, 12].map((at) => salt.readInt32BE(at));
   const key = Buffer.from(`${password}\0`);
   const cipher = new Blowfish();
-  cipher.mix(key, saltWords);
+  cipher.expandKey(key, saltWords);
   const pause = pauses(realLoop);
   for (let round = 0; round < 2 ** cost; round++) {
-    cipher.mix(key);
-    cipher.mix(salt);
+    cipher.expandKey(key);
+    cipher.expandKey(salt);
     const waiting = pause();
     if (waiting === null) continue;
     await waiting;
@@ -72,11 +72,11 @@ const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
 /** Decodes bcrypt's base64, which has a different alphabet. */
 function decode(text: string): Buffer {
-  const usual = text.replace(/./g, (digit) => `${digits}+/`[`./${digits}`.indexOf(digit)] ?? '');
-  return Buffer.from(usual, 'base64');
+  const standard = text.replace(/./g, (digit) => `${digits}+/`[`./${digits}`.indexOf(digit)] ?? '');
+  return Buffer.from(standard, 'base64');
 }
 
 function encode(bytes: Buffer): string {
-  const usual = bytes.toString('base64url');
-  return usual.replace(/./g, (digit) => `./${digits}`[`${digits}-_`.indexOf(digit)] ?? '');
+  const standard = bytes.toString('base64url');
+  return standard.replace(/./g, (digit) => `./${digits}`[`${digits}-_`.indexOf(digit)] ?? '');
 }

@@ -47,7 +47,7 @@ export class Blowfish {
    *
    * @param salt four words, which are mixed in, too
    */
-  mix(bytes: Uint8Array, salt: readonly number[] = [0, 0, 0, 0]): void {
+  expandKey(bytes: Uint8Array, salt: readonly number[] = [0, 0, 0, 0]): void {
     for (let at = 0, next = 0; at < keyWords; at++) {
       let word = 0;
       for (let byte = 0; byte < 4; byte++) {
@@ -72,21 +72,21 @@ export class Blowfish {
   }
 }
 
-let known: Int32Array | null = null;
+let cachedWords: Int32Array | null = null;
 
 /** The fractional part of pi, as 32-bit words. */
 function initialWords(): Int32Array {
-  if (known !== null) return known;
+  if (cachedWords !== null) return cachedWords;
   const words = keyWords + boxWords;
   const guard = 64n;
   const one = 1n << (BigInt(32 * words) + guard);
   // Machin's formula.
   const pi = 16n * inverseTangent(5n, one) - 4n * inverseTangent(239n, one);
   const digits = ((pi - 3n * one) >> guard).toString(16).padStart(8 * words, '0');
-  known = Int32Array.from({ length: words }, (_, at) =>
+  cachedWords = Int32Array.from({ length: words }, (_, at) =>
     Number.parseInt(digits.slice(8 * at, 8 * at + 8), 16),
   );
-  return known;
+  return cachedWords;
 }
 
 /** The inverse tangent of 1/x. */

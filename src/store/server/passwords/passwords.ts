@@ -41,7 +41,8 @@ export async function hashPassword(
 }
 
 /** Whether a hash has a method and a cost that `isPassword` knows. */
-export const canCheck = (hash: string): boolean => isBcrypt(hash) || hash.startsWith(`${method}:`);
+export const isSupportedHash = (hash: string): boolean =>
+  isBcrypt(hash) || hash.startsWith(`${method}:`);
 
 /** Verifies a password. It takes the same time for an unknown user, whose hash is ''. */
 export async function isPassword(

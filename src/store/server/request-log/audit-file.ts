@@ -7,7 +7,7 @@ import { systemCodeOf } from '../../../common/system-remedy.ts';
 import {
   LineFile,
   type LineFileOptions,
-  maxWaitingBytes,
+  maxBufferedBytes,
   type OpenFile,
   openFile,
 } from '../log/line-file.ts';
@@ -43,7 +43,7 @@ function problemOf(error: Error, file: string): Problem {
   return {
     what: 'the audit log cannot be written',
     cause: messageOf(error),
-    remedy: `${remedy}. The member keeps serving, and buffers ${maxWaitingBytes >> 20} MiB of lines until then`,
+    remedy: `${remedy}. The member keeps serving, and buffers ${maxBufferedBytes >> 20} MiB of lines until then`,
     details: { file },
   };
 }

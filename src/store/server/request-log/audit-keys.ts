@@ -76,7 +76,7 @@ const txnResponse: MessageType<TxnResponse> = new MessageType({
  * Returns the changes that a request made, according to its response. Without a response, returns all changes that it
  * could make.
  *
- * @throws ProtobufFault
+ * @throws ProtobufError
  */
 export type ChangesOf = (request: Uint8Array, response: Uint8Array | null) => readonly KeyChange[];
 
@@ -105,10 +105,10 @@ function changesIn({ success, failure }: Txn, response: TxnResponse | null): Key
     // If a transaction operation sets several request fields, only the first is executed, so check them in the same
     // order.
     if (read) return [];
-    const own = response?.responses[at];
+    const opResponse = response?.responses[at];
     if (put) return putOf(put);
-    if (deletion) return deletionOf(deletion, own?.deletion);
-    return txn ? changesIn(txn, own?.txn ?? null) : [];
+    if (deletion) return deletionOf(deletion, opResponse?.deletion);
+    return txn ? changesIn(txn, opResponse?.txn ?? null) : [];
   });
 }
 

@@ -25,12 +25,12 @@ import { AuditFile, type AuditFileOptions } from './audit-file.ts';
 import { hexOf, type KeyChange, type KeyList, keyList } from './audit-keys.ts';
 import {
   commandSubject,
-  ownOperations,
+  internalOperations,
+  methodsWithoutCommand,
   requestSubjects,
   type Subject,
-  withoutCommand,
 } from './audit-subjects.ts';
-import { type Watcher, watchCalls } from './watch-calls.ts';
+import { type Interceptor, interceptCalls } from './watch-calls.ts';
 
 export interface AuditLogOptions extends AuditFileOptions {
   readonly member: Member;
@@ -64,7 +64,7 @@ type Revocation = Map<number, KeyList>;
 /**
  * The maximum bytes of keys per line. Unauthenticated clients can cause rejected requests, so those lines are short.
  */
-const keyBytes = { done: 1024 * 1024, unknown: 1024 * 1024, refused: 1024 } as const;
+const maxKeyBytes = { done: 1024 * 1024, unknown: 1024 * 1024, refused: 1024 } as const;
 
 /** The maximum number of lines for refused requests between two summaries. Further ones are only counted. */
 const maxRefusals = 100;
@@ -78,7 +78,7 @@ const pollMs = 1000;
  */
 const maxOwnTerms = 16;
 
-const ownOrigin = (operation: string): Origin => ({ operation, call: null });
+const internalOrigin = (operation: string): Origin => ({ operation, call: null });
 
 export class AuditLog {
   readonly #options: AuditLogOptions;
@@ -100,23 +100,23 @@ export class AuditLog {
   }
 
   /** Wraps the methods so that their changes are audited. */
-  watch(methods: ReadonlyMap<string, Method>): ReadonlyMap<string, Method> {
-    return watchCalls(methods, (name) => this.#watcherOf(name));
+  intercept(methods: ReadonlyMap<string, Method>): ReadonlyMap<string, Method> {
+    return interceptCalls(methods, (name) => this.#interceptorOf(name));
   }
 
   /** Writes the last lines. Never rejects. */
   async close(): Promise<void> {
     this.#poll();
     await this.#file.close();
-    const lines = this.#lostLines + this.#file.waitingLines;
+    const lines = this.#lostLines + this.#file.bufferedLines;
     if (lines > 0)
       this.#options.log('error', 'the last lines of the audit log were lost', { lines });
   }
 
-  #watcherOf(operation: string): Watcher | null {
+  #interceptorOf(operation: string): Interceptor | null {
     const subjectOf = requestSubjects[operation];
     if (subjectOf === undefined) return null;
-    const hasCommand = !withoutCommand.includes(operation);
+    const hasCommand = !methodsWithoutCommand.includes(operation);
     return (bytes, call) => {
       let subject: Subject | null = {};
       try {
@@ -146,23 +146,24 @@ export class AuditLog {
     bytes: Uint8Array,
     call: RequestContext,
   ): ((end: CommandOutcome) => void) | null {
-    if (kind === commandKinds.leaseExpire) this.#noteOwnTerm(leaseExpiry.decode(bytes).term);
-    const own = ownOperations.get(kind);
+    if (kind === commandKinds.leaseExpire) this.#recordOwnTerm(leaseExpiry.decode(bytes).term);
+    const internalOperation = internalOperations.get(kind);
     const request =
-      own === undefined
+      internalOperation === undefined
         ? this.#requests.get(call.client ?? call)
-        : { subject: {}, commands: 0, ...ownOrigin(own) };
+        : { subject: {}, commands: 0, ...internalOrigin(internalOperation) };
     if (request === undefined) return null;
     request.commands++;
     if (kind === commandKinds.leaseRevoke)
       return this.#onRevocation(request, leaseRequest.decode(bytes).ID);
     const { member } = this.#options;
     return (end) => {
-      const answer = end.outcome === 'done' ? end.body : null;
+      const response = end.outcome === 'done' ? end.body : null;
       const idOf = (node: string): bigint => member.idOfMember(node);
-      const subject = commandSubject({ kind, request: bytes }, request.subject, answer, idOf);
+      const subject = commandSubject({ kind, request: bytes }, request.subject, response, idOf);
       if (subject === null) request.commands--;
-      else if (own === undefined || end.outcome !== 'refused') this.#write(request, end, subject);
+      else if (internalOperation === undefined || end.outcome !== 'refused')
+        this.#write(request, end, subject);
       this.#checkSpace();
     };
   }
@@ -181,11 +182,11 @@ export class AuditLog {
       };
       // A follower may get the leader's answer before it has applied the command.
       if (end.outcome !== 'done' || revocation.has(end.revision)) write();
-      else this.#options.member.queryOwn(write, requestTimeoutMs);
+      else this.#options.member.queryOwnWrites(write, requestTimeoutMs);
     };
   }
 
-  #noteOwnTerm(term: number): void {
+  #recordOwnTerm(term: number): void {
     if (this.#ownTerms.includes(term)) return;
     this.#ownTerms = [...this.#ownTerms, term].slice(-maxOwnTerms);
   }
@@ -194,7 +195,7 @@ export class AuditLog {
     const deletions = function* (): Iterable<KeyChange> {
       for (const key of keys) yield { action: 'delete', key };
     };
-    const list = (): KeyList => keyList(deletions(), keys.size, keyBytes.done);
+    const list = (): KeyList => keyList(deletions(), keys.size, maxKeyBytes.done);
     if (term === null) {
       const waiting = this.#revocations.get(id);
       if (waiting === undefined) return;
@@ -202,7 +203,7 @@ export class AuditLog {
       for (const revocation of waiting) revocation.set(revision, listed);
     } else if (this.#ownTerms.includes(term)) {
       const subject = { lease: hexOf(id), ...list() };
-      this.#write(ownOrigin('LeaseExpire'), { outcome: 'done', revision }, subject);
+      this.#write(internalOrigin('LeaseExpire'), { outcome: 'done', revision }, subject);
     }
   }
 
@@ -210,26 +211,26 @@ export class AuditLog {
   #checkSpace(): void {
     const { member, flags } = this.#options;
     const hadSpace = this.#hasSpace;
-    const has = member.machine.size.databaseBytes <= flags.quotaBytes;
-    if (has === hadSpace || !member.hasCaughtUp) return;
-    this.#hasSpace = has;
+    const hasSpace = member.machine.size.databaseBytes <= flags.quotaBytes;
+    if (hasSpace === hadSpace || !member.hasCaughtUp) return;
+    this.#hasSpace = hasSpace;
     if (hadSpace === null) return;
-    const ending = { outcome: 'done', revision: member.machine.keys.revision } as const;
+    const result = { outcome: 'done', revision: member.machine.keys.revision } as const;
     const subject = { alarm: 'NOSPACE', targetMember: hexOf(member.id) };
-    this.#write(ownOrigin(has ? 'AlarmClear' : 'AlarmRaise'), ending, subject);
+    this.#write(internalOrigin(hasSpace ? 'AlarmClear' : 'AlarmRaise'), result, subject);
   }
 
   #poll(): void {
     this.#checkSpace();
     const count = this.#refusals - maxRefusals;
     this.#refusals = 0;
-    if (count > 0) this.#add(ownOrigin('RefusalsLeftOut'), { count });
+    if (count > 0) this.#add(internalOrigin('RefusalsLeftOut'), { count });
     if (this.#lostLines === 0) return;
-    if (this.#file.isFull) this.#noteLoss();
+    if (this.#file.isFull) this.#reportLoss();
     else this.#markGap();
   }
 
-  #noteLoss(): void {
+  #reportLoss(): void {
     this.#options.problems.note('audit-log-gap', {
       what: 'the audit log is dropping lines',
       cause: 'the audit log file cannot be written, or is written more slowly than lines arrive',
@@ -239,16 +240,16 @@ export class AuditLog {
   }
 
   #markGap(): void {
-    this.#noteLoss();
+    this.#reportLoss();
     const count = this.#lostLines;
     this.#lostLines = 0;
-    this.#add(ownOrigin('LinesLost'), { count });
+    this.#add(internalOrigin('LinesLost'), { count });
   }
 
-  #write(origin: Origin, ending: AuditOutcome, { changes, ...fields }: Subject): void {
-    const { outcome, error, revision = null } = ending;
+  #write(origin: Origin, result: AuditOutcome, { changes, ...fields }: Subject): void {
+    const { outcome, error, revision = null } = result;
     if (outcome === 'refused' && ++this.#refusals > maxRefusals) return;
-    const keys = changes && keyList(changes, changes.length, keyBytes[outcome]);
+    const keys = changes && keyList(changes, changes.length, maxKeyBytes[outcome]);
     this.#add(origin, { outcome, error, revision, ...fields, ...keys });
   }
 

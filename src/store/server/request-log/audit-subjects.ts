@@ -38,9 +38,9 @@ export interface Subject {
  *
  * @throws Error when the request is malformed
  */
-type SubjectOf = (request: Uint8Array, answer: Uint8Array | null) => Subject | null;
+type SubjectOf = (request: Uint8Array, response: Uint8Array | null) => Subject | null;
 
-const of =
+const subjectFrom =
   <Request extends object>(
     type: MessageType<Request>,
     subjectOf: (request: Request) => Subject | null,
@@ -48,10 +48,10 @@ const of =
   (request) =>
     subjectOf(type.decode(request));
 
-const ofKeys =
+const keysSubject =
   (changesOf: ChangesOf): SubjectOf =>
-  (request, answer) => {
-    const changes = changesOf(request, answer);
+  (request, response) => {
+    const changes = changesOf(request, response);
     return changes.length === 0 ? null : { changes };
   };
 
@@ -59,75 +59,80 @@ const truncate = (name: string): string => name.slice(0, maxNameLength);
 const urlsOf = (urls: readonly string[]): string => truncate(urls.join());
 const leaseOf = (id: bigint): string | undefined => (id === 0n ? undefined : hexOf(id));
 
-const ofPut = ofKeys(changesOfPut);
-const ofDeletion = ofKeys(changesOfDeletion);
-const ofTxn = ofKeys(changesOfTxn);
-const ofCompaction = of(compactionRequest, ({ revision }) => ({ compactRevision: revision }));
-const ofGrant = of(leaseGrantRequest, ({ ID, TTL }) => ({ lease: leaseOf(ID), ttl: TTL }));
-const ofRevocation = of(leaseRequest, ({ ID }) => ({ lease: hexOf(ID) }));
-const ofNothing: SubjectOf = () => ({});
-const ofMember = of(memberUpdateRequest, ({ ID }) => ({ targetMember: hexOf(ID) }));
+const putSubject = keysSubject(changesOfPut);
+const deletionSubject = keysSubject(changesOfDeletion);
+const txnSubject = keysSubject(changesOfTxn);
+const compactionSubject = subjectFrom(compactionRequest, ({ revision }) => ({
+  compactRevision: revision,
+}));
+const grantSubject = subjectFrom(leaseGrantRequest, ({ ID, TTL }) => ({
+  lease: leaseOf(ID),
+  ttl: TTL,
+}));
+const revocationSubject = subjectFrom(leaseRequest, ({ ID }) => ({ lease: hexOf(ID) }));
+const emptySubject: SubjectOf = () => ({});
+const memberSubject = subjectFrom(memberUpdateRequest, ({ ID }) => ({ targetMember: hexOf(ID) }));
 
 // Each of these decodes several request types, whose leading fields are identical.
-const ofUser = of(nameRequest, ({ name }) => ({ targetUser: truncate(name) }));
-const ofRole = of(nameRequest, ({ name }) => ({ role: truncate(name) }));
-const ofUserRole = of(userGrantRoleRequest, ({ user, role }) => ({
+const userSubject = subjectFrom(nameRequest, ({ name }) => ({ targetUser: truncate(name) }));
+const roleSubject = subjectFrom(nameRequest, ({ name }) => ({ role: truncate(name) }));
+const userRoleSubject = subjectFrom(userGrantRoleRequest, ({ user, role }) => ({
   targetUser: truncate(user),
   role: truncate(role),
 }));
-const ofLock = of(lockRequest, ({ name, lease }) => ({
+const lockSubject = subjectFrom(lockRequest, ({ name, lease }) => ({
   changes: [{ action: 'put', key: `${name}/${hexOf(lease)}`, lease }],
 }));
 
-const ofLeader = (action: KeyChange['action']): SubjectOf =>
-  of(proclaimRequest, ({ leader }) => ({ changes: [{ action, key: leader?.key ?? '' }] }));
+const leaderSubject = (action: KeyChange['action']): SubjectOf =>
+  subjectFrom(proclaimRequest, ({ leader }) => ({ changes: [{ action, key: leader?.key ?? '' }] }));
 
 /** The field extractor of each mutating method, keyed by method name. */
 export const requestSubjects: { readonly [method: string]: SubjectOf } = {
-  Put: ofPut,
-  DeleteRange: ofDeletion,
-  Txn: ofTxn,
-  Compact: ofCompaction,
-  LeaseGrant: ofGrant,
-  LeaseRevoke: ofRevocation,
-  Lock: ofLock,
-  Unlock: of(unlockRequest, ({ key }) => ({ changes: [{ action: 'delete', key }] })),
-  Campaign: ofLock,
-  Proclaim: ofLeader('put'),
-  Resign: ofLeader('delete'),
-  AuthEnable: ofNothing,
-  AuthDisable: ofNothing,
-  UserAdd: ofUser,
-  UserDelete: ofUser,
-  UserChangePassword: ofUser,
-  UserGrantRole: ofUserRole,
-  UserRevokeRole: ofUserRole,
-  RoleAdd: ofRole,
-  RoleDelete: ofRole,
-  RoleGrantPermission: of(grantPermissionRequest, ({ name, perm }) => ({
+  Put: putSubject,
+  DeleteRange: deletionSubject,
+  Txn: txnSubject,
+  Compact: compactionSubject,
+  LeaseGrant: grantSubject,
+  LeaseRevoke: revocationSubject,
+  Lock: lockSubject,
+  Unlock: subjectFrom(unlockRequest, ({ key }) => ({ changes: [{ action: 'delete', key }] })),
+  Campaign: lockSubject,
+  Proclaim: leaderSubject('put'),
+  Resign: leaderSubject('delete'),
+  AuthEnable: emptySubject,
+  AuthDisable: emptySubject,
+  UserAdd: userSubject,
+  UserDelete: userSubject,
+  UserChangePassword: userSubject,
+  UserGrantRole: userRoleSubject,
+  UserRevokeRole: userRoleSubject,
+  RoleAdd: roleSubject,
+  RoleDelete: roleSubject,
+  RoleGrantPermission: subjectFrom(grantPermissionRequest, ({ name, perm }) => ({
     role: truncate(name),
     permission: perm && {
       type: ['READ', 'WRITE', 'READWRITE'][perm.permType],
       ...keyFields(perm.key, perm.range_end),
     },
   })),
-  RoleRevokePermission: of(revokePermissionRequest, ({ role, key, rangeEnd }) => ({
+  RoleRevokePermission: subjectFrom(revokePermissionRequest, ({ role, key, rangeEnd }) => ({
     role: truncate(role),
     permission: keyFields(key, rangeEnd),
   })),
-  MemberAdd: of(memberAddRequest, ({ peerURLs, isLearner }) => ({
+  MemberAdd: subjectFrom(memberAddRequest, ({ peerURLs, isLearner }) => ({
     peerURLs: urlsOf(peerURLs),
     isLearner,
   })),
-  MemberUpdate: of(memberUpdateRequest, ({ ID, peerURLs }) => ({
+  MemberUpdate: subjectFrom(memberUpdateRequest, ({ ID, peerURLs }) => ({
     targetMember: hexOf(ID),
     peerURLs: urlsOf(peerURLs),
   })),
-  MemberRemove: ofMember,
-  MemberPromote: ofMember,
-  MoveLeader: of(moveLeaderRequest, ({ targetID }) => ({ targetMember: hexOf(targetID) })),
-  Drain: ofNothing,
-  Alarm: of(alarmRequest, ({ action, memberID, alarm }) =>
+  MemberRemove: memberSubject,
+  MemberPromote: memberSubject,
+  MoveLeader: subjectFrom(moveLeaderRequest, ({ targetID }) => ({ targetMember: hexOf(targetID) })),
+  Drain: emptySubject,
+  Alarm: subjectFrom(alarmRequest, ({ action, memberID, alarm }) =>
     action === 0
       ? null
       : {
@@ -139,10 +144,10 @@ export const requestSubjects: { readonly [method: string]: SubjectOf } = {
 };
 
 /** The audited RPCs that are logged when the call ends, not through a Raft command. */
-export const withoutCommand: readonly string[] = ['MoveLeader', 'Drain', 'Alarm'];
+export const methodsWithoutCommand: readonly string[] = ['MoveLeader', 'Drain', 'Alarm'];
 
 /** The audit operation names of commands that a member proposes without a client request. */
-export const ownOperations: ReadonlyMap<CommandKind, string> = new Map([
+export const internalOperations: ReadonlyMap<CommandKind, string> = new Map([
   [commandKinds.ownCompact, 'AutoCompact'],
   [commandKinds.corrupt, 'AlarmRaise'],
   [commandKinds.renewal, 'MemberRenew'],
@@ -151,28 +156,28 @@ export const ownOperations: ReadonlyMap<CommandKind, string> = new Map([
 /**
  * The audit fields of a command, which may include more than its request did, such as the ID of a new lease.
  *
- * @param asked the subject of the client's request
- * @param answer null unless the command was applied
+ * @param requestSubject the subject of the client's request
+ * @param response null unless the command was applied
  * @returns null if it has changed nothing
  */
 export function commandSubject(
   { kind, request }: { readonly kind: CommandKind; readonly request: Uint8Array },
-  asked: Subject,
-  answer: Uint8Array | null,
+  requestSubject: Subject,
+  response: Uint8Array | null,
   idOfMember: (node: string) => bigint,
 ): Subject | null {
   const target = (node: string): string => hexOf(idOfMember(node));
   switch (kind) {
     case commandKinds.delete:
-      return ofDeletion(request, answer);
+      return deletionSubject(request, response);
     case commandKinds.txn:
-      return ofTxn(request, answer);
+      return txnSubject(request, response);
     case commandKinds.leaseGrant:
-      return ofGrant(request, answer);
+      return grantSubject(request, response);
     case commandKinds.ownCompact:
-      return ofCompaction(request, answer);
+      return compactionSubject(request, response);
     case commandKinds.memberChange:
-      return { targetMember: target(parseMemberChange(request).node), ...asked };
+      return { targetMember: target(parseMemberChange(request).node), ...requestSubject };
     case commandKinds.corrupt:
       return { alarm: 'CORRUPT', targetMember: target(Buffer.from(request).toString()) };
     case commandKinds.renewal: {
@@ -182,6 +187,6 @@ export function commandSubject(
       return { targetMember: target(node), peerURLs: peerURLs?.join(), isReplaced };
     }
     default:
-      return asked;
+      return requestSubject;
   }
 }

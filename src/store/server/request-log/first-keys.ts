@@ -43,20 +43,25 @@ function within(...choices: readonly [number: number, find: FindKeys][]): FindKe
   };
 }
 
-const ofKey = keysAt(1);
-const ofRange = keysAt(1, 2);
-const ofOperation = within([1, ofRange], [2, ofKey], [3, ofRange], [4, (start) => ofTxn(start)]);
-const ofTxn: FindKeys = within([2, ofOperation], [1, keysAt(3, 64)], [3, ofOperation]);
-const ofLeader = within([1, keysAt(2)]);
+const findKey = keysAt(1);
+const findRange = keysAt(1, 2);
+const findInOperation = within(
+  [1, findRange],
+  [2, findKey],
+  [3, findRange],
+  [4, (start) => findInTxn(start)],
+);
+const findInTxn: FindKeys = within([2, findInOperation], [1, keysAt(3, 64)], [3, findInOperation]);
+const findLeaderKey = within([1, keysAt(2)]);
 
 /** The key extractor of each method, by name. For a transaction, it uses the first operation or comparison. */
 export const firstKeys: { readonly [method: string]: FindKeys } = {
-  Range: ofRange,
-  Put: ofKey,
-  DeleteRange: ofRange,
-  Txn: ofTxn,
-  Unlock: ofKey,
-  Leader: ofKey,
-  Proclaim: ofLeader,
-  Resign: ofLeader,
+  Range: findRange,
+  Put: findKey,
+  DeleteRange: findRange,
+  Txn: findInTxn,
+  Unlock: findKey,
+  Leader: findKey,
+  Proclaim: findLeaderKey,
+  Resign: findLeaderKey,
 };

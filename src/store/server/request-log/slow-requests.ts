@@ -8,7 +8,7 @@ import type { Method } from '../../../rpc/grpc/server.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { firstKeys } from './first-keys.ts';
-import { type Watcher, watchCalls } from './watch-calls.ts';
+import { type Interceptor, interceptCalls } from './watch-calls.ts';
 
 export interface SlowRequestsOptions {
   readonly member: Pick<Member, 'raftTerm'> & {
@@ -34,7 +34,7 @@ const blockingMethods = [
 ];
 
 /** The length of the request prefix that is retained, so that its keys can be logged. */
-const keptBytes = 512;
+const prefixBytes = 512;
 
 /**
  * Under overload all requests are slow, so only one request of each method is examined in this time. In milliseconds.
@@ -91,7 +91,7 @@ const causes = {
 } as const;
 
 /** The round trip to the leader or to a majority of the voters, whichever is longer. In milliseconds. */
-export function roundTripOfRequests(replica: Member['replica']): number {
+export function requestRoundTripMs(replica: Member['replica']): number {
   const { leader, membership } = replica.status();
   const to = (node: NodeId): number => replica.measures(node)?.roundTripMs ?? 0;
   const toMajority = -quorumValue(membership, (voter) => -to(voter));
@@ -103,20 +103,20 @@ export function withSlowRequests(
   methods: ReadonlyMap<string, Method>,
   options: SlowRequestsOptions,
 ): ReadonlyMap<string, Method> {
-  return watchCalls(methods, (name) =>
-    blockingMethods.includes(name) ? null : watcherOf(name, options),
+  return interceptCalls(methods, (name) =>
+    blockingMethods.includes(name) ? null : interceptorOf(name, options),
   );
 }
 
-function watcherOf(
+function interceptorOf(
   method: string,
   { member, problems, clock, slowMs, roundTripMs }: SlowRequestsOptions,
-): Watcher {
+): Interceptor {
   const findKeys = firstKeys[method];
   let sampledMs = Number.NEGATIVE_INFINITY;
   return (request, call) => {
     const requestBytes = request.length;
-    const start = findKeys ? latin1(request, 0, Math.min(requestBytes, keptBytes)) : '';
+    const start = findKeys ? latin1(request, 0, Math.min(requestBytes, prefixBytes)) : '';
     const term = member.raftTerm;
     return (error, durationMs, answerBytes) => {
       if (durationMs <= slowMs || clock.now() - sampledMs < sampleMs) return;

@@ -6,29 +6,29 @@ import type { Method, OnCallEnd, UnaryCall } from '../../../rpc/grpc/server.ts';
  * Called with each request before its handler. Returns a callback for the end of the call. The bytes are valid only
  * until this function returns.
  */
-export type Watcher = (request: Buffer, call: UnaryCall) => OnCallEnd | null;
+export type Interceptor = (request: Buffer, call: UnaryCall) => OnCallEnd | null;
 
 /**
  * Adds an interceptor to unary RPCs.
  *
- * @param watcherOf returns the interceptor for a method name such as `Put`, or null to leave the method unchanged
+ * @param interceptorOf returns the interceptor for a method name such as `Put`, or null to leave the method unchanged
  */
-export function watchCalls(
+export function interceptCalls(
   methods: ReadonlyMap<string, Method>,
-  watcherOf: (name: string) => Watcher | null,
+  interceptorOf: (name: string) => Interceptor | null,
 ): ReadonlyMap<string, Method> {
-  const watched = new Map(methods);
+  const intercepted = new Map(methods);
   for (const [path, method] of methods) {
     if (method.kind !== 'unary') continue;
-    const watcher = watcherOf(path.slice(path.lastIndexOf('/') + 1));
-    if (watcher === null) continue;
+    const interceptor = interceptorOf(path.slice(path.lastIndexOf('/') + 1));
+    if (interceptor === null) continue;
     const handle = (request: Buffer, call: UnaryCall): void => {
-      call.onOver = both(call.onOver ?? null, watcher(request, call));
+      call.onOver = both(call.onOver ?? null, interceptor(request, call));
       method.handle(request, call);
     };
-    watched.set(path, { ...method, handle });
+    intercepted.set(path, { ...method, handle });
   }
-  return watched;
+  return intercepted;
 }
 
 function both(first: OnCallEnd | null, second: OnCallEnd | null): OnCallEnd | null {

@@ -3,10 +3,10 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeControls } from '../../../common/escape-controls.ts';
-import { BadBackup } from '../backup/bad-backup.ts';
+import { InvalidBackupError } from '../backup/bad-backup.ts';
 import { isRestoredTag, type NamedBackup, newestFirst, parseBackupName } from '../backup/names.ts';
 import { peekAtBackup, type ReadBackupOptions } from '../backup/read-backup.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 
 export interface Candidate {
   readonly path: string;
@@ -36,15 +36,15 @@ const emptyRevision = 1;
 /**
  * The backups of one cluster, the newest first. Null if the directory has none.
  *
- * @throws DataFault when the directory has backups of several clusters, and none supersedes the others
+ * @throws DataError when the directory has backups of several clusters, and none supersedes the others
  */
 export async function backupsIn(
   directory: string,
-  reading: ReadBackupOptions,
+  readOptions: ReadBackupOptions,
   onSkipped: OnSkipped,
 ): Promise<Cluster['backups'] | null> {
   const scheduled: (NamedBackup & Candidate)[] = [];
-  const others: ManualBackup[] = [];
+  const manualBackups: ManualBackup[] = [];
   for (const name of readdirSync(directory).sort()) {
     const path = join(directory, name);
     const file = statSync(path, { throwIfNoEntry: false });
@@ -53,18 +53,20 @@ export async function backupsIn(
     if (named !== null) scheduled.push({ ...named, path });
     else if (name.endsWith('.part')) onSkipped(`${path} is an unfinished backup`);
     else {
-      const found = await peekAtBackup(path, reading).catch(skipIfBad(onSkipped));
-      if (found !== null) others.push({ path, timeMs: file.mtimeMs, ...found });
+      const found = await peekAtBackup(path, readOptions).catch(skipIfBad(onSkipped));
+      if (found !== null) manualBackups.push({ path, timeMs: file.mtimeMs, ...found });
     }
   }
   const clusters = new Map<string, Cluster>();
   for (const backup of scheduled.sort(newestFirst)) {
     const cluster = addTo(clusters, backup.cluster, backup);
-    if (others.length === 0) continue;
-    const found = await peekAtBackup(backup.path, reading).catch(skipIfBad(() => {}));
+    if (manualBackups.length === 0) continue;
+    const found = await peekAtBackup(backup.path, readOptions).catch(skipIfBad(() => {}));
     for (const member of found?.members ?? []) cluster.members.add(member);
   }
-  for (const other of others.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs)) {
+  for (const other of manualBackups.sort(
+    (a, b) => b.revision - a.revision || b.timeMs - a.timeMs,
+  )) {
     assignToCluster(clusters, other);
   }
   return chooseCluster([...clusters.values()], directory, onSkipped)?.backups ?? null;
@@ -77,15 +79,15 @@ export async function backupsIn(
 export const skipIfBad =
   (onSkipped: OnSkipped) =>
   (error: unknown): null => {
-    if (!(error instanceof BadBackup)) throw error;
-    onSkipped(error.finding);
+    if (!(error instanceof InvalidBackupError)) throw error;
+    onSkipped(error.problem);
     return null;
   };
 
 function addTo(clusters: Map<string, Cluster>, tag: string, backup: Candidate): Cluster {
-  const known = clusters.get(tag);
-  known?.backups.push(backup);
-  const cluster = known ?? {
+  const existing = clusters.get(tag);
+  existing?.backups.push(backup);
+  const cluster = existing ?? {
     isRestored: isRestoredTag(tag),
     backups: [backup],
     members: new Set(),
@@ -100,10 +102,10 @@ function addTo(clusters: Map<string, Cluster>, tag: string, backup: Candidate): 
  */
 function assignToCluster(clusters: Map<string, Cluster>, other: ManualBackup): void {
   const { revision, timeMs, members } = other;
-  const known = [...clusters.values()].find((it) => members.some((id) => it.members.has(id)));
-  const cluster = known ?? addTo(clusters, `file ${clusters.size}`, other);
+  const existing = [...clusters.values()].find((it) => members.some((id) => it.members.has(id)));
+  const cluster = existing ?? addTo(clusters, `file ${clusters.size}`, other);
   for (const member of members) cluster.members.add(member);
-  if (known === undefined) return;
+  if (existing === undefined) return;
   const { backups } = cluster;
   const at = backups.findIndex((it) => (revision - it.revision || timeMs - it.timeMs) > 0);
   backups.splice(at < 0 ? backups.length : at, 0, other);
@@ -122,8 +124,8 @@ function chooseCluster(
   const candidates = used.length > 0 ? used : clusters;
   const current = candidates.filter((one) => !candidates.some((other) => hasReplaced(other, one)));
   if (current.length > 1) {
-    const lines = current.map(({ backups: [newest] }) => `\n  ${described(newest)}`);
-    throw new DataFault(
+    const lines = current.map(({ backups: [newest] }) => `\n  ${describeBackup(newest)}`);
+    throw new DataError(
       `${directory} has backups of ${current.length} clusters. Specify the file to restore. The newest backup of each cluster:${lines.join('')}`,
     );
   }
@@ -136,5 +138,5 @@ function chooseCluster(
   return current[0];
 }
 
-export const described = ({ path, revision, timeMs }: Candidate): string =>
+export const describeBackup = ({ path, revision, timeMs }: Candidate): string =>
   `${escapeControls(path)} (revision ${revision}, taken ${new Date(timeMs).toISOString()})`;

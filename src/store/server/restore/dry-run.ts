@@ -2,29 +2,29 @@
  * Checks, without writing anything, whether a restore and the following start would succeed. etcd may still be running.
  */
 
-import { sizeText } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/size-text.ts';
 import { availableOnDisk } from '../backup/free-space.ts';
 import { readBackup } from '../backup/read-backup.ts';
 import type { RestoredState } from '../backup/restoring.ts';
 import { type BackupSummary, summarizeBackup } from '../backup/summary.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { isEtcdDirectory } from '../directory/etcd-files.ts';
 import type { Problem } from '../log/problems.ts';
-import { type EtcdFacts, readEtcdDirectory } from '../takeover/etcd-directory.ts';
+import { type EtcdInfo, readEtcdDirectory } from '../takeover/etcd-directory.ts';
 import { summarizeState } from '../takeover/etcd-state.ts';
 import { type Finding, finding, lossFindings, quotaFinding, userFindings } from './findings.ts';
 import { addressFindings, flagFindings } from './flag-findings.ts';
 import { checkHasOnlyEtcd, checkIsNew } from './new-directory.ts';
 import {
-  type Choice,
+  type BackupChoice,
+  formatInitialCluster,
   kindOf,
-  listOf,
+  migrationPlan,
   nearestExisting,
   type Plan,
   planFromFlags,
   type RestoreOptions,
-  takeoverPlan,
   withNewestBackup,
 } from './plan.ts';
 
@@ -38,13 +38,13 @@ export interface DryRunReport {
   readonly outcome?: {
     readonly from: number;
     readonly bumpRevision: number | null;
-    readonly choice?: Choice;
+    readonly choice?: BackupChoice;
   };
 }
 
 interface Source extends BackupSummary, Pick<RestoredState, 'access' | 'wasEnabledInStore'> {
-  readonly etcd?: EtcdFacts & { readonly isRunning: boolean };
-  readonly choice?: Choice;
+  readonly etcd?: EtcdInfo & { readonly isRunning: boolean };
+  readonly choice?: BackupChoice;
 }
 
 /**
@@ -62,7 +62,7 @@ export async function dryRun(
     try {
       return await work();
     } catch (error) {
-      if (!(error instanceof DataFault)) throw error;
+      if (!(error instanceof DataError)) throw error;
       findings.push(finding(topic, 'failure', error.message));
       return null;
     }
@@ -73,7 +73,7 @@ export async function dryRun(
   const plan =
     source &&
     (await attempt('members', () =>
-      etcd ? takeoverPlan(options, flags, etcd) : planFromFlags(options, flags),
+      etcd ? migrationPlan(options, flags, etcd) : planFromFlags(options, flags),
     ));
   if (plan !== null) findings.push(...memberFindings(plan, etcd), ...addressFindings(plan, flags));
   if (source !== null) {
@@ -112,7 +112,7 @@ function summarizeSource(
     readEtcdDirectory(source, { walDir, mayRun: true, onProgress }, async (etcd) => ({
       ...(await summarizeState(etcd.records, etcd.isRunning, onProgress)),
       wasEnabledInStore: etcd.records.database.wasEnabledInStore,
-      etcd: { ...etcd.facts, isRunning: etcd.isRunning() },
+      etcd: { ...etcd.info, isRunning: etcd.isRunning() },
     }));
   switch (kindOf(source, dataDir)) {
     case 'file':
@@ -120,7 +120,7 @@ function summarizeSource(
     case 'backups':
       return withNewestBackup(options, summarizeFile);
     case 'member':
-      throw new DataFault(
+      throw new DataError(
         `${source} is a member's data directory, which --dry-run cannot read: ` +
           'check a backup of it instead',
       );
@@ -150,8 +150,8 @@ function dataFinding({ revision, etcd, choice }: Source): Finding {
   );
 }
 
-function* memberFindings(plan: Plan, etcd: EtcdFacts | undefined): Iterable<Finding> {
-  yield finding('members', 'ok', listOf(plan));
+function* memberFindings(plan: Plan, etcd: EtcdInfo | undefined): Iterable<Finding> {
+  yield finding('members', 'ok', formatInitialCluster(plan));
   if (etcd === undefined) return;
   yield* lossFindings(etcd, plan);
   if (plan.isContinued || plan.bumpRevision === 0) return;
@@ -170,8 +170,8 @@ async function spaceFinding(dataDir: string, bytes: number): Promise<Finding> {
   if (availableBytes > 3 * bytes)
     return finding('directory', 'ok', `${dataDir} has enough free space`);
   const text =
-    `the disk of ${dataDir} has ${sizeText(availableBytes)} to spare, and the restore needs up to ` +
-    `${sizeText(3 * bytes)}: free up space, or compact etcd's history`;
+    `the disk of ${dataDir} has ${formatSize(availableBytes)} to spare, and the restore needs up to ` +
+    `${formatSize(3 * bytes)}: free up space, or compact etcd's history`;
   return finding('directory', availableBytes <= bytes / 10 ? 'failure' : 'warning', text);
 }
 

@@ -1,12 +1,12 @@
 /** Checks of the restored data, shared by a restore and its dry run. The result of a check is called a finding. */
 
-import { sizeText } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/size-text.ts';
 import { root } from '../../mvcc/access.ts';
 import type { RestoredState } from '../backup/restoring.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { quotaRemedy, quotaShares } from '../health/conditions.ts';
-import { canCheck } from '../passwords/passwords.ts';
-import type { EtcdFacts } from '../takeover/etcd-directory.ts';
+import { quotaRemedy, quotaWarningFractions } from '../health/conditions.ts';
+import { isSupportedHash } from '../passwords/passwords.ts';
+import type { EtcdInfo } from '../takeover/etcd-directory.ts';
 import type { Plan } from './plan.ts';
 
 export interface Finding {
@@ -29,7 +29,7 @@ export const finding = (
 
 /** Warns about the parts of etcd's state that the migration drops: learners and v2 keys. */
 export function* lossFindings(
-  { learners, hasV2Keys }: EtcdFacts,
+  { learners, hasV2Keys }: EtcdInfo,
   { isContinued }: Plan,
 ): Iterable<Finding> {
   for (const { name, peerURLs } of isContinued ? learners : []) {
@@ -48,9 +48,9 @@ export function quotaFinding(
   plan: Pick<Plan, 'bumpRevision'>,
   { quotaBytes }: MemberFlags,
 ): Finding {
-  const size = `the keys and their history take ${sizeText(bytes)}`;
-  if (bytes < quotaShares.begin * quotaBytes) return finding('quota', 'ok', size);
-  const cause = `${size}, and the quota is ${sizeText(quotaBytes)}`;
+  const size = `the keys and their history take ${formatSize(bytes)}`;
+  if (bytes < quotaWarningFractions.begin * quotaBytes) return finding('quota', 'ok', size);
+  const cause = `${size}, and the quota is ${formatSize(quotaBytes)}`;
   return bytes > quotaBytes && plan.bumpRevision === 0
     ? finding('quota', 'failure', `${cause}, so puts will be refused: ${quotaRemedy}`)
     : finding('quota', 'warning', `${cause}, so puts may be refused: ${quotaRemedy}`);
@@ -70,12 +70,12 @@ export function* userFindings(
     yield finding('users', 'warning', text);
   }
   for (const { name, password } of users) {
-    if (password === '' || canCheck(password)) continue;
+    if (password === '' || isSupportedHash(password)) continue;
     const text = `unsupported password hash for user ${name}: set a new password`;
     yield finding('users', isEnabled ? 'failure' : 'warning', text);
   }
   const isAdmin = ({ roles, password }: (typeof users)[number]): boolean =>
-    roles.includes(root) && (hasCertificateUsers || canCheck(password));
+    roles.includes(root) && (hasCertificateUsers || isSupportedHash(password));
   if (isEnabled && !users.some(isAdmin)) {
     const text =
       'no user with the root role can log in with a password. Set --client-cert-auth, and log in with a ' +

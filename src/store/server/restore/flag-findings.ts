@@ -5,7 +5,7 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { createServer, isIP } from 'node:net';
 import { dirname } from 'node:path';
 import { messageOf } from '../../../common/message-of.ts';
-import { everyHost, systemHost } from '../../../common/socket-address.ts';
+import { systemHost, wildcardHost } from '../../../common/socket-address.ts';
 import { SignedTokens } from '../auth/signed-tokens.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { bindingsOf, hostOf, isSecure, socketAddressOf } from '../config/urls.ts';
@@ -29,7 +29,7 @@ export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): 
     ({ address, hasPlain, hasTls }) =>
       address.port === port &&
       (isSecure(url) ? hasTls : hasPlain) &&
-      ([host, everyHost, '::'].includes(address.host) ||
+      ([host, wildcardHost, '::'].includes(address.host) ||
         isIP(host) === 0 ||
         isIP(address.host) === 0),
   );
@@ -41,33 +41,34 @@ export function* addressFindings({ initialCluster }: Plan, flags: MemberFlags): 
 }
 
 export async function flagFindings(flags: MemberFlags): Promise<Finding[]> {
-  const remarks = flags.remarks.map(({ level, msg, fields }) =>
+  const remarks = flags.notices.map(({ level, msg, fields }) =>
     finding(
       'flags',
       level === 'warn' ? 'warning' : 'ok',
       `${msg}: ${Object.values(fields).join(': ')}`,
     ),
   );
-  const faults = [...pathFaults(flags), ...signingFaults(flags), ...(await listeningFaults(flags))];
-  if (faults.length === 0)
+  const errors = [...pathErrors(flags), ...signingErrors(flags), ...(await listenErrors(flags))];
+  if (errors.length === 0)
     return [finding('flags', 'ok', 'the store accepts the flags'), ...remarks];
-  return [...faults.map((text) => finding('flags', 'failure', text)), ...remarks];
+  return [...errors.map((text) => finding('flags', 'failure', text)), ...remarks];
 }
 
-function* pathFaults(flags: MemberFlags): Iterable<string> {
+function* pathErrors(flags: MemberFlags): Iterable<string> {
   const { dataDir, walDir, backups, auditLog, logOutputs } = flags;
   const logFiles = logOutputs.filter((it) => !['stderr', 'stdout', 'systemd/journal'].includes(it));
   // A member creates the directories that flags name, but not the parent directories of files.
-  const ofDirectory = (path?: string | null) => (path ? `${nearestExisting(path)}/` : null);
-  const ofFile = (path: string | null) => path && (existsSync(path) ? path : `${dirname(path)}/`);
-  const places = [
-    ['data-dir', ofDirectory(dataDir)],
-    ['wal-dir', ofDirectory(walDir)],
-    ['backup-dir', ofDirectory(backups?.directory)],
-    ['audit-log', ofFile(auditLog)],
-    ...logFiles.map((path) => ['log-outputs', ofFile(path)] as const),
+  const directoryToCheck = (path?: string | null) => (path ? `${nearestExisting(path)}/` : null);
+  const fileToCheck = (path: string | null) =>
+    path && (existsSync(path) ? path : `${dirname(path)}/`);
+  const paths = [
+    ['data-dir', directoryToCheck(dataDir)],
+    ['wal-dir', directoryToCheck(walDir)],
+    ['backup-dir', directoryToCheck(backups?.directory)],
+    ['audit-log', fileToCheck(auditLog)],
+    ...logFiles.map((path) => ['log-outputs', fileToCheck(path)] as const),
   ] as const;
-  for (const [flag, path] of places) {
+  for (const [flag, path] of paths) {
     try {
       if (path !== null) accessSync(path, constants.W_OK);
     } catch (error) {
@@ -76,7 +77,7 @@ function* pathFaults(flags: MemberFlags): Iterable<string> {
   }
 }
 
-function* signingFaults({ signing }: MemberFlags): Iterable<string> {
+function* signingErrors({ signing }: MemberFlags): Iterable<string> {
   try {
     if (signing !== null) new SignedTokens(signing);
   } catch (error) {
@@ -88,9 +89,9 @@ function* signingFaults({ signing }: MemberFlags): Iterable<string> {
  * Checks that this host can bind each listen IP address. Ports are not tested, because etcd may still hold them. Host
  * names are skipped, because a member waits until they resolve.
  */
-async function listeningFaults(flags: MemberFlags): Promise<string[]> {
+async function listenErrors(flags: MemberFlags): Promise<string[]> {
   const { listenClientUrls, listenPeerUrls, listenMetricsUrls } = flags;
-  const faults: string[] = [];
+  const errors: string[] = [];
   for (const { url, address } of bindingsOf([
     ...listenClientUrls,
     ...listenPeerUrls,
@@ -101,8 +102,8 @@ async function listeningFaults(flags: MemberFlags): Promise<string[]> {
     const server = createServer((socket) => socket.destroy());
     await once(server.listen({ host: systemHost(host), port: 0 }), 'listening').then(
       () => server.close(),
-      () => faults.push(`cannot listen at ${url}: specify an address of this machine`),
+      () => errors.push(`cannot listen at ${url}: specify an address of this machine`),
     );
   }
-  return faults;
+  return errors;
 }

@@ -10,17 +10,17 @@ import { join } from 'node:path';
 import { identityFile } from '../../../persistence/identity.ts';
 import { nodeDisk } from '../../../persistence/index.ts';
 import { readDirectory } from '../backup/read-directory.ts';
-import { clusterOfOne } from '../config/address-flags.ts';
+import { singleMemberCluster } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import {
-  forcedMark,
+  forceNewClusterMarker,
   hasStore,
   namesIn,
   removeAll,
   replaceFile,
   storeFilesIn,
-  sync,
-  whileLocked,
+  syncDirectory,
+  withDirectoryLock,
 } from '../directory/files.ts';
 import { logStoreDisk, removeLogDirectory } from '../directory/log-directory.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
@@ -31,7 +31,7 @@ import { writeInitialState } from './restore.ts';
  * The staging directory's name in each phase. The `.snapshot` suffix keeps all versions from treating the data
  * directory as empty while its files are replaced.
  */
-const progressNames = {
+const stagingNames = {
   writing: 'new-cluster.tmp',
   complete: 'new-cluster-complete.snapshot',
   moving: 'new-cluster-moving.snapshot',
@@ -40,25 +40,25 @@ const progressNames = {
 /** @throws Error when the directory is damaged or in use. It is then unchanged */
 export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, forcesNewCluster } = flags;
-  if (forcesNewCluster === existsSync(join(dataDir, forcedMark))) {
+  if (forcesNewCluster === existsSync(join(dataDir, forceNewClusterMarker))) {
     const remedy = 'remove the flag. To use it again, first start once without it';
     if (forcesNewCluster) log('warn', '--force-new-cluster acts only once', { remedy });
     return;
   }
-  await whileLocked(dataDir, async () => {
-    if (!forcesNewCluster) return removeAll(dataDir, [forcedMark]);
-    if (!hasStore(dataDir)) return replaceFile(join(dataDir, forcedMark), '');
-    const parts = join(dataDir, progressNames.writing);
+  await withDirectoryLock(dataDir, async () => {
+    if (!forcesNewCluster) return removeAll(dataDir, [forceNewClusterMarker]);
+    if (!hasStore(dataDir)) return replaceFile(join(dataDir, forceNewClusterMarker), '');
+    const stagingDir = join(dataDir, stagingNames.writing);
     try {
       // This process has the lock already.
       const disk = logStoreDisk(dataDir, (path) =>
         path === dataDir ? { ...nodeDisk(path), acquire: async () => {} } : nodeDisk(path),
       );
-      const state = await readDirectory(disk, join(parts, stateDirectory), () => {});
+      const state = await readDirectory(disk, join(stagingDir, stateDirectory), () => {});
       const bumpRevision = state.isRaisePending ? null : 0;
-      const alone = { initialCluster: clusterOfOne(flags), bumpRevision };
-      const { cluster, from } = await writeInitialState(parts, state, alone, flags);
-      replaceFile(join(parts, forcedMark), '');
+      const plan = { initialCluster: singleMemberCluster(flags), bumpRevision };
+      const { cluster, from } = await writeInitialState(stagingDir, state, plan, flags);
+      replaceFile(join(stagingDir, forceNewClusterMarker), '');
       advance(dataDir, 'writing', 'complete');
       const remedy =
         'restart all clients: if the other members had more writes, their revision numbers will be reused';
@@ -68,41 +68,41 @@ export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<voi
         remedy,
       });
     } finally {
-      removeAll(dataDir, [progressNames.writing]);
+      removeAll(dataDir, [stagingNames.writing]);
     }
     replaceFiles(dataDir);
   });
 }
 
 /** Completes a `--force-new-cluster` operation that was interrupted. */
-export async function finishForcing(dataDir: string): Promise<void> {
-  if (!Object.values(progressNames).some((name) => existsSync(join(dataDir, name)))) return;
-  await whileLocked(dataDir, () => replaceFiles(dataDir));
+export async function finishForceNewCluster(dataDir: string): Promise<void> {
+  if (!Object.values(stagingNames).some((name) => existsSync(join(dataDir, name)))) return;
+  await withDirectoryLock(dataDir, () => replaceFiles(dataDir));
 }
 
 function replaceFiles(dataDir: string): void {
-  if (existsSync(join(dataDir, progressNames.complete))) {
+  if (existsSync(join(dataDir, stagingNames.complete))) {
     removeAll(dataDir, [identityFile]);
     removeLogDirectory(dataDir);
     removeAll(dataDir, storeFilesIn(dataDir));
     advance(dataDir, 'complete', 'moving');
   }
-  const parts = join(dataDir, progressNames.moving);
+  const stagingDir = join(dataDir, stagingNames.moving);
   const isLast = (name: string): number => Number(name === identityFile);
-  for (const name of namesIn(parts).sort((a, b) => isLast(a) - isLast(b))) {
-    renameSync(join(parts, name), join(dataDir, name));
-    sync(dataDir);
+  for (const name of namesIn(stagingDir).sort((a, b) => isLast(a) - isLast(b))) {
+    renameSync(join(stagingDir, name), join(dataDir, name));
+    syncDirectory(dataDir);
   }
-  removeAll(dataDir, Object.values(progressNames));
-  sync(dataDir);
+  removeAll(dataDir, Object.values(stagingNames));
+  syncDirectory(dataDir);
 }
 
 function advance(
   dataDir: string,
-  from: keyof typeof progressNames,
-  to: keyof typeof progressNames,
+  from: keyof typeof stagingNames,
+  to: keyof typeof stagingNames,
 ): void {
-  sync(dataDir);
-  renameSync(join(dataDir, progressNames[from]), join(dataDir, progressNames[to]));
-  sync(dataDir);
+  syncDirectory(dataDir);
+  renameSync(join(dataDir, stagingNames[from]), join(dataDir, stagingNames[to]));
+  syncDirectory(dataDir);
 }

@@ -17,7 +17,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { finished } from '../../../common/finished.ts';
+import { awaitCallback } from '../../../common/finished.ts';
 import { identityFile } from '../../../persistence/identity.ts';
 import { FileStore, nodeDisk } from '../../../persistence/index.ts';
 import { createDirectory } from '../../../persistence/node-disk.ts';
@@ -25,18 +25,24 @@ import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.
 import { StoreWithFiles } from '../../../replica/log-store-with-files.ts';
 import type { RestoredState } from '../backup/restoring.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
-import { DataFault } from '../directory/data-fault.ts';
-import { hasStore, namesIn, removeAll, storeFilesIn, whileLocked } from '../directory/files.ts';
+import { DataError } from '../directory/data-fault.ts';
+import {
+  hasStore,
+  namesIn,
+  removeAll,
+  storeFilesIn,
+  withDirectoryLock,
+} from '../directory/files.ts';
 import { checkNotInterrupted, interruptedMarker } from '../directory/interrupted.ts';
-import { memberFiles } from '../directory/log-directory.ts';
+import { quotedMemberFiles } from '../directory/log-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 
-/** @throws DataFault when the directory is not empty */
+/** @throws DataError when the directory is not empty */
 export function checkIsNew(path: string): void {
   if (namesIn(path).every((name) => name === 'lost+found')) return;
   checkNotInterrupted(path);
-  throw new DataFault(
+  throw new DataError(
     `${path} is not empty, and will not be overwritten: specify another directory with --data-dir, ` +
       'or move this one away',
   );
@@ -50,7 +56,7 @@ export function checkIsNew(path: string): void {
  */
 export async function writeNewDirectory<Result>(
   path: string,
-  fill: (parts: string) => Promise<Result>,
+  fill: (stagingDir: string) => Promise<Result>,
 ): Promise<Result> {
   checkIsNew(path);
   return writeFiles(path, fill);
@@ -59,11 +65,11 @@ export async function writeNewDirectory<Result>(
 const isInterrupted = (path: string): boolean =>
   existsSync(join(path, interruptedMarker)) && !hasStore(path);
 
-/** @throws DataFault when etcd's directory already contains files of this store */
+/** @throws DataError when etcd's directory already contains files of this store */
 export function checkHasOnlyEtcd(path: string): void {
-  const present = isInterrupted(path) ? '' : memberFiles(path);
+  const present = isInterrupted(path) ? '' : quotedMemberFiles(path);
   if (present === '') return;
-  throw new DataFault(
+  throw new DataError(
     `${path} already contains a member's files, which will not be overwritten. ` +
       `To migrate etcd's data again, move these files away: ${present}`,
   );
@@ -72,18 +78,18 @@ export function checkHasOnlyEtcd(path: string): void {
 /** Like `writeNewDirectory`, but writes into etcd's directory. Removes the leftovers of an interrupted attempt. */
 export function writeBesideEtcd<Result>(
   path: string,
-  fill: (parts: string) => Promise<Result>,
+  fill: (stagingDir: string) => Promise<Result>,
 ): Promise<Result> {
-  return whileLocked(path, () => {
+  return withDirectoryLock(path, () => {
     checkHasOnlyEtcd(path);
     if (isInterrupted(path))
       removeAll(path, [...storeFilesIn(path), 'restoring', interruptedMarker]);
-    return writeFiles(path, async (parts) => {
-      const result = await fill(parts);
+    return writeFiles(path, async (stagingDir) => {
+      const result = await fill(stagingDir);
       // When running as root, give the files to the owner of etcd's data, because the member will run as that user.
       const { uid, gid } = statSync(join(path, 'member'));
-      const names = process.getuid?.() === 0 ? readdirSync(parts, { recursive: true }) : [];
-      for (const name of names) lchownSync(join(parts, `${name}`), uid, gid);
+      const names = process.getuid?.() === 0 ? readdirSync(stagingDir, { recursive: true }) : [];
+      for (const name of names) lchownSync(join(stagingDir, `${name}`), uid, gid);
       return result;
     });
   });
@@ -91,24 +97,24 @@ export function writeBesideEtcd<Result>(
 
 async function writeFiles<Result>(
   path: string,
-  fill: (parts: string) => Promise<Result>,
+  fill: (stagingDir: string) => Promise<Result>,
 ): Promise<Result> {
   const created: string[] = [];
   for (let at = resolve(path); !existsSync(at); at = dirname(at)) created.push(at);
   await createDirectory(resolve(path));
   // If two restores write to one directory, only one passes this point.
   writeFileSync(join(path, interruptedMarker), '', { flag: 'wx' });
-  const [disk, parts] = [nodeDisk(path), join(path, 'restoring')];
+  const [disk, stagingDir] = [nodeDisk(path), join(path, 'restoring')];
   const moved: string[] = [];
   const remove = (name: string): void => rmSync(join(path, name), { recursive: true, force: true });
   try {
     await disk.syncNames();
-    const result = await fill(parts);
-    const names = readdirSync(parts).filter((name) => name !== identityFile);
+    const result = await fill(stagingDir);
+    const names = readdirSync(stagingDir).filter((name) => name !== identityFile);
     for (const name of [...names, identityFile]) {
       // Make all other files durable first, because the identity file marks the directory as complete.
       if (name === identityFile) await disk.syncNames();
-      renameSync(join(parts, name), join(path, name));
+      renameSync(join(stagingDir, name), join(path, name));
       moved.unshift(name);
     }
     await disk.syncNames();
@@ -134,7 +140,7 @@ export async function writeLogStore(
   await logStore.loadLog();
   const [index, term] = [asLogIndex(1), asTerm(1)];
   try {
-    await finished((done) =>
+    await awaitCallback((done) =>
       logStore.write(
         {
           hardState: { currentTerm: term, votedFor: null },
@@ -152,7 +158,7 @@ export async function writeLogStore(
       yield* leaseParts(leases);
     };
     const withFiles = new StoreWithFiles(logStore, files);
-    await finished((done) => withFiles.saveSnapshotParts(meta, parts(), done));
+    await awaitCallback((done) => withFiles.saveSnapshotParts(meta, parts(), done));
   } finally {
     await logStore.close();
   }

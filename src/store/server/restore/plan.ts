@@ -4,15 +4,15 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { isSnapshotFile } from '../../../persistence/snapshot-file.ts';
 import type { OnProgress } from '../backup/restoring.ts';
-import { clusterOfOne } from '../config/address-flags.ts';
+import { singleMemberCluster } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { isEtcdDirectory } from '../directory/etcd-files.ts';
 import { hasStore, isSameDirectory, membersFile, storeFilesIn } from '../directory/files.ts';
 import { checkNotInterrupted } from '../directory/interrupted.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { continuedCluster } from '../takeover/continued-cluster.ts';
-import type { EtcdFacts } from '../takeover/etcd-directory.ts';
+import type { EtcdInfo } from '../takeover/etcd-directory.ts';
 import { backupsIn, type Candidate, type OnSkipped, skipIfBad } from './choose-backup.ts';
 
 export interface RestoreOptions {
@@ -46,19 +46,19 @@ export interface Plan {
 }
 
 /** Formats the members as a value for `--initial-cluster`. */
-export const listOf = ({ initialCluster }: Plan): string =>
+export const formatInitialCluster = ({ initialCluster }: Plan): string =>
   [...initialCluster]
     .flatMap(([name, urls]) => urls.map((url) => `${name}=${url}`))
     .sort()
     .join();
 
 /** The backup that was chosen from a directory, and all backups of the same cluster. */
-export interface Choice {
+export interface BackupChoice {
   readonly used: Candidate;
   readonly among: readonly Candidate[];
 }
 
-/** @throws DataFault, or the file system's error */
+/** @throws DataError, or the file system's error */
 export function kindOf(source: string, dataDir: string): 'file' | 'etcd' | 'member' | 'backups' {
   if (source === '-' || !statSync(source).isDirectory()) return 'file';
   // A directory migrated from etcd has both kinds of files. Prefer the store's, which are newer, unless migrating in
@@ -68,7 +68,7 @@ export function kindOf(source: string, dataDir: string): 'file' | 'etcd' | 'memb
   checkNotInterrupted(source);
   const files = storeFilesIn(source);
   if (hasStore(source) && !files.includes(membersFile) && !files.includes(stateDirectory)) {
-    throw new DataFault(
+    throw new DataError(
       `${source} is not a data directory of the key-value store: it has neither ${membersFile} nor ` +
         `${stateDirectory}/. If startNode wrote it, pass it as the backup option: see docs/library/recovery.md`,
     );
@@ -84,18 +84,18 @@ export function nearestExisting(path: string): string {
   return found;
 }
 
-/** A plan that takes the members from the flags. @throws DataFault */
+/** A plan that takes the members from the flags. @throws DataError */
 export function planFromFlags({ bumpRevision = null }: RestoreOptions, flags: MemberFlags): Plan {
-  if (flags.forcesNewCluster) return { initialCluster: clusterOfOne(flags), bumpRevision };
+  if (flags.forcesNewCluster) return { initialCluster: singleMemberCluster(flags), bumpRevision };
   if (flags.discovery === null) return { initialCluster: flags.initialCluster, bumpRevision };
   // Reject discovery flags: without the full member list, each member would be restored as a separate cluster.
-  throw new DataFault(
+  throw new DataError(
     'a restore cannot use discovery for its members: list them in --initial-cluster',
   );
 }
 
-/** @throws DataFault */
-export function takeoverPlan(options: RestoreOptions, flags: MemberFlags, etcd: EtcdFacts): Plan {
+/** @throws DataError */
+export function migrationPlan(options: RestoreOptions, flags: MemberFlags, etcd: EtcdInfo): Plan {
   const { dataDir, etcdDataDir, forcesNewCluster } = flags;
   if (
     !forcesNewCluster &&
@@ -103,7 +103,7 @@ export function takeoverPlan(options: RestoreOptions, flags: MemberFlags, etcd: 
   ) {
     const cluster = continuedCluster(etcd, flags);
     const { bumpRevision = 0 } = options;
-    const initialCluster = cluster ?? clusterOfOne(flags);
+    const initialCluster = cluster ?? singleMemberCluster(flags);
     return {
       initialCluster,
       bumpRevision,
@@ -112,9 +112,9 @@ export function takeoverPlan(options: RestoreOptions, flags: MemberFlags, etcd: 
     };
   }
   const { initialCluster } = planFromFlags(options, flags);
-  const { voters, isOfLearner } = etcd;
+  const { voters, isLearner } = etcd;
   const isComplete =
-    !isOfLearner && (voters.length === 1 || voters.every((it) => initialCluster.has(it.name)));
+    !isLearner && (voters.length === 1 || voters.every((it) => initialCluster.has(it.name)));
   const { bumpRevision = isComplete ? 0 : null } = options;
   return { initialCluster, bumpRevision };
 }
@@ -123,16 +123,16 @@ export function takeoverPlan(options: RestoreOptions, flags: MemberFlags, etcd: 
 export async function withNewestBackup<Report>(
   options: RestoreOptions,
   use: (path: string) => Promise<Report>,
-): Promise<Report & { readonly choice: Choice }> {
+): Promise<Report & { readonly choice: BackupChoice }> {
   const { source, onSkipped = () => {} } = options;
   const among = await backupsIn(source, options, onSkipped);
   if (among === null) {
-    throw new DataFault(
+    throw new DataError(
       `${source} has no backups, and is not the data directory of a member or of etcd`,
     );
   }
   if (options.skipHashCheck) {
-    throw new DataFault(
+    throw new DataError(
       '--skip-hash-check would hide which backups are damaged: specify a single file',
     );
   }
@@ -140,5 +140,5 @@ export async function withNewestBackup<Report>(
     const report = await use(used.path).catch(skipIfBad(onSkipped));
     if (report !== null) return { ...report, choice: { used, among } };
   }
-  throw new DataFault(`${source} has no valid backup of its cluster`);
+  throw new DataError(`${source} has no valid backup of its cluster`);
 }

@@ -9,26 +9,26 @@ import { readBackup } from '../backup/read-backup.ts';
 import { checkIsDataDirectory, readDirectory } from '../backup/read-directory.ts';
 import type { OnProgress, RestoredState } from '../backup/restoring.ts';
 import { configuredAddresses } from '../cluster/bootstrap.ts';
-import { restoredCluster } from '../cluster/cluster-name.ts';
+import { restoredClusterName } from '../cluster/cluster-name.ts';
 import { defaults } from '../config/flag-table.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { isSecure } from '../config/urls.ts';
 import { isEtcdDirectory } from '../directory/etcd-files.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
-import { type EtcdFacts, readEtcdDirectory } from '../takeover/etcd-directory.ts';
+import { type EtcdInfo, readEtcdDirectory } from '../takeover/etcd-directory.ts';
 import { type EtcdState, loadState } from '../takeover/etcd-state.ts';
 import { type Finding, lossFindings, quotaFinding, userFindings } from './findings.ts';
 import { addressFindings } from './flag-findings.ts';
 import { checkIsNew, writeBesideEtcd, writeLogStore, writeNewDirectory } from './new-directory.ts';
 import {
-  type Choice,
+  type BackupChoice,
   kindOf,
+  migrationPlan,
   nearestExisting,
   type Plan,
   planFromFlags,
   type RestoreOptions,
-  takeoverPlan,
   withNewestBackup,
 } from './plan.ts';
 
@@ -39,9 +39,9 @@ export interface RestoreReport extends Plan {
   readonly cluster: string;
   readonly members: readonly string[];
   /** Defined if the source was the directory of etcd. */
-  readonly etcd?: EtcdFacts & Pick<EtcdState, 'refused'>;
+  readonly etcd?: EtcdInfo & Pick<EtcdState, 'refused'>;
   /** Defined if the source was a directory of backups. */
-  readonly choice?: Choice;
+  readonly choice?: BackupChoice;
   /** The results of the checks on the restored data. */
   readonly findings: readonly Finding[];
 }
@@ -49,7 +49,7 @@ export interface RestoreReport extends Plan {
 /**
  * Restores a member's data directory. On failure, no new files remain.
  *
- * @throws DataFault, a disk error, or an error from `onProgress`
+ * @throws DataError, a disk error, or an error from `onProgress`
  */
 export async function restore(
   requested: RestoreOptions,
@@ -62,7 +62,7 @@ export async function restore(
   const options = { ...requested, scratchDirectory, onProgress };
   const { source } = options;
   const kind = kindOf(source, dataDir);
-  if (kind === 'etcd') return takeOver(options, flags);
+  if (kind === 'etcd') return migrateEtcd(options, flags);
   checkIsNew(dataDir);
   const plan = planFromFlags(options, flags);
   const write = (read: (directory: string) => Promise<RestoredState>): Promise<RestoreReport> =>
@@ -100,14 +100,14 @@ function withSpaceCheck(directory: string, onProgress: OnProgress): OnProgress {
  * Converts one etcd voter's directory. The new cluster's name is derived from the end of the log, so only a majority
  * with identical logs can bootstrap it. Such a log contains every acknowledged write.
  */
-function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreReport> {
+function migrateEtcd(options: RestoreOptions, flags: MemberFlags): Promise<RestoreReport> {
   const { source, onProgress } = options;
   const { dataDir, walDir } = flags;
   const isBeside = isEtcdDirectory(dataDir);
   if (!isBeside) checkIsNew(dataDir);
-  const reading = { walDir, mayRun: false, onProgress };
-  return readEtcdDirectory(source, reading, ({ facts, records, checkIsStopped }) => {
-    const plan = takeoverPlan(options, flags, facts);
+  const readOptions = { walDir, mayRun: false, onProgress };
+  return readEtcdDirectory(source, readOptions, ({ info, records, checkIsStopped }) => {
+    const plan = migrationPlan(options, flags, info);
     const sortBytes = sortBytesOf(flags.thresholds.budgetBytes);
     return (isBeside ? writeBesideEtcd : writeNewDirectory)(dataDir, async (path) => {
       const directory = join(path, stateDirectory);
@@ -117,11 +117,11 @@ function takeOver(options: RestoreOptions, flags: MemberFlags): Promise<RestoreR
       // Skip the address check for default flags, because the restore command that `serve` suggests omits addresses.
       const hasAddresses = flags.listenPeerUrls.join() !== defaults['listen-peer-urls'];
       const findings = [
-        ...lossFindings(facts, plan),
+        ...lossFindings(info, plan),
         ...(hasAddresses ? addressFindings(plan, flags) : []),
         ...report.findings,
       ];
-      return { ...report, findings, etcd: { ...facts, refused: state.refused } };
+      return { ...report, findings, etcd: { ...info, refused: state.refused } };
     });
   });
 }
@@ -145,7 +145,7 @@ export async function writeInitialState(
   // cluster.
   const members = [...initialCluster.keys()].sort();
   const origin = [source, bumpRevision, members, pending];
-  const cluster = restoredCluster(isContinued ? null : flags.clusterToken, origin);
+  const cluster = restoredClusterName(isContinued ? null : flags.clusterToken, origin);
   const urls = [...initialCluster];
   const bootstrap = {
     cluster,

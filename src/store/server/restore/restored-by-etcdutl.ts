@@ -10,8 +10,8 @@ import type { Log } from '../log/logger.ts';
 import { EtcdLog } from '../takeover/etcd-log.ts';
 import { restore } from './restore.ts';
 
-/** @throws DataFault, or an error of the disk */
-export async function takeOverRestored(flags: MemberFlags, log: Log): Promise<void> {
+/** @throws DataError, or an error of the disk */
+export async function migrateEtcdutlRestore(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, etcdDataDir: source, walDir } = flags;
   const segments = etcdSegments(source, walDir);
   if (hasMember(dataDir) || segments.length !== 1) return;

@@ -10,9 +10,9 @@ import { wait } from '../pauses.ts';
 import type { GarbageCollection } from '../state/garbage-collection.ts';
 import { Intake, type IntakeOptions, manifestCopies } from './intake.ts';
 import { type Action, decide, type Measurements } from './pressure.ts';
-import { parseReport, repeatMs, type SpaceReport, type SpaceReports } from './reports.ts';
+import { parseReport, reportIntervalMs, type SpaceReport, type SpaceReports } from './reports.ts';
 import { requestCopies } from './size-estimate.ts';
-import type { Owner, Volume } from './volume.ts';
+import type { Volume, VolumeOwner } from './volume.ts';
 
 export interface DiskSpaceOptions extends IntakeOptions {
   readonly logStore: Pick<FileStore<never>, 'logUsage' | 'compact'>;
@@ -27,7 +27,7 @@ export interface DiskSpaceOptions extends IntakeOptions {
   readonly clock: Clock;
 }
 
-export class DiskSpace implements Owner {
+export class DiskSpace implements VolumeOwner {
   readonly volumes: readonly Volume[];
   readonly intake: Intake;
   readonly #options: DiskSpaceOptions;
@@ -35,13 +35,13 @@ export class DiskSpace implements Owner {
   /** Cancels the timer for the next free space check. Null while a check is running. */
   #cancelTimer: Cancel | null = () => {};
   readonly #running = new Set<Action | 'merge'>();
-  #workedMs = Number.NEGATIVE_INFINITY;
+  #lastFreeingMs = Number.NEGATIVE_INFINITY;
   /** The index of the snapshot to replace, and the times of the first and last request for a new snapshot. */
   #snapshotRequest = { index: -1, firstMs: 0, lastMs: 0 };
   /** The revision of the last compaction whose garbage was removed from the tables. */
   #reclaimedRevision = -1;
   /** The size of the files that the next flush and the next snapshot write again. */
-  #renewedBytes = 0;
+  #rewrittenBytes = 0;
   #releaseCollector: (() => void) | null = null;
   #lastSent = { text: 'null', atMs: 0 };
   isClosed = false;
@@ -67,13 +67,13 @@ export class DiskSpace implements Owner {
   }
 
   debtBytes(volume: Volume): number {
-    return volume === this.#options.volumes.data ? this.#unwrittenBytes + this.#renewedBytes : 0;
+    return volume === this.#options.volumes.data ? this.#unwrittenBytes + this.#rewrittenBytes : 0;
   }
 
   /** Whether space may become free soon. Deleting released files takes a while. */
   get isFreeing(): boolean {
     const { clock, member } = this.#options;
-    const isRecent = clock.now() - this.#workedMs < 3 * member.thresholds.spaceLookMs;
+    const isRecent = clock.now() - this.#lastFreeingMs < 3 * member.thresholds.spaceLookMs;
     return isRecent && !this.volumes.some(({ isStalled }) => isStalled);
   }
 
@@ -128,7 +128,7 @@ export class DiskSpace implements Owner {
       for (const volume of this.volumes) await volume.measure();
       if (this.isClosed) return;
       this.#step();
-      if (this.#hasNoPressure) delayMs = repeatMs;
+      if (this.#hasNoPressure) delayMs = reportIntervalMs;
       for (const volume of this.volumes) if (await volume.adjustReserve()) delayMs = 0;
     } finally {
       this.#cancelTimer = clock.after(delayMs, this.pollSoon);
@@ -143,18 +143,18 @@ export class DiskSpace implements Owner {
     const { member, state, garbage, clock, snapshotBytes, deleteQuarantined, onReport } =
       this.#options;
     const { tables } = state;
-    this.#renewedBytes = snapshotBytes() + manifestCopies * (tables?.manifestBytes ?? 0);
+    this.#rewrittenBytes = snapshotBytes() + manifestCopies * (tables?.manifestBytes ?? 0);
     for (const volume of this.volumes)
       volume.decision = decide(this.#measure(volume), member.thresholds);
     const isDue = (action: Action): boolean =>
       this.volumes.some(({ decision }) => decision.actions[action]);
     if (isDue('deleteQuarantined')) this.#run('deleteQuarantined', deleteQuarantined);
-    if (isDue('snapshot')) this.#askForSnapshot();
+    if (isDue('snapshot')) this.#requestSnapshot();
     if (isDue('reclaimSpace')) this.#run('reclaimSpace', () => this.#reclaimSpace());
     if (tables?.waitsForSpace) this.#run('merge', () => tables.compacted());
     const isHeld = this.#options.volumes.data.decision.actions.holdCollector;
     if (!isHeld) this.#releaseCollector?.();
-    if (this.#isReclaiming || (garbage.isRunning && !isHeld)) this.#workedMs = clock.now();
+    if (this.#isReclaiming || (garbage.isRunning && !isHeld)) this.#lastFreeingMs = clock.now();
     this.#report();
     onReport();
   }
@@ -215,7 +215,7 @@ export class DiskSpace implements Owner {
     work().then(end, end);
   }
 
-  #askForSnapshot(): void {
+  #requestSnapshot(): void {
     const { member, logStore, clock } = this.#options;
     const { spaceWaitMs, onMode } = member.thresholds;
     const { snapshotIndex: index, lastIndex } = member.replica.status();
@@ -223,9 +223,9 @@ export class DiskSpace implements Owner {
     // Delete the on-disk log up to the snapshot. Lagging followers can still be served from the in-memory log.
     logStore.compact(index);
     if (index !== this.#snapshotRequest.index)
-      this.#snapshotRequest = { index, firstMs: nowMs, lastMs: -repeatMs };
-    if (nowMs - this.#snapshotRequest.firstMs < spaceWaitMs) this.#workedMs = nowMs;
-    if (nowMs - this.#snapshotRequest.lastMs < repeatMs) return;
+      this.#snapshotRequest = { index, firstMs: nowMs, lastMs: -reportIntervalMs };
+    if (nowMs - this.#snapshotRequest.firstMs < spaceWaitMs) this.#lastFreeingMs = nowMs;
+    if (nowMs - this.#snapshotRequest.lastMs < reportIntervalMs) return;
     this.#snapshotRequest.lastMs = nowMs;
     onMode?.('little space causes a snapshot');
     // A snapshot needs a new log entry. Add one only if there is none, because writing it could trigger yet another
@@ -276,7 +276,7 @@ export class DiskSpace implements Owner {
     const report = this.#ownReport();
     const text = JSON.stringify(report);
     reports.note(member.node, report);
-    const isRepeated = report !== null && clock.now() - this.#lastSent.atMs >= repeatMs;
+    const isRepeated = report !== null && clock.now() - this.#lastSent.atMs >= reportIntervalMs;
     if (text === this.#lastSent.text && !isRepeated) return;
     this.#lastSent = { text, atMs: clock.now() };
     for (const node of member.machine.roster.nodesWith(member.replica.status().membership))

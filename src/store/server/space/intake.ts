@@ -42,18 +42,18 @@ export class Intake {
   /** The snapshot that most recently began to arrive, and its size without the tables. */
   #snapshot = { index: 0, bytes: 0 };
   /** The space needed by the last Raft message dropped for lack of space, and the last log index at that time. */
-  #ignored: (Shortfall & { readonly lastIndex: number }) | null = null;
+  #dropped: (Shortfall & { readonly lastIndex: number }) | null = null;
 
   constructor(options: IntakeOptions) {
     this.#options = options;
   }
 
   get shortfall(): Shortfall | null {
-    const ignored = this.#ignored;
-    if (ignored === null) return null;
-    if (ignored.lastIndex !== this.#options.member.replica.status().lastIndex) return null;
-    const bytes = ignored.bytes - this.availableBytesFor(ignored.kind);
-    return bytes > 0 ? { kind: ignored.kind, bytes } : null;
+    const dropped = this.#dropped;
+    if (dropped === null) return null;
+    if (dropped.lastIndex !== this.#options.member.replica.status().lastIndex) return null;
+    const bytes = dropped.bytes - this.availableBytesFor(dropped.kind);
+    return bytes > 0 ? { kind: dropped.kind, bytes } : null;
   }
 
   /** The index of the snapshot that most recently began to arrive, or 0. */
@@ -100,7 +100,7 @@ export class Intake {
     if (this.#fits(kind, bytes)) return true;
     const { thresholds, replica } = this.#options.member;
     thresholds.onMode?.('a message finds no space');
-    this.#ignored = { kind, bytes, lastIndex: replica.status().lastIndex };
+    this.#dropped = { kind, bytes, lastIndex: replica.status().lastIndex };
     return false;
   }
 }

@@ -79,7 +79,7 @@ export interface Decision {
   readonly actions: Readonly<Record<Action, boolean>>;
 }
 
-export const nothingMeasured: Measurements = {
+export const emptyMeasurements: Measurements = {
   freeBytes: 0,
   reserveBytes: 0,
   debtBytes: 0,
@@ -187,9 +187,9 @@ export function decide(measured: Measurements, thresholds: Thresholds): Decision
   // Space-reclaiming compaction writes the new table before it deletes the old one.
   const rewriteBytes = Math.min(measured.largestTableBytes, shareBytes / rewriteShareDivisor);
   const deletions = rewriteBytes + marginBytes / floorMarginDivisor.deletions;
-  const keptBytes = measured.leasedBytes + extraManifestLines * measured.boundsBytes;
+  const overheadBytes = measured.leasedBytes + extraManifestLines * measured.boundsBytes;
   const putFraction = measured.wasShort ? putMarginFraction.resume : putMarginFraction.stop;
-  const puts = deletions + keptBytes + marginBytes * putFraction;
+  const puts = deletions + overheadBytes + marginBytes * putFraction;
   const floors = {
     merges: puts + marginBytes,
     puts,
@@ -214,11 +214,11 @@ export function decide(measured: Measurements, thresholds: Thresholds): Decision
   const isReclaimDue = isTurnOver && (isUrgent || garbage === 'collecting');
   const cushionBytes = cushion.files * leastFileBytes + marginBytes / cushion.marginDivisor;
   const sizes = { marginBytes, floors, fileBytes: Math.floor(fileBytes), cushionBytes };
-  const wantedBytes = rewriteBytes + marginBytes + Math.min(measured.debtBytes, reserveBytes);
+  const targetBytes = rewriteBytes + marginBytes + Math.min(measured.debtBytes, reserveBytes);
   return {
     ...sizes,
     pressure,
-    reserve: nextReserveStep(measured, wantedBytes, sizes, thresholds),
+    reserve: nextReserveStep(measured, targetBytes, sizes, thresholds),
     actions: {
       deleteQuarantined: isLacking,
       snapshot:
@@ -283,20 +283,25 @@ const reserveTuning = {
 
 function nextReserveStep(
   measured: Measurements,
-  wantedBytes: number,
+  targetBytes: number,
   { floors, fileBytes, cushionBytes }: Pick<Decision, 'floors' | 'fileBytes' | 'cushionBytes'>,
   { leastFileBytes, spaceLookMs, spaceWaitMs }: Thresholds,
 ): Decision['reserve'] {
   const { reserveBytes, freeBytes, allowedBytes } = measured;
-  const { idlePolls, shrinkFactor, pieceTargetDivisor, pieceFileDivisor, freeCushions } =
-    reserveTuning;
+  const {
+    idlePolls,
+    shrinkFactor,
+    pieceTargetDivisor: ballastTargetDivisor,
+    pieceFileDivisor: ballastFileDivisor,
+    freeCushions,
+  } = reserveTuning;
   const hasLimit = Number.isFinite(allowedBytes);
   const isIdle = measured.idleMs >= idlePolls * spaceLookMs;
-  if (isIdle && !hasLimit && reserveBytes > shrinkFactor * wantedBytes) return 'shrink';
+  if (isIdle && !hasLimit && reserveBytes > shrinkFactor * targetBytes) return 'shrink';
   if (measured.sinceRefusalMs < spaceWaitMs) return 'keep';
-  const pieceBytes = Math.min(wantedBytes / pieceTargetDivisor, fileBytes / pieceFileDivisor);
-  const bytes = Math.floor(Math.max(leastFileBytes, pieceBytes));
-  const isDue = reserveBytes < wantedBytes && freeBytes >= bytes + freeCushions * cushionBytes;
+  const ballastBytes = Math.min(targetBytes / ballastTargetDivisor, fileBytes / ballastFileDivisor);
+  const bytes = Math.floor(Math.max(leastFileBytes, ballastBytes));
+  const isDue = reserveBytes < targetBytes && freeBytes >= bytes + freeCushions * cushionBytes;
   // Probe with a ballast file whether an unreported disk quota was raised, because only a write can show that. The
   // probe competes with real writes, so a busy member probes only once it is rejecting puts.
   const floorBytes = isIdle ? floors.merges : floors.puts;

@@ -41,9 +41,9 @@ type Call = { readonly isOver: boolean };
 /** The admission decisions for a write, ordered from worst to best. */
 export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
 
-/** A free space report is resent after `repeatMs`, and expires after `validMs`. All versions use the same values. */
-export const repeatMs = 1000;
-const validMs = 5 * repeatMs;
+/** A free space report is resent after `repeatMs`, and expires after `reportTtlMs`. All versions use the same values. */
+export const reportIntervalMs = 1000;
+const reportTtlMs = 5 * reportIntervalMs;
 
 export interface ReportsOptions {
   readonly member: Pick<Member, 'node' | 'replica' | 'thresholds'>;
@@ -59,8 +59,8 @@ export class SpaceReports {
   readonly known: Map<string, ReceivedReport> = new Map();
   readonly #options: ReportsOptions;
   #status: RaftStatus;
-  #open: { readonly bytes: number; readonly atMs: number; readonly call: Call }[] = [];
-  #passedBytes = 0;
+  #reservations: { readonly bytes: number; readonly atMs: number; readonly call: Call }[] = [];
+  #admittedBytes = 0;
 
   constructor(options: ReportsOptions) {
     this.#options = options;
@@ -73,11 +73,17 @@ export class SpaceReports {
     const atMs = clock.now();
     this.#status = member.replica.status();
     // Also expire reservations by age, because a Lock call stays open long after its write.
-    this.#open = this.#open.filter((it) => !it.call.isOver && atMs - it.atMs < validMs);
-    const countedBytes = this.#open.reduce((sum, { bytes }) => sum - bytes, this.#passedBytes);
+    this.#reservations = this.#reservations.filter(
+      (it) => !it.call.isOver && atMs - it.atMs < reportTtlMs,
+    );
+    const countedBytes = this.#reservations.reduce(
+      (sum, { bytes }) => sum - bytes,
+      this.#admittedBytes,
+    );
     if (report === null) this.known.delete(node);
     else this.known.set(node, { ...report, countedBytes, atMs });
-    for (const [other, it] of this.known) if (atMs - it.atMs > validMs) this.known.delete(other);
+    for (const [other, it] of this.known)
+      if (atMs - it.atMs > reportTtlMs) this.known.delete(other);
     this.hasAmpleSpace = this.ofQuorum(() => 0) > 0 && this.#leader === undefined;
     const hasSpace = (it: ReceivedReport): boolean =>
       it.putBytes > 0 || (it.isFreeing && !this.isShort);
@@ -92,16 +98,16 @@ export class SpaceReports {
   ofQuorum(valueIn: (report: ReceivedReport) => number): number {
     const { member, guard } = this.#options;
     const { membership } = this.#status;
-    const ofVoters = membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
+    const voterReports = membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
     return quorumValue(membership, (voter) => {
       const sinceMs = voter === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(voter);
       // A disconnected voter stores nothing, so the others must all have space.
-      if (sinceMs === null) return Math.min(...ofVoters.map(valueIn));
+      if (sinceMs === null) return Math.min(...voterReports.map(valueIn));
       const report = this.known.get(voter);
       if (report !== undefined) return valueIn(report);
       // A voter that has just connected may not have reported yet, so assume that it is as full as the fullest voter.
-      const alike = sinceMs < 2 * repeatMs ? ofVoters : [];
-      return Math.min(...alike.map((it) => valueIn({ ...it, isFreeing: true })));
+      const comparable = sinceMs < 2 * reportIntervalMs ? voterReports : [];
+      return Math.min(...comparable.map((it) => valueIn({ ...it, isFreeing: true })));
     });
   }
 
@@ -128,23 +134,24 @@ export class SpaceReports {
       bytes = Math.max(bytes, neededBytes);
       // Other voters admit writes concurrently, so assume that each has admitted as many unreported bytes as this
       // member.
-      const uncountedBytes = this.#passedBytes - report.countedBytes;
+      const uncountedBytes = this.#admittedBytes - report.countedBytes;
       const fits =
         this.#status.membership.voters.length * uncountedBytes + neededBytes <= availableBytes;
       return fits ? verdicts.pass : verdicts.wait;
     };
     // Let the last put exceed the limit slightly, so that all members report NOSPACE by the time a put is rejected.
-    const forPuts = (it: ReceivedReport): number =>
+    const putAllowance = (it: ReceivedReport): number =>
       it.putBytes > 0 ? it.putBytes + it.reserveBytes / 2 : 0;
     const leader = this.#leader;
-    const atLeader = leader && verdictAt(leader, Math.max(forPuts(leader), leader.deletionBytes));
+    const leaderVerdict =
+      leader && verdictAt(leader, Math.max(putAllowance(leader), leader.deletionBytes));
     const verdict = Math.min(
-      this.ofQuorum((it) => verdictAt(it, hasPut ? forPuts(it) : it.deletionBytes)),
-      Math.max(atLeader ?? verdicts.pass, this.successors.length > 0 ? verdicts.wait : 0),
+      this.ofQuorum((it) => verdictAt(it, hasPut ? putAllowance(it) : it.deletionBytes)),
+      Math.max(leaderVerdict ?? verdicts.pass, this.successors.length > 0 ? verdicts.wait : 0),
     );
     if (verdict !== verdicts.pass) return verdict;
-    this.#open.push({ bytes, call, atMs: this.#options.clock.now() });
-    this.#passedBytes += bytes;
+    this.#reservations.push({ bytes, call, atMs: this.#options.clock.now() });
+    this.#admittedBytes += bytes;
     return verdict;
   }
 }

@@ -1,13 +1,13 @@
 /** Wraps a disk to retry operations that fail for lack of space, after deleting a ballast file or waiting for space. */
 
-import { finished } from '../../../common/finished.ts';
+import { awaitCallback } from '../../../common/finished.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Disk, DiskFile } from '../../../persistence/index.ts';
 import type { Volume } from './volume.ts';
 
 export function retryingDisk(disk: Disk, volume: Volume): Disk {
   const { link } = disk;
-  const own: Partial<Disk> = {
+  const overrides: Partial<Disk> = {
     acquire: () => withRetry(volume, () => disk.acquire()),
     open: async (name) => retryingFile(await withRetry(volume, () => disk.open(name)), volume),
     rename: (from, to) => withRetry(volume, () => disk.rename(from, to)),
@@ -18,7 +18,7 @@ export function retryingDisk(disk: Disk, volume: Volume): Disk {
   };
   return new Proxy(disk, {
     get(target, name) {
-      const member: unknown = Reflect.get(own, name) ?? Reflect.get(target, name);
+      const member: unknown = Reflect.get(overrides, name) ?? Reflect.get(target, name);
       return typeof member === 'function' ? member.bind(target) : member;
     },
   });
@@ -45,7 +45,7 @@ async function retryAfter<Result>(
 
 /** A failed fsync may have dropped data, so it is never retried. The member restarts and reopens its files instead. */
 async function failSync(error: unknown, volume: Volume): Promise<never> {
-  if (isDiskFull(error)) await volume.noteDiskFull();
+  if (isDiskFull(error)) await volume.recordDiskFull();
   throw error;
 }
 
@@ -53,18 +53,18 @@ function retryingFile(file: DiskFile, volume: Volume): DiskFile {
   /** The highest offset that a call of `write` has reached. */
   let allocatedBytes = 0;
   const persistOnce = (data: Uint8Array, position: number): Promise<void> =>
-    finished((end) => file.persist(data, position, end));
+    awaitCallback((end) => file.persist(data, position, end));
   return {
     persist(data, position, done) {
       // The log writes into preallocated blocks, but the first batch of a segment may be larger than the segment.
       if (position === 0 && data.length > allocatedBytes) {
         const write = (): Promise<void> => withRetry(volume, () => persistOnce(data, position));
         volume.grow(data.length - allocatedBytes, write).then(() => done(null), done);
-        volume.noteWritten(allocatedBytes);
+        volume.recordWritten(allocatedBytes);
         return;
       }
       file.persist(data, position, (failure) => {
-        volume.noteWritten(data.length);
+        volume.recordWritten(data.length);
         if (failure === null) return done(null);
         const again = (): Promise<void> => persistOnce(data, position);
         retryAfter(failure, volume, again).then(() => done(null), done);

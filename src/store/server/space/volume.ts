@@ -16,26 +16,26 @@ import { withoutSync } from '../state/without-sync.ts';
 import {
   type Decision,
   decide,
+  emptyMeasurements,
   type Floors,
   type Measurements,
-  nothingMeasured,
 } from './pressure.ts';
 import { Reserve } from './reserve.ts';
 
 /** The running member, through which a volume learns how much space is used and how much must still be written. */
-export interface Owner {
+export interface VolumeOwner {
   ownBytes(volume: Volume): number;
   debtBytes(volume: Volume): number;
   pollSoon(): void;
   readonly isClosed: boolean;
 }
 
-type FindOwner = () => Owner | undefined;
+type FindOwner = () => VolumeOwner | undefined;
 
 /** The volumes of the data and WAL directories. They are the same object if both are on one file system. */
 export type Volumes = Readonly<Record<'data' | 'log', Volume>>;
 
-type Flags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'isWithoutSync'>;
+type Flags = Pick<MemberFlags, 'dataDir' | 'walDir' | 'thresholds' | 'skipsFsync'>;
 
 /** Measures the data and WAL file systems. Writes nothing, because another process may hold the directories. */
 export async function openVolumes(
@@ -76,16 +76,11 @@ export class Volume implements StateSpace {
   #refusedMs = Number.NEGATIVE_INFINITY;
   #stalledMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    path: string,
-    { thresholds, isWithoutSync }: Flags,
-    host: Host,
-    findOwner: FindOwner,
-  ) {
+  constructor(path: string, { thresholds, skipsFsync }: Flags, host: Host, findOwner: FindOwner) {
     const disk = host.disk(join(path, reserveDirectory), undefined, true);
     this.path = path;
-    this.reserve = new Reserve(isWithoutSync ? withoutSync(disk) : disk, host);
-    this.decision = decide(nothingMeasured, thresholds);
+    this.reserve = new Reserve(skipsFsync ? withoutSync(disk) : disk, host);
+    this.decision = decide(emptyMeasurements, thresholds);
     this.#findOwner = findOwner;
     this.#host = host;
     this.#thresholds = thresholds;
@@ -94,7 +89,7 @@ export class Volume implements StateSpace {
   /**
    * The running member, or null during startup and shutdown, when merges do not start and writes do not wait for space.
    */
-  get #owner(): Owner | null {
+  get #owner(): VolumeOwner | null {
     const owner = this.#findOwner();
     return owner === undefined || owner.isClosed ? null : owner;
   }
@@ -137,7 +132,7 @@ export class Volume implements StateSpace {
   get measurements(): Measurements {
     const nowMs = this.#host.clock.now();
     return {
-      ...nothingMeasured,
+      ...emptyMeasurements,
       freeBytes: this.freeBytes,
       reserveBytes: this.reserve.bytes,
       availableBytes: this.availableBytes,
@@ -166,28 +161,28 @@ export class Volume implements StateSpace {
 
   /** The free bytes that the file system reports. */
   async #reportedFreeBytes(): Promise<number> {
-    const found = await this.#host.statfs(this.path).catch(() => null);
-    if (found === null || found.blocks === 0) return Number.POSITIVE_INFINITY;
-    this.device = found.device;
-    this.totalBytes = found.blocks * found.bsize;
-    return found.bavail * found.bsize;
+    const stats = await this.#host.statfs(this.path).catch(() => null);
+    if (stats === null || stats.blocks === 0) return Number.POSITIVE_INFINITY;
+    this.device = stats.device;
+    this.totalBytes = stats.blocks * stats.bsize;
+    return stats.bavail * stats.bsize;
   }
 
   claim(bytes: number, work: keyof Floors = 'merges'): SpaceClaim | null {
     if (bytes > this.availableBytesFor(work)) return null;
-    let leftBytes = bytes;
+    let remainingBytes = bytes;
     this.#claimedBytes += bytes;
     const release = (released: number): void => {
-      leftBytes -= released;
+      remainingBytes -= released;
       this.#claimedBytes -= released;
     };
     const use = (used: number): void => {
       // Fail the merge if another program has used up its space. The storage engine deletes the partial output, and
       // waits.
       if (this.availableBytes < 0) this.#fail('a merge loses its space');
-      release(Math.min(used, leftBytes));
+      release(Math.min(used, remainingBytes));
     };
-    return { use, end: () => release(leftBytes) };
+    return { use, end: () => release(remainingBytes) };
   }
 
   claimUrgently(bytes: number): SpaceClaim | null {
@@ -195,7 +190,7 @@ export class Volume implements StateSpace {
     return bytes === 0 && this.#owner ? unlimitedSpace.claim(0) : this.claim(bytes, 'thinning');
   }
 
-  noteWritten(bytes: number): void {
+  recordWritten(bytes: number): void {
     this.#writtenSincePoll += bytes;
     if (this.#writtenSincePoll > this.decision.marginBytes / 8) this.#owner?.pollSoon();
   }
@@ -209,45 +204,45 @@ export class Volume implements StateSpace {
     this.#writingBytes += bytes;
     this.freeBytes -= bytes;
     this.#grownMs = this.#host.clock.now();
-    this.noteWritten(bytes);
+    this.recordWritten(bytes);
     while (this.freeBytes < this.decision.cushionBytes && this.reserve.bytes > 0)
-      this.#releasePiece();
+      this.#releaseBallast();
     await this.#removal;
     await write().finally(() => {
       this.#writingBytes -= bytes;
     });
   }
 
-  #releasePiece(): void {
+  #releaseBallast(): void {
     const { bytes } = this.reserve;
-    const removal = this.reserve.releasePiece();
+    const removal = this.reserve.releaseBallast();
     this.#removal = this.#removal.then(() => removal);
     this.freeBytes += bytes - this.reserve.bytes;
   }
 
   /** Records that a disk operation failed for lack of space. Resolves to whether a ballast file could be deleted. */
-  async noteDiskFull(): Promise<boolean> {
+  async recordDiskFull(): Promise<boolean> {
     const { clock, diskLimits } = this.#host;
     const { leastFileBytes, hiddenLimitMs } = this.#thresholds;
     this.#refusedMs = clock.now();
     const limit = { bytes: this.#heldBytes, untilMs: clock.now() + hiddenLimitMs };
     // Some file systems refuse writes while they still report a few free blocks. Do not mistake that for a disk quota.
-    const keptBytes = this.decision.cushionBytes + 16 * leastFileBytes;
-    if (this.#owner !== null && (await this.#reportedFreeBytes()) > keptBytes) {
+    const slackBytes = this.decision.cushionBytes + 16 * leastFileBytes;
+    if (this.#owner !== null && (await this.#reportedFreeBytes()) > slackBytes) {
       this.#thresholds.onMode?.('a file system has a hidden limit');
       diskLimits.set(this.path, limit);
     }
     this.freeBytes = 0;
-    const hasPiece = this.reserve.bytes > 0;
-    if (hasPiece) this.#releasePiece();
+    const hasBallast = this.reserve.bytes > 0;
+    if (hasBallast) this.#releaseBallast();
     await this.#removal;
     this.#owner?.pollSoon();
-    return hasPiece;
+    return hasBallast;
   }
 
   /** Handles ENOSPC by deleting a ballast file or waiting. Resolves to whether to retry the call. */
   async freeOrAwaitSpace(): Promise<boolean> {
-    if (await this.noteDiskFull()) return true;
+    if (await this.recordDiskFull()) return true;
     if (this.#owner === null) return false;
     this.#thresholds.onMode?.('the member waits for space');
     this.#stalledMs = this.#host.clock.now();
@@ -258,14 +253,14 @@ export class Volume implements StateSpace {
   /** Adds or deletes a ballast file, as last decided. Resolves to true if one was added. */
   async adjustReserve(): Promise<boolean> {
     const step = this.decision.reserve;
-    if (step === 'shrink') this.#releasePiece();
+    if (step === 'shrink') this.#releaseBallast();
     if (typeof step !== 'number') return false;
     try {
       await this.reserve.grow(step);
       this.freeBytes = Math.max(0, this.freeBytes - step);
       return true;
     } catch (error) {
-      if (isDiskFull(error)) await this.noteDiskFull();
+      if (isDiskFull(error)) await this.recordDiskFull();
       return false;
     }
   }
@@ -275,7 +270,7 @@ export class Volume implements StateSpace {
    * sizes cannot be predicted from requests. `Member` soon acknowledges large results, which drops them, and the Raft
    * core then retries the snapshot.
    */
-  *ifFitting(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
+  *checkSnapshotFits(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
     let maxBytes = Math.max(this.fileBytes, (this.freeBytes + this.reserve.bytes) / 2);
     for (const part of parts) {
       if (part.length > maxBytes) this.#fail('results beyond the reserve fail a snapshot');

@@ -5,8 +5,8 @@
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { everyHost } from '../../../common/socket-address.ts';
-import { type Binding, bindingsOf, hasAnyPort, withPort } from '../config/urls.ts';
+import { wildcardHost } from '../../../common/socket-address.ts';
+import { type Binding, bindingsOf, hasEphemeralPort, withPort } from '../config/urls.ts';
 
 export class ClientPorts {
   readonly #bindings: readonly Binding[];
@@ -30,20 +30,20 @@ export class ClientPorts {
     return this.#bindings.map(({ url }) => withPort(url, this.#chosen.get(url) ?? 0));
   }
 
-  note(url: string, port: number): void {
-    if (hasAnyPort(url) && port > 0) this.#chosen.set(url, port);
+  record(url: string, port: number): void {
+    if (hasEphemeralPort(url) && port > 0) this.#chosen.set(url, port);
   }
 
   /** Picks free ports now for URLs with port 0, although the member starts listening only later. */
   async choose(): Promise<void> {
     for (const { url, address } of this.#bindings) {
-      if (!hasAnyPort(url) || this.#chosen.has(url)) continue;
+      if (!hasEphemeralPort(url) || this.#chosen.has(url)) continue;
       const server = createServer().listen(
         0,
-        address.host === everyHost ? undefined : address.host,
+        address.host === wildcardHost ? undefined : address.host,
       );
       await once(server, 'listening');
-      this.note(url, (server.address() as AddressInfo).port);
+      this.record(url, (server.address() as AddressInfo).port);
       await once(server.close(), 'close');
     }
   }

@@ -2,24 +2,33 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { phrase } from '../../../common/phrase.ts';
-import { sizeText } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/size-text.ts';
 import { systemErrorOf, systemRemedy } from '../../../common/system-remedy.ts';
 import type { RepairApproval } from '../../../identity/index.ts';
 import { damageText } from '../../../persistence/file-damage.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
-import { LifeCycle, type LifeCycleOptions, type Step } from '../../../startup/life-cycle.ts';
+import {
+  LifeCycle,
+  type LifeCycleOptions,
+  type LifeCycleStep,
+} from '../../../startup/life-cycle.ts';
 import type { Bootstrap } from '../cluster/bootstrap.ts';
 import {
   createRepairRequester,
   intactBootstrap,
   type RepairRequesterOptions,
 } from '../cluster/repair-requester.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { membersFile } from '../directory/files.ts';
-import { awaitingApproval, damaged, remedyOf, unreadable } from '../health/file-problems.ts';
+import {
+  awaitingApprovalProblem,
+  damagedProblem,
+  remedyOf,
+  unreadableProblem,
+} from '../health/file-problems.ts';
 import type { Log } from '../log/logger.ts';
 import { type Problem, Problems } from '../log/problems.ts';
-import type { Running } from './running.ts';
+import type { Incarnation } from './running.ts';
 
 export interface IncarnationsOptions
   extends RepairRequesterOptions,
@@ -31,14 +40,14 @@ export interface IncarnationsOptions
    */
   readonly isAwaited?: boolean;
   /** Starts the member once. `callers` are peer addresses to query in addition to those in the flags. */
-  readonly start: (callers: readonly string[], log: Log) => Promise<Running>;
+  readonly start: (callers: readonly string[], log: Log) => Promise<Incarnation>;
   /** Deletes the member's files, so that it can bootstrap again. `next`, if given, becomes the new members.json. */
   readonly discard: (next?: Bootstrap) => void;
 }
 
 export interface Incarnations {
   /** The running incarnation, or the last one. */
-  readonly running: Running;
+  readonly running: Incarnation;
   /**
    * Resolves when the member has stopped permanently, with the already logged reason if it failed. Rejects if a restart
    * fails.
@@ -55,14 +64,14 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
   const problems = new Problems(timers, log);
   const urls = new Map<string, string>();
   let callers: readonly string[] = [];
-  let running: Running;
+  let running: Incarnation;
   let failure: string | null = null;
   let { isAwaited } = options;
   let onFirstStart = (): void => {};
 
   // Starts on a full disk can fail for days. Log each of their messages only once.
   const logged = new Set<string>();
-  const start = async (addresses: readonly string[]): Promise<Running> => {
+  const start = async (addresses: readonly string[]): Promise<Incarnation> => {
     const muted = new Set(problems.open.some(({ key }) => key === 'no-space') ? logged : []);
     let isStarting = true;
     const started = await options.start(addresses, (level, msg, fields) => {
@@ -74,7 +83,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     return started;
   };
 
-  const runIncarnation = async (onStarted: () => void): Promise<Step> => {
+  const runIncarnation = async (onStarted: () => void): Promise<LifeCycleStep> => {
     const learnedUrls = [...urls.values()].filter((url) => !flags.advertisePeerUrls.includes(url));
     running = await start([...callers, ...learnedUrls]);
     urls.clear();
@@ -101,19 +110,19 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     onDamaged(state) {
       // `onRepairRequest` ends the embedding program's wait for the start.
       isAwaited = false;
-      problems.set('damage', damaged(state, flags));
-      const waiting = awaitingApproval(state);
+      problems.set('damage', damagedProblem(state, flags));
+      const waiting = awaitingApprovalProblem(state);
       if (waiting !== null) problems.set('consent', waiting);
     },
     onRepairRequest: options.onRepairRequest,
-    onUnreadable: (failed) => problems.set('unreadable', unreadable(failed)),
+    onUnreadable: (failed) => problems.set('unreadable', unreadableProblem(failed)),
     onNoSpace(error) {
       if (isAwaited) return 'fail';
-      problems.set('no-space', withoutSpace(error, options));
+      problems.set('no-space', noSpaceProblem(error, options));
       return 'wait';
     },
-    refusal: (damage, repairability) =>
-      new DataFault(
+    createUnrepairableError: (damage, repairability) =>
+      new DataError(
         phrase`${damageText(damage)}. Nothing was changed. To recover, ${remedyOf(repairability, flags)}`,
         { code: 'DIRECTORY_DAMAGED' },
       ),
@@ -136,10 +145,10 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
   };
 }
 
-function withoutSpace(error: unknown, { flags }: IncarnationsOptions): Problem {
+function noSpaceProblem(error: unknown, { flags }: IncarnationsOptions): Problem {
   const { segmentBytes, memtableBytes } = flags.thresholds;
   // A start needs space for two WAL segments and one SSTable.
-  const needed = sizeText(2 * segmentBytes + memtableBytes);
+  const needed = formatSize(2 * segmentBytes + memtableBytes);
   return {
     what: 'the member waits for disk space',
     cause: `the member cannot write its files, and serves no requests: ${messageOf(systemErrorOf(error))}`,

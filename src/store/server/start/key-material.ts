@@ -12,7 +12,7 @@ import {
   unusableCrlProblem,
 } from '../tls/certificate-problems.ts';
 import { type CertificateUse, usesOf } from '../tls/certificate-uses.ts';
-import { type Certificates, makeCertificate, readCertificates } from '../tls/certificates.ts';
+import { type Certificates, ensureSelfSigned, readCertificates } from '../tls/certificates.ts';
 
 export interface KeyMaterial {
   /** Null: members connect without TLS. */
@@ -29,7 +29,7 @@ export async function readKeyMaterial({
   signing,
 }: MemberFlags): Promise<KeyMaterial> {
   for (const files of [peerTls, clientTls]) {
-    if (files?.pair && files.own) await makeCertificate(files.pair, files.own);
+    if (files?.pair && files.own) await ensureSelfSigned(files.pair, files.own);
   }
   return {
     peerTls: peerTls && readCertificates(peerTls),
@@ -42,13 +42,13 @@ export async function readKeyMaterial({
 export function checkMemberCertificates(flags: MemberFlags): RankedProblem[] {
   const uses: CertificateUse[] = [];
   const unusable: Problem[] = [];
-  for (const [side, given, urls] of [
+  for (const [side, configured, urls] of [
     ['peer', flags.peerTls, flags.advertisePeerUrls],
     ['client', flags.clientTls, flags.advertiseClientUrls],
   ] as const) {
-    if (given === null) continue;
+    if (configured === null) continue;
     // Skip a self-signed certificate, because the member generates it only at startup.
-    const files = given.own === null ? given : { ...given, pair: null };
+    const files = configured.own === null ? configured : { ...configured, pair: null };
     try {
       const certificates = readCertificates(files);
       const serials = certificates.revocations?.serials;

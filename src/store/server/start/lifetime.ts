@@ -3,7 +3,7 @@
 import { Shutdown } from '../../../common/shutdown.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
-import type { Step } from '../../../startup/life-cycle.ts';
+import type { LifeCycleStep } from '../../../startup/life-cycle.ts';
 import type { Bootstrap } from '../cluster/bootstrap.ts';
 import { type Failure, failureOfHalt } from '../log/advice.ts';
 import { catchingClock } from '../log/failed-tasks.ts';
@@ -25,7 +25,7 @@ const resources = [
   'logStore',
 ] as const;
 
-type Part = (typeof workers)[number] | 'replica' | 'frontend' | (typeof resources)[number];
+type Component = (typeof workers)[number] | 'replica' | 'frontend' | (typeof resources)[number];
 
 export class Lifetime {
   /** The clock for background tasks. It catches their errors, and logs them as warnings. */
@@ -39,12 +39,12 @@ export class Lifetime {
     readonly next: Bootstrap | undefined;
   } | null = null;
   /** What the member does after this shutdown, such as stop permanently or repair its files. */
-  next: Step = { kind: 'stop' };
-  /** The first failure passed to `noteFailure`. */
+  next: LifeCycleStep = { kind: 'stop' };
+  /** The first failure passed to `reportFailure`. */
   failure: Failure | null = null;
   readonly #setup: Pick<Setup, 'flags' | 'log'>;
-  readonly #ending = new Shutdown();
-  readonly #closers = new Map<Part, () => Promise<void> | void>();
+  readonly #shutdown = new Shutdown();
+  readonly #closers = new Map<Component, () => Promise<void> | void>();
 
   constructor(setup: Pick<Setup, 'flags' | 'host' | 'log'>) {
     this.#setup = setup;
@@ -54,25 +54,25 @@ export class Lifetime {
     const timers = new TimerScope(this.tasks);
     this.timers = timers;
     this.problems = new Problems(timers, setup.log);
-    this.atEnd('timers', () => timers.end());
+    this.onShutdown('timers', () => timers.end());
   }
 
   /** Resolves when the member has ended, with the reason if it was a failure. */
   get ended(): Promise<string | null> {
-    return this.#ending.ended;
+    return this.#shutdown.ended;
   }
 
   get isEnding(): boolean {
-    return this.#ending.hasBegun;
+    return this.#shutdown.hasBegun;
   }
 
   get hasFailed(): boolean {
-    return this.#ending.reason !== null;
+    return this.#shutdown.reason !== null;
   }
 
   /** Registers a component's close function. Call it as soon as the component is open. */
-  atEnd(part: Part, close: () => Promise<void> | void): void {
-    this.#closers.set(part, close);
+  onShutdown(component: Component, close: () => Promise<void> | void): void {
+    this.#closers.set(component, close);
   }
 
   /** Stops the replica, if it has started, and so ends the member. */
@@ -81,7 +81,7 @@ export class Lifetime {
   }
 
   /** Logs why the member cannot continue. */
-  noteFailure(reason: string, cause: unknown): void {
+  reportFailure(reason: string, cause: unknown): void {
     const { flags, log } = this.#setup;
     const failure = failureOfHalt(reason, cause, flags.dataDir);
     this.failure ??= failure;
@@ -90,25 +90,25 @@ export class Lifetime {
     else if (kind !== 'stop') log('error', 'the damaged member cannot continue', { reason });
     else
       log('fatal', 'the member has stopped', { reason: failure.text, 'data-dir': flags.dataDir });
-    this.#ending.note(reason);
+    this.#shutdown.note(reason);
   }
 
   /** Stops all background work, and closes the frontend. It may be called more than once. */
   async endServing(): Promise<void> {
-    for (const part of workers) void this.#close(part);
+    for (const component of workers) void this.#close(component);
     await this.#close('frontend');
   }
 
   /** Closes all open components. Repeated calls wait for the same shutdown. */
   async end(): Promise<void> {
     if (!this.isEnding) {
-      const closings = resources.map((part) => async () => this.#close(part));
-      void this.#ending.end([() => this.endServing(), ...closings]);
+      const closings = resources.map((component) => async () => this.#close(component));
+      void this.#shutdown.end([() => this.endServing(), ...closings]);
     }
     await this.ended;
   }
 
-  #close(part: Part): Promise<void> | void {
-    return this.#closers.get(part)?.();
+  #close(component: Component): Promise<void> | void {
+    return this.#closers.get(component)?.();
   }
 }

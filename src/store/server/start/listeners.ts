@@ -1,13 +1,19 @@
 /** The sockets at which a member serves clients and metrics. */
 
 import { chmodSync } from 'node:fs';
-import { addressText } from '../../../common/socket-address.ts';
+import { formatAddress } from '../../../common/socket-address.ts';
 import type { Registry } from '../../../observe/metrics/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { type Binding, bindingsOf, hasAnyPort, socketAddressOf, withPort } from '../config/urls.ts';
-import { answerHttp, isProbeTarget } from '../http/http-routes.ts';
+import {
+  type Binding,
+  bindingsOf,
+  hasEphemeralPort,
+  socketAddressOf,
+  withPort,
+} from '../config/urls.ts';
+import { isProbeTarget, serveHttp } from '../http/http-routes.ts';
 import { RecentMetrics } from '../http/recent-metrics.ts';
-import { noteFailedTask } from '../log/failed-tasks.ts';
+import { reportFailedTask } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
 import { type Listener, listen } from '../net/listener.ts';
 import type { Services } from '../services.ts';
@@ -41,17 +47,17 @@ export class Listeners implements Frontend {
     const recent = new RecentMetrics(registry, clock);
     this.#electionTimeoutMs = () => context.member.replica.patienceMs();
     let advertised = flags.advertiseClientUrls;
-    for (const at of ports.bindings) {
-      const port = await this.#listen(at, services.methods, context, recent);
-      ports.note(at.url, port);
-      if (hasAnyPort(at.url)) advertised = advertised.map((url) => withPort(url, port));
+    for (const binding of ports.bindings) {
+      const port = await this.#listen(binding, services.methods, context, recent);
+      ports.record(binding.url, port);
+      if (hasEphemeralPort(binding.url)) advertised = advertised.map((url) => withPort(url, port));
     }
-    for (const at of bindingsOf(flags.listenMetricsUrls))
-      await this.#listen(at, new Map(), context, recent);
+    for (const binding of bindingsOf(flags.listenMetricsUrls))
+      await this.#listen(binding, new Map(), context, recent);
     for (const [key, problem] of flags.disabledChecks) problems.set(key, problem);
     const isAuthEnabled = (): boolean => context.member.machine.access.isEnabled;
     watchCertificates({ sides: this.#tlsSides(peers), clock, log, problems, isAuthEnabled });
-    recent.begin();
+    recent.start();
     return advertised;
   }
 
@@ -113,18 +119,18 @@ export class Listeners implements Frontend {
       clients,
       isProbeTarget,
       maxStreams: flags.maxStreams,
-      pingPauseMs: flags.pingPauseMs,
+      pingPauseMs: flags.minPingIntervalMs,
       hasCertificateUsers: flags.hasCertificateUsers,
       onRequest: (exchange, openStreams, account) =>
-        void answerHttp({ ...http, openStreams, account }, exchange).catch((error) =>
-          noteFailedTask(problems, error),
+        void serveHttp({ ...http, openStreams, account }, exchange).catch((error) =>
+          reportFailedTask(problems, error),
         ),
     });
     this.#listeners.push(listener);
     if (address.path && flags.socketMode !== undefined) chmodSync(address.path, flags.socketMode);
     const isLocal = address.path !== undefined || /^(127\.|::1$)/.test(address.host);
     const what = methods.size === 0 ? 'metrics' : 'client traffic';
-    const fields = { address: addressText({ ...socketAddressOf(url), port: listener.port }) };
+    const fields = { address: formatAddress({ ...socketAddressOf(url), port: listener.port }) };
     if (hasPlain) log(isLocal ? 'info' : 'warn', `serving ${what} insecurely`, fields);
     if (hasTls) log('info', `serving ${what} securely`, fields);
     return listener.port;

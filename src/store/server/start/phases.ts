@@ -10,11 +10,11 @@ import {
   FileStore,
   type LogStore,
 } from '../../../persistence/index.ts';
-import { withLoading } from '../../../persistence/with-loading.ts';
+import { withLoadMethods } from '../../../persistence/with-loading.ts';
 import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
 import type { FileMonitor } from '../../../startup/file-monitor.ts';
 import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
-import { caughtUp } from '../cluster/caught-up.ts';
+import { waitUntilReady } from '../cluster/caught-up.ts';
 import { Leadership } from '../cluster/leadership.ts';
 import { Peers } from '../cluster/peers.ts';
 import { publish } from '../cluster/publish.ts';
@@ -22,7 +22,7 @@ import { raftSettings } from '../config/raft-settings.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import type { SmallFiles } from '../directory/small-files.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
-import { LogDisk } from '../health/log-disk.ts';
+import { LogDiskMonitor } from '../health/log-disk.ts';
 import { checkCommand } from '../machine/check-command.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import type { StoreQuery } from '../machine/store-machine.ts';
@@ -37,14 +37,14 @@ import { MemberState } from '../state/member-state.ts';
 import { withoutSync } from '../state/without-sync.ts';
 import type { Lifetime } from './lifetime.ts';
 import { createFileMonitor } from './scrubbing.ts';
-import type { LateBoundServices, Serving, Setup } from './setup.ts';
+import type { LateBoundServices, ServiceLayer, Setup } from './setup.ts';
 import { stopGracefully, transferLeadership } from './stopping.ts';
 
 /** What each startup phase returns. */
 interface Parts {
   readonly monitors: {
     readonly metrics: StoreMetrics;
-    readonly logDisk: LogDisk;
+    readonly logDisk: LogDiskMonitor;
   };
   readonly storage: {
     readonly state: MemberState;
@@ -65,13 +65,13 @@ interface Parts {
     readonly sendToPeer: (member: string, bytes: Uint8Array) => void;
     readonly snapshotBytes: () => number;
   };
-  readonly serving: Serving;
+  readonly serving: ServiceLayer;
 }
 
 /** Startup phase 1: creates the metrics and the WAL disk monitor. */
 export function createMonitors({ host, registry }: Setup): Parts['monitors'] {
   return {
-    logDisk: new LogDisk(host.clock),
+    logDisk: new LogDiskMonitor(host.clock),
     metrics: registerStoreMetrics(registry, version, host.clock),
   };
 }
@@ -86,13 +86,13 @@ export async function createStorage(
   const { flags, host, bootstrap } = setup;
   const { dataDir, thresholds } = flags;
   const files = createFileMonitor(setup, lifetime, lateBound);
-  const onDamage = (damage: FileDamage): void => files.noteDamage(damage);
+  const onDamage = (damage: FileDamage): void => files.reportDamage(damage);
   const volumes = await openVolumes(flags, host, () => lateBound()?.services.space);
   const tablesDir = join(dataDir, stateDirectory);
   const diskOf = (path: string, observer?: DiskObserver, neverWaits = true): Disk => {
     const disk = host.disk(path, observer, neverWaits);
     const volume = path === dataDir || path === tablesDir ? volumes.data : volumes.log;
-    return retryingDisk(flags.isWithoutSync ? withoutSync(disk) : disk, volume);
+    return retryingDisk(flags.skipsFsync ? withoutSync(disk) : disk, volume);
   };
   // Allow fast SSTable reads to block this thread. This is safe because the storage engine always fsyncs on other
   // threads.
@@ -100,11 +100,11 @@ export async function createStorage(
     ...thresholds,
     loop: host.loop,
     space: volumes.data,
-    announce: (event) => lateBound()?.services.follow(event),
+    announce: (event) => lateBound()?.services.onMachineEvent(event),
     onDamage,
-    onReadFailure: (error) => files.noteFailure(error),
+    onReadFailure: (error) => files.reportFailure(error),
   });
-  lifetime.atEnd('state', () => state.close());
+  lifetime.onShutdown('state', () => state.close());
   const logObserver = logDisk.wrapObserver(metrics.wal);
   const logStore = new FileStore({
     disk: logStoreDisk(dataDir, (path) => diskOf(path, logObserver), host.files),
@@ -116,7 +116,7 @@ export async function createStorage(
     createId: () => host.randomBytes(16).toString('hex'),
     onDamage,
   });
-  lifetime.atEnd('logStore', () => logStore.close());
+  lifetime.onShutdown('logStore', () => logStore.close());
   metrics.wal.onOpen?.(() => logStore.logUsage);
   return { state, logStore, disk: diskOf(dataDir), volumes, files };
 }
@@ -149,7 +149,7 @@ export function createNetwork(
     member: () => lateBound()?.member ?? null,
     leave: () => void lateBound()?.stop(),
     fail: (error) => {
-      lifetime.noteFailure(messageOf(error), error);
+      lifetime.reportFailure(messageOf(error), error);
       lifetime.stopReplica();
     },
     rebootstrap: (url, next) => {
@@ -166,8 +166,8 @@ export function createNetwork(
       lifetime.stopReplica();
     },
   });
-  lifetime.atEnd('peers', () => peers.stop());
-  lifetime.atEnd('guard', () => peers.guard.close());
+  lifetime.onShutdown('peers', () => peers.stop());
+  lifetime.onShutdown('guard', () => peers.guard.close());
   return { clients, peers, leadership: new Leadership({ clock: timers, log, peers }) };
 }
 
@@ -182,12 +182,12 @@ export async function startRaft(
   const { metrics } = monitors;
   const { peers, leadership } = network;
   let snapshotBytes = 0;
-  const noteSnapshot = (bytes: number): void => {
+  const recordSnapshotSize = (bytes: number): void => {
     snapshotBytes = bytes;
   };
   const seed = host.randomBytes(4).readUInt32BE();
   let links: ReplicaConnection<Uint8Array, Uint8Array> | undefined;
-  lifetime.atEnd('links', () => links?.close());
+  lifetime.onShutdown('links', () => links?.close());
   const replica = await startReplica<Uint8Array, StoreQuery, Uint8Array>({
     node: bootstrap.node,
     first: bootstrap.first,
@@ -196,7 +196,7 @@ export async function startRaft(
     clock: host.clock,
     settings: raftSettings(flags, seed),
     machine: withSessions(storage.state.machine),
-    store: withFittingSnapshots(storage),
+    store: withSnapshotSizeCheck(storage),
     sizeOf: ({ length }) => length,
     isLargeResult: ({ length }) => {
       const isLarge = length > thresholds.sentResultBytes;
@@ -208,24 +208,24 @@ export async function startRaft(
     links: {
       cluster: bootstrap.cluster,
       isDurable: true,
-      network: metrics.measured(wrapNetwork?.(peers.network) ?? peers.network),
+      network: metrics.instrument(wrapNetwork?.(peers.network) ?? peers.network),
       relaying: true,
       format: storedFormat,
       checkCommand: (command) => command.kind === 'command' && checkCommand(command.command),
       onOutOfBand: (from, bytes) => lateBound()?.services.receive(from, bytes),
-      onMalformed: (from, fault) => peers.noteMalformed(from, fault),
+      onMalformed: (from, fault) => peers.reportMalformed(from, fault),
     },
     observer: joinObservers(metrics.observer, observer, {
       onRoleChange: ({ role, leader, term }) => {
-        leadership.follow(leader, term);
-        lateBound()?.member.follow(leader, term);
+        leadership.recordChange(leader, term);
+        lateBound()?.member.setLeader(leader, term);
         lateBound()?.services.leaseClock.lead(role === 'leader' ? term : null);
       },
-      onSnapshotLoaded: noteSnapshot,
-      onSnapshotTaken: noteSnapshot,
+      onSnapshotLoaded: recordSnapshotSize,
+      onSnapshotTaken: recordSnapshotSize,
       onHalted: (reason, _, cause) => {
         if (lifetime.next.kind === 'stop') lifetime.next = storage.files.stepAfter(cause);
-        lifetime.noteFailure(reason, cause);
+        lifetime.reportFailure(reason, cause);
       },
     }),
     onConnected: (connection) => {
@@ -233,7 +233,7 @@ export async function startRaft(
     },
     onStopped: () => void lifetime.end(),
   });
-  lifetime.atEnd('replica', () => replica.stop());
+  lifetime.onShutdown('replica', () => replica.stop());
   return {
     replica,
     snapshotBytes: () => snapshotBytes,
@@ -241,13 +241,13 @@ export async function startRaft(
   };
 }
 
-const withFittingSnapshots = ({
+const withSnapshotSizeCheck = ({
   logStore,
   volumes,
 }: Parts['storage']): LogStore<SessionCommand<Uint8Array>> => ({
-  ...withLoading(logStore, { load: () => logStore.load(), loadLog: () => logStore.loadLog() }),
+  ...withLoadMethods(logStore, { load: () => logStore.load(), loadLog: () => logStore.loadLog() }),
   saveSnapshotParts: (meta, parts, done) =>
-    logStore.saveSnapshotParts(meta, volumes.data.ifFitting(parts), done),
+    logStore.saveSnapshotParts(meta, volumes.data.checkSnapshotFits(parts), done),
 });
 
 /** Startup phase 5: creates the gRPC services and their background tasks. */
@@ -294,7 +294,7 @@ export function buildServices(
     doctorInputs: { version, levels: peers.levels, isDrained: () => isDrained },
     evidence: { peers, leadership: network.leadership, files, logDisk: monitors.logDisk },
     guard: peers.guard,
-    onMembers: () => peers.followRoster(),
+    onMembers: () => peers.syncFromRoster(),
     clusterName: bootstrap.cluster,
     sendToPeer: raft.sendToPeer,
     // Draining disconnects clients, but the member keeps voting and replicating.
@@ -307,10 +307,10 @@ export function buildServices(
     },
   });
   const { auditLog, backups, space } = services;
-  lifetime.atEnd('space', () => space.close());
-  lifetime.atEnd('services', services.stop);
-  if (backups !== null) lifetime.atEnd('backups', () => backups.stop());
-  if (auditLog !== null) lifetime.atEnd('auditLog', () => auditLog.close());
+  lifetime.onShutdown('space', () => space.close());
+  lifetime.onShutdown('services', services.stop);
+  if (backups !== null) lifetime.onShutdown('backups', () => backups.stop());
+  if (auditLog !== null) lifetime.onShutdown('auditLog', () => auditLog.close());
   const parts = { member, services, frontend, lifetime };
   return { member, services, maxMessageBytes, stop: (waitMs) => stopGracefully(parts, waitMs) };
 }
@@ -329,7 +329,7 @@ export function startServices(
   const { role, currentTerm } = member.replica.status();
   if (role === 'leader') leaseClock.lead(currentTerm);
   monitors.metrics.attach({ member, services, peers, state, flags, problems });
-  peers.begin(member);
+  peers.start(member);
 }
 
 /** Starts the scrubber. It checks the log first, so that it never rewrites files into a directory that was wiped. */
@@ -343,7 +343,7 @@ export function watchFiles(
     replica: serving.member.replica,
     checks: owners.map((owner) => (stepBytes) => owner.scrub(stepBytes)),
     otherDamage: () => peers.keyDivergence(),
-    onPoll: () => serving.services.health.examine(),
+    onPoll: () => serving.services.health.evaluate(),
   });
 }
 
@@ -354,13 +354,13 @@ export async function openFrontend(
   { monitors, storage, network, serving }: Omit<Parts, 'raft'>,
 ): Promise<void> {
   const { member } = serving;
-  const hasEnded = (): boolean => lifetime.isEnding;
-  lifetime.atEnd('frontend', () => frontend.close());
+  const isStopped = (): boolean => lifetime.isEnding;
+  lifetime.onShutdown('frontend', () => frontend.close());
   const advertiseClientUrls = await frontend.open({
     ...serving,
     machine: storage.state.machine,
     clients: network.clients,
-    ready: caughtUp(member, host.clock),
+    ready: waitUntilReady(member, host.clock),
     metrics: monitors.metrics,
     peers: network.peers,
     problems: lifetime.problems,
@@ -369,5 +369,5 @@ export async function openFrontend(
   });
   const published = { ...flags, advertiseClientUrls };
   const whenReady = () => serving.services.health.whenReady();
-  publish({ member, flags: published, clock: lifetime.tasks, log, hasEnded, whenReady, onReady });
+  publish({ member, flags: published, clock: lifetime.tasks, log, isStopped, whenReady, onReady });
 }

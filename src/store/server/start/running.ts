@@ -18,10 +18,10 @@ import {
   watchFiles,
 } from './phases.ts';
 import { smallFilesOf } from './scrubbing.ts';
-import type { LateBoundServices, Serving, Setup } from './setup.ts';
+import type { LateBoundServices, ServiceLayer, Setup } from './setup.ts';
 
 /** One run of a member, from its start until it stops or restarts in-process. */
-export interface Running
+export interface Incarnation
   extends Readonly<Pick<Lifetime, 'ended' | 'failure' | 'wrongCluster' | 'next'>> {
   readonly problems: Problems;
   /** Whether this member leads, and a majority confirms that within `timeoutMs`. */
@@ -35,7 +35,7 @@ export interface Running
  *
  * @throws Error when a listen address or the data directory cannot be used
  */
-export async function startMember(setup: Setup): Promise<Running> {
+export async function startMember(setup: Setup): Promise<Incarnation> {
   const lifetime = new Lifetime(setup);
   try {
     return await runPhases(setup, lifetime);
@@ -48,12 +48,12 @@ export async function startMember(setup: Setup): Promise<Running> {
   }
 }
 
-async function runPhases(given: Setup, lifetime: Lifetime): Promise<Running> {
-  const { auditFile } = given;
-  if (auditFile !== null) lifetime.atEnd('auditLog', () => closeLater(auditFile));
-  const files = smallFilesOf(given);
-  const setup = { ...given, host: { ...given.host, files } };
-  let serving: Serving | null = null;
+async function runPhases(baseSetup: Setup, lifetime: Lifetime): Promise<Incarnation> {
+  const { auditFile } = baseSetup;
+  if (auditFile !== null) lifetime.onShutdown('auditLog', () => closeLater(auditFile));
+  const files = smallFilesOf(baseSetup);
+  const setup = { ...baseSetup, host: { ...baseSetup.host, files } };
+  let serving: ServiceLayer | null = null;
   const lateBound: LateBoundServices = () => serving;
   const monitors = createMonitors(setup);
   const storage = await createStorage(setup, lifetime, lateBound, monitors);

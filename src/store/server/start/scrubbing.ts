@@ -2,17 +2,19 @@
 
 import { join } from 'node:path';
 import { FileMonitor } from '../../../startup/file-monitor.ts';
-import { forcedMark, membersFile, samplesFile } from '../directory/files.ts';
+import { forceNewClusterMarker, membersFile, samplesFile } from '../directory/files.ts';
 import { dataPointer, logPointer } from '../directory/log-directory.ts';
 import { SmallFiles } from '../directory/small-files.ts';
-import { noteFailedTask } from '../log/failed-tasks.ts';
-import { noteRepairedFile } from '../log/repaired-file.ts';
+import { reportFailedTask } from '../log/failed-tasks.ts';
+import { reportRepairedFile } from '../log/repaired-file.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { LateBoundServices, Setup } from './setup.ts';
 
 export function smallFilesOf({ flags: { dataDir, walDir }, host }: Setup): SmallFiles {
   return new SmallFiles(host.files, [
-    ...[membersFile, samplesFile, logPointer, forcedMark].map((name) => join(dataDir, name)),
+    ...[membersFile, samplesFile, logPointer, forceNewClusterMarker].map((name) =>
+      join(dataDir, name),
+    ),
     ...(walDir === null ? [] : [join(walDir, dataPointer)]),
   ]);
 }
@@ -24,7 +26,7 @@ export function createFileMonitor(
 ): FileMonitor {
   const { clock } = host;
   let repairs = 0;
-  const watch = new FileMonitor({
+  const monitor = new FileMonitor({
     clock,
     budget: host.backgroundIo,
     pace: flags.thresholds,
@@ -39,13 +41,13 @@ export function createFileMonitor(
     onCleanedUp: () => log('info', 'deleted the quarantined files of earlier repairs'),
     onRepaired(damage) {
       repairs++;
-      noteRepairedFile(lifetime.problems, damage);
+      reportRepairedFile(lifetime.problems, damage);
     },
     onIntact: () => flags.thresholds.onMode?.('a scrub finds all files intact'),
-    onFailure: (error) => noteFailedTask(lifetime.problems, error),
+    onFailure: (error) => reportFailedTask(lifetime.problems, error),
   });
-  lifetime.atEnd('scrub', () => watch.stop());
-  const { scrub } = watch;
+  lifetime.onShutdown('scrub', () => monitor.stop());
+  const { scrub } = monitor;
   registry.collectCounter(
     {
       name: 'raftwright_repaired_files_total',
@@ -72,5 +74,5 @@ export function createFileMonitor(
     },
     () => (clock.now() - (scrub.lastPassMs ?? startMs)) / 1000,
   );
-  return watch;
+  return monitor;
 }

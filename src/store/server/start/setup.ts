@@ -18,7 +18,7 @@ import type { Services } from '../services.ts';
 import type { KeyMaterial } from './key-material.ts';
 
 /** The layers of a member above the state machine and the replica. */
-export interface Serving {
+export interface ServiceLayer {
   readonly member: Member;
   readonly services: Services;
   /** Shuts the member down gracefully: see `stopGracefully`. */
@@ -31,10 +31,10 @@ export interface Serving {
  * Gives the lower layers their only access to the services, which are built after the state machine and the replica
  * have started. Until then this returns null, and events for the services are dropped.
  */
-export type LateBoundServices = () => Serving | null;
+export type LateBoundServices = () => ServiceLayer | null;
 
 /** The parts of a member that a `Frontend` uses to serve clients. */
-export interface FrontendContext extends Serving {
+export interface FrontendContext extends ServiceLayer {
   /** Only for the simulator, which inspects and damages the keyspace. */
   readonly machine: StoreMachine;
   readonly clients: Clients;

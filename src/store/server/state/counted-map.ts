@@ -21,14 +21,14 @@ export class CountedMap extends EngineMap<Version> {
     super.set(key, version);
     if (!isNew) return;
     this.#keys.set(key, true);
-    this.counts.note(key, 1);
+    this.counts.record(key, 1);
   }
 
   /** Deletes a key, which must exist, or the key count becomes wrong. */
   override delete(key: string): void {
     super.delete(key);
     this.#keys.delete(key);
-    this.counts.note(key, -1);
+    this.counts.record(key, -1);
   }
 
   viewIn(view: StoredView): View<Version> {

@@ -79,13 +79,13 @@ export class MapView<Value> implements View<Value> {
     isReverse?: boolean,
     maxBytes: number = Number.POSITIVE_INFINITY,
   ): Entries<Value> | Promise<Entries<Value>> {
-    let leftBytes = maxBytes;
+    let remainingBytes = maxBytes;
     const isEnough = (bytes: number): boolean => {
-      leftBytes -= bytes;
-      return leftBytes <= 0;
+      remainingBytes -= bytes;
+      return remainingBytes <= 0;
     };
     const decode = (read: StoredEntries): Entries<Value> =>
-      leftBytes > 0 ? this.#decode(read) : Object.assign(this.#decode(read), { isCut: true });
+      remainingBytes > 0 ? this.#decode(read) : Object.assign(this.#decode(read), { isCut: true });
     const entries = this.#view.read(this.#map.rangeOf(range), limit, isReverse, isEnough);
     return entries instanceof Promise ? entries.then(decode) : decode(entries);
   }

@@ -12,7 +12,7 @@ import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 import { CountedMap } from './counted-map.ts';
 import { EngineMap, MapView, type SharedEngine } from './engine-map.ts';
 import { KeyCounts } from './key-counts.ts';
-import { type LeasedKey, leasedIn, moveKey } from './leased-keys.ts';
+import { decodeLeasedKeys, type LeasedKey, moveKey } from './leased-keys.ts';
 import { changeFormat, keyFormat, oldFormat, valueFormat } from './records.ts';
 
 interface SharedViews extends Views {
@@ -63,7 +63,7 @@ export class EngineVersions implements Versions, SharedEngine {
     const { view, release } = this.viewOf(this.leased);
     try {
       for (const scan = new Scan(view, this.#thresholds); !scan.isAtEnd; )
-        this.#leasedKeys.push(...leasedIn(yield* scan.next()));
+        this.#leasedKeys.push(...decodeLeasedKeys(yield* scan.next()));
     } finally {
       release();
     }

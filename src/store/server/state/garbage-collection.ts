@@ -46,7 +46,7 @@ export class GarbageCollection {
 
   /** Deletes compacted key versions in the background, and then reclaims their disk space. */
   start(): void {
-    this.collect().then(this.#options.reclaim).catch(this.#noteFailure);
+    this.collect().then(this.#options.reclaim).catch(this.#recordFailure);
   }
 
   /** Resolves when all compacted versions are deleted, or the attempt has failed. */
@@ -65,7 +65,7 @@ export class GarbageCollection {
         while (await stepByStep(machine.keyspace.collect(), () => null));
       }
     } catch (error) {
-      this.#noteFailure(error);
+      this.#recordFailure(error);
     }
     this.#pass = null;
   }
@@ -74,7 +74,7 @@ export class GarbageCollection {
    * Saves an error for the next timer to report. That hides errors caused by shutdown, which closes the tables
    * mid-pass.
    */
-  readonly #noteFailure = (error: unknown): void => {
+  readonly #recordFailure = (error: unknown): void => {
     this.#failure = { error };
   };
 }

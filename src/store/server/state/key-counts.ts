@@ -30,10 +30,10 @@ export class KeyCounts {
   readonly #thresholds: Thresholds;
   readonly #loop: EventLoop;
   /** Maps the first key of each keyspace partition to the number of keys in that partition. */
-  readonly #parts = new MemoryMap<number>();
+  readonly #partitions = new MemoryMap<number>();
   #state: 'new' | 'begun' | 'complete' = 'new';
   /** The keys added or deleted since the scan of a partition began; null when no scan is running. */
-  #since: CountChange[] | null = null;
+  #changesDuringScan: CountChange[] | null = null;
 
   constructor(keys: ViewKeys, thresholds: Thresholds, loop: EventLoop) {
     this.#thresholds = thresholds;
@@ -49,38 +49,38 @@ export class KeyCounts {
   begin(): void {
     if (this.#state !== 'new') return;
     this.#state = 'begun';
-    void this.#divide('');
+    void this.#split('');
   }
 
   /**
    * Updates the key count. Call it after the key was added or deleted, or a scan that starts now would miss the change.
    */
-  note(key: string, change: number): void {
+  record(key: string, change: number): void {
     if (this.#state === 'new') return;
-    this.#since?.push([key, change]);
+    this.#changesDuringScan?.push([key, change]);
     const [from, count] = this.#add(key, change);
-    if (this.#state !== 'complete' || this.#since !== null) return;
+    if (this.#state !== 'complete' || this.#changesDuringScan !== null) return;
     if (count <= 4 * this.#thresholds.countedKeys) return;
     this.#thresholds.onMode?.('a part of the counts is divided');
-    void this.#divide(from);
+    void this.#split(from);
   }
 
   #add(key: string, change: number): readonly [from: string, count: number] {
-    const [part] = this.#parts.read({ from: '', to: `${key}\0` }, 1, true);
+    const [part] = this.#partitions.read({ from: '', to: `${key}\0` }, 1, true);
     const [from, before] = part ?? ['', 0];
     const count = before + change;
     // Merge an empty partition into the previous one, unless a scan is running.
-    const isNeeded = count > 0 || from === '' || this.#since !== null;
-    if (isNeeded) this.#parts.set(from, count);
-    else this.#parts.delete(from);
+    const isNeeded = count > 0 || from === '' || this.#changesDuringScan !== null;
+    if (isNeeded) this.#partitions.set(from, count);
+    else this.#partitions.delete(from);
     return [from, count];
   }
 
   /** Scans the keyspace partition that begins at `from`, and splits it into smaller partitions. */
-  async #divide(from: string): Promise<void> {
+  async #split(from: string): Promise<void> {
     const since: CountChange[] = [];
-    this.#since = since;
-    const [next] = this.#parts.read({ from: `${from}\0`, to: null }, 1);
+    this.#changesDuringScan = since;
+    const [next] = this.#partitions.read({ from: `${from}\0`, to: null }, 1);
     const end = next?.[0] ?? null;
     const { countedKeys, stepBytes } = this.#thresholds;
     let part: [from: string, count: number] = [from, 0];
@@ -103,13 +103,13 @@ export class KeyCounts {
     } catch {
       // The disk read failed. The scan is retried at the next count request, or the next change to this partition.
       if (this.#state === 'begun') this.#state = 'new';
-      this.#since = null;
+      this.#changesDuringScan = null;
       return;
     } finally {
       release();
     }
-    this.#since = null;
-    for (const [first, count] of found) this.#parts.set(first, count);
+    this.#changesDuringScan = null;
+    for (const [first, count] of found) this.#partitions.set(first, count);
     for (const [key, change] of since) {
       if (isIn({ from, to: end }, key)) this.#add(key, change);
     }
@@ -118,15 +118,15 @@ export class KeyCounts {
 
   /** Returns a function that counts the keys in a range, as of the time of this call. */
   view(keys: View<unknown>): View<unknown>['count'] {
-    const parts = this.#state === 'complete' ? this.#parts.view() : null;
+    const parts = this.#state === 'complete' ? this.#partitions.view() : null;
     return (range) => {
       this.begin();
-      return parts === null ? keys.count(range) : countByParts(keys, parts, range);
+      return parts === null ? keys.count(range) : countByPartitions(keys, parts, range);
     };
   }
 }
 
-function countByParts(
+function countByPartitions(
   keys: View<unknown>,
   parts: View<number>,
   range: KeyRange,

@@ -10,7 +10,7 @@ export function moveKey(map: OrderedMap<true>, key: string, before: bigint, afte
   if (after !== 0n) map.set(prefixOf(after) + key, true);
 }
 
-export function leasedIn(entries: Entries<true>): LeasedKey[] {
+export function decodeLeasedKeys(entries: Entries<true>): LeasedKey[] {
   return entries.map(([at]) => [
     at.slice(8),
     Buffer.from(at.slice(0, 8), 'latin1').readBigInt64BE(),

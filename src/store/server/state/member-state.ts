@@ -20,7 +20,7 @@ import { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
-import type { Announce } from '../machine/events.ts';
+import type { EmitEvent } from '../machine/events.ts';
 import { type KeyStorage, StoreMachine } from '../machine/store-machine.ts';
 import { type Pace, pauses, sharedPauses } from '../pauses.ts';
 import { EngineVersions } from './engine-versions.ts';
@@ -30,13 +30,13 @@ import { type StateSpace, type StateTables, unlimitedStateSpace } from './state-
  * Throttles the storage engine's background work while clients write. A write needs several event loop turns, and would
  * take several times as long if background work ran in each of them.
  */
-const inBackground: Pace = { workMs: 1, restMs: 9 };
+const throttledPace: Pace = { workMs: 1, restMs: 9 };
 
 /**
  * The pace of background work when no command has arrived for `quietMs`, when there is a backlog, or during a long
  * purge.
  */
-const unthrottled: Pace = { workMs: 1, restMs: 0 };
+const unthrottledPace: Pace = { workMs: 1, restMs: 0 };
 const quietMs = 10;
 
 /**
@@ -55,7 +55,7 @@ export interface StateOptions extends Partial<Thresholds> {
   /** See `EngineOptions`. */
   readonly onDamage?: (damage: FileDamage) => void;
   readonly onReadFailure?: (error: Error) => void;
-  readonly announce?: Announce;
+  readonly announce?: EmitEvent;
   readonly loop?: EventLoop;
   /** Default: unlimited space. */
   readonly space?: StateSpace;
@@ -90,19 +90,19 @@ export class MemberState implements KeyStorage, MachineFiles {
       announce,
       loop = realLoop,
       space = unlimitedStateSpace,
-      ...given
+      ...overrides
     }: StateOptions,
   ) {
-    const thresholds = { ...defaultThresholds, ...given };
+    const thresholds = { ...defaultThresholds, ...overrides };
     const { memtableBytes, tableBytes, cacheBytes } = thresholds;
-    const rest = pauses(loop, () => this.#pace);
-    const takeTurns = sharedPauses(loop);
+    const pauseBackground = pauses(loop, () => this.#pace);
+    const pauseShared = sharedPauses(loop);
     this.#files = new MachineEngine(disk, {
       memtableBytes,
       tableBytes,
       cacheBytes,
-      pause: async () => void (await rest()),
-      pauseRead: async () => void (await takeTurns()),
+      pause: async () => void (await pauseBackground()),
+      pauseRead: async () => void (await pauseShared()),
       onDamage,
       onReadFailure,
       space,
@@ -121,7 +121,7 @@ export class MemberState implements KeyStorage, MachineFiles {
     const nowMs = this.#loop.now();
     const isQuiet = nowMs - this.#lastCommandMs >= quietMs;
     const isDue = this.#engine?.hasBacklog || nowMs - this.#purgingSinceMs > throttledPurgeMs;
-    return isQuiet || isDue ? unthrottled : inBackground;
+    return isQuiet || isDue ? unthrottledPace : throttledPace;
   }
 
   /** The number of keys. Undefined while counting would need a scan. */

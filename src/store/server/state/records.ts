@@ -60,8 +60,8 @@ export const changeFormat: RecordFormat<ChangeRecord> = {
     if (hidden !== undefined) writeVersion(bytes, hidden, at);
     return bytes;
   },
-  decode(_, given) {
-    const bytes = asBuffer(given);
+  decode(_, encoded) {
+    const bytes = asBuffer(encoded);
     const flags = bytes[0] as number;
     const reader = { bytes, at: 1 };
     const replaced = readNumber(reader);

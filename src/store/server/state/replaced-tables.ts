@@ -17,13 +17,13 @@ export function limitReplacedTables(
   renewSnapshot: () => void,
 ): void {
   /** The size of the tables that the last snapshot did not free. A backup or a long read may keep them. */
-  let keptBytes = 0;
+  let pinnedBytes = 0;
   clock.every(checkMs, () => {
     const { diskBytes, replacedBytes } = state;
-    keptBytes = Math.min(keptBytes, replacedBytes);
-    if (replacedBytes - keptBytes < Math.max(thresholds.replacedBytes, diskBytes / 4)) return;
+    pinnedBytes = Math.min(pinnedBytes, replacedBytes);
+    if (replacedBytes - pinnedBytes < Math.max(thresholds.replacedBytes, diskBytes / 4)) return;
     thresholds.onMode?.('replaced tables cause a snapshot');
-    keptBytes = replacedBytes;
+    pinnedBytes = replacedBytes;
     renewSnapshot();
   });
 }

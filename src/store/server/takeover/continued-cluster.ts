@@ -1,10 +1,10 @@
 /** The members of the cluster that replaces an etcd cluster. */
 
-import { joined, phrase, setting, type Text } from '../../../common/phrase.ts';
+import { joinPhrases, phrase, setting, type Text } from '../../../common/phrase.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { isPeerUrl, normalizeUrl } from '../config/urls.ts';
-import { DataFault } from '../directory/data-fault.ts';
-import type { EtcdFacts } from './etcd-directory.ts';
+import { DataError } from '../directory/data-fault.ts';
+import type { EtcdInfo } from './etcd-directory.ts';
 
 type Cluster = MemberFlags['initialCluster'];
 
@@ -16,15 +16,15 @@ const placeholder = 'http://localhost:2380';
  * stale: with kubeadm, the first member lists only itself.
  *
  * @returns null for a single member that should take its address from the flags
- * @throws DataFault when the directory or the flags are not those of one of the voters
+ * @throws DataError when the directory or the flags are not those of one of the voters
  */
 export function continuedCluster(
-  { voters, isOfLearner }: EtcdFacts,
+  { voters, isLearner }: EtcdInfo,
   { name, initialCluster }: MemberFlags,
 ): Cluster | null {
-  if (isOfLearner) {
-    throw new DataFault(
-      joined([
+  if (isLearner) {
+    throw new DataError(
+      joinPhrases([
         "this is the directory of a learner. Migrate etcd's voters, and then add this member again",
         "with a new data directory. If the voters list it as a member, restore a copy of one voter's directory here.",
         phrase`If all voters are lost, use ${setting('force-new-cluster', true)}`,
@@ -38,12 +38,13 @@ export function continuedCluster(
     return isUsable(first) && first.join() !== placeholder ? new Map([[name, first]]) : null;
   }
   const nameAt = (urls: readonly string[]): string =>
-    [...initialCluster].find(([, stated]) => stated.some((url) => urls.includes(url)))?.[0] ?? '';
+    [...initialCluster].find(([, flagUrls]) => flagUrls.some((url) => urls.includes(url)))?.[0] ??
+    '';
   const named = addresses.map((urls, at) => [voters[at]?.name || nameAt(urls), urls] as const);
   const cluster = new Map(named);
-  const refusal = (remedy: Text): DataFault =>
-    new DataFault(
-      joined([
+  const refusal = (remedy: Text): DataError =>
+    new DataError(
+      joinPhrases([
         phrase`etcd's voters are ${named.map(([it, urls]) => `${it}=${urls.join()}`).join(', ')}. ${remedy}.`,
         phrase`To continue as a single member, use ${setting('force-new-cluster', true)}`,
       ]),

@@ -2,9 +2,9 @@
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { joined, phrase, raftwright, setting, type Text } from '../../../common/phrase.ts';
+import { joinPhrases, phrase, raftwright, setting, type Text } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
-import { shellWord } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-word.ts';
 import { identityFile } from '../../../persistence/identity.ts';
 import { readBootstrap } from '../cluster/bootstrap.ts';
 import type { MemberFlags } from '../config/flags.ts';
@@ -20,20 +20,20 @@ import type { Log } from '../log/logger.ts';
 export function checkEtcdData(flags: MemberFlags, log: Log): void {
   const { dataDir, etcdDataDir, walDir } = flags;
   if (hasMember(dataDir) && !(isEtcdDirectory(etcdDataDir) && belongsToOtherMember(flags)))
-    return noteNewerData(flags, log);
+    return warnIfEtcdHasNewerData(flags, log);
   const directory = [etcdDataDir, dataDir].find(isEtcdDirectory);
   if (directory === undefined && (walDir === null || etcdSegmentsIn(walDir).length === 0)) return;
   if (!hasMember(dataDir) && isOutvoted(flags)) return;
   if (directory !== undefined) {
     throw new PhrasedError(
-      joined([
+      joinPhrases([
         `${directory} contains etcd data. To start without it, move ${join(directory, 'member')} away.`,
         phrase`To migrate that data, stop all etcd members, and run: ${commandFor(directory, flags)}`,
       ]),
     );
   }
   throw new PhrasedError(
-    joined([
+    joinPhrases([
       `${walDir} contains etcd's log, but ${etcdDataDir} does not contain its database.`,
       phrase`Correct ${setting('data-dir')}. To start without that data, move the log away`,
     ]),
@@ -61,7 +61,7 @@ function belongsToOtherMember(flags: MemberFlags): boolean {
 }
 
 /** Warns if etcd has written to its log since this member's directory was created. */
-function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log): void {
+function warnIfEtcdHasNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log): void {
   const timeOf = (path: string): number => statSync(path).mtimeMs;
   try {
     const last = etcdSegments(etcdDataDir, walDir).at(-1);
@@ -82,7 +82,7 @@ function noteNewerData({ dataDir, etcdDataDir, walDir }: MemberFlags, log: Log):
  */
 function commandFor(directory: string, flags: MemberFlags): Text {
   const { walDir, name, clusterToken, forcesNewCluster } = flags;
-  const words = [
+  const args = [
     'restore',
     directory.replace(/^-/, './-'),
     `--name=${name}`,
@@ -90,5 +90,5 @@ function commandFor(directory: string, flags: MemberFlags): Text {
     ...(walDir === null ? [] : [`--wal-dir=${walDir}`]),
     ...(forcesNewCluster ? [`--initial-cluster-token=${clusterToken}`, '--force-new-cluster'] : []),
   ];
-  return joined([raftwright, ...words.map(shellWord)]);
+  return joinPhrases([raftwright, ...args.map(shellQuote)]);
 }

@@ -10,9 +10,9 @@ import { crc32c } from '../../../persistence/crc32c.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
 import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { ProtobufError } from '../../../rpc/protobuf/reader.ts';
 import type { OnProgress } from '../backup/restoring.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { pauses } from '../pauses.ts';
 
 export interface Position {
@@ -52,7 +52,7 @@ const maxRecordBytes = 64 * 2 ** 20;
 const partBytes = 2 ** 20;
 
 /** The position of a record in the log, as one increasing number. */
-const placeOf = (segment: number, offset: number): number => segment * 2 ** 36 + offset;
+const logOffsetOf = (segment: number, offset: number): number => segment * 2 ** 36 + offset;
 
 interface VerifiedRecord {
   readonly type: number;
@@ -61,7 +61,7 @@ interface VerifiedRecord {
 }
 
 interface LogRecord extends VerifiedRecord {
-  readonly place: number;
+  readonly logOffset: number;
 }
 
 export class EtcdLog {
@@ -81,7 +81,7 @@ export class EtcdLog {
   readonly #onProgress: OnProgress;
   readonly #isGrowing: () => boolean;
   /** The log truncations: at each `logOffset`, the entries from `index` onwards were dropped. */
-  readonly #truncations: { readonly place: number; readonly index: number }[] = [];
+  readonly #truncations: { readonly logOffset: number; readonly index: number }[] = [];
   /** The index ranges of consecutive non-empty entries with the same term. */
   #runs: { readonly term: number; readonly first: number; index: number }[] = [];
 
@@ -99,7 +99,7 @@ export class EtcdLog {
    * Scans and verifies etcd's WAL segments.
    *
    * @param isGrowing whether etcd is running, in which case the last segment may end in a partly written record
-   * @throws DataFault or ProtobufFault when the log is damaged
+   * @throws DataError or ProtobufError when the log is damaged
    */
   static async read(
     segments: readonly string[],
@@ -133,18 +133,18 @@ export class EtcdLog {
   async #scan(): Promise<void> {
     const pause = pauses(realLoop);
     const snapshots: Position[] = [];
-    for (const { type, data, place } of this.#records(0, "checking etcd's log")) {
+    for (const { type, data, logOffset } of this.#records(0, "checking etcd's log")) {
       if (type === recordTypes.metadata) this.owner = metadata.decode(data);
       else if (type === recordTypes.state) this.commit = hardState.decode(data).commit;
       else if (type === recordTypes.snapshot) snapshots.push(snapshot.decode(data));
-      else if (type === recordTypes.entry) this.#append(entry.decode(data), place);
-      else throw new DataFault(`unknown record type ${type} in etcd's log`);
+      else if (type === recordTypes.entry) this.#append(entry.decode(data), logOffset);
+      else throw new DataError(`unknown record type ${type} in etcd's log`);
       const newest = snapshots.at(-1) ?? this.snapshot;
       if (newest.index > this.snapshot.index && newest.index <= this.commit) {
         this.snapshot = newest;
         // A snapshot from the leader replaces a log that does not have its last entry.
         if (this.last.index < newest.index || this.last.term < newest.term) {
-          this.#truncate(newest.index + 1, place);
+          this.#truncate(newest.index + 1, logOffset);
           this.#runs = [{ ...newest, first: newest.index }];
           this.last = newest;
         }
@@ -155,8 +155,8 @@ export class EtcdLog {
     this.snapshots = snapshots.filter(({ index }) => index <= this.commit);
   }
 
-  #append({ term, index, data }: EtcdEntry, place: number): void {
-    if (index <= this.last.index) this.#truncate(index, place);
+  #append({ term, index, data }: EtcdEntry, logOffset: number): void {
+    if (index <= this.last.index) this.#truncate(index, logOffset);
     this.last = { term, index };
     if (data === '') return;
     const run = this.#runs.at(-1);
@@ -164,8 +164,8 @@ export class EtcdLog {
     else this.#runs.push({ term, first: index, index });
   }
 
-  #truncate(index: number, place: number): void {
-    this.#truncations.push({ place, index });
+  #truncate(index: number, logOffset: number): void {
+    this.#truncations.push({ logOffset, index });
     this.#runs = this.#runs.filter(({ first }) => first < index);
     const run = this.#runs.at(-1);
     if (run !== undefined) run.index = Math.min(run.index, index - 1);
@@ -175,7 +175,7 @@ export class EtcdLog {
    * Yields all entries after `index`, including those beyond the stored commit index, because etcd acknowledges a write
    * before it persists the new commit index.
    *
-   * @throws MissingEntry
+   * @throws MissingEntryError
    */
   *entriesAfter(index: number, step: string): Iterable<EtcdEntry> {
     let next = index + 1;
@@ -184,15 +184,15 @@ export class EtcdLog {
     const first = this.#segments.findLastIndex(
       (path) => Number.parseInt(path.slice(-20, -4), 16) <= next,
     );
-    for (const { type, data, place } of this.#records(Math.max(0, first), step)) {
+    for (const { type, data, logOffset } of this.#records(Math.max(0, first), step)) {
       const found = type === recordTypes.entry ? entry.decode(data) : null;
       if (found?.index !== next) continue;
-      if (this.#truncations.some((cut) => cut.place > place && cut.index <= next)) continue;
+      if (this.#truncations.some((cut) => cut.logOffset > logOffset && cut.index <= next)) continue;
       yield found;
       if (++next > this.last.index) return;
     }
-    throw new MissingEntry(
-      `etcd's log lacks entry ${next}, which its database needs next. ${otherSource}`,
+    throw new MissingEntryError(
+      `etcd's log lacks entry ${next}, which its database needs next. ${otherSourceAdvice}`,
     );
   }
 
@@ -214,12 +214,13 @@ export class EtcdLog {
             : null;
           if (found === null) {
             if (file.isZero(at, file.bytes) || (isLast && this.#isGrowing())) break;
-            if (!isLast || !file.endsWithin(at, end)) throw damaged(path, at);
+            if (!isLast || !file.isTornWrite(at, end)) throw damagedLogError(path, at);
             this.isTorn = true;
             break;
           }
           crc = found.crc;
-          if (found.type !== recordTypes.crc) yield { place: placeOf(number, at), ...found };
+          if (found.type !== recordTypes.crc)
+            yield { logOffset: logOffsetOf(number, at), ...found };
         }
       } finally {
         closeSync(file.descriptor);
@@ -228,17 +229,17 @@ export class EtcdLog {
   }
 }
 
-export class MissingEntry extends DataFault {}
+export class MissingEntryError extends DataError {}
 
 /** Advice for the operator when an etcd directory cannot be migrated. */
-export const otherSource: string =
+export const otherSourceAdvice: string =
   'You can also use the directory of another member, or a backup. If you can accept the loss of the last writes, restore ' +
   'member/snap/db with --skip-hash-check';
 
-const damaged = (path: string, offset: number): DataFault =>
-  new DataFault(
+const damagedLogError = (path: string, offset: number): DataError =>
+  new DataError(
     `${path} is damaged at byte ${offset}, or does not follow the file before it. After a power ` +
-      `failure, start etcd once, so that it repairs its log. ${otherSource}`,
+      `failure, start etcd once, so that it repairs its log. ${otherSourceAdvice}`,
   );
 
 /**
@@ -253,7 +254,7 @@ function verifyRecord(encoded: Buffer, before: number | null): VerifiedRecord | 
       type === recordTypes.crc ? (before ?? crc) : crc32c(data, 0, data.length, before ?? 0);
     return type !== 0 && crc === expected ? { type, crc, data } : null;
   } catch (error) {
-    if (error instanceof ProtobufFault) return null;
+    if (error instanceof ProtobufError) return null;
     throw error;
   }
 }
@@ -292,7 +293,7 @@ class Segment {
    * Whether this record is a torn write at the end of the log. This is stricter than etcd, which also accepts a zeroed
    * gap followed by more data. Such a gap may be corruption, and the data after it may hold acknowledged writes.
    */
-  endsWithin(from: number, to: number): boolean {
+  isTornWrite(from: number, to: number): boolean {
     if (to > this.bytes) return to - from < maxRecordBytes;
     return this.isZero(Math.max(from, to - 1 - ((to - 1) % sectorBytes)), this.bytes);
   }

@@ -14,9 +14,9 @@
 import { realLoop } from '../../../replica/event-loop.ts';
 import type { Backup } from '../backup/read-backup.ts';
 import { metaKeys } from '../backup/schema.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { pauses } from '../pauses.ts';
-import { type EtcdLog, MissingEntry, otherSource } from './etcd-log.ts';
+import { type EtcdLog, MissingEntryError, otherSourceAdvice } from './etcd-log.ts';
 import { type Configuration, type EtcdSnapshot, newestSnapshot } from './etcd-snapshot.ts';
 import { MemberList, parseMember } from './member-list.ts';
 
@@ -34,7 +34,7 @@ export interface EtcdRecords {
 /**
  * Determines the etcd cluster's members.
  *
- * @throws DataFault when the snapshot that etcd would use is lost, and the database's member lists disagree
+ * @throws DataError when the snapshot that etcd would use is lost, and the database's member lists disagree
  */
 export async function membersOf(records: EtcdRecords): Promise<MemberList> {
   const { snapDirectory, log, database, applied, minorVersion } = records;
@@ -42,17 +42,17 @@ export async function membersOf(records: EtcdRecords): Promise<MemberList> {
   const newList = (): MemberList =>
     new MemberList((id, index) => index <= applied && roleIn(configuration, id) === 'learner');
   const stored = withDatabase(newList(), database);
-  if (minorVersion >= 7) return replayed(stored, log, applied);
+  if (minorVersion >= 7) return replayMembers(stored, log, applied);
   const snapshot = newestSnapshot(snapDirectory, log.snapshots);
   const list = snapshot === null ? newList() : withSnapshot(newList(), snapshot);
   try {
-    await replayed(list, log, snapshot?.index ?? 0);
+    await replayMembers(list, log, snapshot?.index ?? 0);
   } catch (error) {
-    if (!(error instanceof MissingEntry)) throw error;
-    if (agrees(stored, configuration)) return replayed(stored, log, applied);
-    throw new DataFault(
+    if (!(error instanceof MissingEntryError)) throw error;
+    if (matchesConfiguration(stored, configuration)) return replayMembers(stored, log, applied);
+    throw new DataError(
       `${snapDirectory} lacks the snapshot that etcd's log needs, or it is damaged, so the members ` +
-        `cannot be determined. ${otherSource}`,
+        `cannot be determined. ${otherSourceAdvice}`,
     );
   }
   for (const [id, { peerURLs }] of minorVersion === 6 ? stored.members : []) {
@@ -61,7 +61,7 @@ export async function membersOf(records: EtcdRecords): Promise<MemberList> {
   return list;
 }
 
-async function replayed(list: MemberList, log: EtcdLog, after: number): Promise<MemberList> {
+async function replayMembers(list: MemberList, log: EtcdLog, after: number): Promise<MemberList> {
   const pause = pauses(realLoop);
   for (const entry of log.entriesAfter(after, "reading etcd's members")) {
     list.apply(entry);
@@ -88,7 +88,7 @@ function withSnapshot(list: MemberList, snapshot: EtcdSnapshot): MemberList {
   for (const [id, { raft, published }] of snapshot.members) {
     const [{ peerURLs, isLearner }, role] = [parseMember(raft), roleIn(snapshot, id)];
     list.members.set(id, { name: parseMember(published).name, peerURLs, role });
-    if (role === 'learner' && !isLearner) list.misnamed.add(id);
+    if (role === 'learner' && !isLearner) list.misreportedLearners.add(id);
   }
   for (const id of snapshot.removed) list.removed.add(id);
   list.hasV2Keys = snapshot.hasV2Keys;
@@ -108,7 +108,7 @@ function configurationIn(database: Backup): Configuration {
   return { voters: idsOf(/"voters":\[(.*?)]/), learners: idsOf(/"learners":\[(.*?)]/) };
 }
 
-function agrees({ members }: MemberList, configuration: Configuration): boolean {
+function matchesConfiguration({ members }: MemberList, configuration: Configuration): boolean {
   const voters = [...members].filter(([, { role }]) => role === 'voter');
   return (
     voters.length === configuration.voters.length &&

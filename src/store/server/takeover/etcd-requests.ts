@@ -20,7 +20,7 @@ import { Authorizer } from '../../mvcc/authorizer.ts';
 import type { Leases } from '../../mvcc/leases.ts';
 import { RefusedRequest, type TxnRequest } from '../../mvcc/requests.ts';
 import { unknownPassword } from '../backup/users.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { accessChanges, toPermission } from '../machine/access-changes.ts';
 import { commandKinds, commandOf } from '../machine/commands.ts';
 import { hashPassword } from '../passwords/passwords.ts';
@@ -43,7 +43,7 @@ const accessMethods: { readonly [field: number]: string } = {
 };
 
 /** The request types that the migration skips: reads, logins, lease checkpoints, member addresses, and downgrades. */
-const withoutEffect = [3, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1301, 1302, 9900];
+const skippedFields = [3, 11, 1012, 1013, 1102, 1106, 1107, 1202, 1301, 1302, 9900];
 
 interface Sender {
   readonly user: string;
@@ -63,7 +63,7 @@ const [minTtl, maxTtl] = [2, 9_000_000_000];
 type Reason = ApiErrorName | 'oldRevision';
 
 /** An entry whose effect in etcd is not known for certain. */
-export class UncertainEntry extends DataFault {
+export class UncertainEntryError extends DataError {
   constructor(index: number, what: string) {
     super(
       `entry ${index} of etcd's log is ${what}. Let etcd apply it: start etcd, put any key, stop it ` +
@@ -80,7 +80,7 @@ export class EtcdRequests {
   #alarms: readonly AlarmMember[];
   #minorVersion: number;
   /** The highest auth revision that etcd is known to have reached, from its database or from a request header. */
-  #confirmed: number;
+  #confirmedRevision: number;
   /**
    * The minimum auth revision that etcd must have reached if this replay was right to drop requests as having a stale
    * auth revision, and the log index of the request that sets this minimum.
@@ -96,7 +96,7 @@ export class EtcdRequests {
     this.#access = new AccessControl(
       log.isUnused ? database.accessIfUnused : database.accessInEtcd,
     );
-    this.#confirmed = this.#access.revision;
+    this.#confirmedRevision = this.#access.revision;
     this.#minorVersion = minorVersion;
     const keys = [...database.entries('alarm')].map(([key]) => Buffer.from(key, 'latin1'));
     this.#alarms = keys.map((key) => alarmMember.decode(key));
@@ -117,19 +117,19 @@ export class EtcdRequests {
    * Checks, after the last entry, that requests dropped for a stale auth revision really were stale. If this replay
    * accepted an auth change that etcd rejected, it would wrongly drop all later writes.
    *
-   * @throws UncertainEntry when no request header confirms that etcd reached the newer auth revision
+   * @throws UncertainEntryError when no request header confirms that etcd reached the newer auth revision
    */
   checkDropped(): void {
     const { index, revision } = this.#dropped;
-    if (revision > this.#confirmed)
-      throw new UncertainEntry(
+    if (revision > this.#confirmedRevision)
+      throw new UncertainEntryError(
         index,
         'a request that may be older than a change of users or roles',
       );
   }
 
   /** Counts a refused write. Ignores null. */
-  noteRefusal(reason: Reason | null): void {
+  recordRefusal(reason: Reason | null): void {
     if (reason === null) return;
     const text =
       reason === 'oldRevision'
@@ -142,7 +142,7 @@ export class EtcdRequests {
    * Converts an entry to a command. A change of users or alarms is applied here instead.
    *
    * @returns the command for the keyspace, if the entry affects the keyspace and is not refused
-   * @throws UncertainEntry
+   * @throws UncertainEntryError
    */
   async commandOf(entry: EtcdEntry): Promise<Uint8Array | null> {
     const { type, index } = entry;
@@ -152,17 +152,21 @@ export class EtcdRequests {
     const sender = header.decode(parts.get(fields.header) ?? Buffer.alloc(0));
     parts.delete(fields.header);
     if (sender.revision > this.#access.revision)
-      throw new UncertainEntry(index, 'a request that follows an unknown change of users or roles');
-    this.#confirmed = Math.max(this.#confirmed, sender.revision);
+      throw new UncertainEntryError(
+        index,
+        'a request that follows an unknown change of users or roles',
+      );
+    this.#confirmedRevision = Math.max(this.#confirmedRevision, sender.revision);
     for (const [field, request] of parts) {
       const method = accessMethods[field];
-      if (method !== undefined) this.noteRefusal(await this.#changeAccess(method, request, sender));
+      if (method !== undefined)
+        this.recordRefusal(await this.#changeAccess(method, request, sender));
       else if (field === fields.alarm) this.#changeAlarms(request);
       else if (field === fields.clusterVersion) this.#minorVersion = minorVersionSetBy(request);
-      else if (!withoutEffect.includes(field)) {
+      else if (!skippedFields.includes(field)) {
         const outcome = this.isCorrupt ? 'corrupt' : this.#validate(field, request, sender, index);
         if (typeof outcome !== 'string') return outcome;
-        this.noteRefusal(outcome);
+        this.recordRefusal(outcome);
       }
     }
     return null;
@@ -171,7 +175,7 @@ export class EtcdRequests {
   /** Converts an etcd request to a command, or returns the reason why etcd would reject it without executing it. */
   #validate(field: number, request: Buffer, sender: Sender, index: number): Uint8Array | Reason {
     const full = this.#hasAlarm(noSpace) ? 'noSpace' : null;
-    const denial = (check: (rights: Authorizer) => void) => this.#denial(sender, index, check);
+    const denial = (check: (authorizer: Authorizer) => void) => this.#denial(sender, index, check);
     switch (field) {
       case fields.put:
         return (
@@ -192,7 +196,10 @@ export class EtcdRequests {
         if (reasonOf(txn) === null) return commandOf(commandKinds.txn, txnRequest.encode(txn));
         const reason = reasonOf(partCheckedByAllReleases(txn));
         if (reason !== null) return reason;
-        throw new UncertainEntry(index, 'a transaction that only some releases of etcd refuse');
+        throw new UncertainEntryError(
+          index,
+          'a transaction that only some releases of etcd refuse',
+        );
       }
       case fields.compact:
         return commandOf(commandKinds.compact, request);
@@ -210,19 +217,19 @@ export class EtcdRequests {
         return reason ?? commandOf(commandKinds.leaseRevoke, request);
       }
       default:
-        throw new UncertainEntry(index, `a request of unknown kind ${field}`);
+        throw new UncertainEntryError(index, `a request of unknown kind ${field}`);
     }
   }
 
   #denial(
     { user, revision }: Sender,
     index: number,
-    check: (rights: Authorizer) => void,
+    check: (authorizer: Authorizer) => void,
   ): Reason | null {
     const access = this.#access;
     if (!access.isEnabled) return null;
-    const rights = new Authorizer(access, this.#leases, { user, since: null, revision });
-    if (refusalOf(() => check(rights)) !== null) return deniedTo(user);
+    const authorizer = new Authorizer(access, this.#leases, { user, since: null, revision });
+    if (refusalOf(() => check(authorizer)) !== null) return denialReason(user);
     if (revision >= access.revision) return null;
     if (revision >= this.#dropped.revision) this.#dropped = { index, revision: revision + 1 };
     return 'oldRevision';
@@ -244,7 +251,7 @@ export class EtcdRequests {
   }
 
   async #changeAccess(method: string, request: Buffer, sender: Sender): Promise<Reason | null> {
-    if (!this.#isAdmin(sender)) return deniedTo(sender.user);
+    if (!this.#isAdmin(sender)) return denialReason(sender.user);
     const access = this.#access;
     let change = (): void => accessChanges[method]?.apply(access, request);
     if (method === 'UserAdd') {
@@ -291,7 +298,7 @@ export class EtcdRequests {
   }
 }
 
-const deniedTo = (user: string): Reason => (user === '' ? 'userEmpty' : 'permissionDenied');
+const denialReason = (user: string): Reason => (user === '' ? 'userEmpty' : 'permissionDenied');
 
 function refusalOf(action: () => void): Reason | null {
   try {

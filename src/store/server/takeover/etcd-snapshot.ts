@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { crc32c } from '../../../persistence/crc32c.ts';
 import { bytes, int, message, repeated, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import { ProtobufFault } from '../../../rpc/protobuf/reader.ts';
+import { ProtobufError } from '../../../rpc/protobuf/reader.ts';
 import type { Position } from './etcd-log.ts';
 
 /** The member IDs in the Raft configuration (etcd's `ConfState`). */
@@ -56,19 +56,19 @@ export const paddedHex = (number: number): string => number.toString(16).padStar
 export function newestSnapshot(directory: string, known: readonly Position[]): EtcdSnapshot | null {
   for (const { term, index } of known.toReversed()) {
     try {
-      const found = parsed(
+      const found = parseSnapshot(
         readFileSync(join(directory, `${paddedHex(term)}-${paddedHex(index)}.snap`)),
       );
       if (found !== null) return { ...found, index };
     } catch (error) {
-      const isDamaged = error instanceof ProtobufFault || error instanceof SyntaxError;
+      const isDamaged = error instanceof ProtobufError || error instanceof SyntaxError;
       if (!isDamaged && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     }
   }
   return null;
 }
 
-function parsed(contents: Buffer): Omit<EtcdSnapshot, 'index'> | null {
+function parseSnapshot(contents: Buffer): Omit<EtcdSnapshot, 'index'> | null {
   const { crc, data } = file.decode(contents);
   const encoded = Buffer.from(data, 'latin1');
   if (crc !== crc32c(encoded)) return null;

@@ -5,18 +5,18 @@ import { realLoop } from '../../../replica/event-loop.ts';
 import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import { Leases } from '../../mvcc/leases.ts';
 import { type LoadOptions, loadBackup } from '../backup/load-backup.ts';
-import { restoredFrom } from '../backup/read-directory.ts';
-import { engineOptions, type OnProgress, type RestoredState } from '../backup/restoring.ts';
+import { restoredStateFrom } from '../backup/read-directory.ts';
+import { type OnProgress, type RestoredState, restoreEngineOptions } from '../backup/restoring.ts';
 import { type BackupSummary, summarizeBackup } from '../backup/summary.ts';
 import type { EtcdLogEnd } from '../cluster/introduction.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { decodeResult } from '../machine/results.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import { MemberState } from '../state/member-state.ts';
 import type { EtcdRecords } from './etcd-members.ts';
-import { EtcdRequests, UncertainEntry } from './etcd-requests.ts';
+import { EtcdRequests, UncertainEntryError } from './etcd-requests.ts';
 
 export interface EtcdState extends RestoredState {
   /** The number of rejected log writes per etcd error message. */
@@ -25,7 +25,7 @@ export interface EtcdState extends RestoredState {
   readonly etcdLog: EtcdLogEnd | undefined;
 }
 
-/** Writes the state to a new engine. @throws DataFault */
+/** Writes the state to a new engine. @throws DataError */
 export async function loadState(
   records: EtcdRecords,
   options: Omit<LoadOptions, 'newestOnly'>,
@@ -33,14 +33,14 @@ export async function loadState(
   const { database, log, applied } = records;
   // Load the full key history, because a transaction in etcd's log may read old revisions.
   const loaded = await loadBackup(database, { ...options, newestOnly: false });
-  const state = new MemberState(nodeDisk(options.directory), engineOptions);
+  const state = new MemberState(nodeDisk(options.directory), restoreEngineOptions);
   try {
-    const machine = await reopened(loaded, state);
+    const machine = await reopen(loaded, state);
     const requests = new EtcdRequests(records, machine.keyspace.leases);
     await replay(records, requests, async (command) => {
       await machine.prepare();
       const result = await machine.applyInSteps(command);
-      requests.noteRefusal(decodeResult(result).refusal);
+      requests.recordRefusal(decodeResult(result).refusal);
     });
     checkNotCorrupt(requests);
     // The database may be ahead of the log, because an etcd follower can apply an entry before persisting it.
@@ -48,7 +48,7 @@ export async function loadState(
       applied > log.last.index ? { ...log.last, index: applied } : log.lastChange;
     // Include the revision, because etcdutl writes identical logs for different backups.
     const source = ['etcd', log.owner.cluster, term, index, machine.keyspace.revision].join('-');
-    const restored = await restoredFrom(state, machine.keyspace, requests.access, source);
+    const restored = await restoredStateFrom(state, machine.keyspace, requests.access, source);
     const committedChange = log.lastChangeUntil(Math.max(applied, log.commit));
     const end = { cluster: log.owner.cluster.toString(16), lastChange: index, committedChange };
     return {
@@ -67,7 +67,7 @@ export async function loadState(
  * Runs the checks of `loadState` without building a keyspace, so each logged write is counted at its full size.
  *
  * @param isRunning if true, uncertain entries are ignored, because etcd will apply them before the migration
- * @throws DataFault
+ * @throws DataError
  */
 export async function summarizeState(
   records: EtcdRecords,
@@ -80,7 +80,7 @@ export async function summarizeState(
   await replay(records, requests, (command) => {
     databaseBytes += command.length;
   }).catch((error: unknown) => {
-    if (!(error instanceof UncertainEntry && isRunning())) throw error;
+    if (!(error instanceof UncertainEntryError && isRunning())) throw error;
   });
   checkNotCorrupt(requests);
   return { ...summary, databaseBytes, access: requests.access };
@@ -102,14 +102,14 @@ async function replay(
 
 function checkNotCorrupt({ isCorrupt }: EtcdRequests): void {
   if (!isCorrupt) return;
-  throw new DataFault(
+  throw new DataError(
     'etcd has a CORRUPT alarm: its members have different keys. Choose a member that you ' +
       'trust, and restore its member/snap/db with --skip-hash-check on each machine',
   );
 }
 
 /** Opens the tables of a loaded backup as a member does, so that commands can be applied. */
-async function reopened(
+async function reopen(
   { machine: loaded, files, leases }: RestoredState,
   state: MemberState,
 ): Promise<StoreMachine> {

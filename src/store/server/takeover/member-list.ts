@@ -2,7 +2,7 @@
 
 import { bytes, int, message, text, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import { DataFault } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-fault.ts';
 import { fields, partsOf, v2WriteOf } from './etcd-entries.ts';
 import type { EtcdEntry } from './etcd-log.ts';
 
@@ -34,7 +34,7 @@ interface MemberJson extends Omit<EtcdMember, 'role'> {
   readonly isPromote: boolean;
 }
 
-/** @throws DataFault */
+/** @throws DataError */
 export function parseMember(json: string): MemberJson {
   try {
     const { name, peerURLs, isLearner, isPromote } = JSON.parse(json) as Partial<MemberJson>;
@@ -45,7 +45,7 @@ export function parseMember(json: string): MemberJson {
       isPromote: isPromote === true,
     };
   } catch {
-    throw new DataFault("etcd's member list is damaged");
+    throw new DataError("etcd's member list is damaged");
   }
 }
 
@@ -56,7 +56,7 @@ export class MemberList {
   /** The members whose addresses an applied entry has changed. */
   readonly updated: Set<string> = new Set();
   /** Learners that etcd may wrongly list as voters, which most releases do after a `member update`. */
-  readonly misnamed: Set<string> = new Set();
+  readonly misreportedLearners: Set<string> = new Set();
   /** Whether a client has written keys through the v2 API. */
   hasV2Keys = false;
   /** Learners that etcd may have refused because of --max-learners. Their addresses count as free. */
@@ -71,7 +71,7 @@ export class MemberList {
   apply(entry: EtcdEntry): void {
     if (entry.type === 1) return this.#change(entry);
     if (entry.type !== 0) {
-      throw new DataFault(`entry ${entry.index} of etcd's log has unknown type ${entry.type}`);
+      throw new DataError(`entry ${entry.index} of etcd's log has unknown type ${entry.type}`);
     }
     const parts = partsOf(entry);
     const [write, published] = [v2WriteOf(parts), parts.get(fields.memberAttributes)];
@@ -87,8 +87,8 @@ export class MemberList {
 
   /** Updates a member's fields. Does nothing if the member is unknown. */
   set(id: string, changed: Partial<EtcdMember>): void {
-    const known = this.members.get(id);
-    if (known !== undefined) this.members.set(id, { ...known, ...changed });
+    const existing = this.members.get(id);
+    if (existing !== undefined) this.members.set(id, { ...existing, ...changed });
   }
 
   /**
@@ -100,10 +100,10 @@ export class MemberList {
     if (type === changeTypes.remove && this.members.delete(id)) this.removed.add(id);
     if (type === changeTypes.remove || this.removed.has(id) || context === '') return;
     const { name, peerURLs, isPromote } = parseMember(Buffer.from(context, 'latin1').toString());
-    const known = this.members.get(id);
+    const existing = this.members.get(id);
     if (isPromote) {
-      if (this.misnamed.has(id) && this.#isLearnerAfter(id, index)) return;
-      if (known?.role === 'learner') this.set(id, { role: 'voter' });
+      if (this.misreportedLearners.has(id) && this.#isLearnerAfter(id, index)) return;
+      if (existing?.role === 'learner') this.set(id, { role: 'voter' });
       this.#extraLearners.delete(id);
       return;
     }
@@ -114,8 +114,8 @@ export class MemberList {
     if (type === changeTypes.update) {
       this.set(id, { peerURLs });
       this.updated.add(id);
-      if (known?.role === 'learner') this.misnamed.add(id);
-    } else if (known === undefined) {
+      if (existing?.role === 'learner') this.misreportedLearners.add(id);
+    } else if (existing === undefined) {
       const role = type === changeTypes.addLearner ? 'learner' : 'voter';
       if (role === 'learner' && others.some((it) => it.role === role)) this.#extraLearners.add(id);
       this.members.set(id, { name, peerURLs, role });

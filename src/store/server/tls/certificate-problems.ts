@@ -8,17 +8,24 @@ import {
   hostsOf,
   isSame,
   matchesHost,
-  revocationFault,
-  titleOf,
+  quotedSubjectOf,
+  revocationFailure,
   type Verdict,
   verify,
 } from '../../x509/index.ts';
 import type { Problem } from '../log/problems.ts';
 import type { CertificateUse } from './certificate-uses.ts';
-import { nameFault } from './checks.ts';
+import { nameFailure } from './checks.ts';
 
 /** Severity, worst first. A host mismatch may be tolerated for years, so it must not hide another problem. */
-const ranks = { invalid: 0, refused: 1, soon: 2, doubtful: 3, clientHost: 4, peerHost: 5 } as const;
+const ranks = {
+  invalid: 0,
+  refused: 1,
+  soon: 2,
+  likelyRefused: 3,
+  clientHost: 4,
+  peerHost: 5,
+} as const;
 
 interface Finding {
   readonly file: string;
@@ -62,10 +69,10 @@ export function allProblems(uses: readonly CertificateUse[], nowMs: number): Ran
 }
 
 function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
-  const { side, files, chain, caCertificates, needed } = use;
+  const { side, files, chain, caCertificates, purposes } = use;
   // Members do not check self-signed peer certificates.
   if (side === 'peer' && files.own !== null) return [];
-  const verdicts = needed.map((purpose) => verify(chain, { caCertificates, purpose, nowMs }));
+  const verdicts = purposes.map((purpose) => verify(chain, { caCertificates, purpose, nowMs }));
   const inUse = new Set(verdicts.flatMap(({ path }) => path));
   // If no trusted CA is in this member's own chain, also check the dates of the CA that expires last, which signs for
   // clients.
@@ -87,7 +94,7 @@ function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
 const fileOf = ({ chain, cert, files }: CertificateUse, certificate: Certificate): string =>
   chain.includes(certificate) ? cert : (files.ca ?? 'the system CAs');
 
-function replace({ files, cert }: CertificateUse, file: string, by: string): string {
+function replacementRemedy({ files, cert }: CertificateUse, file: string, by: string): string {
   return files.own !== null && file === cert
     ? `remove ${file}, and start the member again: it then generates a new certificate`
     : `replace ${file} with ${by}. The member loads it without a restart`;
@@ -96,10 +103,10 @@ function replace({ files, cert }: CertificateUse, file: string, by: string): str
 function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: number): Finding[] {
   const { fromMs, toMs, x509 } = certificate;
   const file = fileOf(use, certificate);
-  const named = `the ${file === use.cert ? 'certificate' : 'CA'} ${titleOf(x509)} in ${file}`;
-  const remedy = replace(use, file, 'a renewed one');
+  const description = `the ${file === use.cert ? 'certificate' : 'CA'} ${quotedSubjectOf(x509)} in ${file}`;
+  const remedy = replacementRemedy(use, file, 'a renewed one');
   if (nowMs > toMs) {
-    const cause = `${named} expired at ${dateText(toMs)}, so new connections fail`;
+    const cause = `${description} expired at ${dateText(toMs)}, so new connections fail`;
     return [
       { file, rank: ranks.invalid, problem: { what: 'a certificate has expired', cause, remedy } },
     ];
@@ -107,7 +114,7 @@ function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: numb
   if (nowMs < fromMs) {
     const problem = {
       what: 'a certificate is not valid yet',
-      cause: `${named} is valid from ${dateText(fromMs)}, but the current time is ${dateText(nowMs)}`,
+      cause: `${description} is valid from ${dateText(fromMs)}, but the current time is ${dateText(nowMs)}`,
       remedy: 'correct the clock of this machine, or of the one that issued the certificate',
     };
     return [{ file, rank: ranks.invalid, problem }];
@@ -119,7 +126,7 @@ function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: numb
     use.isRenewed ? 0 : 14 * dayMs,
   );
   if (toMs - nowMs > soonMs) return [];
-  const cause = `${named} expires at ${dateText(toMs)}, in ${((toMs - nowMs) / dayMs).toFixed(1)} days`;
+  const cause = `${description} expires at ${dateText(toMs)}, in ${((toMs - nowMs) / dayMs).toFixed(1)} days`;
   return [
     { file, rank: ranks.soon, problem: { what: 'a certificate expires soon', cause, remedy } },
   ];
@@ -134,18 +141,22 @@ const refusal = (file: string, cause: string, remedy: string): Finding => ({
 /** A probable rejection: other members may have different flags and CAs, although that is rare. */
 const likelyRejection = (file: string, cause: string, remedy: Text): Finding => ({
   file,
-  rank: ranks.doubtful,
+  rank: ranks.likelyRefused,
   problem: { what: 'members with the same settings refuse this certificate', cause, remedy },
 });
 
 function purposeProblems(use: CertificateUse): Finding[] {
-  const { side, cert, chain, needed } = use;
-  const lacking = needed.filter((purpose) => !allows(chain[0], purpose));
-  if (lacking.length === 0) return [];
+  const { side, cert, chain, purposes } = use;
+  const missing = purposes.filter((purpose) => !allows(chain[0], purpose));
+  if (missing.length === 0) return [];
   const problem = {
     what: 'a certificate lacks an extended key usage',
-    cause: `${cert} lacks ${lacking.join(' and ')}, so ${side}s refuse it`,
-    remedy: replace(use, cert, `one whose extended key usage has ${needed.join(' and ')}`),
+    cause: `${cert} lacks ${missing.join(' and ')}, so ${side}s refuse it`,
+    remedy: replacementRemedy(
+      use,
+      cert,
+      `one whose extended key usage has ${purposes.join(' and ')}`,
+    ),
   };
   return [{ file: cert, rank: ranks.refused, problem }];
 }
@@ -154,7 +165,13 @@ function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[]
   const { side, files, cert } = use;
   if (fault?.kind === 'other') {
     const file = fileOf(use, path.at(-1) ?? path[0]);
-    return [refusal(file, `${cert} ${fault.text}`, replace(use, file, 'one without this problem'))];
+    return [
+      refusal(
+        file,
+        `${cert} ${fault.text}`,
+        replacementRemedy(use, file, 'one without this problem'),
+      ),
+    ];
   }
   // Only a peer certificate can be reported as untrusted, because the CAs that clients trust are unknown.
   if (fault?.kind !== 'untrusted' || side === 'client' || files.ca === null) return [];
@@ -163,7 +180,7 @@ function chainProblems(use: CertificateUse, { path, fault }: Verdict): Finding[]
 }
 
 function nameProblems({ side, files, cert, chain }: CertificateUse): Finding[] {
-  const fault = side === 'peer' ? nameFault(chain[0], files.rules) : null;
+  const fault = side === 'peer' ? nameFailure(chain[0], files.rules) : null;
   if (fault === null) return [];
   const flag = setting(`peer-cert-allowed-${files.rules.hosts.length > 0 ? 'hostname' : 'cn'}`);
   return [
@@ -175,8 +192,8 @@ function revocationProblems(use: CertificateUse): Finding[] {
   const { side, files, cert, chain, revocations } = use;
   // A revocation list that cannot be used is reported separately.
   if (side === 'client' || !revocations || revocations.serials instanceof Error) return [];
-  const fault = revocationFault(chain, revocations.serials);
-  const remedy = replace(use, cert, `one that ${files.crl} does not list`);
+  const fault = revocationFailure(chain, revocations.serials);
+  const remedy = replacementRemedy(use, cert, `one that ${files.crl} does not list`);
   return fault === null ? [] : [refusal(cert, `${cert} ${fault.text}`, remedy)];
 }
 
@@ -185,10 +202,10 @@ function revocationProblems(use: CertificateUse): Finding[] {
  * 1.2.
  */
 function signingProblems(use: CertificateUse): Finding[] {
-  const { files, cert, chain, needed } = use;
+  const { files, cert, chain, purposes } = use;
   const [{ key, keyUsage }] = chain;
   const cannotSign = key.kind.startsWith('P-') && keyUsage?.signs === false;
-  if (!cannotSign || !needed.includes('serverAuth')) return [];
+  if (!cannotSign || !purposes.includes('serverAuth')) return [];
   const { minVersion, maxVersion } = files.protocol;
   const isOnlyVersion = maxVersion === 'TLSv1.2';
   // Peers negotiate TLS 1.3, so they are affected only if it is disabled.
@@ -196,28 +213,28 @@ function signingProblems(use: CertificateUse): Finding[] {
   const problem = {
     what: 'a certificate does not work with TLS 1.2',
     cause: `${cert} has an ECDSA key, and its key usage lacks digitalSignature`,
-    remedy: phrase`use only TLS 1.3 (${setting('tls-min-version')}), or ${replace(use, cert, 'one whose key usage has digitalSignature')}`,
+    remedy: phrase`use only TLS 1.3 (${setting('tls-min-version')}), or ${replacementRemedy(use, cert, 'one whose key usage has digitalSignature')}`,
   };
-  return [{ file: cert, rank: isOnlyVersion ? ranks.refused : ranks.doubtful, problem }];
+  return [{ file: cert, rank: isOnlyVersion ? ranks.refused : ranks.likelyRefused, problem }];
 }
 
 function hostProblems(use: CertificateUse): Finding[] {
   const { side, files, cert, chain, urls } = use;
-  const [own] = chain;
+  const [leaf] = chain;
   const hosts = urls
     .filter((url) => url.startsWith('https:'))
     .flatMap((url) => urlAddress(url)?.host ?? [])
     .map(withoutZone)
     .filter((host) => host !== '0.0.0.0' && host !== '::');
-  const lacking = [...new Set(hosts)].filter((host) => !matchesHost(own.names, host)).join(', ');
-  if (lacking === '') return [];
+  const missing = [...new Set(hosts)].filter((host) => !matchesHost(leaf.names, host)).join(', ');
+  if (missing === '') return [];
   const flag = setting(side === 'peer' ? 'initial-advertise-peer-urls' : 'advertise-client-urls');
   const members = files.rules.checksServerHost ? 'Members refuse it' : 'Members accept it anyway';
   const effect = side === 'peer' ? members : 'Clients that check it refuse it';
   const problem = {
     what: 'a certificate does not match the advertised host',
-    cause: `${cert} is for ${hostsOf(own)}, and not for ${lacking}. ${effect}`,
-    remedy: phrase`correct ${flag}, or ${replace(use, cert, `one with ${lacking} among its subject alternative names`)}`,
+    cause: `${cert} is for ${hostsOf(leaf)}, and not for ${missing}. ${effect}`,
+    remedy: phrase`correct ${flag}, or ${replacementRemedy(use, cert, `one with ${missing} among its subject alternative names`)}`,
   };
   return [{ file: cert, rank: side === 'peer' ? ranks.peerHost : ranks.clientHost, problem }];
 }

@@ -11,7 +11,7 @@ export interface CertificateUse extends Pick<Certificates, 'caCertificates' | 'r
   readonly cert: string;
   /** The certificate, and then those of intermediate CAs. */
   readonly chain: Chain;
-  readonly needed: readonly Purpose[];
+  readonly purposes: readonly Purpose[];
   /** The advertised addresses at which the certificate is presented. */
   readonly urls: readonly string[];
   /** Whether the files were replaced while the member ran. */
@@ -33,9 +33,9 @@ export function usesOf(
     caCertificates: latestFirst(caCertificates),
     ...(revocations && { revocations }),
   };
-  const use = (file: string, [own, ...rest]: Chain, needed: Purpose[]): CertificateUse => {
-    const urls = needed.includes('serverAuth') ? config.urls : [];
-    return { ...config, ...trust, cert: file, chain: [own, ...latestFirst(rest)], needed, urls };
+  const use = (file: string, [leaf, ...rest]: Chain, purposes: Purpose[]): CertificateUse => {
+    const urls = purposes.includes('serverAuth') ? config.urls : [];
+    return { ...config, ...trust, cert: file, chain: [leaf, ...latestFirst(rest)], purposes, urls };
   };
   const clientPurposes: Purpose[] =
     side === 'peer' && files.requiresClientCert ? ['clientAuth'] : [];

@@ -1,7 +1,7 @@
 /** Loads a member's certificates when their files change, and reports what is wrong with them. */
 
 import { readFile, stat } from 'node:fs/promises';
-import { AuxiliaryVolume, Hanging } from '../../../common/auxiliary-volume.ts';
+import { AuxiliaryVolume, VolumeTimeoutError } from '../../../common/auxiliary-volume.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
@@ -35,7 +35,7 @@ const pollMs = 5000;
 
 export function watchCertificates(options: CertificateWatchOptions): void {
   const { clock, log, problems, isAuthEnabled } = options;
-  const sides = options.sides.map((side) => new Side(side, log));
+  const sides = options.sides.map((side) => new PortCertificates(side, log));
   let reported = new Map<string, Problem>();
   const report = (): void => {
     const unusable = sides.flatMap((side) => side.unusable());
@@ -56,7 +56,7 @@ export function watchCertificates(options: CertificateWatchOptions): void {
   clock.every(pollMs, () => Promise.all(sides.map((side) => side.poll())).then(report));
 }
 
-class Side {
+class PortCertificates {
   uses: readonly CertificateUse[];
   #certificates: Certificates;
   readonly #config: SideConfig;
@@ -65,7 +65,7 @@ class Side {
   readonly #volumes: readonly AuxiliaryVolume[];
   #problem: Problem | null = null;
   /** The state of the files when they were last loaded. */
-  #seen = '';
+  #loadedStats = '';
   #hasFailed = false;
   #isRenewed = false;
 
@@ -102,7 +102,7 @@ class Side {
       this.#problem = null;
     } catch (error) {
       const remedy =
-        error instanceof Hanging
+        error instanceof VolumeTimeoutError
           ? 'check that disk or file server'
           : (systemRemedy(error) ??
             'provide complete PEM files, including the key that matches the certificate');
@@ -119,8 +119,8 @@ class Side {
 
   async #load(): Promise<void> {
     const stats = await Promise.all(this.#volumes.map((it) => it.call(() => stat(it.path))));
-    const now = stats.map(({ ino, mtimeMs, size }) => [ino, mtimeMs, size]).join();
-    if (now === this.#seen) return;
+    const currentStats = stats.map(({ ino, mtimeMs, size }) => [ino, mtimeMs, size]).join();
+    if (currentStats === this.#loadedStats) return;
     const texts = new Map<string, string>();
     for (const volume of this.#volumes)
       texts.set(volume.path, await volume.call(() => readFile(volume.path, 'utf8')));
@@ -128,7 +128,7 @@ class Side {
     const certificates = readCertificates(this.#config.files, { texts, revocations });
     if (JSON.stringify(certificates) !== JSON.stringify(this.#certificates))
       this.#use(certificates);
-    this.#seen = now;
+    this.#loadedStats = currentStats;
   }
 
   #use(certificates: Certificates): void {

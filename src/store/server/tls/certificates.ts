@@ -15,14 +15,14 @@ import {
   certificatesIn,
   certOption,
   exactCertOption,
-  isCutOff,
+  isTruncatedPem,
   keyIn,
-  titleOf,
+  quotedSubjectOf,
   withSecurityLevel,
 } from '../../x509/index.ts';
-import { type Rules, verifierOf } from './checks.ts';
+import { type VerifyRules, verifierOf } from './checks.ts';
 import { RevocationList } from './revocations.ts';
-import { selfSigned } from './self-signed.ts';
+import { generateSelfSigned } from './self-signed.ts';
 import { systemCas } from './system-cas.ts';
 
 /** A certificate and its key: their files, or their contents. */
@@ -57,13 +57,13 @@ export interface CertificateFiles {
   readonly trustsSystem: boolean;
   /** The file of the revoked certificates. */
   readonly crl: string | null;
-  readonly rules: Rules;
+  readonly rules: VerifyRules;
   readonly protocol: Protocol;
   /** Set if the member creates the certificate itself; null if the operator provides it. */
-  readonly own: OwnCertificate | null;
+  readonly own: SelfSignedSettings | null;
 }
 
-export interface OwnCertificate {
+export interface SelfSignedSettings {
   readonly hosts: readonly string[];
   readonly validityMs: number;
 }
@@ -82,7 +82,7 @@ export interface Certificates extends Partial<Identity>, Protocol {
 }
 
 /** File contents that were read in advance, because a running member must not block on a file. */
-export interface Renewal {
+export interface PreloadedFiles {
   /** The contents of each file, by path. Truncated PEM is rejected, because the file may still be being written. */
   readonly texts: ReadonlyMap<string, string>;
   readonly revocations: RevocationList | undefined;
@@ -98,12 +98,15 @@ export function earliestExpiry(files: readonly string[]): number {
 }
 
 /** @throws Error naming the file that cannot be used */
-export function readCertificates(files: CertificateFiles, renewal?: Renewal): Certificates {
+export function readCertificates(
+  files: CertificateFiles,
+  preloaded?: PreloadedFiles,
+): Certificates {
   const { pair, clientPair, requiresClientCert, ca, crl, own } = files;
-  const read = readerOf(renewal);
+  const read = readerOf(preloaded);
   const caCertificates =
     ca !== null ? read(ca, certificatesIn) : files.trustsSystem ? systemCas() : [];
-  const revocations = crl === null ? null : (renewal?.revocations ?? new RevocationList(crl));
+  const revocations = crl === null ? null : (preloaded?.revocations ?? new RevocationList(crl));
   const ciphers = withSecurityLevel(files.protocol.ciphers ?? DEFAULT_CIPHERS);
   const asServer = pair && readPair(pair, ciphers, read);
   const asCaller = clientPair ? readPair(clientPair, ciphers, read) : asServer;
@@ -131,11 +134,11 @@ export function readCertificates(files: CertificateFiles, renewal?: Renewal): Ce
 type Read = <Result>(file: string, take: (contents: string) => Result) => Result;
 
 const readerOf =
-  (renewal?: Renewal): Read =>
+  (preloaded?: PreloadedFiles): Read =>
   (file, take) => {
     try {
-      const contents = renewal?.texts.get(file) ?? readFileSync(file, 'utf8');
-      if (renewal && isCutOff(contents)) throw new Error('truncated PEM block');
+      const contents = preloaded?.texts.get(file) ?? readFileSync(file, 'utf8');
+      if (preloaded && isTruncatedPem(contents)) throw new Error('truncated PEM block');
       return take(contents);
     } catch (error) {
       throw new Error(`cannot use ${file}: ${messageOf(error)}`, { cause: error });
@@ -144,23 +147,23 @@ const readerOf =
 
 function readPair(files: KeyPair, ciphers: string, read: Read): Identity {
   const chain = read(files.cert, certificatesIn);
-  const [own] = chain;
+  const [leaf] = chain;
   const pair = { cert: certOption(chain), key: read(files.key, checkedKey) };
   // Check explicitly that key and certificate match. Node.js detects a mismatch only if both use the same algorithm.
-  if (!own.x509.checkPrivateKey(createPrivateKey(pair.key))) {
+  if (!leaf.x509.checkPrivateKey(createPrivateKey(pair.key))) {
     throw new Error(`the key in ${files.key} does not match the certificate in ${files.cert}`);
   }
   const unusable = (fault: string): Error =>
-    new Error(`cannot use ${files.cert}: the certificate ${titleOf(own.x509)} ${fault}`);
+    new Error(`cannot use ${files.cert}: the certificate ${quotedSubjectOf(leaf.x509)} ${fault}`);
   const fault =
-    own.key.kind === 'P-224' ? 'has a P-224 key, which Node.js does not support' : own.key.fault;
+    leaf.key.kind === 'P-224' ? 'has a P-224 key, which Node.js does not support' : leaf.key.fault;
   if (fault !== null) throw unusable(fault);
   try {
     createSecureContext({ ...pair, ciphers });
   } catch (error) {
-    throw unusable(own.signatureFault ?? `is refused by OpenSSL (${messageOf(error)})`);
+    throw unusable(leaf.signatureFault ?? `is refused by OpenSSL (${messageOf(error)})`);
   }
-  expiries.set(files.cert, own.toMs / 1000);
+  expiries.set(files.cert, leaf.toMs / 1000);
   return { ...pair, chain };
 }
 
@@ -173,20 +176,20 @@ function checkedKey(contents: string): string {
 }
 
 /** Generates a self-signed certificate, unless a valid one exists. */
-export async function makeCertificate(
+export async function ensureSelfSigned(
   { cert, key }: KeyPair,
-  { hosts, validityMs }: OwnCertificate,
+  { hosts, validityMs }: SelfSignedSettings,
 ): Promise<void> {
   const fromMs = timeOfDayMs();
   try {
-    const known = new X509Certificate(readFileSync(cert));
-    const isPair = known.checkPrivateKey(createPrivateKey(readFileSync(key)));
-    if (isPair && Date.parse(known.validTo) > fromMs) return;
+    const existing = new X509Certificate(readFileSync(cert));
+    const isPair = existing.checkPrivateKey(createPrivateKey(readFileSync(key)));
+    if (isPair && Date.parse(existing.validTo) > fromMs) return;
   } catch {
     // The certificate is missing, or was only partly written.
   }
   await createDirectory(dirname(cert));
-  const made = selfSigned({ hosts, fromMs, toMs: fromMs + validityMs });
+  const made = generateSelfSigned({ hosts, fromMs, toMs: fromMs + validityMs });
   writeFileSync(key, made.key, { mode: 0o600 });
   writeFileSync(cert, made.cert);
 }

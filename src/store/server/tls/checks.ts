@@ -8,11 +8,11 @@ import {
   type Chain,
   hostsOf,
   matchesHost,
-  opensslFault,
+  opensslFailure,
   peerChains,
   quoted,
   type Trust,
-  type Verified,
+  type VerifiedChain,
   type VerifyFailure,
   verifyClient,
   verifyServer,
@@ -20,7 +20,7 @@ import {
 import type { RevocationList } from './revocations.ts';
 import { mayConnectFrom } from './source-address.ts';
 
-export interface Rules {
+export interface VerifyRules {
   /** If not empty, the certificate must have one of these common names. */
   readonly commonNames: readonly string[];
   /** If not empty, the certificate must be valid for one of these hosts. */
@@ -34,7 +34,7 @@ export interface Rules {
 export function verifierOf(
   caCertificates: readonly Certificate[],
   list: RevocationList | null,
-  rules: Rules,
+  rules: VerifyRules,
 ): Verifier {
   const trust = (): Trust => ({
     caCertificates,
@@ -43,22 +43,22 @@ export function verifierOf(
   });
   return {
     async ofCaller(socket) {
-      let verified: Verified | undefined;
+      let verified: VerifiedChain | undefined;
       const check = (presented: Chain): VerifyFailure | null => {
         const current = trust();
         const { path, fault } = verifyClient(presented, current);
         verified = { ...current, purpose: 'clientAuth', presented, path };
-        return fault ?? nameFault(presented[0], rules);
+        return fault ?? nameFailure(presented[0], rules);
       };
       // Read the socket's properties before the first `await`.
-      let fault = peerChains.faultOf(socket, check);
+      let fault = peerChains.failureOf(socket, check);
       const address = rules.checksClientAddress ? remoteHostOf(socket) : undefined;
       const checkedSerials = list?.serials;
       await list?.refresh();
       if (verified !== undefined) {
         if (list?.serials !== checkedSerials) fault = check(verified.presented);
         // Node.js sets OpenSSL's verdict after this call has begun, so this must follow an `await`.
-        fault ??= opensslFault(socket, verified);
+        fault ??= opensslFailure(socket, verified);
       }
       const leaf = verified?.presented[0];
       if (fault?.kind === 'missing') return 'the caller has no certificate';
@@ -71,18 +71,21 @@ export function verifierOf(
       // This check is synchronous, so a new revocation list applies only to the next connection.
       void list?.refresh();
       const expectedHost = rules.checksServerHost ? host : null;
-      const fault = peerChains.faultOf(socket, (presented) => {
+      const fault = peerChains.failureOf(socket, (presented) => {
         const current = trust();
         const { path, fault } = verifyServer(presented, current, expectedHost);
-        const verified: Verified = { ...current, purpose: 'serverAuth', presented, path };
-        return fault ?? nameFault(presented[0], rules) ?? opensslFault(socket, verified);
+        const verified: VerifiedChain = { ...current, purpose: 'serverAuth', presented, path };
+        return fault ?? nameFailure(presented[0], rules) ?? opensslFailure(socket, verified);
       });
       return fault === null ? null : `its certificate ${fault.text}`;
     },
   };
 }
 
-export function nameFault(leaf: Certificate, { commonNames, hosts }: Rules): VerifyFailure | null {
+export function nameFailure(
+  leaf: Certificate,
+  { commonNames, hosts }: VerifyRules,
+): VerifyFailure | null {
   if (commonNames.length > 0 && !commonNames.includes(leaf.commonName)) {
     return {
       kind: 'name',

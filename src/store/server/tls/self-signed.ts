@@ -62,7 +62,7 @@ export interface SelfSignedOptions {
 }
 
 /** Returns a new key and its certificate, as PEM. */
-export function selfSigned({ hosts, fromMs, toMs }: SelfSignedOptions): {
+export function generateSelfSigned({ hosts, fromMs, toMs }: SelfSignedOptions): {
   readonly cert: string;
   readonly key: string;
 } {

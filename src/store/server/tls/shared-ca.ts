@@ -1,7 +1,7 @@
 /** Detects settings under which client certificates are also accepted on the peer port, where no permissions apply. */
 
-import { either, phrase, setting } from '../../../common/phrase.ts';
-import { type Certificate, isSameCa, titleOf, verify } from '../../x509/index.ts';
+import { byAudience, phrase, setting } from '../../../common/phrase.ts';
+import { type Certificate, isSameCa, quotedSubjectOf, verify } from '../../x509/index.ts';
 import type { Problem } from '../log/problems.ts';
 import type { CertificateUse } from './certificate-uses.ts';
 
@@ -29,8 +29,8 @@ export function sharedCaProblem(uses: readonly CertificateUse[], nowMs: number):
   const separate = phrase`use a CA that signs only for members in ${setting('peer-trusted-ca-file')}`;
   return {
     what: 'client certificates are accepted at the peer port',
-    cause: `both ports trust the CA ${titleOf(shared.x509)}, so a client can act as a member and bypass all permissions`,
+    cause: `both ports trust the CA ${quotedSubjectOf(shared.x509)}, so a client can act as a member and bypass all permissions`,
     // Do not suggest a separate peer CA to users of `startStore`, which takes one CA for both ports.
-    remedy: either({ operator: phrase`${restrict}, or ${separate}`, programmer: restrict }),
+    remedy: byAudience({ operator: phrase`${restrict}, or ${separate}`, programmer: restrict }),
   };
 }

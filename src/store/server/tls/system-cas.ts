@@ -18,14 +18,14 @@ const bundles = [
   '/etc/ssl/cert.pem',
 ];
 
-let known: readonly Certificate[] | undefined;
+let cached: readonly Certificate[] | undefined;
 
 /** The system's certificate authorities. As in Go, they are read once, and those that cannot be read are left out. */
 export function systemCas(): readonly Certificate[] {
-  known ??= distinct(readFiles().flatMap(certificateBlocksIn).filter(isPlain)).flatMap((block) =>
+  cached ??= distinct(readFiles().flatMap(certificateBlocksIn).filter(isPlain)).flatMap((block) =>
     orNone(() => [certificateOf(block)]),
   );
-  return known;
+  return cached;
 }
 
 /** Whether Go would load this PEM block as a system CA. That rule is stricter than etcd's rule for its own CA files. */

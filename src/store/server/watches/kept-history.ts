@@ -15,7 +15,7 @@ export interface WatchedKeys extends KeyReader, Pick<Keyspace, 'thresholds'> {
   readonly recent: Pick<Keyspace['recent'], 'take'>;
 }
 
-interface Kept {
+interface RetainedView {
   readonly view: KeyspaceView;
   readonly uses: RefCount;
   readonly release: () => void;
@@ -24,11 +24,11 @@ interface Kept {
   readonly cancelTimer: Cancel;
 }
 
-export class KeptHistory {
+export class RetainedHistory {
   readonly #clock: Pick<Clock, 'after'>;
   readonly #thresholds: Thresholds;
   /** Keyspace views from before recent compactions, oldest first. Together they cover the history without gaps. */
-  readonly #kept: Kept[] = [];
+  readonly #retained: RetainedView[] = [];
 
   constructor(clock: Pick<Clock, 'after'>, thresholds: Thresholds) {
     this.#clock = clock;
@@ -37,11 +37,11 @@ export class KeptHistory {
 
   /** The first revision that is kept; infinite if none is. */
   get firstRevision(): number {
-    return this.#kept[0]?.view.compactRevision ?? Number.POSITIVE_INFINITY;
+    return this.#retained[0]?.view.compactRevision ?? Number.POSITIVE_INFINITY;
   }
 
   /** Keeps a view of the current history. Must be called before a compaction. */
-  keep(keyspace: WatchedKeys): void {
+  retain(keyspace: WatchedKeys): void {
     const { writtenBytes } = keyspace.sizes;
     const { revisionBytes, keptHistoryMs } = this.#thresholds;
     // Limit the memory: the views pin everything that was written between them.
@@ -51,15 +51,15 @@ export class KeptHistory {
     const cancelTimer = this.#clock.after(keptHistoryMs, () =>
       this.#dropWhile((oldest) => oldest.view === view),
     );
-    this.#kept.push({ view, uses, release: uses.add(), writtenBytes, cancelTimer });
+    this.#retained.push({ view, uses, release: uses.add(), writtenBytes, cancelTimer });
   }
 
   /** Returns the newest keyspace view that still contains `revision`. The caller must release it. */
   viewFrom(revision: number, keyspace: WatchedKeys): KeyspaceView {
-    const kept = this.#kept.findLast(({ view }) => view.compactRevision <= revision);
-    if (kept === undefined || revision >= keyspace.compactRevision) return keyspace.view();
+    const retained = this.#retained.findLast(({ view }) => view.compactRevision <= revision);
+    if (retained === undefined || revision >= keyspace.compactRevision) return keyspace.view();
     this.#thresholds.onMode?.('history is kept for a watch');
-    return { ...kept.view, release: kept.uses.add() };
+    return { ...retained.view, release: retained.uses.add() };
   }
 
   /** Releases the views that end before `revision`, which is the oldest that any watch needs. */
@@ -67,9 +67,9 @@ export class KeptHistory {
     this.#dropWhile(({ view }) => view.revision < revision);
   }
 
-  #dropWhile(isOver: (oldest: Kept) => boolean): void {
-    for (let oldest = this.#kept[0]; oldest && isOver(oldest); oldest = this.#kept[0]) {
-      this.#kept.shift();
+  #dropWhile(isOver: (oldest: RetainedView) => boolean): void {
+    for (let oldest = this.#retained[0]; oldest && isOver(oldest); oldest = this.#retained[0]) {
+      this.#retained.shift();
       oldest.cancelTimer();
       oldest.release();
     }

@@ -9,18 +9,18 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { damageOf } from '../../../persistence/file-damage.ts';
-import { readFailureOf } from '../../../persistence/read-failure.ts';
+import { readErrorOf } from '../../../persistence/read-failure.ts';
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import {
   bytesOfEvent,
+  type EventDetail,
   type EventFilter,
   eventsOf,
   type HistoryState,
   type KeyEvent,
-  RevisionTooLarge,
+  RevisionTooLargeError,
   readHistory,
-  type Wanted,
 } from '../../mvcc/history.ts';
 import type { KeyRange } from '../../mvcc/ordered-map.ts';
 import { releasing } from '../../mvcc/ordered-map.ts';
@@ -29,7 +29,7 @@ import { runSync, type Steps, stepByStep, tryRunSync } from '../../mvcc/steps.ts
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Log } from '../log/logger.ts';
 import { pauses, wait } from '../pauses.ts';
-import { KeptHistory, type WatchedKeys } from './kept-history.ts';
+import { RetainedHistory, type WatchedKeys } from './kept-history.ts';
 import { WatchIndex } from './watch-index.ts';
 
 export interface Watch extends KeyRange {
@@ -37,7 +37,7 @@ export interface Watch extends KeyRange {
   next: number;
   isWanted(event: KeyEvent): boolean;
   /** The data that this watch needs from the history. Default: the event. */
-  wants?(isDeletion: boolean): Wanted;
+  wants?(isDeletion: boolean): EventDetail;
   /** Equal for watches that get identical messages from a given revision on, so that they can catch up together. */
   readonly groupKey?: string;
   /** Whether the client currently cannot accept events of this size (backpressure). */
@@ -74,10 +74,10 @@ export class WatchHub {
    */
   readonly #refusedBytes = new WeakMap<Watch, number>();
   readonly #thresholds: Thresholds;
-  readonly #kept: KeptHistory;
+  readonly #retained: RetainedHistory;
   #keyspace: WatchedKeys;
   /** The live watches have all events up to this revision. */
-  #seen: number;
+  #liveRevision: number;
   #isAdvanceDue = false;
   #isCatchingUp = false;
   /** The number of failed history reads since all watches were last live. */
@@ -89,8 +89,8 @@ export class WatchHub {
     this.#options = options;
     this.#keyspace = options.keyspace();
     this.#thresholds = this.#keyspace.thresholds;
-    this.#kept = new KeptHistory(options.clock, this.#thresholds);
-    this.#seen = this.#keyspace.revision;
+    this.#retained = new RetainedHistory(options.clock, this.#thresholds);
+    this.#liveRevision = this.#keyspace.revision;
   }
 
   get watchCount(): number {
@@ -104,14 +104,14 @@ export class WatchHub {
   /** The revision up to which live watches have all events. */
   get revision(): number {
     this.advance();
-    return this.#seen;
+    return this.#liveRevision;
   }
 
   add(watch: Watch): void {
     this.advance();
     const { compactRevision } = this.#keyspace;
     if (watch.next < compactRevision) watch.compacted(compactRevision);
-    else if (watch.next > this.#seen) this.#live.add(watch);
+    else if (watch.next > this.#liveRevision) this.#live.add(watch);
     else this.#fallBehind(watch);
   }
 
@@ -121,7 +121,7 @@ export class WatchHub {
 
   /** Whether the watch has all events up to `revision`, and does not begin in the future. */
   isCurrent(watch: Watch): boolean {
-    return !this.#behind.has(watch) && watch.next <= this.#seen + 1;
+    return !this.#behind.has(watch) && watch.next <= this.#liveRevision + 1;
   }
 
   /** Called when the keyspace has changed. Defers the delivery to live watches. */
@@ -137,7 +137,7 @@ export class WatchHub {
   /** Preserves the history before a compaction, so that slightly lagging watches are not cancelled. */
   beforeCompaction(): void {
     this.advance();
-    if (this.#behind.size > 0) this.#kept.keep(this.#keyspace);
+    if (this.#behind.size > 0) this.#retained.retain(this.#keyspace);
   }
 
   /** Delivers all new events to the live watches. */
@@ -145,20 +145,20 @@ export class WatchHub {
     const keyspace = this.#options.keyspace();
     const isReplaced = keyspace !== this.#keyspace;
     this.#keyspace = keyspace;
-    if (isReplaced) this.#kept.dropBefore(Number.POSITIVE_INFINITY);
+    if (isReplaced) this.#retained.dropBefore(Number.POSITIVE_INFINITY);
     const { revision } = keyspace;
-    const recent = keyspace.recent.take(this.#seen + 1, revision);
-    if (this.#live.size > 0 && (isReplaced || revision > this.#seen)) {
-      if (isReplaced || recent === null) this.#moveAllBehind(this.#seen + 1);
+    const recent = keyspace.recent.take(this.#liveRevision + 1, revision);
+    if (this.#live.size > 0 && (isReplaced || revision > this.#liveRevision)) {
+      if (isReplaced || recent === null) this.#moveAllBehind(this.#liveRevision + 1);
       else this.#notifyLive(recent);
     }
-    this.#seen = revision;
+    this.#liveRevision = revision;
   }
 
   #notifyLive(recent: readonly RevisionChanges[]): void {
     this.#limitFanOut(recent);
     const state = this.#keyspace.view();
-    const interest = this.#interestOf(this.#live);
+    const interest = this.#filterOf(this.#live);
     for (const { revision, changes } of recent) {
       // `events` is null if building them needs a disk read or too much memory. The watches then catch up
       // asynchronously.
@@ -167,9 +167,9 @@ export class WatchHub {
         this.#moveAllBehind(revision);
         break;
       }
-      for (const [watch, seen] of runSync(this.#matchWatches(this.#live, revision, events))) {
-        if (watch.isFull(bytesOfEvents(seen))) this.#moveBehind(watch, revision);
-        else this.#send(watch, revision, seen);
+      for (const [watch, matched] of runSync(this.#matchWatches(this.#live, revision, events))) {
+        if (watch.isFull(bytesOfEvents(matched))) this.#moveBehind(watch, revision);
+        else this.#send(watch, revision, matched);
       }
     }
     state.release();
@@ -188,12 +188,13 @@ export class WatchHub {
       this.#live.find(key, (watch) => watches.push(watch));
       if (watches.length <= maxWatches) continue;
       this.#thresholds.onMode?.('a key has too many live watches');
-      for (const watch of watches) this.#moveBehind(watch, this.#seen + 1);
+      for (const watch of watches) this.#moveBehind(watch, this.#liveRevision + 1);
     }
   }
 
-  #interestOf(index: WatchIndex<Watch>): EventFilter {
-    const wants = (key: string, isDeletion: boolean): Wanted => wantedOf(index, key, isDeletion);
+  #filterOf(index: WatchIndex<Watch>): EventFilter {
+    const wants = (key: string, isDeletion: boolean): EventDetail =>
+      wantedOf(index, key, isDeletion);
     return { wants, maxBytes: this.#thresholds.revisionBytes };
   }
 
@@ -214,9 +215,9 @@ export class WatchHub {
       index.find(event.kv.key, (watch) => {
         work++;
         if (revision < watch.next || !watch.isWanted(event)) return;
-        const seen = found.get(watch);
-        if (seen === undefined) found.set(watch, [event]);
-        else seen.push(event);
+        const matched = found.get(watch);
+        if (matched === undefined) found.set(watch, [event]);
+        else matched.push(event);
       });
     }
     return found;
@@ -262,18 +263,18 @@ export class WatchHub {
   }
 
   #dropUnneeded(): void {
-    if (this.#kept.firstRevision === Number.POSITIVE_INFINITY) return;
+    if (this.#retained.firstRevision === Number.POSITIVE_INFINITY) return;
     let first = Number.POSITIVE_INFINITY;
     for (const { next } of this.#behind) first = Math.min(first, next);
-    this.#kept.dropBefore(first);
+    this.#retained.dropBefore(first);
   }
 
   /**
    * Corruption and disk errors end the watches, so that their clients fail over. Any other error is logged only on its
    * second occurrence: a single one may be transient, or caused by this member's shutdown.
    */
-  #noteFailure(error: unknown, watches: readonly Watch[]): null {
-    if (damageOf(error) !== null || readFailureOf(error) !== null) {
+  #handleReadFailure(error: unknown, watches: readonly Watch[]): null {
+    if (damageOf(error) !== null || readErrorOf(error) !== null) {
       for (const watch of watches) if (this.#behind.delete(watch)) watch.failed?.(error);
       return null;
     }
@@ -313,35 +314,35 @@ export class WatchHub {
     this.advance();
     const keyspace = this.#keyspace;
     const { compactRevision } = keyspace;
-    const firstRevision = Math.min(compactRevision, this.#kept.firstRevision);
+    const firstRevision = Math.min(compactRevision, this.#retained.firstRevision);
     for (const watch of watches) {
       if (watch.next < firstRevision && this.#behind.delete(watch))
         watch.compacted(compactRevision);
     }
-    const alike = groupAlike(watches.filter((watch) => this.#behind.has(watch)));
-    if (alike.size === 0) return true;
+    const identical = groupIdentical(watches.filter((watch) => this.#behind.has(watch)));
+    if (identical.size === 0) return true;
     const index = new WatchIndex<Watch>();
     let from = Number.POSITIVE_INFINITY;
-    for (const first of alike.keys()) {
+    for (const first of identical.keys()) {
       index.add(first);
       from = Math.min(from, first.next);
     }
-    const view = this.#kept.viewFrom(from, keyspace);
+    const view = this.#retained.viewFrom(from, keyspace);
     const { revision } = view;
     const reading = releasing(view, (state) =>
       stepByStep(this.#readBatch(index, state, from), pause),
     );
     const read = await reading.catch((error: unknown) =>
-      error instanceof RevisionTooLarge ? error : this.#noteFailure(error, watches),
+      error instanceof RevisionTooLargeError ? error : this.#handleReadFailure(error, watches),
     );
     if (read === null) return false;
-    if (read instanceof RevisionTooLarge)
-      return await this.#bisect([...alike.values()], read, pause);
+    if (read instanceof RevisionTooLargeError)
+      return await this.#bisect([...identical.values()], read, pause);
     const { eventsByWatch, postponed, next } = read;
-    const known = next === null ? revision : next - 1;
+    const readUpTo = next === null ? revision : next - 1;
     this.advance();
     // Handle watches without events first, so that they become live before this loop yields and new revisions arrive.
-    const groups = [...alike].sort(
+    const groups = [...identical].sort(
       ([a], [b]) => Number(eventsByWatch.has(a)) - Number(eventsByWatch.has(b)),
     );
     for (const [first, group] of groups) {
@@ -359,9 +360,9 @@ export class WatchHub {
         this.#refusedBytes.delete(watch);
         if (events !== undefined) this.#send(watch, revision, events);
         // Never move `next` backwards, because the watch may start after the revisions just read.
-        watch.next = Math.max(watch.next, known + 1);
+        watch.next = Math.max(watch.next, readUpTo + 1);
         // Make a caught-up watch live, unless delivering the events has cancelled it.
-        if (watch.next > this.#seen && this.#behind.delete(watch)) this.#live.add(watch);
+        if (watch.next > this.#liveRevision && this.#behind.delete(watch)) this.#live.add(watch);
       }
     }
     return true;
@@ -373,7 +374,7 @@ export class WatchHub {
    */
   async #bisect(
     groups: readonly (readonly Watch[])[],
-    { revision }: RevisionTooLarge,
+    { revision }: RevisionTooLargeError,
     pause: () => Promise<void> | null,
   ): Promise<boolean> {
     if (groups.length > 1) {
@@ -392,7 +393,7 @@ export class WatchHub {
 
   /** The next events for these watches, and the revision at which to continue. */
   *#readBatch(index: WatchIndex<Watch>, state: HistoryState, from: number): Steps<HistoryBatch> {
-    const { revisions, next: rest } = yield* readHistory(state, from, this.#interestOf(index));
+    const { revisions, next: rest } = yield* readHistory(state, from, this.#filterOf(index));
     const eventsByWatch = new Map<Watch, KeyEvent[]>();
     let next = rest;
     let found = 0;
@@ -402,11 +403,11 @@ export class WatchHub {
         break;
       }
       yield;
-      for (const [watch, seen] of yield* this.#matchWatches(index, revision, events)) {
-        found += seen.length;
+      for (const [watch, matched] of yield* this.#matchWatches(index, revision, events)) {
+        found += matched.length;
         const earlier = eventsByWatch.get(watch);
-        if (earlier === undefined) eventsByWatch.set(watch, seen);
-        else for (const event of seen) earlier.push(event);
+        if (earlier === undefined) eventsByWatch.set(watch, matched);
+        else for (const event of matched) earlier.push(event);
       }
     }
     const postponed = new Set<Watch>();
@@ -430,7 +431,7 @@ interface HistoryBatch {
 }
 
 /** Groups of watches that get the same messages, keyed by the first watch of each. */
-function groupAlike(watches: readonly Watch[]): ReadonlyMap<Watch, readonly Watch[]> {
+function groupIdentical(watches: readonly Watch[]): ReadonlyMap<Watch, readonly Watch[]> {
   const groups = new Map<unknown, [Watch, ...Watch[]]>();
   for (const watch of watches) {
     const { groupKey, next } = watch;
@@ -442,8 +443,8 @@ function groupAlike(watches: readonly Watch[]): ReadonlyMap<Watch, readonly Watc
   return new Map(Array.from(groups.values(), (group) => [group[0], group]));
 }
 
-function wantedOf(index: WatchIndex<Watch>, key: string, isDeletion: boolean): Wanted {
-  let needed: Wanted = 'nothing';
+function wantedOf(index: WatchIndex<Watch>, key: string, isDeletion: boolean): EventDetail {
+  let needed: EventDetail = 'nothing';
   index.find(key, (watch) => {
     const wanted = watch.wants?.(isDeletion) ?? 'event';
     if (needed !== 'previous' && wanted !== 'nothing') needed = wanted;

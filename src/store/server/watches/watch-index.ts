@@ -24,8 +24,8 @@ export class WatchIndex<Watch extends KeyRange> {
     this.#size++;
     const group = this.#groupOf(watch);
     if (group === null) return void this.#others.add(watch);
-    const known = group.get(watch.from);
-    if (known !== undefined) return void known.add(watch);
+    const existing = group.get(watch.from);
+    if (existing !== undefined) return void existing.add(watch);
     group.set(watch.from, new Set([watch]));
     if (group === this.#byPrefix) this.#countLength(watch.from.length, 1);
   }

@@ -15,7 +15,7 @@ import {
   watchRequest,
   watchResponse,
 } from '../../api/watch.ts';
-import type { KeyEvent, Wanted } from '../../mvcc/history.ts';
+import type { EventDetail, KeyEvent } from '../../mvcc/history.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
 import { runSync, type Steps } from '../../mvcc/steps.ts';
 import { maxEncodedBytes } from '../machine/responses.ts';
@@ -82,7 +82,7 @@ class WatchStream implements MessageReceiver {
     else if (progressRequest !== undefined) {
       // Apply this member's acknowledged writes first, so that the progress notification covers the client's own
       // writes.
-      this.#member.queryOwn(() => this.#sendProgress(), Number.POSITIVE_INFINITY);
+      this.#member.queryOwnWrites(() => this.#sendProgress(), Number.POSITIVE_INFINITY);
     }
   }
 
@@ -186,7 +186,7 @@ class WatchStream implements MessageReceiver {
   }
 
   /** The number of encoded events that are concatenated into one buffer per step. */
-  get joinedEvents(): number {
+  get eventsPerStep(): number {
     return this.#member.thresholds.stepEntries;
   }
 
@@ -239,7 +239,7 @@ class StreamWatch implements Watch {
     return `${prevKv} ${fragment} ${filters.join()} ${key.length} ${key}${rangeEnd}`;
   }
 
-  wants(isDeletion: boolean): Wanted {
+  wants(isDeletion: boolean): EventDetail {
     if (!this.isWanted({ isDeletion })) return 'nothing';
     return this.#request.prevKv ? 'previous' : 'event';
   }
@@ -296,7 +296,7 @@ class StreamWatch implements Watch {
       }
       bytes += encoded.length;
       message.push(encoded);
-      if (message.length - single < this.#stream.joinedEvents) continue;
+      if (message.length - single < this.#stream.eventsPerStep) continue;
       message.push(Buffer.concat(message.splice(single)));
       single = message.length;
       yield;
@@ -319,17 +319,17 @@ const eventsTag = 11 * 8 + 2;
 /** Encoded events, without and with `prevKv`. They are cached, because many watches get the same event. */
 const encodings = [new WeakMap<KeyEvent, Buffer>(), new WeakMap<KeyEvent, Buffer>()] as const;
 
-function encodeEvent(known: KeyEvent, hasPrevKv: boolean): Buffer {
+function encodeEvent(keyEvent: KeyEvent, hasPrevKv: boolean): Buffer {
   const encoded = encodings[hasPrevKv ? 1 : 0];
-  const earlier = encoded.get(known);
-  if (earlier !== undefined) return earlier;
-  const { isDeletion, kv } = known;
-  const prevKv = hasPrevKv ? known.prevKv : undefined;
+  const cached = encoded.get(keyEvent);
+  if (cached !== undefined) return cached;
+  const { isDeletion, kv } = keyEvent;
+  const prevKv = hasPrevKv ? keyEvent.prevKv : undefined;
   const writer = new Writer(
     Buffer.allocUnsafe(maxEncodedBytes(kv) + (prevKv ? maxEncodedBytes(prevKv) : 0)),
   );
   writer.varint(eventsTag);
-  writer.sized(() =>
+  writer.lengthPrefixed(() =>
     event.write(writer, {
       type: isDeletion ? eventTypes.delete : eventTypes.put,
       kv,
@@ -337,6 +337,6 @@ function encodeEvent(known: KeyEvent, hasPrevKv: boolean): Buffer {
     }),
   );
   const bytes = writer.finish();
-  encoded.set(known, bytes);
+  encoded.set(keyEvent, bytes);
   return bytes;
 }

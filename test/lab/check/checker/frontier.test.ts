@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   type Configuration,
-  covers,
+  dominates,
   initialConfiguration,
 } from '../../../../src/lab/check/checker/configuration.ts';
 import { Frontier } from '../../../../src/lab/check/checker/frontier.ts';
@@ -41,7 +41,7 @@ test('Frontier prunes all dominated search states while it is small, and at leas
     assertCovered(added, frontier.all);
     for (const it of frontier.all) {
       const others = frontier.all.filter((other) => other !== it && other.state === it.state);
-      assert.ok(!others.some((other) => covers(other, it)));
+      assert.ok(!others.some((other) => dominates(other, it)));
     }
   }
   // None of these search states dominates another.
@@ -57,6 +57,6 @@ test('Frontier prunes all dominated search states while it is small, and at leas
 
 function assertCovered(all: readonly Configuration[], kept: readonly Configuration[]): void {
   for (const it of all) {
-    assert.ok(kept.some((other) => other.state === it.state && covers(other, it)));
+    assert.ok(kept.some((other) => other.state === it.state && dominates(other, it)));
   }
 }

@@ -73,11 +73,11 @@ deepTest(
       levels: 0,
       width: 1,
       widthFactor: 1,
-      vicinity: 1,
-      vicinityFactor: 2,
-      refutation: 20,
+      backtrackSegments: 1,
+      backtrackFactor: 2,
+      refutationBudget: 20,
       refutationFactor: 4,
-      saved: 1,
+      savedStates: 1,
     };
     const cramped = { ...exhaustive, levels: 3 };
     const counts = { ordered: 0, contradiction: 0, harder: 0 };

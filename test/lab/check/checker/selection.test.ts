@@ -6,7 +6,7 @@ import {
 } from '../../../../src/lab/check/checker/configuration.ts';
 import { registerOf } from '../../../../src/lab/check/checker/register.ts';
 import type { InFlightStep } from '../../../../src/lab/check/checker/segments.ts';
-import { mostPromising } from '../../../../src/lab/check/checker/selection.ts';
+import { selectMostPromising } from '../../../../src/lab/check/checker/selection.ts';
 import { timeline } from './timeline.ts';
 
 /** Three concurrent reads, in completion order. */
@@ -21,7 +21,7 @@ test('mostPromising first drops the search state that has not linearized the nex
   const owesSoon = having({ done: later.bit | last.bit });
   const owesLater = having({ done: soon.bit | last.bit });
   const owesLast = having({ done: soon.bit | later.bit });
-  assert.deepEqual(mostPromising([owesSoon, owesLast, owesLater], 2, flights), [
+  assert.deepEqual(selectMostPromising([owesSoon, owesLast, owesLater], 2, flights), [
     owesLast,
     owesLater,
   ]);
@@ -30,7 +30,7 @@ test('mostPromising first drops the search state that has not linearized the nex
 test('mostPromising gives top priority to search states that have used fewer indeterminate operations', () => {
   const cheap = having({ done: 0n, cost: 1 });
   const dear = having({ done: soon.bit | later.bit | last.bit, cost: 2 });
-  assert.deepEqual(mostPromising([dear, cheap], 1, flights), [cheap]);
+  assert.deepEqual(selectMostPromising([dear, cheap], 1, flights), [cheap]);
 });
 
 test('mostPromising keeps the best search state for each register value', () => {
@@ -38,12 +38,12 @@ test('mostPromising keeps the best search state for each register value', () => 
   const good = having({ done: soon.bit });
   const other = having({ done: 0n, state: 2 });
   const worse = having({ done: 0n, state: 2, cost: 1 });
-  assert.deepEqual(mostPromising([best, good, worse, other], 2, flights), [best, other]);
+  assert.deepEqual(selectMostPromising([best, good, worse, other], 2, flights), [best, other]);
 });
 
 test('mostPromising returns all search states unchanged if they fit within the beam width', () => {
   const all = [having({ cost: 2 }), having({ cost: 1 })];
-  assert.equal(mostPromising(all, 2, flights), all);
+  assert.equal(selectMostPromising(all, 2, flights), all);
 });
 
 function having(more: Partial<Configuration>): Configuration {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DurableLog } from '../../../../src/lab/check/invariants/durable-log.ts';
 import { durableIndexOf } from '../../../../src/lab/check/invariants/durable-quorum.ts';
-import type { NodeWatch } from '../../../../src/lab/check/invariants/node-watch.ts';
+import type { NodeTracker } from '../../../../src/lab/check/invariants/node-watch.ts';
 import { asLogIndex, asTerm, type Entry } from '../../../../src/raft/index.ts';
 
 function logOf(terms: readonly number[]): readonly Entry<never>[] {
@@ -18,7 +18,12 @@ function logOf(terms: readonly number[]): readonly Entry<never>[] {
 
 function diskWith(terms: readonly number[]): DurableLog {
   const disk = new DurableLog();
-  disk.note({ hardState: null, snapshotChunk: null, truncateFrom: null, entries: logOf(terms) });
+  disk.applyWrite({
+    hardState: null,
+    snapshotChunk: null,
+    truncateFrom: null,
+    entries: logOf(terms),
+  });
   return disk;
 }
 
@@ -32,6 +37,6 @@ test('durableIndexOf counts entries of a deposed leader that its successor has k
     ['n3', diskWith([1])],
   ]);
   const voters = { voters: [...disks.keys()], outgoing: [] };
-  const index = durableIndexOf(leader as NodeWatch, voters, (name) => disks.get(name));
+  const index = durableIndexOf(leader as NodeTracker, voters, (name) => disks.get(name));
   assert.equal(index, 4);
 });

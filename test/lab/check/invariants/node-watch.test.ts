@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NodeWatch } from '../../../../src/lab/check/invariants/node-watch.ts';
+import { NodeTracker } from '../../../../src/lab/check/invariants/node-watch.ts';
 import type { RaftView } from '../../../../src/raft/index.ts';
 
 test('lastCommandAfter ignores non-command entries appended in the same step', () => {
   const entry = (index: number, kind: string): unknown => ({ kind, index, term: 1 });
   const viewOf = (...entries: unknown[]): RaftView =>
     ({ log: { baseIndex: 3, entries } }) as unknown as RaftView;
-  const watch = new NodeWatch('n1');
+  const watch = new NodeTracker('n1');
   const proposed = entry(5, 'command');
   watch.diffLog(viewOf(entry(4, 'command'), proposed, entry(6, 'membership')));
   assert.equal(watch.lastCommandAfter(4), proposed);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  type Answer,
   type Call,
+  type CallResult,
   checkBackups,
   checkCalls,
   checkRevisions,
@@ -47,8 +47,12 @@ function call(id: number, fields: Partial<Call>): Call {
   };
 }
 
-const unknown: Answer = { kind: 'unknown' };
-const ok = (revision: number, values: readonly (string | null)[] = [], deleted = 0): Answer => ({
+const unknown: CallResult = { kind: 'unknown' };
+const ok = (
+  revision: number,
+  values: readonly (string | null)[] = [],
+  deleted = 0,
+): CallResult => ({
   kind: 'ok',
   revision,
   succeeded: true,
@@ -175,7 +179,7 @@ test('the store checker verifies every response in a transaction, including read
       { responseRange: rangeResponse.create({ kvs: [{ ...own, version }], count: 1 }) },
     ].map((operation: Partial<ResponseOp>) => responseOp.create(operation));
     const response = txnResponse.create({ succeeded: true, responses });
-    const answer: Answer = {
+    const answer: CallResult = {
       kind: 'ok',
       revision: 5,
       succeeded: true,

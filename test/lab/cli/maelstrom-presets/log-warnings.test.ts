@@ -19,8 +19,8 @@ function file(level: string, thread: string, logger: string, text: string): stri
 }
 
 const counts = (log: string): [ofNodes: number, others: number] => {
-  const { nodeWarnings: ofNodes, others } = findingsIn(log);
-  return [ofNodes.length, others.length];
+  const { nodeWarnings: ofNodes, otherWarnings } = findingsIn(log);
+  return [ofNodes.length, otherWarnings.length];
 };
 
 test('LogReader finds node errors in both the console and the file format', () => {

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UsageError } from '../../../../src/cli/exit-status.ts';
 import {
+  estimateSeconds,
   flagValue,
   groups,
   presets,
-  secondsOf,
 } from '../../../../src/lab/cli/maelstrom-presets/presets.ts';
 import { parseSelection } from '../../../../src/lab/cli/maelstrom-presets/selection.ts';
 import { parseTestFlags } from '../../../../src/lab/cli/test-command.ts';
@@ -30,9 +30,9 @@ test('every Maelstrom workload has a preset with the same name', () => {
 });
 
 test('presets that require total availability during faults are marked as impossible for Raft', () => {
-  for (const { name, flags, isBeyondRaft = false } of presets) {
+  for (const { name, flags, needsTotalAvailability = false } of presets) {
     assert.equal(
-      isBeyondRaft,
+      needsTotalAvailability,
       flags.includes('--availability') && flags.includes('--nemesis'),
       name,
     );
@@ -59,7 +59,7 @@ test('the default preset group fits in ten minutes', () => {
   const group = groups.find(({ name }) => name === 'default');
   const seconds = presets
     .filter(({ name }) => group?.presets.includes(name))
-    .reduce((sum, preset) => sum + secondsOf(preset), 0);
+    .reduce((sum, preset) => sum + estimateSeconds(preset), 0);
   assert.ok(seconds <= 600, `${seconds} s`);
 });
 
@@ -86,7 +86,7 @@ test('presets run in the order in which they are named, each once', () => {
 test('maelstrom/run passes everything after the second -- to the node, including any further --', () => {
   const selection = parseSelection(['hard', '--', '--rate', '5', '--', '--seed', '1', '--', 'x']);
   assert.ok(typeof selection !== 'string');
-  assert.deepEqual(selection.moreFlags, ['--rate', '5']);
+  assert.deepEqual(selection.extraFlags, ['--rate', '5']);
   assert.deepEqual(selection.nodeArguments, ['--seed', '1', '--', 'x']);
 });
 

@@ -239,7 +239,7 @@ test('simulated bit rot flips exactly one bit, in a file that the filter accepts
   await durableFile(mounted, 'log', 'abcd');
   await durableFile(mounted, 'snapshot', 'abcd');
   assert.equal(
-    disk.rot((name) => name === 'snapshot'),
+    disk.flipRandomBit((name) => name === 'snapshot'),
     'snapshot',
   );
   assert.equal(await textOf(disk, 'log'), 'abcd');
@@ -248,7 +248,7 @@ test('simulated bit rot flips exactly one bit, in a file that the filter accepts
   const bits = [...after].map((byte, at) => (byte ^ (before[at] ?? 0)).toString(2));
   assert.equal(bits.join('').replaceAll('0', ''), '1');
   assert.equal(
-    disk.rot(() => false),
+    disk.flipRandomBit(() => false),
     null,
   );
 });

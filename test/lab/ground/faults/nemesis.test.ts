@@ -9,7 +9,7 @@ import {
   type Processes,
   startNemesis,
 } from '../../../../src/lab/ground/faults/nemesis.ts';
-import { drawTarget } from '../../../../src/lab/ground/faults/targets.ts';
+import { randomTarget } from '../../../../src/lab/ground/faults/targets.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { ActiveFaults } from '../../../../src/lab/run/bench/active-faults.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
@@ -138,7 +138,7 @@ test('in any cluster size, a fault hits at least one node, and the "majority" ta
     [7, 3, 4],
   ] as const) {
     for (let seed = 0; seed < 50; seed++) {
-      const { target, nodes } = drawTarget(names(size), createRandom(seed));
+      const { target, nodes } = randomTarget(names(size), createRandom(seed));
       assert.equal(nodes.length, { one: 1, minority, majority, all: size }[target]);
       assert.deepEqual(nodes, [...nodes].sort(), 'in the order of the cluster');
     }
@@ -185,16 +185,16 @@ test('stopping the nemesis resumes paused nodes, and leaves killed nodes down', 
 test('a progress line lists the active faults, and those that started and ended since the last line', () => {
   const faults = new ActiveFaults(names(3));
   const grudge = new Map([['n0', new Set(['n1', 'n2'])]]);
-  faults.note({ f: 'start-partition', shape: 'one', grudge });
-  faults.note({ f: 'kill', target: 'majority', nodes: ['n1', 'n2'] });
+  faults.record({ f: 'start-partition', shape: 'one', grudge });
+  faults.record({ f: 'kill', target: 'majority', nodes: ['n1', 'n2'] });
   const hears = 'n0 hears, n1 hears n0 n2, n2 hears n0 n1';
   assert.equal(faults.report(), `partition (one): ${hears}; kill n1 n2`);
   assert.equal(faults.report(), 'partition (one); kill n1 n2', 'details are said once');
-  faults.note({ f: 'start', nodes: ['n1', 'n2'] });
-  faults.note({ f: 'restarted', node: 'n1', tookMs: 100 });
-  faults.note({ f: 'pause', target: 'one', nodes: ['n0'] });
-  faults.note({ f: 'resume', nodes: ['n0'] });
-  faults.note({ f: 'stop-partition' });
+  faults.record({ f: 'start', nodes: ['n1', 'n2'] });
+  faults.record({ f: 'restarted', node: 'n1', tookMs: 100 });
+  faults.record({ f: 'pause', target: 'one', nodes: ['n0'] });
+  faults.record({ f: 'resume', nodes: ['n0'] });
+  faults.record({ f: 'stop-partition' });
   assert.equal(faults.report(), 'partition (one); kill n1 n2; pause n0');
   assert.equal(faults.report(), '');
 });

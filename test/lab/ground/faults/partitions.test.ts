@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeGrudge } from '../../../../src/lab/ground/faults/nemesis.ts';
-import { drawPartition } from '../../../../src/lab/ground/faults/partitions.ts';
+import { randomPartition } from '../../../../src/lab/ground/faults/partitions.ts';
 import type { Grudge } from '../../../../src/lab/ground/network/maelstrom-network.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 
@@ -29,8 +29,8 @@ test('partition shapes split clusters of three to nine nodes into groups of the 
   for (const [size, one, majority, minorityThird] of table) {
     const nodes = names(size);
     for (let seed = 0; seed < 20; seed++) {
-      const draw = (shape: Parameters<typeof drawPartition>[0]) =>
-        parts(drawPartition(shape, nodes, createRandom(seed)), nodes);
+      const draw = (shape: Parameters<typeof randomPartition>[0]) =>
+        parts(randomPartition(shape, nodes, createRandom(seed)), nodes);
       assert.deepEqual(draw('one'), one);
       assert.deepEqual(draw('majority'), majority);
       assert.deepEqual(draw('minority-third'), minorityThird);
@@ -42,7 +42,7 @@ test('in a majorities-ring partition, each node receives messages from a differe
   for (const size of [3, 5, 7, 9]) {
     const nodes = names(size);
     for (let seed = 0; seed < 20; seed++) {
-      const views = heard(drawPartition('majorities-ring', nodes, createRandom(seed)), nodes);
+      const views = heard(randomPartition('majorities-ring', nodes, createRandom(seed)), nodes);
       for (const view of views) assert.ok(view.length > size / 2, `${size}: ${view}`);
       if (size <= 5) {
         assert.equal(new Set(views.map((view) => view.join())).size, size);
@@ -55,7 +55,7 @@ test('in a majorities-ring partition, each node receives messages from a differe
 test('a three-node ring partition has only one-way links, but stays connected', () => {
   const nodes = names(3);
   for (let seed = 0; seed < 20; seed++) {
-    const grudge = drawPartition('majorities-ring', nodes, createRandom(seed));
+    const grudge = randomPartition('majorities-ring', nodes, createRandom(seed));
     const hears = (node: string, other: string) => !grudge.get(node)?.has(other);
     for (const [a, b] of [
       ['n0', 'n1'],
@@ -70,7 +70,7 @@ test('a three-node ring partition has only one-way links, but stays connected', 
 test('the partitioned nodes differ between seeds, and repeat for the same seed', () => {
   const nodes = names(5);
   const draw = (seed: number) =>
-    describeGrudge(drawPartition('one', nodes, createRandom(seed)), nodes);
+    describeGrudge(randomPartition('one', nodes, createRandom(seed)), nodes);
   const drawn = new Set(Array.from({ length: 50 }, (_, seed) => draw(seed)));
   assert.equal(drawn.size, 5);
   assert.equal(draw(7), draw(7));

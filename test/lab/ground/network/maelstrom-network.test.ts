@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawLatencyMs, type Latency } from '../../../../src/lab/ground/network/latency.ts';
+import { type Latency, randomLatencyMs } from '../../../../src/lab/ground/network/latency.ts';
 import {
   MaelstromNetwork,
   type NetworkEvent,
@@ -118,7 +118,7 @@ test('sending a message with an unknown sender or receiver throws', () => {
 test('latencies have the configured mean and distribution', () => {
   const random = createRandom(5);
   const draw = (latency: Latency) =>
-    Array.from({ length: 20_000 }, () => drawLatencyMs(latency, random));
+    Array.from({ length: 20_000 }, () => randomLatencyMs(latency, random));
   const mean = (values: number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
   const constant = draw({ meanMs: 20, distribution: 'constant' });
   assert.ok(constant.every((ms) => ms === 20));

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isolatedBy } from '../../../../src/lab/ground/network/reach.ts';
+import { isolatedNodes } from '../../../../src/lab/ground/network/reach.ts';
 
 const nodes = ['n0', 'n1', 'n2'];
 
 /** @param ignored for each receiver, the senders that it does not hear */
 const isolated = (ignored: { readonly [receiver: string]: readonly string[] }): string[] =>
-  isolatedBy(
+  isolatedNodes(
     new Map(Object.entries(ignored).map(([node, senders]) => [node, new Set(senders)])),
     nodes,
   );

@@ -165,7 +165,9 @@ test('each client sends its final operations sequentially, regardless of earlier
     onMalformedReply: (_node, fault) => assert.fail(fault),
   });
   await load.finish();
-  const asked = load.askAll((client) => (client === 2 ? [] : [write(client), write(client + 10)]));
+  const asked = load.runOnAllClients((client) =>
+    client === 2 ? [] : [write(client), write(client + 10)],
+  );
   await clock.advance(3000);
   await asked;
   assert.deepEqual(told, [
@@ -215,7 +217,7 @@ function lateNode(replacesClients: boolean) {
     onMalformedReply: (_node, fault) => assert.fail(fault),
   });
   const write: Operation = { f: 'write', key: 0, value: 1 };
-  return { clock, answers, clients, write: () => load.askAll(() => [write]) };
+  return { clock, answers, clients, write: () => load.runOnAllClients(() => [write]) };
 }
 
 test('replying to a client that has timed out and been replaced throws ReceiverGone', async () => {

@@ -58,8 +58,8 @@ class PuppetCluster {
       logDirectory: this.logs,
       network: this.network,
       clock: this.clock,
-      onBadLine: ({ fault, isLate }) => (isLate ? this.lateLines : this.badLines).push(fault),
-      onSurplus: (_, text) => this.surplus.push(text),
+      onBadLine: ({ problem, isLate }) => (isLate ? this.lateLines : this.badLines).push(problem),
+      onTrailingText: (_, text) => this.surplus.push(text),
       onStderrLine: () => {},
       onRestarted: (node) => {
         this.restarted.push(node);
@@ -202,7 +202,7 @@ async function failureOf(
     logDirectory: directory,
     network,
     clock,
-    onBadLine: ({ fault }) => assert.fail(fault),
+    onBadLine: ({ problem }) => assert.fail(problem),
     onStderrLine: () => {},
     onRestarted: () => {},
     onOverflow: () => {},
@@ -212,7 +212,7 @@ async function failureOf(
     failure = error;
   });
   const asked = { client: 'c0', type: 'init', msgId: 1 };
-  while (failure === null && !isHeard(cluster.explainSilence('n1', asked))) {
+  while (failure === null && !isHeard(cluster.explainMissingReply('n1', asked))) {
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   await clock.advance(10_000);

@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawLatencyMs, type Latency } from '../../../../src/lab/ground/network/latency.ts';
+import { type Latency, randomLatencyMs } from '../../../../src/lab/ground/network/latency.ts';
 import {
-  type Disturbance,
   MaelstromNetwork,
+  type NetworkFaults,
 } from '../../../../src/lab/ground/network/maelstrom-network.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 
-const harmless: Disturbance = {
+const harmless: NetworkFaults = {
   loss: 0,
   duplication: 0,
   isReordering: false,
@@ -20,7 +20,7 @@ const harmless: Disturbance = {
 
 /** Sends one numbered message per millisecond, and returns the order and times of their arrival. */
 async function sendThrough(
-  disturbance: Partial<Disturbance>,
+  disturbance: Partial<NetworkFaults>,
   latency: Latency = { meanMs: 10, distribution: 'constant' },
   count = 1000,
 ) {
@@ -35,7 +35,7 @@ async function sendThrough(
     },
     mayDuplicate: (body) => body.type !== 'once',
   });
-  network.disturb(latency, { ...harmless, ...disturbance });
+  network.setFaults(latency, { ...harmless, ...disturbance });
   const arrived: { number: number; atMs: number }[] = [];
   for (const [name, kind] of [
     ['n1', 'server'],
@@ -104,7 +104,7 @@ test('network disturbances do not affect messages to clients', async () => {
 test('exponential delays have the configured mean and an exponential tail', () => {
   const random = createRandom(3);
   const delays = Array.from({ length: 100_000 }, () =>
-    drawLatencyMs({ meanMs: 10, distribution: 'exponential' }, random),
+    randomLatencyMs({ meanMs: 10, distribution: 'exponential' }, random),
   );
   const share = (holds: (delay: number) => boolean): number =>
     delays.filter(holds).length / delays.length;

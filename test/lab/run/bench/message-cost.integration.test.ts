@@ -29,7 +29,7 @@ test('--message-cost delays reading node output until earlier messages are paid 
     network,
     clock: realClock,
     logDirectory: directory,
-    onBadLine: ({ fault }) => assert.fail(fault),
+    onBadLine: ({ problem }) => assert.fail(problem),
     onStderrLine: () => {},
     onRestarted: () => {},
     onOverflow: () => {},

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startFaultOf } from '../../../../src/lab/run/bench/start-fault.ts';
+import { diagnoseExecutable } from '../../../../src/lab/run/bench/start-fault.ts';
 import { store } from './run-harness.ts';
 
 let count = 0;
@@ -45,7 +45,7 @@ test('startup diagnosis explains an invalid shebang line', () => {
     ['', /is empty/],
   ];
   for (const [content, fault] of table) {
-    const said = startFaultOf(program(content));
+    const said = diagnoseExecutable(program(content));
     if (fault === null) assert.equal(said, null, content);
     else assert.match(said ?? 'nothing', fault, content);
   }
@@ -54,15 +54,15 @@ test('startup diagnosis explains an invalid shebang line', () => {
 test('startup diagnosis explains files that are not executable on this platform', (t) => {
   const directory = join(store, 'a-directory');
   mkdirSync(directory);
-  assert.match(startFaultOf(directory) ?? '', /is not a file/);
-  assert.match(startFaultOf(join(store, 'nowhere')) ?? '', /does not exist/);
-  assert.match(startFaultOf(program('#!/bin/sh\n', 0o644)) ?? '', /is not executable/);
+  assert.match(diagnoseExecutable(directory) ?? '', /is not a file/);
+  assert.match(diagnoseExecutable(join(store, 'nowhere')) ?? '', /does not exist/);
+  assert.match(diagnoseExecutable(program('#!/bin/sh\n', 0o644)) ?? '', /is not executable/);
   // An interpreter's path cannot contain a space, and TMPDIR may.
   const plain = mkdtempSync('/tmp/raftwright-');
   t.after(() => rmSync(plain, { recursive: true }));
   writeFileSync(`${plain}/sh`, '#!/bin/sh\n', { mode: 0o644 });
-  assert.match(startFaultOf(program(`#!${plain}/sh\n`)) ?? '', /is not executable/);
-  assert.match(startFaultOf(program('MZ\x90\x00')) ?? '', /a Windows executable/);
+  assert.match(diagnoseExecutable(program(`#!${plain}/sh\n`)) ?? '', /is not executable/);
+  assert.match(diagnoseExecutable(program('MZ\x90\x00')) ?? '', /a Windows executable/);
 });
 
 test('startup diagnosis detects a wrong CPU architecture and a missing dynamic loader', {
@@ -70,17 +70,17 @@ test('startup diagnosis detects a wrong CPU architecture and a missing dynamic l
 }, () => {
   const copy = join(store, 'node');
   copyFileSync(process.execPath, copy);
-  assert.equal(startFaultOf(copy), null);
+  assert.equal(diagnoseExecutable(copy), null);
   const head = readFileSync(copy).subarray(0, 4096);
   const other = Buffer.from(head);
   other.writeUInt16LE(process.arch === 's390x' ? 62 : 22, 18);
-  assert.match(startFaultOf(program(other)) ?? '', /was built for .*, but this machine is/);
+  assert.match(diagnoseExecutable(program(other)) ?? '', /was built for .*, but this machine is/);
   const loader = /\/lib[^\0]*ld[^\0]*/.exec(head.toString('latin1'))?.[0];
   if (loader === undefined) return; // a program that needs none
   const strange = Buffer.from(head);
   strange.write('/bil', strange.indexOf(loader), 'latin1');
   assert.match(
-    startFaultOf(program(strange)) ?? '',
+    diagnoseExecutable(program(strange)) ?? '',
     /requires the loader \/bil.*, which does not exist/,
   );
 });

@@ -21,13 +21,13 @@ test('a recorded history is read back unchanged', () => {
   const again = readHistoryEvents([...lines, '', ''].join('\n'), functions);
   assert.deepEqual(again.events, history.events);
   assert.deepEqual(again.lines, [1, 2, 3, 4, 5]);
-  assert.equal(again.strange, 0);
+  assert.equal(again.unrecognizedCount, 0);
 });
 
 test('an unrecognized nemesis event is skipped and counted', () => {
   const line = '{"process":"nemesis","type":"info","f":"kill","time":1,"value":"who knows"}';
-  const { events, strange } = readHistoryEvents(line, functions);
-  assert.deepEqual([events, strange], [[], 1]);
+  const { events, unrecognizedCount } = readHistoryEvents(line, functions);
+  assert.deepEqual([events, unrecognizedCount], [[], 1]);
 });
 
 const invoke = '{"process":0,"type":"invoke","f":"add","key":null,"value":1}';

@@ -7,7 +7,7 @@ import { Bandwidth } from '../../../../src/lab/run/store/bandwidth.ts';
 /** Sends bytes over a new throttled connection. Returns a function that gives the bytes received so far. */
 function send(bandwidth: Bandwidth, bytes: Buffer): () => Promise<Buffer> {
   const arrived: Buffer[] = [];
-  const stream = bandwidth.share();
+  const stream = bandwidth.createStream();
   stream.on('data', (chunk: Buffer) => arrived.push(chunk));
   stream.write(bytes);
   return () => setImmediate().then(() => Buffer.concat(arrived));

@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { isRefusal } from '../../../../src/lab/run/store/exits.ts';
+import { isRejection } from '../../../../src/lab/run/store/exits.ts';
 import { ExpectedWrites } from '../../../../src/lab/run/store/expected-writes.ts';
 import { StoreMembers } from '../../../../src/lab/run/store/members.ts';
 import { Nemesis } from '../../../../src/lab/run/store/nemesis.ts';
@@ -36,7 +36,7 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
       nemesis.injected.map(({ kind }) => kind),
       [fault],
     );
-    const faults = [...(await ledger.check()), ...(await nemesis.check()), ...members.faults];
+    const faults = [...(await ledger.check()), ...(await nemesis.check()), ...members.violations];
     assert.deepEqual(faults, [], `see the logs in ${directory}`);
     await members.close();
     rmSync(directory, { recursive: true });
@@ -44,7 +44,7 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
 }
 
 test("a member's exit counts as a rejection by the cluster only if it logged a known fatal error", () => {
-  const refuses = (level: string, reason: string) => isRefusal(JSON.stringify({ level, reason }));
+  const refuses = (level: string, reason: string) => isRejection(JSON.stringify({ level, reason }));
   assert.ok(refuses('fatal', 'n1 runs on an older copy of its directory: it has acknowledged'));
   assert.ok(!refuses('warn', 'n1 runs on an older copy of its directory: it has acknowledged'));
   assert.ok(!refuses('fatal', 'a committed entry is overwritten'));

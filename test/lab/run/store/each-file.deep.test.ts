@@ -30,7 +30,7 @@ for (const corruptionKind of corruptionKinds) {
       const fill = async (name: string): Promise<void> => {
         const hasAll = async (): Promise<boolean> => {
           await putOnce(members.endpointOf(name), 'key').catch(() => {});
-          const present = filesIn(members.dataOf(name)).map(kindOf);
+          const present = filesIn(members.dataDirOf(name)).map(kindOf);
           return kinds.every((kind) => present.includes(kind));
         };
         await until(clock, hasAll, context.isStopped, 0);

@@ -12,8 +12,8 @@ const never = (): boolean => false;
 
 test('MemberLocks does not list members as free while a fault waits for them', async () => {
   const memberLocks = new MemberLocks(['n1', 'n2', 'n3'], realClock);
-  const releaseFirst = memberLocks.take(['n1']);
-  const waiting = memberLocks.wait(['n1', 'n2'], never);
+  const releaseFirst = memberLocks.acquireFree(['n1']);
+  const waiting = memberLocks.acquire(['n1', 'n2'], never);
   releaseFirst();
   assert.deepEqual(memberLocks.free, ['n3']);
   (await waiting)?.();
@@ -22,12 +22,12 @@ test('MemberLocks does not list members as free while a fault waits for them', a
 
 test('the Permits semaphore serves waiters in FIFO order, and a cancelled waiter does not block the others', async () => {
   const permits = new Permits(1, realClock);
-  const releaseFirst = await permits.wait(never);
+  const releaseFirst = await permits.acquire(never);
   let looks = 0;
-  const impatient = permits.wait(() => looks++ > 0);
+  const impatient = permits.acquire(() => looks++ > 0);
   const order: string[] = [];
   const others = ['second', 'third'].map(async (name) => {
-    const release = await permits.wait(never);
+    const release = await permits.acquire(never);
     order.push(name);
     release?.();
   });

@@ -33,12 +33,15 @@ test('the store test detects different hashes at one revision, even if a member 
   }
   const agreement = new HashChecker({ names: ['n1', 'n2'], endpoints, clock: realClock });
   t.after(() => agreement.close());
-  await agreement.isBroken;
-  assert.match(agreement.faults.join(), /different keys at revision 6: n1 .* six, n2 .* other/);
+  await agreement.violationDetected;
+  assert.match(agreement.violations.join(), /different keys at revision 6: n1 .* six, n2 .* other/);
   // Once a divergence is detected, waits use the short timeout.
   const clock = {
     ...realClock,
     after: (_: number, action: () => void) => realClock.after(0, action),
   };
-  assert.equal(await resolvesInTime(clock, new Promise(() => {}), agreement.isBroken), false);
+  assert.equal(
+    await resolvesInTime(clock, new Promise(() => {}), agreement.violationDetected),
+    false,
+  );
 });

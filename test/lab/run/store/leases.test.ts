@@ -5,9 +5,9 @@ import { LeaseAges, LeaseTimes } from '../../../../src/lab/run/store/leases.ts';
 /** Runs `then` against a lease with a TTL of 5 s and two keys, and returns the violations. */
 function lease(then: (times: LeaseTimes) => void): string {
   const times = new LeaseTimes();
-  times.renewed('a', 5, 1000);
+  times.recordRenewal('a', 5, 1000);
   then(times);
-  return times.faults.join();
+  return times.violations.join();
 }
 const deleteKeys = (
   times: LeaseTimes,
@@ -15,7 +15,7 @@ const deleteKeys = (
   revisions: readonly [number, number] = [7, 7],
 ): void => {
   for (const [at, key] of ['a', 'a/second'].entries()) {
-    times.changed({ key, value: null, revision: revisions[at] ?? 0 }, ms);
+    times.recordEvent({ key, value: null, revision: revisions[at] ?? 0 }, ms);
   }
 };
 
@@ -39,7 +39,7 @@ test('the lease checker requires a renewal at the deadline to restore the full T
     lease((times) => {
       deleteKeys(times, goneMs);
       // The renewal response arrives after the deletion event.
-      times.renewed('a', 5, 6010);
+      times.recordRenewal('a', 5, 6010);
     });
   assert.match(renewed(6020), /was renewed after it had ended, 4990 ms early/);
   assert.equal(renewed(11_010), '');
@@ -60,14 +60,14 @@ test('the lease checker detects a lease far past its TTL, except after an outage
   /** Reports a lease with a 4 s TTL as still existing after each of the given intervals, in seconds. */
   const judge = (pausesSeconds: readonly number[], terms = 1): string => {
     const ages = new LeaseAges();
-    ages.answered(1, [], 0);
-    ages.renewed(7n, 4);
+    ages.recordLeaseList(1, [], 0);
+    ages.recordRenewal(7n, 4);
     let nowMs = 0;
     for (const [at, pause] of pausesSeconds.entries()) {
       nowMs += 1000 * pause;
-      ages.answered(1 + (at % terms), [7n], nowMs);
+      ages.recordLeaseList(1 + (at % terms), [7n], nowMs);
     }
-    return ages.faults.join();
+    return ages.violations.join();
   };
   assert.equal(judge(Array(14).fill(1)), '');
   assert.match(
@@ -89,13 +89,16 @@ test('the lease checker verifies the reported keys and remaining TTL of a lease'
 test("the lease checker ignores a deletion caused by the key's previous lease", () => {
   const times = new LeaseTimes();
   const change = (value: string | null, revision: number, nowMs: number): void =>
-    times.changed({ key: 'k', value, revision } as Parameters<LeaseTimes['changed']>[0], nowMs);
-  times.renewed('k', 2, 0);
+    times.recordEvent(
+      { key: 'k', value, revision } as Parameters<LeaseTimes['recordEvent']>[0],
+      nowMs,
+    );
+  times.recordRenewal('k', 2, 0);
   change(null, 5, 3000);
   change('x', 6, 3100);
-  times.renewed('k', 2, 4000);
-  assert.equal(times.faults.length, 0);
+  times.recordRenewal('k', 2, 4000);
+  assert.equal(times.violations.length, 0);
   change(null, 7, 6500);
-  times.renewed('k', 2, 7000);
-  assert.match(times.faults.join(), /was renewed after it had ended/);
+  times.recordRenewal('k', 2, 7000);
+  assert.match(times.violations.join(), /was renewed after it had ended/);
 });

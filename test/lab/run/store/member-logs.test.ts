@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { checkMemberLog, logMarkers } from '../../../../src/lab/run/store/member-logs.ts';
 
 const line = (msg: string, fields: object): string => JSON.stringify({ msg, ...fields });
-const damaged = `${logMarkers.damaged} lock`;
+const damaged = `${logMarkers.corrupted} lock`;
 const cause = 'data/n1/store.json is damaged: its checksum is wrong';
 
 test('the log checker allows corruption reports only while injected corruption exists', () => {
@@ -14,8 +14,8 @@ test('the log checker allows corruption reports only while injected corruption e
     line('the member has stopped', { reason: cause }),
     line('a damaged file is written again', { cause }),
   ]) {
-    assert.deepEqual(checkMemberLog('n1', [damaged, claim, logMarkers.whole]), []);
-    assert.deepEqual(checkMemberLog('n1', [damaged, logMarkers.whole, claim]), [
+    assert.deepEqual(checkMemberLog('n1', [damaged, claim, logMarkers.repaired]), []);
+    assert.deepEqual(checkMemberLog('n1', [damaged, logMarkers.repaired, claim]), [
       'n1 reported corruption that was not injected: see line 3 of n1.log',
     ]);
   }
@@ -23,7 +23,7 @@ test('the log checker allows corruption reports only while injected corruption e
 
 test('the log checker allows a late report that a corrupted file was repaired', () => {
   const repair = line('a damaged file is written again', { cause: 'data/n1/lock is damaged: cut' });
-  assert.deepEqual(checkMemberLog('n1', [damaged, logMarkers.whole, repair]), []);
+  assert.deepEqual(checkMemberLog('n1', [damaged, logMarkers.repaired, repair]), []);
 });
 
 test('the log checker reports a write that hit ENOSPC, even if the member keeps running', () => {

@@ -42,7 +42,7 @@ test('a disk fault can begin and end while a member is starting', async (t) => {
     'the member has missed the order',
   );
   await untilServing(members, 'n1');
-  assert.deepEqual(members.faults, []);
+  assert.deepEqual(members.violations, []);
 });
 
 test('a member keeps running on a full disk, exits on I/O errors, and recovers once the disk works again', async (t) => {
@@ -77,7 +77,7 @@ test('a member keeps running on a full disk, exits on I/O errors, and recovers o
   await members.kill('n3');
   await put();
   assert.equal(await others.get('count'), `${count}`);
-  assert.deepEqual(members.faults, []);
+  assert.deepEqual(members.violations, []);
 });
 
 test('after a disk fault has ended, an exit is allowed only if the member logged an I/O error', () => {

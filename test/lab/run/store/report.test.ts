@@ -33,7 +33,7 @@ function correctCalls(): Call[] {
   });
 }
 
-function report(calls: readonly Call[], faults: readonly string[]) {
+function report(calls: readonly Call[], violations: readonly string[]) {
   const store = mkdtempSync(join(tmpdir(), 'raftwright-report-'));
   try {
     const directory = new RunDirectory(store, 'store', new Date(0));
@@ -42,14 +42,14 @@ function report(calls: readonly Call[], faults: readonly string[]) {
       names: ['n1', 'n2', 'n3'],
       facts: [],
       calls,
-      faults,
+      violations,
       injected: [],
       startMs: 0,
       endMs: 1000,
     });
     const read = (name: string): string => readFileSync(directory.file(name), 'utf8');
     const { verdict } = checkHistory(readHistory(read('history.jsonl')));
-    const page = faults.length === 0 ? read('report.html') : read('counterexample.html');
+    const page = violations.length === 0 ? read('report.html') : read('counterexample.html');
     return { text: lines.join('\n'), verdict, page };
   } finally {
     rmSync(store, { recursive: true });

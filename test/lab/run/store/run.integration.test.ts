@@ -53,7 +53,7 @@ test('the store test reports members that never list their client URLs, and stop
     const isHurried = ms === 1000 && asking.mock.callCount() > 0 && hurried++ < 120;
     return realClock.after(isHurried ? 1 : ms, action);
   };
-  const { faults } = await runStoreTest({
+  const { violations } = await runStoreTest({
     names: ['n1'],
     bin,
     clients: 1,
@@ -68,7 +68,9 @@ test('the store test reports members that never list their client URLs, and stop
     print: () => {},
     interrupt: new AbortController().signal,
   });
-  assert.deepEqual(faults, ['a member does not list all members, although all faults have ended']);
+  assert.deepEqual(violations, [
+    'a member does not list all members, although all faults have ended',
+  ]);
   const asked = asking.mock.callCount();
   await sleep(realClock, 300);
   assert.equal(asking.mock.callCount(), asked);

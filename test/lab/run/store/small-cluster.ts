@@ -43,7 +43,7 @@ export async function withFaults(
   };
   const time = { leftMs: 1, sleep: (ms: number) => sleep(clock, ms) };
   try {
-    members.enableSelfHealing();
+    members.enableSelfRepair();
     const writing = expectedWrites.run(time);
     await cause(context, recover);
     time.leftMs = 0;
@@ -52,7 +52,7 @@ export async function withFaults(
     const lost = await expectedWrites.check();
     await members.verify();
     assert.deepEqual(
-      [...lost, ...members.faults].map((fault) => `${fault}; ${hint()}`),
+      [...lost, ...members.violations].map((fault) => `${fault}; ${hint()}`),
       [],
     );
   } finally {

@@ -91,18 +91,41 @@ test('a counterexample contains a partial linearization and the impossible opera
   assert.deepEqual([keys.map(({ key }) => key), moreKeys], [['0', '1'], 0]);
   const [first] = keys;
   assert.deepEqual(
-    first?.operations.map(({ id, label, node, place, leaves, isImpossible }) => ({
-      id,
-      label,
-      node,
-      place,
-      leaves,
-      isImpossible,
-    })),
+    first?.operations.map(
+      ({ id, label, node, linearizationPosition, valueAfter, isImpossible }) => ({
+        id,
+        label,
+        node,
+        linearizationPosition,
+        valueAfter,
+        isImpossible,
+      }),
+    ),
     [
-      { id: 0, label: 'write 1', node: 'n0', place: 1, leaves: '1', isImpossible: false },
-      { id: 1, label: 'write 2', node: 'n0', place: 2, leaves: '2', isImpossible: false },
-      { id: 4, label: 'read 1', node: 'n2', place: null, leaves: null, isImpossible: true },
+      {
+        id: 0,
+        label: 'write 1',
+        node: 'n0',
+        linearizationPosition: 1,
+        valueAfter: '1',
+        isImpossible: false,
+      },
+      {
+        id: 1,
+        label: 'write 2',
+        node: 'n0',
+        linearizationPosition: 2,
+        valueAfter: '2',
+        isImpossible: false,
+      },
+      {
+        id: 4,
+        label: 'read 1',
+        node: 'n2',
+        linearizationPosition: null,
+        valueAfter: null,
+        isImpossible: true,
+      },
     ],
   );
   assert.equal(first?.why, 'It returned 1; when it completed, the register can only have held 2.');

@@ -53,7 +53,7 @@ function operation(parts: Partial<ReportOperation>): ReportOperation {
   };
 }
 
-const figures: ReportInput['figures'] = {
+const figures: ReportInput['statistics'] = {
   all: {
     invoked: 12_345,
     ok: 9000,
@@ -73,7 +73,7 @@ const figures: ReportInput['figures'] = {
 test('the report shows the statistics of a run, with percentages rounded down', () => {
   const html = renderReport(
     reportOf({
-      figures,
+      statistics: figures,
       bound: {
         attainable: 10_000,
         attained: 9999,
@@ -115,7 +115,7 @@ test('the report counts a cas mismatch as a negative reply, not as a failure', (
   const html = renderReport(
     reportOf({
       operations,
-      figures: {
+      statistics: {
         ...figures,
         all: { ...row, invoked: 8, ok: 3, fail: 5 },
         byFunction: {
@@ -156,7 +156,7 @@ test('the report does not mention lost messages or unservable requests if there 
     uncertain: none,
   };
   const quiet = { ...figures, messages: { servers: 16, lost: 0, serverMessagesPerOperation: 2 } };
-  const text = textOf(renderReport(reportOf({ figures: quiet, bound })));
+  const text = textOf(renderReport(reportOf({ statistics: quiet, bound })));
   assert.match(text, /Messages between servers: 16\./);
   assert.match(text, /8 of the 8 servable requests were served\. .* the faults\. Whole run/);
 });
@@ -168,7 +168,7 @@ test('the report labels the verdict, escapes warnings and reasons, and links to 
       verdict: 'invalid',
       reasons: ['key "3" & <more>'],
       warnings: ['the two <differ>'],
-      facts: [['node program', '/bin/<script>']],
+      settings: [['node program', '/bin/<script>']],
       links: [{ label: 'counterexample', href: 'counterexample.html' }],
       operations: [operation({ key: '</script><b>', error: '<i>', type: 'fail' })],
     }),
@@ -359,7 +359,7 @@ const few = reportOf({
   durationMs: 2000,
   nodes: ['n0', 'n1'],
   lanes: someLanes(['n0', 'n1'], 2000),
-  figures,
+  statistics: figures,
   faults: [{ kind: 'partition', fromMs: 500, toMs: 1500, text: 'n0 | n1' }],
   sends: { timesMs: [10, 20, 1000], byType: [['vote', 3]] },
   operations: [
@@ -598,9 +598,9 @@ test('the report of a keyless workload has no key column, and shows its checker 
   const html = renderReport(
     reportOf({
       title: 'g-set',
-      validWord: 'valid',
+      validLabel: 'valid',
       answersAlone: true,
-      findings: [['lost', '0']],
+      checkerStatistics: [['lost', '0']],
       operations: [slow],
       bound: {
         attainable: 1,

@@ -3,15 +3,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { History } from '../../../../src/lab/ground/history/history.ts';
-import { TraceReading } from '../../../../src/lab/show/pages/report/from-trace.ts';
+import { TraceSummarizer } from '../../../../src/lab/show/pages/report/from-trace.ts';
 import { conditionsIn } from '../../../../src/lab/show/runs/from-history.ts';
 import type { TraceEvent } from '../../../../src/observe/trace/format.ts';
 
 const nodes = ['n0', 'n1', 'n2'];
 
 function readingOf(events: readonly TraceEvent[], durationMs = 100) {
-  const reading = new TraceReading(nodes);
-  for (const event of events) reading.note(event);
+  const reading = new TraceSummarizer(nodes);
+  for (const event of events) reading.record(event);
   return reading.finish(durationMs);
 }
 

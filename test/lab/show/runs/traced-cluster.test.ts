@@ -15,8 +15,8 @@ const latestStates = ({ traced }: VirtualRun) =>
   traced.history.states.map((states) => states.at(-1));
 
 function deliver(traced: TracedCluster, from: string, to: string, body: Body, timeMs = 1): void {
-  traced.note({ timeMs, kind: 'send', id: 1, from, to, body });
-  traced.note({ timeMs, kind: 'receive', id: 1 });
+  traced.record({ timeMs, kind: 'send', id: 1, from, to, body });
+  traced.record({ timeMs, kind: 'receive', id: 1 });
 }
 
 const heartbeat = (leaderId: string, term: number): Body => ({
@@ -116,7 +116,7 @@ test('a malformed AppendEntries ends the invariant checks with a warning', () =>
 
 test("the trace analysis detects a node that forwards a request with the client's ID as its src", () => {
   const traced = new TracedCluster(nodes);
-  traced.note({
+  traced.record({
     timeMs: 0,
     kind: 'invoke',
     operation: 1,

@@ -110,6 +110,6 @@ export class VirtualRun {
   }
 
   #trace(event: Happening): void {
-    this.traced.note({ timeMs: this.#nowMs, ...event });
+    this.traced.record({ timeMs: this.#nowMs, ...event });
   }
 }

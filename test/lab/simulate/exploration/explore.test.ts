@@ -10,7 +10,7 @@ import { asNodeId } from '../../../../src/raft/index.ts';
 const ids = ['a', 'b', 'c'].map(asNodeId);
 
 function smallWorld(): World {
-  return worldOf({ name: 'small', aim: '', ids, budgets: { timeouts: 1, crashes: 1 } });
+  return worldOf({ name: 'small', description: '', ids, budgets: { timeouts: 1, crashes: 1 } });
 }
 
 /** Finds all states by depth-first search, without symmetry reduction. */
@@ -19,7 +19,7 @@ function allStates(space: StateSpace): ReadonlyMap<string, Row> {
   const waiting = [space.initial];
   for (let row = waiting.pop(); row !== undefined; row = waiting.pop()) {
     for (const action of space.actionsOf(row)) {
-      const step = space.take(row, action);
+      const step = space.apply(row, action);
       assert.notEqual(step.kind, 'broken');
       if (step.kind !== 'to' || found.has(step.row.join())) continue;
       found.set(step.row.join(), step.row);
@@ -38,9 +38,9 @@ test('symmetry reduction keeps exactly one state of each equivalence class', () 
   );
   const all = allStates(space);
   const kinds = new Set([...all.values()].map((row) => space.representative(row).join()));
-  const { verdict, figures } = explore(smallWorld(), { maxStates: 1_000_000 });
+  const { verdict, stats } = explore(smallWorld(), { maxStates: 1_000_000 });
   assert.equal(verdict.kind, 'complete');
-  assert.equal(figures.states, kinds.size);
+  assert.equal(stats.states, kinds.size);
   assert.ok(all.size > 4 * kinds.size, `${all.size} states of ${kinds.size} kinds`);
 });
 
@@ -52,9 +52,9 @@ test('symmetry reduction does not swap nodes that the model treats differently',
 });
 
 test('exploration stops at maxStates', () => {
-  const { verdict, figures } = explore(smallWorld(), { maxStates: 100 });
+  const { verdict, stats } = explore(smallWorld(), { maxStates: 100 });
   assert.equal(verdict.kind, 'bounded');
-  assert.ok(figures.states >= 100 && figures.states < 150, `${figures.states}`);
+  assert.ok(stats.states >= 100 && stats.states < 150, `${stats.states}`);
 });
 
 test('StateSet stores 300,000 rows of varying length, and detects duplicates', () => {
@@ -75,7 +75,7 @@ test('exploration reports a counterexample for a model whose initial logs violat
   assert.ok(a !== undefined && b !== undefined);
   const world = worldOf({
     name: 'broken',
-    aim: '',
+    description: '',
     ids: [a, b],
     starts: [
       { id: a, term: 3, votedFor: null, log: [1, 3] },
@@ -89,7 +89,7 @@ test('exploration reports a counterexample for a model whose initial logs violat
   const crowded = explore({ ...world, maxInFlight: 0 }, { maxStates: 1000 });
   assert.deepEqual(crowded.verdict, verdict);
   assert.equal(verdict.rule, 'log matching');
-  assert.equal(verdict.tale.beginning.length, 2);
-  assert.match(verdict.tale.steps.at(-1) ?? '', /times out/);
-  assert.match(verdict.tale.end, /differ at index 1/);
+  assert.equal(verdict.counterexample.initialStates.length, 2);
+  assert.match(verdict.counterexample.steps.at(-1) ?? '', /times out/);
+  assert.match(verdict.counterexample.end, /differ at index 1/);
 });

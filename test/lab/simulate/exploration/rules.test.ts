@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NodeFacts } from '../../../../src/lab/simulate/exploration/automaton.ts';
+import type { NodeSummary } from '../../../../src/lab/simulate/exploration/automaton.ts';
 import type { Disk } from '../../../../src/lab/simulate/exploration/disk.ts';
 import {
-  BrokenRule,
   checkSentMessage,
+  ViolationError,
 } from '../../../../src/lab/simulate/exploration/durability-checks.ts';
 import type { EntryKey } from '../../../../src/lab/simulate/exploration/entry-key.ts';
 import {
-  advance,
+  advanceHistory,
   type Change,
   emptyHistory,
   type History,
@@ -22,7 +22,7 @@ const [a, b, c] = ['a', 'b', 'c'].map(asNodeId);
 const firstMembership = membershipOf(['a', 'b', 'c']);
 
 /** A node whose in-memory state is fully persisted. */
-function node(id: string, terms: readonly number[], more: Partial<NodeFacts> = {}): NodeFacts {
+function node(id: string, terms: readonly number[], more: Partial<NodeSummary> = {}): NodeSummary {
   const keys = terms.map((term): EntryKey => [term, 0]);
   const log = { base: 0, keys, codes: keys.map((key) => JSON.stringify(key)) };
   const term = more.term ?? Math.max(0, ...terms);
@@ -47,17 +47,17 @@ function node(id: string, terms: readonly number[], more: Partial<NodeFacts> = {
   };
 }
 
-function change(nodes: readonly NodeFacts[], more: Partial<Change> = {}): Change {
+function change(nodes: readonly NodeSummary[], more: Partial<Change> = {}): Change {
   const [changed] = nodes;
   assert.ok(changed !== undefined);
-  const quiet = { events: [], asked: null, hasCrashed: false };
-  return { nodes, changed, before: changed, firstMembership, ...quiet, ...more };
+  const quiet = { events: [], readRequest: null, hasCrashed: false };
+  return { nodes, changed, before: changed, initialMembership: firstMembership, ...quiet, ...more };
 }
 
 function breaks(rule: string, history: Partial<History>, broken: Change): void {
   assert.throws(
-    () => advance({ ...emptyHistory, ...history }, broken),
-    (error) => error instanceof BrokenRule && error.rule === rule,
+    () => advanceHistory({ ...emptyHistory, ...history }, broken),
+    (error) => error instanceof ViolationError && error.rule === rule,
     rule,
   );
 }
@@ -78,7 +78,10 @@ test('the model checker rejects a leader without the votes of a majority', () =>
     {},
     change([leader, node('b', []), node('c', [])]),
   );
-  assert.equal(advance(emptyHistory, change([leader, voter, node('c', [])])).leaders.length, 1);
+  assert.equal(
+    advanceHistory(emptyHistory, change([leader, voter, node('c', [])])).leaders.length,
+    1,
+  );
 });
 
 test('the model checker rejects logs that have the same term at an index but differ before it', () => {
@@ -88,7 +91,7 @@ test('the model checker rejects logs that have the same term at an index but dif
 test('the model checker rejects a committed entry that is not on the disks of a majority', () => {
   const leader = node('a', [1], { commitIndex: 1 });
   breaks('committed entries are durable on a quorum', {}, change([leader, node('b', [])]));
-  const { committed } = advance(emptyHistory, change([leader, node('b', [1])]));
+  const { committed } = advanceHistory(emptyHistory, change([leader, node('b', [1])]));
   assert.deepEqual(committed, [committedEntry]);
 });
 
@@ -118,7 +121,7 @@ test('the model checker rejects a read index that is stale or not committed', ()
     change([node('a', [1])], { events: [{ kind: 'readReady', request: 101, index }] });
   breaks('reads are linearizable', history, answered(0));
   breaks('reads are linearizable', history, answered(2));
-  assert.deepEqual(advance({ ...emptyHistory, ...history }, answered(1)).reads, []);
+  assert.deepEqual(advanceHistory({ ...emptyHistory, ...history }, answered(1)).reads, []);
 });
 
 test('the model checker reports the commit of a proposal that was definitely rejected', () => {

@@ -18,8 +18,8 @@ interface Counts {
   readonly cuts: number;
 }
 
-function rowOf({ name, aim }: World, { states, transitions, depth, cuts }: Counts): string {
-  return `| ${name} | ${states} | ${transitions} | ${depth} | ${cuts} | ${aim} |`;
+function rowOf({ name, description }: World, { states, transitions, depth, cuts }: Counts): string {
+  return `| ${name} | ${states} | ${transitions} | ${depth} | ${cuts} | ${description} |`;
 }
 
 const rows = /^\| ([a-z0-9-]+) \| (\d+) \| (\d+) \| (\d+) \| (\d+) \| (.*) \|$/gm;
@@ -35,7 +35,8 @@ test('worlds.md lists every exploration model with its description', { skip: isU
     [...table.keys()],
     worlds.map(({ name }) => name),
   );
-  for (const { name, aim } of worlds) assert.ok(table.get(name)?.row.endsWith(`| ${aim} |`), name);
+  for (const { name, description } of worlds)
+    assert.ok(table.get(name)?.row.endsWith(`| ${description} |`), name);
 });
 
 const newRows: string[] = [];
@@ -45,13 +46,15 @@ for (const world of worlds) {
   // Limit the search, because a bug in the Raft core can make the state space far larger than expected.
   const maxStates = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? largest);
   const register = deepUnless((expected?.states ?? 0) <= largest);
-  register(`exploration finds no violation in model ${world.name}: ${world.aim}`, () => {
-    const { verdict, figures } = explore(world, { maxStates });
+  register(`exploration finds no violation in model ${world.name}: ${world.description}`, () => {
+    const { verdict, stats } = explore(world, { maxStates });
     const counterexample =
-      verdict.kind === 'violation' ? [...verdict.tale.steps, verdict.tale.end] : [];
+      verdict.kind === 'violation'
+        ? [...verdict.counterexample.steps, verdict.counterexample.end]
+        : [];
     assert.equal(verdict.kind, 'complete', counterexample.join('\n'));
-    if (isUpdate) newRows.push(rowOf(world, figures));
-    else assert.equal(rowOf(world, figures), expected?.row);
+    if (isUpdate) newRows.push(rowOf(world, stats));
+    else assert.equal(rowOf(world, stats), expected?.row);
   });
 }
 

@@ -16,19 +16,19 @@ function compare(): { readonly machines: MachineComparison; readonly broken: str
 test('MachineComparison detects a command with a unique ID that is applied twice', () => {
   const { machines, broken } = compare();
   for (const [at, command] of [7, 8, 'set', 'set'].entries()) {
-    for (const node of ['n1', 'n2']) machines.note(node, at + 1, command, 'done');
+    for (const node of ['n1', 'n2']) machines.record(node, at + 1, command, 'done');
   }
   assert.deepEqual(broken, []);
-  machines.note('n2', 5, 7, 'done');
+  machines.record('n2', 5, 7, 'done');
   assert.deepEqual(broken, ['a command is applied only once']);
 });
 
 test('MachineComparison detects different commands, different results and gaps', () => {
   const { machines, broken } = compare();
-  machines.note('n1', 1, 1, 'a');
-  machines.note('n2', 1, 2, 'a');
-  machines.note('n3', 1, 1, 'b');
-  machines.note('n3', 3, 3, 'c');
+  machines.record('n1', 1, 1, 'a');
+  machines.record('n2', 1, 2, 'a');
+  machines.record('n3', 1, 1, 'b');
+  machines.record('n3', 3, 3, 'c');
   assert.deepEqual(broken, [
     'state machines apply the same commands',
     'the same commands have the same results',

@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { noFaults } from '../../../../src/lab/simulate/raft/faults.ts';
 import { drawPlan } from '../../../../src/lab/simulate/raft/plan.ts';
 import {
-  BadChange,
   describePlan,
   listChanges,
+  PlanChangeError,
   parseChange,
   parseChanges,
 } from '../../../../src/lab/simulate/raft/plan-changes.ts';
@@ -57,7 +57,7 @@ test('parseChange rejects invalid overrides, and lists the valid names or range'
   for (const [text, reason] of refused) {
     assert.throws(
       () => parseChange(text),
-      (error) => error instanceof BadChange && reason.test(error.message),
+      (error) => error instanceof PlanChangeError && reason.test(error.message),
       text,
     );
   }

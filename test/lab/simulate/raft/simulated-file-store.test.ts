@@ -33,7 +33,7 @@ function create(faults: Partial<FileFaults> = {}, seed = 1) {
     random: createRandom(seed),
     faults: { ...usual, ...faults },
     format: textFormat,
-    witness: {
+    observer: {
       onDurable: ({ entries }) => durable.push(...entries.map(({ index }) => index)),
       onSnapshot() {},
     },
@@ -166,7 +166,7 @@ test('LogStoreModel detects lost entries, extra entries, and truncated entries t
   model.acknowledge();
   model.write({ ...write(2), truncateFrom: asLogIndex(2) });
   const holding = (...indices: readonly number[]) =>
-    model.find({ ...empty, entries: indices.map(entry) }).kind;
+    model.checkLoaded({ ...empty, entries: indices.map(entry) }).kind;
   assert.equal(holding(1, 2, 3), 'held');
   assert.equal(holding(1), 'held', 'the first part of the second write is done');
   assert.equal(holding(1, 2), 'held');
@@ -179,5 +179,5 @@ test('LogStoreModel detects lost entries, extra entries, and truncated entries t
   assert.equal(holding(1), 'wrong');
   const voted = { currentTerm: asTerm(1), votedFor: null };
   const entries = [entry(1), entry(2)];
-  assert.equal(model.find({ ...empty, entries, hardState: voted }).kind, 'wrong');
+  assert.equal(model.checkLoaded({ ...empty, entries, hardState: voted }).kind, 'wrong');
 });

@@ -18,7 +18,7 @@ after(() => rmSync(directory, { recursive: true }));
 async function listenTo(seed: number, change: (event: TraceEvent) => TraceEvent = (it) => it) {
   const plan = drawPlan(seed, { faultyMs: 2000 });
   const listener = new SimulationListener(plan);
-  const result = await runPlan(plan, { onEvent: (event) => listener.note(change(event)) });
+  const result = await runPlan(plan, { onEvent: (event) => listener.add(change(event)) });
   return { result, run: listener.record(result) };
 }
 
@@ -76,7 +76,7 @@ test('a non-linearizable simulation writes a counterexample page, and a later pa
 test('the simulation report names the checker, node and time of a violation', async () => {
   const plan = drawPlan(5, { faultyMs: 500 });
   const listener = new SimulationListener(plan);
-  const result = await runPlan(plan, { onEvent: (event) => listener.note(event) });
+  const result = await runPlan(plan, { onEvent: (event) => listener.add(event) });
   const violation = {
     net: 'invariants',
     rule: 'at most one leader per term',

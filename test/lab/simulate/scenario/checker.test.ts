@@ -49,9 +49,12 @@ async function capture(run: () => number): Promise<{ status: number; printed: st
 
 test('a specification violation stops a scenario at the line that causes it', async () => {
   await withSendBeforePersist(() => {
-    const { breach, text } = playScenario(parseScript('it', election));
-    assert.deepEqual([breach?.by, breach?.node, breach?.place], ['specification', 'n1', 'it:5']);
-    assert.equal(breach?.rule, rule);
+    const { violation, text } = playScenario(parseScript('it', election));
+    assert.deepEqual(
+      [violation?.by, violation?.node, violation?.location],
+      ['specification', 'n1', 'it:5'],
+    );
+    assert.equal(violation?.rule, rule);
     assert.ok(text.includes('deliver preVoteResponse\n  n1 ← n2 preVoteResponse term=0'), text);
     const end = /\n {2}BROKEN: a candidate asks .* \(n1\): .*\ndeliver voteRequest\ntick n1\n$/s;
     assert.match(text, end, 'later commands are not run');
@@ -67,12 +70,12 @@ test('"expect broken RULE" passes only if the preceding scenario command violate
   const run = (...more: readonly string[]) =>
     playScenario(parseScript('it', [whole, ...more].join('\n')));
   await withSendBeforePersist(() => {
-    const { breach, failures } = run(`expect broken ${rule}`, 'deliver nonsense');
-    assert.deepEqual([breach, failures], [null, []]);
+    const { violation, failures } = run(`expect broken ${rule}`, 'deliver nonsense');
+    assert.deepEqual([violation, failures], [null, []]);
     assert.match(run('expect broken another').failures[0] ?? '', /but it: a candidate asks/);
-    assert.equal(run('expect n1 leader', `expect broken ${rule}`).breach?.rule, rule);
+    assert.equal(run('expect n1 leader', `expect broken ${rule}`).violation?.rule, rule);
     const early = whole.replace('\n\n', '\nexpect broken nothing\n');
-    assert.equal(playScenario(parseScript('it', early)).breach?.rule, rule, 'it came later');
+    assert.equal(playScenario(parseScript('it', early)).violation?.rule, rule, 'it came later');
   });
   assert.deepEqual(run(`expect broken ${rule}`).failures, [
     `it:6: expect broken ${rule}\n  but it: nothing`,
@@ -83,7 +86,7 @@ test('specification checks are off in scenarios that forge messages or preset lo
   await withSendBeforePersist(() => {
     for (const line of ['term n1 1', 'log n1 1', 'receive n1 timeoutNow from n2 term=0']) {
       const lines = election.replace('\n\n', `\n${line}\n`);
-      assert.equal(playScenario(parseScript('it', lines)).breach, null, line);
+      assert.equal(playScenario(parseScript('it', lines)).violation, null, line);
     }
   });
 });
@@ -94,7 +97,7 @@ test('the scenario checker records a failed assertion of the core as a violation
     throw new InvariantViolation('it cannot be');
   };
   assert.throws(() => checker.watch('n1', fail), /it cannot be/);
-  assert.deepEqual(checker.breach, { by: 'core', rule: 'it cannot be', node: 'n1', detail: '' });
+  assert.deepEqual(checker.violation, { by: 'core', rule: 'it cannot be', node: 'n1', detail: '' });
 });
 
 test('the scenario checker records any other exception from the core as a violation', () => {
@@ -103,8 +106,8 @@ test('the scenario checker records any other exception from the core as a violat
     throw new RangeError('too far');
   };
   try {
-    const { breach } = attemptScript(['cluster n1 n2', 'crash n2', 'tick n2', 'tick n1']);
-    assert.deepEqual([breach?.by, breach?.rule], ['core', 'RangeError: too far']);
+    const { violation } = attemptScript(['cluster n1 n2', 'crash n2', 'tick n2', 'tick n1']);
+    assert.deepEqual([violation?.by, violation?.rule], ['core', 'RangeError: too far']);
   } finally {
     Raft.prototype.step = step;
   }
@@ -124,7 +127,7 @@ test('the scenario checker keeps only the first violation', () => {
     });
   assert.throws(vote('n2'));
   assert.throws(vote('n3'));
-  assert.equal(checker.breach?.rule, 'a vote is durable before it is sent');
+  assert.equal(checker.violation?.rule, 'a vote is durable before it is sent');
 });
 
 test('raftwright scenario exits with 0 on success and 1 on failure, and rejects invalid scripts', async () => {

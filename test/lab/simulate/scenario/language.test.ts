@@ -11,7 +11,7 @@ import { formatMessage, parseForged } from '../../../../src/lab/simulate/scenari
 import { formatEntries, parseEntries } from '../../../../src/lab/simulate/scenario/notation.ts';
 import { Requests } from '../../../../src/lab/simulate/scenario/requests.ts';
 import { commands, runScenario } from '../../../../src/lab/simulate/scenario/run.ts';
-import { type CheckedNode, Safety } from '../../../../src/lab/simulate/scenario/safety.ts';
+import { type CheckedNode, SafetyChecker } from '../../../../src/lab/simulate/scenario/safety.ts';
 import { parseScenario, type Scenario } from '../../../../src/lab/simulate/scenario/script.ts';
 import { printTrace } from '../../../../src/lab/simulate/scenario/trace.ts';
 import { asNodeId, asTerm, type Effect, type Message } from '../../../../src/raft/index.ts';
@@ -170,7 +170,7 @@ test('a scenario trace prints unknown messages and effects field by field', () =
     'greeting term=3 at={x=[1 2]}',
   );
   const effect = { kind: 'waves', entries: parseEntries('1,1', 0) } as unknown as Effect<string>;
-  const event = { what: { kind: 'effect', node: from, effect }, inside: [] } as const;
+  const event = { data: { kind: 'effect', node: from, effect }, children: [] } as const;
   assert.deepEqual(printTrace([event], new Requests(), new Set()), ['n1 waves entries=1..2@1']);
 });
 
@@ -270,7 +270,7 @@ test('the scenario safety check detects two leaders in a term, and two commands 
     reason: 'electionWon',
   });
   const check = (...nodes: readonly Omit<CheckedNode, 'id'>[]) =>
-    new Safety().check(nodes.map((node, at) => ({ id: asNodeId(`n${at + 1}`), ...node })));
+    new SafetyChecker().check(nodes.map((node, at) => ({ id: asNodeId(`n${at + 1}`), ...node })));
   const nothing = { roleChanges: [], applied: [], restored: { index: 0, commands: [] } };
   const applied = (text: string) => ({ ...nothing, applied: parseEntries(text, 0) });
   const leading = (term: number) => ({ ...nothing, roleChanges: [leads(term)] });

@@ -53,11 +53,11 @@ function withExpectations(script: readonly string[], last: Conversion['last']): 
 test('a run converted to a script leaves all cores in the same final state', async () => {
   for (let seed = 1; seed <= (isDeep ? 50 : 10); seed++) {
     const { converted, last } = await convert(seed, short);
-    assert.equal(converted.difference, null, `seed ${seed}`);
+    assert.equal(converted.divergence, null, `seed ${seed}`);
     assert.ok(last.size > 0);
     const script = parseScript(`seed ${seed}`, withExpectations(converted.script, last));
-    const { failures, breach, expectations } = playScenario(script);
-    assert.deepEqual([failures, breach], [[], null]);
+    const { failures, violation, expectations } = playScenario(script);
+    assert.deepEqual([failures, violation], [[], null]);
     assert.equal(expectations, 5 * last.size);
   }
 });
@@ -66,7 +66,7 @@ test('a run with snapshots and crashes converts to a script without divergence',
   const settings = { ...withoutSnapshots, snapshotEntries: 4, maxSnapshotChunkBytes: 1_000_000 };
   const faults = { crashEveryMs: 300, downMs: 100, diskMs: 3, loss: 0, latencyMs: 1 };
   const { converted } = await convert(4, { faultyMs: 1200, rate: 60, settings, faults });
-  assert.equal(converted.difference, null);
+  assert.equal(converted.divergence, null);
   assert.ok(converted.script.some((line) => line.startsWith('save ')));
   assert.ok(converted.script.some((line) => /^crash n\d/.test(line)));
 });
@@ -76,7 +76,7 @@ test('duplicate deliveries and batched inputs convert to "duplicate" and "batch"
     ...short,
     faults: { duplication: 0.5, reordering: 1, deferMs: 8, crashEveryMs: 0, partitionEveryMs: 0 },
   });
-  assert.equal(converted.difference, null);
+  assert.equal(converted.divergence, null);
   for (const word of ['duplicate first ', 'deliver first ', 'batch ', 'drain ']) {
     assert.ok(
       converted.script.some((line) => line.startsWith(word)),
@@ -95,7 +95,7 @@ test('converting a run with missing events to a script reports the divergence', 
     event.input.message.kind === 'voteResponse';
   const events = recording.events.filter((event) => !isVote(event));
   assert.match(
-    convertToScript(plan, events).difference ?? '',
+    convertToScript(plan, events).divergence ?? '',
     /^(line \d+: n\d is |message not in flight: )/,
   );
 });

@@ -36,8 +36,8 @@ test('a run that fails from a Raft bug shrinks to a small plan and a short scrip
     // The script reproduces it too, and its trace names the violated rule.
     assert.ok(report.script !== null);
     assert.ok(report.script.split('\n').length <= 10, report.script);
-    const { breach, text } = playScenario(parseScript('it', report.script));
-    assert.equal(breach?.rule, failure.violation?.rule);
+    const { violation, text } = playScenario(parseScript('it', report.script));
+    assert.equal(violation?.rule, failure.violation?.rule);
     assert.equal(text, report.trace);
     assert.match(
       report.trace,
@@ -52,8 +52,8 @@ test('a script that reproduces an injected Raft bug passes once the bug is remov
   const script = await withSendBeforePersist(async () => {
     return (await explainFailure(drawPlan(3, { faultyMs: 2000 }), runPlan, limits)).script ?? '';
   });
-  const { breach, failures } = playScenario(parseScript('it', script));
-  assert.deepEqual([breach, failures], [null, []]);
+  const { violation, failures } = playScenario(parseScript('it', script));
+  assert.deepEqual([violation, failures], [null, []]);
 });
 
 test('shrinking a failing simulation is deterministic, and respects its work limits', async () => {
@@ -141,10 +141,10 @@ test('shrinkScript removes unnecessary lines, and lines that can no longer run',
       'deliver first voteRequest from n2 to n3 term=1',
       'tick n3',
     ];
-    const { breach, lines: done } = attemptScript(lines);
-    assert.equal(breach?.rule, 'a candidate asks for votes only after its own vote is durable');
+    const { violation, lines: done } = attemptScript(lines);
+    assert.equal(violation?.rule, 'a candidate asks for votes only after its own vote is durable');
     assert.equal(done.length, 7, 'the rest is not run');
-    const short = shrinkScript(lines, breach as ScenarioViolation);
+    const short = shrinkScript(lines, violation as ScenarioViolation);
     assert.deepEqual(short.lines, ['cluster n1 n2', 'elect n2']);
     const impossible = ['cluster n1', 'deliver timeoutNow', 'sync n1', 'nonsense', 'tick n1'];
     assert.deepEqual(attemptScript(impossible).lines, ['cluster n1', 'tick n1']);

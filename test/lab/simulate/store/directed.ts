@@ -4,8 +4,8 @@ import { perfectNetwork } from '../../../../src/lab/simulate/store/network.ts';
 import type { Plan, StepKind } from '../../../../src/lab/simulate/store/plan.ts';
 import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { simulatePlan } from '../../../../src/lab/simulate/store/run.ts';
-import type { DrawnThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
-import { ownLevel } from '../../../../src/store/server/config/version.ts';
+import type { RandomThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
+import { maxSupportedLevel } from '../../../../src/store/server/config/version.ts';
 
 /** Overrides for the base plan, which has three members, no steps and no faults. */
 export interface PlanOverrides extends Partial<Omit<Plan, 'seed' | 'steps' | 'thresholds'>> {
@@ -13,13 +13,13 @@ export interface PlanOverrides extends Partial<Omit<Plan, 'seed' | 'steps' | 'th
   /** The time between two steps. */
   readonly gapMs?: number;
   /** The thresholds of all members. */
-  readonly thresholds?: DrawnThresholds;
+  readonly thresholds?: RandomThresholds;
 }
 
 export const repeat = (times: number, ...kinds: readonly StepKind[]): StepKind[] =>
   Array.from({ length: times }, () => kinds).flat();
 
-const smallFiles: DrawnThresholds = {
+const smallFiles: RandomThresholds = {
   segmentBytes: 20_000,
   memtableBytes: 20_000,
   reserveBytes: 40_000,
@@ -33,7 +33,7 @@ export function directedPlan(overrides: PlanOverrides, variant = 1): Plan {
   return {
     seed: rng.seed(),
     initialMembers,
-    firstLevel: ownLevel,
+    firstLevel: maxSupportedLevel,
     thresholds: Array(initialMembers + 1).fill({ ...smallFiles, ...thresholds }),
     flags: ['--strict-reconfig-check=false', ...flags],
     quotaBytes: 2 ** 31,

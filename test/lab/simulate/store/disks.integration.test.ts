@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Guard } from '../../../../src/identity/index.ts';
-import { Scrub } from '../../../../src/startup/scrub.ts';
+import { Scrubber } from '../../../../src/startup/scrub.ts';
 import { firstViolation, healing, type PlanOverrides, repeat } from './directed.ts';
 
 const twoOfThree: PlanOverrides = { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') };
 const approvalRule = /^a repair needs the approval of an intact majority/;
 
 test('the store simulator detects members that approve a repair without verifying their own files', async (t) => {
-  t.mock.method(Scrub.prototype, 'checkNow', async () => {});
+  t.mock.method(Scrubber.prototype, 'checkNow', async () => {});
   // A long pause keeps the periodic scrub from finding the corruption first.
   assert.match(
     await firstViolation({ ...twoOfThree, thresholds: { scrubPauseMs: 1e9 } }),
@@ -27,8 +27,8 @@ test('the store simulator detects a member that repairs itself without approval 
 });
 
 test('the store simulator detects a background checksum scrub that skips files', async (t) => {
-  const { begin } = Scrub.prototype;
-  t.mock.method(Scrub.prototype, 'begin', function (this: Scrub) {
+  const { begin } = Scrubber.prototype;
+  t.mock.method(Scrubber.prototype, 'begin', function (this: Scrubber) {
     begin.call(this, []);
   });
   // After two clean scrubs, the member counts as intact, so a later corruption report also reveals the bug.

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
-import { allModes, type Reached } from '../../../../src/lab/simulate/store/world.ts';
+import { allModes, type CoveragePoint } from '../../../../src/lab/simulate/store/world.ts';
 import {
   directedPlan,
   filling,
@@ -14,7 +14,7 @@ import {
 } from './directed.ts';
 
 /** Rare coverage points, each with a plan that reaches it. Add an entry if the random seeds below miss a point. */
-const rareModes: readonly (readonly [readonly Reached[], PlanOverrides])[] = [
+const rareModes: readonly (readonly [readonly CoveragePoint[], PlanOverrides])[] = [
   [
     ['a member is out of service'],
     { transientFaults: [{ kind: 'a partition', target: 'follower', restarts: false }] },

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { Connection } from '../../../../src/lab/ground/network/host-connection.ts';
 import { type Link, perfectLink, Wire } from '../../../../src/lab/ground/network/wire.ts';
 import { drawPlan } from '../../../../src/lab/simulate/store/plan.ts';
-import { reduce } from '../../../../src/lab/simulate/store/reduce.ts';
+import { shrinkRun } from '../../../../src/lab/simulate/store/reduce.ts';
 import { RetransmissionCheck } from '../../../../src/lab/simulate/store/retransmissions.ts';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
 import { SteadyClients } from '../../../../src/lab/simulate/store/steady-clients.ts';
@@ -84,7 +84,7 @@ test('the store simulator detects a large entry that is sent twice', async (t) =
 
 test('the store simulator detects a follower catch-up that sends too many bytes', async (t) => {
   sendAppendsTwice(t);
-  t.mock.method(RetransmissionCheck.prototype, 'follow', () => {});
+  t.mock.method(RetransmissionCheck.prototype, 'inspect', () => {});
   assert.match(await firstViolation(planWith({}, 100_000)), /^catching up sends little more than/);
 });
 
@@ -113,7 +113,7 @@ test('a failing store simulation shrinks to the slow links that the failure need
     return open.apply(this, rest);
   };
   t.mock.method(Wire.prototype, 'open', defective);
-  const { selection, result } = await reduce(await simulateStore(5));
+  const { selection, result } = await shrinkRun(await simulateStore(5));
   assert.equal(selection.links.length, 1);
   assert.deepEqual(result.trace.join().match(/n\d-n\d/g), selection.links);
 });

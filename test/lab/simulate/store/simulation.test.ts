@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from '../../../../src/lab/simulate/store/cluster.ts';
 import { type Exemption, exemptions } from '../../../../src/lab/simulate/store/exemptions.ts';
-import { reduce } from '../../../../src/lab/simulate/store/reduce.ts';
+import { shrinkRun } from '../../../../src/lab/simulate/store/reduce.ts';
 import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
-import { drawThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
+import { generateThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
 import { allModes } from '../../../../src/lab/simulate/store/world.ts';
 import { Sizes } from '../../../../src/store/mvcc/sizes.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
@@ -56,7 +56,7 @@ integrationTest(
       const stop = volume.clock.every(1, () => {
         if (volume.log.files.size === 0) return;
         stop();
-        volume.clock.after(2000, this.cutOff(this.spare));
+        volume.clock.after(2000, this.isolate(this.spare));
       });
     });
     const steps = ['addMember' as const, ...repeat(3, 'corrupt')];
@@ -75,7 +75,7 @@ integrationTest('a store simulation seed gives the same trace in another process
 
 test('each simulated member gets its own random size limits, except for limits that must match cluster-wide', () => {
   for (let seed = 1; seed <= 20; seed++) {
-    const [one, other] = drawThresholds(new Rng(seed), 2);
+    const [one, other] = generateThresholds(new Rng(seed), 2);
     assert.notDeepEqual(one, other);
     assert.deepEqual(
       [one?.longLeaseMs, one?.resultBytes],
@@ -91,7 +91,7 @@ test('the store simulator detects a size accounting bug, and shrinks the run to 
   while (failed.violation?.rule !== rule && failed.seed < 20)
     failed = await simulateStore(failed.seed + 1);
   assert.equal(failed.violation?.rule, rule);
-  const { selection, result } = await reduce(failed);
+  const { selection, result } = await shrinkRun(failed);
   assert.ok(selection.steps.length <= 5, `${selection.steps}`);
   assert.ok(selection.thresholds.length <= 5, `${selection.thresholds}`);
   assert.deepEqual(await simulateStore(failed.seed, selection), result);

@@ -10,7 +10,7 @@ import {
   type TransientFault,
 } from '../../../../src/lab/simulate/store/transient-faults.ts';
 import { Health } from '../../../../src/store/server/health/health.ts';
-import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
+import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk.ts';
 import { StallDetector } from '../../../../src/store/server/health/stall-detector.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../../support/tiers.ts';
@@ -82,8 +82,8 @@ test('the store simulator detects a health problem that is still reported after 
 
 test('the store simulator detects leadership transfers between equally slow members', async (t) => {
   t.mock.method(ActiveFaults.prototype, 'has', () => true);
-  t.mock.method(LogDisk.prototype, 'poll', function (this: LogDisk) {
-    this.isBehindMajority = this.slowness !== null;
+  t.mock.method(LogDiskMonitor.prototype, 'poll', function (this: LogDiskMonitor) {
+    this.isBehindMajority = this.slownessCause !== null;
   });
   const fault = { kind: 'a slow disk', target: 'all', restarts: false } as const;
   assert.match(await brokenWith(fault, 30), /^a fault on all members causes no election storm/);

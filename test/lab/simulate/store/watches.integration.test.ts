@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KeptHistory } from '../../../../src/store/server/watches/kept-history.ts';
+import { RetainedHistory } from '../../../../src/store/server/watches/kept-history.ts';
 import { firstViolation, type PlanOverrides } from './directed.ts';
 
 const stranding: PlanOverrides = {
@@ -16,10 +16,14 @@ test('a stalled watch does not block other watches after a snapshot is installed
 });
 
 test('the store simulator detects outdated watch history that is kept after a snapshot is installed', async (t) => {
-  const { dropBefore } = KeptHistory.prototype;
-  t.mock.method(KeptHistory.prototype, 'dropBefore', function (this: KeptHistory, first: number) {
-    if (Number.isFinite(first)) dropBefore.call(this, first);
-  });
+  const { dropBefore } = RetainedHistory.prototype;
+  t.mock.method(
+    RetainedHistory.prototype,
+    'dropBefore',
+    function (this: RetainedHistory, first: number) {
+      if (Number.isFinite(first)) dropBefore.call(this, first);
+    },
+  );
   assert.match(
     await firstViolation(stranding, 10),
     /^the cluster makes progress: a watch that shares its member/,

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   checkCluster,
-  seedsOfExtras,
+  optionalStageSeeds,
   wholeCluster,
 } from '../../../../src/lab/teach/course/cluster/stage.ts';
 import { failureText } from '../../../../src/lab/teach/course/failure-text.ts';
@@ -23,9 +23,9 @@ for (const [rule, mistake] of wrongInCluster) {
     `stage 12 reports a violation of ${rule} with a short, reproducible trace`,
     async () => {
       const failure = await wholeCluster().check(shortRaft([mistake]));
-      assert.equal(failure?.mistake.rule.name, rule);
+      assert.equal(failure?.violation.rule.name, rule);
       assert.match(failure.situation, /--seed \d+ reproduces this run/);
-      assert.ok(failure.story.length <= 37, `${failure.story.length} happenings`);
+      assert.ok(failure.trace.length <= 37, `${failure.trace.length} happenings`);
     },
   );
 }
@@ -36,7 +36,7 @@ test('stage 12 reports a failure as not reproducible if the program ignores its 
     [timeout, '300 + ((++draws * 137) % 293)'],
   ];
   const failure = await wholeCluster().check(shortRaft([voteAgain, ...ownChance]));
-  assert.equal(failure?.mistake.rule.name, 'no-second-vote');
+  assert.equal(failure?.violation.rule.name, 'no-second-vote');
   assert.match(failure.situation, /not reproducible/);
 });
 
@@ -45,11 +45,11 @@ for (const [name, [rule, mistake]] of Object.entries(wrongWithSnapshots)) {
     `the cluster test with compaction reports ${rule} if ${name}`,
     async () => {
       const program = shortRaft([...withSnapshots, mistake]);
-      const failure = await checkCluster(program, { seeds: seedsOfExtras, compacts: true });
-      assert.equal(failure?.mistake.rule.name, rule);
+      const failure = await checkCluster(program, { seeds: optionalStageSeeds, compacts: true });
+      assert.equal(failure?.violation.rule.name, rule);
       assert.match(failure.situation, /Rerunning this stage reproduces this run/);
-      assert.match(failure.mistake.rule.hints[0] ?? '', /has a `compact`/);
-      assert.ok(failure.story.some((it) => it.kind === 'message' && it.message.src === 'disk'));
+      assert.match(failure.violation.rule.hints[0] ?? '', /has a `compact`/);
+      assert.ok(failure.trace.some((it) => it.kind === 'message' && it.message.src === 'disk'));
     },
   );
 }
@@ -87,7 +87,7 @@ for (const [name, design] of Object.entries(rightSnapshots)) {
     const program = shortRaft([...withSnapshots, ...withPreVote, ...design]);
     const seeds = { from: 2, to: isDeep ? 30 : 3 };
     const failure = await checkCluster(program, { seeds, compacts: true });
-    assert.equal(failure?.mistake.message, undefined);
+    assert.equal(failure?.violation.message, undefined);
   });
 }
 
@@ -122,14 +122,14 @@ function entry(index: string, term: string): string {
 }
 
 test('the printed failure trace includes every request, entry and message that the violation mentions', async () => {
-  const showing = { columns: 10_000, hints: 0, again: '', diagram: null };
+  const showing = { columns: 10_000, hints: 0, rerunCommand: '', diagram: null };
   let checked = 0;
   for (const failure of await clusterFailures()) {
     const text = failureText(wholeCluster(), failure, showing);
     const steps = text.split('\n').filter((line) => /^ *\d+ ms /.test(line));
-    assert.equal(steps.length, failure.story.length, text);
+    assert.equal(steps.length, failure.trace.length, text);
     for (const [name, stepOf] of names) {
-      for (const [words, ...parts] of failure.mistake.message.matchAll(name)) {
+      for (const [words, ...parts] of failure.violation.message.matchAll(name)) {
         const step = new RegExp(stepOf(...parts));
         assert.ok(
           steps.some((it) => step.test(it)),

@@ -26,7 +26,7 @@ for (const [name, numbering] of Object.entries(numberings)) {
     const program = shortRaft([...withSnapshots, ...withPreVote, ...numbering]);
     for (const stage of stages) {
       const short = stage.number === 12 && !isDeep ? wholeCluster({ from: 1, to: 2 }) : stage;
-      assert.equal((await short.check(program))?.mistake.message, undefined, stage.title);
+      assert.equal((await short.check(program))?.violation.message, undefined, stage.title);
     }
   });
 }
@@ -34,7 +34,7 @@ for (const [name, numbering] of Object.entries(numberings)) {
 for (const [name, variant] of Object.entries(snapshotVariants)) {
   test(`the snapshot stage accepts a correct variant: ${name}`, async () => {
     const failure = await snapshots.check(shortRaft([...withSnapshots, ...variant]));
-    assert.equal(failure?.mistake.message, undefined, failure?.situation);
+    assert.equal(failure?.violation.message, undefined, failure?.situation);
   });
 }
 
@@ -68,13 +68,13 @@ const extras = [
 
 for (const { stage, solution, first } of extras) {
   test(`${stage.title}: a solution without the feature fails with ${first}`, async () => {
-    assert.equal((await stage.check(shortRaft()))?.mistake.rule.name, first);
+    assert.equal((await stage.check(shortRaft()))?.violation.rule.name, first);
   });
 
   for (const [name, design] of Object.entries(designs)) {
     test(`${stage.title}: the "${name}" variant passes without implementing the other optional stage`, async () => {
       const failure = await stage.check(shortRaft([...solution, ...design]));
-      assert.equal(failure?.mistake.message, undefined, failure?.situation);
+      assert.equal(failure?.violation.message, undefined, failure?.situation);
     });
   }
 }

@@ -27,12 +27,12 @@ before(async () => {
   }
 });
 
-const textOf = (rows: readonly Row[]): string => rows.map((it) => it.words.join(' ')).join('\n');
+const textOf = (rows: readonly Row[]): string => rows.map((it) => it.columns.join(' ')).join('\n');
 
 test('the failure diagram has a lane for every node that the failure mentions', () => {
   assert.ok(failures.some((failure) => lanesOf(failure).includes('n5')));
   for (const failure of failures) {
-    const text = `${failure.situation}\n${failure.mistake.message}\n${textOf(rowsOf(failure))}`;
+    const text = `${failure.situation}\n${failure.violation.message}\n${textOf(rowsOf(failure))}`;
     // Skip quoted names such as "n1", which are object keys rather than mentions of a node.
     for (const node of text.match(/(?<!")\bn\d+\b/g) ?? [])
       assert.ok(lanesOf(failure).includes(node), text);
@@ -46,7 +46,7 @@ test('the failure diagram orders node lanes numerically', () => {
 });
 
 /** Parses a node's role and term from a row's text: `leader 3`, `down`, or `? 3` if only the term is known. */
-function said({ step, words: [, route, what] }: Row, node: string): string | null {
+function said({ step, columns: [, route, what] }: Row, node: string): string | null {
   if (step === null) return null;
   if (what === `the grader crashes ${node}`) return 'down';
   if (what.startsWith(`${node} restarts`)) return 'starts';
@@ -95,16 +95,16 @@ test("the failure diagram draws each lane's messages in chronological order", ()
       );
       times.set(lane, ms);
     };
-    for (const { step, words, arrow } of rows) {
-      const happening = failure.story[(step ?? 0) - 1];
-      if (arrow?.fate === 'arrives') {
-        touch(arrow.to, Number.parseInt(words[0], 10));
+    for (const { step, columns, arrow } of rows) {
+      const happening = failure.trace[(step ?? 0) - 1];
+      if (arrow?.status === 'arrives') {
+        touch(arrow.to, Number.parseInt(columns[0], 10));
         late += 1;
       }
       if (arrow === null || happening?.kind !== 'message') continue;
-      assert.equal(arrow.fate === 'lost', words[2].endsWith('(lost)'));
+      assert.equal(arrow.status === 'lost', columns[2].endsWith('(lost)'));
       if (arrow.from.startsWith('n')) touch(arrow.from, happening.atMs);
-      if (arrow.fate === 'delivered') touch(arrow.to, Number(happening.arrivesMs));
+      if (arrow.status === 'delivered') touch(arrow.to, Number(happening.arrivesMs));
     }
   }
   assert.ok(late > 0);
@@ -133,7 +133,7 @@ test('labels in the failure diagram do not overlap', { skip: withoutChromium }, 
   const browser = Chromium.launch();
   t.after(() => browser.close());
   const file = join(temporaryDirectory(), 'diagram.html');
-  const longest = failures.toSorted((a, b) => b.story.length - a.story.length);
+  const longest = failures.toSorted((a, b) => b.trace.length - a.trace.length);
   for (const [at, failure] of longest.filter((_, at) => at % 6 === 0).entries()) {
     writeFileSync(file, failureDiagram(wholeCluster(), failure));
     const viewport = { width: at % 2 === 0 ? 1400 : 400, height: 900, scheme: 'light' } as const;
@@ -149,7 +149,7 @@ test('the HTML report of a failed cluster test opens its replay at the violation
 }, async (t) => {
   const withoutElectionRestriction = shortRaft([[' || !(isLater || isAsLong)', '']]);
   const failure = (await wholeCluster().check(withoutElectionRestriction)) ?? assert.fail();
-  const [, leader, term] = /(n\d), the leader of term (\d+)/.exec(failure.mistake.expected) ?? [];
+  const [, leader, term] = /(n\d), the leader of term (\d+)/.exec(failure.violation.expected) ?? [];
   const file = join(temporaryDirectory(), 'diagram.html');
   writeFileSync(file, failureDiagram(wholeCluster(), failure));
   const browser = Chromium.launch();

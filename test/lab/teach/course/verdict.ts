@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import type { Program } from '../../../../src/lab/teach/course/program.ts';
 import type { Failure, Stage } from '../../../../src/lab/teach/course/stage.ts';
 import { is } from '../../../../src/lab/teach/course/stages/scene/messages.ts';
-import { show } from '../../../../src/lab/teach/course/stages/scene/store.ts';
+import { formatBody } from '../../../../src/lab/teach/course/stages/scene/store.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import type { ClassicMistake } from './mistakes/mistake.ts';
@@ -13,17 +13,17 @@ import { reseeded, shortRaft } from './short-raft.ts';
 const rounds = isDeep ? [0, 1, 2] : [0];
 
 /** Asserts that every command named in a failure message appears in the trace, as a request, log entry or note. */
-function assertStoryShowsRequests({ mistake, story }: Failure): void {
-  const shown = story.flatMap((it) => {
+function assertStoryShowsRequests({ violation, trace }: Failure): void {
+  const shown = trace.flatMap((it) => {
     if (it.kind !== 'message') return it.kind === 'remark' ? [it.text] : [];
     const { body } = it.message;
     return is(body, 'AppendEntries')
-      ? body.entries.map(({ command }) => show(command))
-      : [show(body)];
+      ? body.entries.map(({ command }) => formatBody(command))
+      : [formatBody(body)];
   });
-  const named = mistake.message.match(/\b(read|write|cas)\([^)]*\)/g) ?? [];
+  const named = violation.message.match(/\b(read|write|cas)\([^)]*\)/g) ?? [];
   const missing = named.filter((command) => !shown.some((text) => text.includes(command)));
-  assert.deepEqual(missing, [], mistake.message);
+  assert.deepEqual(missing, [], violation.message);
 }
 
 /** Grades a program. Returns `passes`, or the first failure in the form `stage 2, grant-vote: expected …`. */
@@ -32,7 +32,7 @@ export async function verdict(program: Program, checked: readonly Stage[]): Prom
     const failure = await stage.check(program);
     if (failure === null) continue;
     if (stage.number !== 12) assertStoryShowsRequests(failure);
-    return `stage ${stage.number}, ${failure.mistake.message}`;
+    return `stage ${stage.number}, ${failure.violation.message}`;
   }
   return 'passes';
 }

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { arrange, placeOf } from '../../../../src/lab/teach/theatre/geometry.ts';
-import { envelopeSize, restPlaces } from '../../../../src/lab/teach/theatre/message-layout.ts';
-import type { MessagePicture } from '../../../../src/lab/teach/theatre/picture.ts';
+import { layOutNodes, positionOf } from '../../../../src/lab/teach/theatre/geometry.ts';
+import { envelopeSize, layOutMessages } from '../../../../src/lab/teach/theatre/message-layout.ts';
+import type { MessageViewModel } from '../../../../src/lab/teach/theatre/picture.ts';
 
 const phone = { width: 364, height: 390 };
 
@@ -17,11 +17,11 @@ const kinds = [
 for (const count of [3, 4, 5]) {
   test(`theatre messages cover no node or label with ${count} nodes on a phone screen`, () => {
     const ids = Array.from({ length: count }, (_, at) => `n${at + 1}`);
-    const geometry = arrange(ids, phone.width, phone.height);
+    const geometry = layOutNodes(ids, phone.width, phone.height);
     for (const [from, to] of ids.flatMap((a) => ids.map((b) => [a, b] as const))) {
       for (const { kind, fields } of kinds) {
         if (from === to) continue;
-        const message: MessagePicture = {
+        const message: MessageViewModel = {
           number: 1,
           kind,
           fields,
@@ -30,11 +30,11 @@ for (const count of [3, 4, 5]) {
           term: 1,
           isHeld: false,
         };
-        const place = restPlaces(geometry, [message]).get(1);
+        const place = layOutMessages(geometry, [message]).get(1);
         assert.ok(place !== undefined);
         const { width, height } = envelopeSize(geometry, message);
         for (const id of ids) {
-          const node = placeOf(geometry, id);
+          const node = positionOf(geometry, id);
           const aside = Math.max(0, Math.abs(place.x - node.x) - width / 2);
           const above = Math.max(0, Math.abs(place.y - node.y) - height / 2);
           const what = `${kind} from ${from} to ${to}, at ${id}`;

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
-import { aboutMessage, cutLinks } from '../../../../src/lab/teach/theatre/commands.ts';
-import { flightsOf } from '../../../../src/lab/teach/theatre/flights.ts';
+import { cutLinks, messageCommand } from '../../../../src/lab/teach/theatre/commands.ts';
+import { messageAnimationsOf } from '../../../../src/lab/teach/theatre/flights.ts';
 import { Session } from '../../../../src/lab/teach/theatre/session.ts';
 import { epilogueOf, stepsOf } from '../../../../src/lab/teach/theatre/steps.ts';
 import { readScenarios } from '../../../scenarios/collection.ts';
@@ -18,12 +18,12 @@ const election = ['cluster n1 n2 n3', 'timeout n1', 'settle', 'propose n1 x', 's
 function played(text: string): Session {
   const session = new Session(text);
   session.moveTo(Number.POSITIVE_INFINITY);
-  assert.equal(session.fault, null);
+  assert.equal(session.failure, null);
   return session;
 }
 
 function roles({ frame }: Session): string {
-  return frame.picture.nodes.map(({ id, role, term }) => `${id} ${role} ${term}`).join(', ');
+  return frame.viewModel.nodes.map(({ id, role, term }) => `${id} ${role} ${term}`).join(', ');
 }
 
 /** The trace that the scenario engine produces for the whole script. */
@@ -37,7 +37,7 @@ test('a theatre session reproduces the recorded trace of every scenario', () => 
   for (const { path, text, lines } of scenarios.filter((_, at) => isDeep || at % 8 === 0)) {
     const session = new Session(`${lines.map((line) => line.text).join('\n')}\n`);
     session.moveTo(Number.POSITIVE_INFINITY);
-    assert.equal(session.fault, null, path);
+    assert.equal(session.failure, null, path);
     assert.ok(session.isAtEnd, path);
     assert.equal(session.trace, text, path);
   }
@@ -47,15 +47,15 @@ test('stepping back and forward in a theatre session restores the same frames', 
   const session = played(election);
   const pictures = [5, 4, 3, 2, 1].map((step) => {
     session.moveTo(step);
-    return session.frame.picture;
+    return session.frame.viewModel;
   });
   assert.match(roles(session), /^n1 follower 0/);
   for (const [at, picture] of pictures.toReversed().entries()) {
     session.moveTo(at + 1);
-    assert.equal(session.frame.picture, picture);
+    assert.equal(session.frame.viewModel, picture);
     const replay = new Session(election);
     replay.moveTo(at + 1);
-    assert.deepEqual(replay.frame.picture, picture, 'a new session shows the same');
+    assert.deepEqual(replay.frame.viewModel, picture, 'a new session shows the same');
   }
 });
 
@@ -76,17 +76,17 @@ test('an invalid action reports an error and leaves the theatre session unchange
   const session = played(election);
   for (const cursor of [4, 5]) {
     session.moveTo(cursor);
-    const before = { text: session.text, picture: session.frame.picture, cursor };
+    const before = { text: session.text, picture: session.frame.viewModel, cursor };
     session.act('propose n1 y', 'restart n2');
-    assert.equal(session.fault?.text, 'restart n2');
-    assert.match(session.fault?.reason ?? '', /n2 is running: crash it first/);
+    assert.equal(session.failure?.text, 'restart n2');
+    assert.match(session.failure?.reason ?? '', /n2 is running: crash it first/);
     const { text, frame } = session;
-    assert.deepEqual({ text, picture: frame.picture, cursor: session.cursor }, before);
+    assert.deepEqual({ text, picture: frame.viewModel, cursor: session.cursor }, before);
     session.moveTo(Number.POSITIVE_INFINITY);
     assert.equal(session.trace, tracedByEngine(session.text));
   }
   session.act('crash n2');
-  assert.equal(session.fault, null);
+  assert.equal(session.failure, null);
   assert.equal(session.trace, tracedByEngine(session.text));
 });
 
@@ -94,11 +94,11 @@ test('a theatre session plays a script up to its first error, and reports the li
   const session = new Session('cluster n1 n2\n\n# Now:\ntick\ndeliver nonsense\ntick\n');
   session.moveTo(Number.POSITIVE_INFINITY);
   assert.equal(session.cursor, 2);
-  const { line, text, reason } = session.fault ?? {};
+  const { line, text, reason } = session.failure ?? {};
   assert.deepEqual([line, text], [5, 'deliver nonsense']);
   assert.match(reason ?? '', /unknown message kind "nonsense"/);
   session.moveTo(1);
-  assert.equal(session.fault, null);
+  assert.equal(session.failure, null);
 });
 
 test('a theatre session rejects scripts that exceed the size, node or step limit', () => {
@@ -106,7 +106,7 @@ test('a theatre session rejects scripts that exceed the size, node or step limit
   assert.throws(() => new Session('tick\n'.repeat(2001)), /2001 steps, but the limit is 2000/);
   const crowd = new Session(`cluster ${Array.from({ length: 10 }, (_, at) => `n${at}`).join(' ')}`);
   crowd.moveTo(1);
-  assert.match(crowd.fault?.reason ?? '', /at most 9 nodes/);
+  assert.match(crowd.failure?.reason ?? '', /at most 9 nodes/);
 });
 
 test('a theatre session explains why an index is uncommitted, including at earlier steps', () => {
@@ -122,14 +122,14 @@ test('a theatre session explains why an index is uncommitted, including at earli
 
 test('waiting for the next event adds a single tick command to the theatre script', () => {
   const session = played('cluster n1 n2 n3\n');
-  assert.ok(session.waitForSomething());
+  assert.ok(session.tickUntilEvent());
   assert.match(session.text, /^cluster n1 n2 n3\ntick \d+\n$/);
   assert.equal(session.trace, tracedByEngine(session.text));
   assert.match(roles(session), /preCandidate/);
   assert.ok(session.frame.events.length > 0);
 
   const silent = played('cluster n1\ncrash n1\n');
-  assert.equal(silent.waitForSomething(), false);
+  assert.equal(silent.tickUntilEvent(), false);
   assert.equal(silent.text, 'cluster n1\ncrash n1\n');
 });
 
@@ -147,16 +147,16 @@ test('a theatre session reports an invariant violation, and plays no further ste
     ].join('\n'),
   );
   session.moveTo(Number.POSITIVE_INFINITY);
-  assert.equal(session.frame.breach?.rule, 'a read sees what was committed before it');
+  assert.equal(session.frame.violation?.rule, 'a read sees what was committed before it');
   assert.match(session.trace, /BROKEN: a read sees .*\n$/);
   assert.equal(session.isAtEnd, false);
   assert.match(
-    session.fault?.reason ?? '',
+    session.failure?.reason ?? '',
     /the script cannot continue after an invariant violation/,
   );
   const { text } = session;
   session.act('tick');
-  assert.match(session.fault?.reason ?? '', /cannot continue/);
+  assert.match(session.failure?.reason ?? '', /cannot continue/);
   assert.equal(session.text, text);
 });
 
@@ -186,7 +186,7 @@ test('a comment starts a theatre step, while inspection, quiet and setup command
       '# The end.',
     ].join('\n'),
   );
-  const steps = stepsOf(lines).map(({ story, lines: at }) => [story.join('|'), at.length]);
+  const steps = stepsOf(lines).map(({ narration, lines: at }) => [narration.join('|'), at.length]);
   assert.deepEqual(steps, [
     ['A story of two lines.|And another.', 4],
     ['Time passes.', 2],
@@ -198,13 +198,13 @@ test('a comment starts a theatre step, while inspection, quiet and setup command
 
 test('the command generated for a clicked message identifies it among similar messages', () => {
   const session = played('cluster n1 n2 n3\nelect n1\npropose n1 a\npropose n1 b\npropose n1 c\n');
-  const { messages } = session.frame.picture;
+  const { messages } = session.frame.viewModel;
   const toN2 = messages.filter(({ to }) => to === 'n2');
   assert.equal(toN2.length, 3);
   for (const message of toN2) {
     session.moveTo(4);
-    session.act(aboutMessage('drop', message, messages));
-    const left = session.frame.picture.messages.map(({ number }) => number);
+    session.act(messageCommand('drop', message, messages));
+    const left = session.frame.viewModel.messages.map(({ number }) => number);
     const wanted = messages.map(({ number }) => number).filter((it) => it !== message.number);
     assert.deepEqual(left, wanted);
     assert.equal(session.trace, tracedByEngine(session.text));
@@ -221,8 +221,8 @@ test('cutting links generates a partition command if it separates two groups, an
 
 test('the theatre animates responses after their requests, and ticks in order', () => {
   const session = played('cluster n1 n2\ntimeout n1\nsettle\n');
-  const waves = flightsOf(session.frame).map(
-    ({ message, wave, fate }) => `${wave} ${message.kind} ${fate}`,
+  const waves = messageAnimationsOf(session.frame).map(
+    ({ message, round, fate }) => `${round} ${message.kind} ${fate}`,
   );
   assert.deepEqual(waves.slice(0, 4), [
     '0 preVoteRequest arrives',
@@ -231,11 +231,11 @@ test('the theatre animates responses after their requests, and ticks in order', 
     '3 voteResponse arrives',
   ]);
   session.act('cut from n1 to n2', 'tick 4');
-  const ticked = flightsOf(session.frame);
+  const ticked = messageAnimationsOf(session.frame);
   assert.deepEqual(
-    ticked.map(({ message, wave, fate }) => `${wave} ${message.kind} ${fate}`),
+    ticked.map(({ message, round, fate }) => `${round} ${message.kind} ${fate}`),
     ['0 heartbeatRequest leaves', '0 heartbeatRequest leaves'],
   );
   session.act('run 2');
-  assert.ok(flightsOf(session.frame).some(({ fate }) => fate === 'lost'));
+  assert.ok(messageAnimationsOf(session.frame).some(({ fate }) => fate === 'lost'));
 });

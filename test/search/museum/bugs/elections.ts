@@ -181,10 +181,10 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
     title: 'the slowest voter determines the election timeout',
     note: 'A voter answered late after a pause, and the next failover took seconds.',
     file: 'raft/timing/round-trips.ts',
-    find: 'return Number.isFinite(shortest) ? shortest : null;',
+    find: 'return Number.isFinite(minTicks) ? minTicks : null;',
     replace: `return leader.progress.reduce<number | null>(
     (slowest, { roundTrip }) => (roundTrip === null ? slowest : Math.max(slowest ?? 0, roundTrip)),
-    Number.isFinite(shortest) ? shortest : null,
+    Number.isFinite(minTicks) ? minTicks : null,
   );`,
     caughtBy: { rules: 'timers/quorum-decides' },
   },

@@ -122,10 +122,10 @@ export const fileStoreRecovery: readonly SeededBug[] = [
       'The record that names the newest snapshot may be only in memory. After a power failure, ' +
       'the log names a snapshot that was removed. This project once had this bug.',
     file: 'persistence/opening.ts',
-    find: `  const file = await openCurrentSegment(options, logReading, current, sizes);
+    find: `  const file = await openCurrentSegment(options, logResult, current, sizes);
 `,
     replace: `  await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
-  const file = await openCurrentSegment(options, logReading, current, sizes);
+  const file = await openCurrentSegment(options, logResult, current, sizes);
 `,
     caughtBy: { crashes: 'kill' },
   },
@@ -149,7 +149,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
       'The oldest segment is missing, which goes unnoticed when the later ones have no ' +
       'entries.',
     file: 'persistence/replay.ts',
-    find: '        if (this.marks.count === 0) this.lastIndex = record.start.lastIndex;\n',
+    find: '        if (this.lastIndices.count === 0) this.lastIndex = record.start.lastIndex;\n',
     replace: '',
     caughtBy: {
       stories:
@@ -189,12 +189,12 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     note: 'A crash in the first start leaves a directory with which the node never starts again.',
     seen: 'https://github.com/apache/incubator-pegasus/issues/1450',
     file: 'persistence/opening.ts',
-    find: `  await draftIdentity(disk, identity);
-  const { file, fileBytes } = await prepareSegment(disk, 1, segmentBytes);`,
-    replace: `  await draftIdentity(disk, identity);
+    find: `  await writeTempIdentity(disk, identity);
+  const { file, fileBytes } = await preallocateSegment(disk, 1, segmentBytes);`,
+    replace: `  await writeTempIdentity(disk, identity);
   await publishIdentity(disk);
-  await draftIdentity(disk, identity);
-  const { file, fileBytes } = await prepareSegment(disk, 1, segmentBytes);`,
+  await writeTempIdentity(disk, identity);
+  const { file, fileBytes } = await preallocateSegment(disk, 1, segmentBytes);`,
     caughtBy: { crashes: 'crash' },
   },
   {
@@ -216,8 +216,8 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     title: 'the directory lock of a running process is ignored',
     note: 'Two processes write to one log.',
     file: 'persistence/directory-lock.ts',
-    find: "return now === null ? isProcess(pid) && started === '' : now === started;",
-    replace: "return now === null && isProcess(pid) && started === '';",
+    find: "return now === null ? processExists(pid) && startTime === '' : now === startTime;",
+    replace: "return now === null && processExists(pid) && startTime === '';",
     caughtBy: {
       stories:
         'persistence/directory-lock.test: ' +
@@ -230,8 +230,8 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     note: 'After a reboot the node does not start until an operator removes the lock.',
     seen: 'https://github.com/matter-js/matter.js/issues/3945',
     file: 'persistence/directory-lock.ts',
-    find: "return now === null ? isProcess(pid) && started === '' : now === started;",
-    replace: 'return isProcess(pid);',
+    find: "return now === null ? processExists(pid) && startTime === '' : now === startTime;",
+    replace: 'return processExists(pid);',
     caughtBy: {
       stories:
         'persistence/directory-lock.test: ' +

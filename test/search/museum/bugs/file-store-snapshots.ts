@@ -81,8 +81,8 @@ export const fileStoreSnapshots: readonly SeededBug[] = [
     note: 'It is still being sent when another one replaces it, and the node reports corruption.',
     seen: 'https://github.com/camunda/camunda/issues/3887',
     file: 'persistence/snapshot-files.ts',
-    find: 'if (snapshot.reads === 0 && this.#held.delete(snapshot))',
-    replace: 'if (this.#held.delete(snapshot))',
+    find: 'if (snapshot.openCount === 0 && this.#superseded.delete(snapshot))',
+    replace: 'if (this.#superseded.delete(snapshot))',
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +

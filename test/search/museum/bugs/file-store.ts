@@ -167,8 +167,8 @@ export const fileStore: readonly SeededBug[] = [
     note: 'A crash leaves a gap.',
     seen: 'https://github.com/apache/ratis/pull/801',
     file: 'persistence/segmented-log.ts',
-    find: 'of this.#marks.takeObsolete(index)) {',
-    replace: 'of this.#marks.takeObsolete(index).reverse()) {',
+    find: 'of this.#lastIndices.takeObsolete(index)) {',
+    replace: 'of this.#lastIndices.takeObsolete(index).reverse()) {',
     caughtBy: {
       stories:
         'persistence/file-store-order.test: ' +

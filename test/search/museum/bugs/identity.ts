@@ -60,7 +60,7 @@ export const identity: readonly SeededBug[] = [
     title: 'a wiped initial member bootstraps a new cluster before its peers can connect to it',
     note: 'The new cluster is healthy, empty and writable. This project once had this bug.',
     file: 'identity/guard.ts',
-    find: 'const hasWaited = this.#hasListened(isTick);',
+    find: 'const hasWaited = this.#hasStartupDelayPassed(isTick);',
     replace: 'const hasWaited = true;',
     caughtBy: {
       [identityTests]: `${bootstrapTests}: the only initial member of a grown cluster does not bootstrap a second cluster after it is wiped`,
@@ -71,8 +71,8 @@ export const identity: readonly SeededBug[] = [
     title: 'members whose histories have forked accept each other',
     note: 'Linearizable reads differ by member. This project once had this bug.',
     file: 'identity/rejections.ts',
-    find: 'forkBetween(cluster.terms, other.cluster.terms)',
-    replace: 'forkBetween(cluster.terms, [])',
+    find: 'describeFork(cluster.terms, other.cluster.terms)',
+    replace: 'describeFork(cluster.terms, [])',
     caughtBy: {
       [identityTests]:
         `${dataLossTests}: ` +
@@ -108,8 +108,8 @@ export const identity: readonly SeededBug[] = [
     title: 'a healthy member is removed while another one is dead',
     note: 'The call fails, and the removal happens later. This project once had this bug.',
     file: 'store/server/cluster/reconfiguration.ts',
-    find: 'leaving.connectedMs !== null && healthy(others) < needed',
-    replace: 'leaving.connectedMs !== null && healthy(voters) < needed',
+    find: 'leaving.connectedMs !== null && countHealthy(others) < quorum',
+    replace: 'leaving.connectedMs !== null && countHealthy(voters) < quorum',
     caughtBy: {
       'stories of the store':
         'store/server/cluster/reconfiguration.test: ' +

@@ -118,8 +118,8 @@ export const reads: readonly SeededBug[] = [
     title: 'a follower counts its own stall towards the election timeout',
     note: 'It campaigns against a healthy leader, whose messages are waiting in its input buffer.',
     file: 'replica/ticks.ts',
-    find: 'Math.min(this.#now, this.#due - 1)',
-    replace: 'this.#now',
+    find: 'Math.min(this.#currentTick, this.#dueTick - 1)',
+    replace: 'this.#currentTick',
     caughtBy: {
       stories:
         'replica/ticks.test: ' +

@@ -124,8 +124,8 @@ export const regressions: readonly SeededBug[] = [
       'Two leaders sent appends between two writes. The first gets an ack for deleted ' +
       'entries.',
     file: 'raft/durability.ts',
-    find: '  capDurableIndex(durability, kept);\n  withdrawAcknowledgements(state, kept);\n',
-    replace: '  capDurableIndex(durability, kept);\n',
+    find: '  capDurableIndex(durability, lastKeptIndex);\n  withdrawAcknowledgements(state, lastKeptIndex);\n',
+    replace: '  capDurableIndex(durability, lastKeptIndex);\n',
     caughtBy: { rules: 'durability/deleted-before-durable-is-not-acknowledged' },
   },
   {

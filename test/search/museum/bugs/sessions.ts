@@ -107,7 +107,7 @@ export const sessions: readonly SeededBug[] = [
     file: 'machine/sessions.ts',
     find: '    const id = state.nextSession++;\n',
     replace:
-      "    if (ofNode[0] !== undefined) return { kind: 'opened', session: ofNode[0].id };\n" +
+      "    if (nodeSessions[0] !== undefined) return { kind: 'opened', session: nodeSessions[0].id };\n" +
       '    const id = state.nextSession++;\n',
     caughtBy: {
       stories: replicaTest(
@@ -134,8 +134,8 @@ export const sessions: readonly SeededBug[] = [
     title: 'a snapshot carries sessions, but not their results',
     note: 'A node restored from it applies duplicates, for which other nodes return the cached result.',
     file: 'machine/session-snapshot.ts',
-    find: 'results.set(sequence, { result: format.decode(reader.sized()), appliedAt });',
-    replace: 'reader.sized();',
+    find: 'results.set(sequence, { result: format.decode(reader.lengthPrefixed()), appliedAt });',
+    replace: 'reader.lengthPrefixed();',
     caughtBy: {
       stories: machineTest('a snapshot preserves sessions, sequence numbers and cached results'),
     },

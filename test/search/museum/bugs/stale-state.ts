@@ -73,8 +73,9 @@ export const staleState: readonly SeededBug[] = [
     title: 'commands are numbered from 1 again in a new session',
     note: 'When a command of the old session completes, it releases the sequence number of a pending command.',
     file: 'replica/own-session.ts',
-    find: '  opened(id: number): void {\n    this.#id = id;\n',
-    replace: '  opened(id: number): void {\n    this.#id = id;\n    this.#nextSequence = 1;\n',
+    find: '  recordOpened(id: number): void {\n    this.#id = id;\n',
+    replace:
+      '  recordOpened(id: number): void {\n    this.#id = id;\n    this.#nextSequence = 1;\n',
     caughtBy: {
       stories: staleStateTest(
         'a late sessionExpired for an old session does not close the new session',
@@ -86,9 +87,9 @@ export const staleState: readonly SeededBug[] = [
     title: 'a new session drops pending results of the old one',
     note: 'Commands that took effect in the old session are reported with an unknown outcome.',
     file: 'replica/own-session.ts',
-    find: '  opened(id: number): void {\n    this.#id = id;\n',
+    find: '  recordOpened(id: number): void {\n    this.#id = id;\n',
     replace:
-      '  opened(id: number): void {\n    this.#id = id;\n    this.#firstOpen = this.#nextSequence;\n',
+      '  recordOpened(id: number): void {\n    this.#id = id;\n    this.#firstOpen = this.#nextSequence;\n',
     caughtBy: {
       stories: staleStateTest(
         'a command that may have been applied is retried with its original session and sequence number after expiry',
@@ -100,8 +101,8 @@ export const staleState: readonly SeededBug[] = [
     title: 'a command with an unknown outcome is renumbered in the next session',
     note: 'It takes effect in both sessions.',
     file: 'replica/dispatcher.ts',
-    find: 'if (isOfOldSession && definitelyHadNoEffect(request)) this.#releaseSequence(request);',
-    replace: 'if (isOfOldSession) this.#releaseSequence(request);',
+    find: 'if (hasStaleSession && definitelyHadNoEffect(request)) this.#releaseSequence(request);',
+    replace: 'if (hasStaleSession) this.#releaseSequence(request);',
     caughtBy: {
       stories: staleStateTest(
         'a command that may have been applied is retried with its original session and sequence number after expiry',
@@ -284,7 +285,7 @@ export const staleState: readonly SeededBug[] = [
     title: 'a node opens a session each time that it learns of a leader',
     note: 'Unused sessions evict the sessions in use.',
     file: 'replica/dispatcher.ts',
-    find: 'if (this.#session.id !== null || this.#opening !== null) return;',
+    find: 'if (this.#session.id !== null || this.#openSessionRequest !== null) return;',
     replace: 'if (this.#session.id !== null) return;',
     caughtBy: {
       stories: staleStateTest('a node has at most one openSession request pending'),
@@ -308,7 +309,7 @@ export const staleState: readonly SeededBug[] = [
     title: 'a stopped transport continues to probe its peers',
     note: 'A probe was pending, and its timer still ran.',
     file: 'replica/relaying/relaying-transport.ts',
-    find: '    this.#cancelWatch?.();\n    this.#prober.stop();\n  }\n',
+    find: '    this.#cancelTimeoutCheck?.();\n    this.#prober.stop();\n  }\n',
     replace: '  }\n',
     caughtBy: {
       stories:

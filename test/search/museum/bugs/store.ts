@@ -43,8 +43,8 @@ export const store: readonly SeededBug[] = [
     title: 'a progress notification overtakes the events of a lagging watch',
     note: 'Kubernetes would serve an old state as the newest one.',
     file: 'store/server/watches/watch-hub.ts',
-    find: 'return !this.#behind.has(watch) && watch.next <= this.#seen + 1;',
-    replace: 'return watch.next <= this.#seen + 1;',
+    find: 'return !this.#behind.has(watch) && watch.next <= this.#liveRevision + 1;',
+    replace: 'return watch.next <= this.#liveRevision + 1;',
     caughtBy: { 'stories of the store': watches },
   },
   {

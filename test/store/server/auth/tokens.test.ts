@@ -34,7 +34,7 @@ test('expired and invalidated tokens are freed even without further logins', asy
     );
   }
   const left = (): number => {
-    tokens.deleteEnded(access);
+    tokens.deleteInvalid(access);
     return tokens.size;
   };
   assert.equal(left(), 3);

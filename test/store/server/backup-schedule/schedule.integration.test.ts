@@ -181,7 +181,7 @@ test('a backup that fails verification is discarded, and no older backup is dele
 });
 
 for (const [cause, change] of [
-  ['this member is damaged', { obstacle: 'this member is damaged' }],
+  ['this member is damaged', { blockedReason: 'this member is damaged' }],
   ['this member cannot reach a quorum', { hasMajority: false }],
 ] as const) {
   test(`no backup is taken, and one becomes overdue, while ${cause}`, async (t) => {
@@ -193,7 +193,7 @@ for (const [cause, change] of [
     assert.deepEqual([...problems], []);
     await all.pass(2 * minute);
     assert.match(`${problems.get('backup-overdue')?.cause}`, new RegExp(`2\\d minutes.*${cause}`));
-    Object.assign(traits, { obstacle: null, hasMajority: true });
+    Object.assign(traits, { blockedReason: null, hasMajority: true });
     await all.pass(minute);
     assert.deepEqual([all.numbers, [...problems]], [[2, 1], []]);
   });

@@ -17,7 +17,7 @@ import {
 } from '../../../../src/store/server/backup/names.ts';
 import { callTimeoutMs } from '../../../../src/store/server/backup-schedule/backup-directory.ts';
 import { BackupSchedule } from '../../../../src/store/server/backup-schedule/schedule.ts';
-import type { Source } from '../../../../src/store/server/backup-schedule/source.ts';
+import type { BackupSource } from '../../../../src/store/server/backup-schedule/source.ts';
 import type { Problem } from '../../../../src/store/server/log/problems.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';
 
@@ -85,12 +85,12 @@ export class Schedules {
     return { traits, schedule, problems };
   }
 
-  #sourceOf(traits: Traits): Source {
+  #sourceOf(traits: Traits): BackupSource {
     return {
       author: authorTag(traits.node),
       cluster: () => traits.cluster,
       isConnectedTo: () => traits.isConnected,
-      obstacle: () => traits.obstacle,
+      blockedReason: () => traits.obstacle,
       catchUp: async () => traits.hasMajority,
       take: async (send, pause) => {
         this.authors.push(traits.node);

@@ -14,7 +14,7 @@ import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/repl
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { availableOnDisk } from '../../../../src/store/server/backup/free-space.ts';
-import { memberScratch, ScratchFault } from '../../../../src/store/server/backup/scratch.ts';
+import { asyncTempFile, TempFileError } from '../../../../src/store/server/backup/scratch.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';
 import {
@@ -160,11 +160,11 @@ test('a backup does not use up the disk space that the WAL needs', async (t) => 
   let bavail = 256_000;
   t.mock.method(promises, 'statfs', async () => ({ bavail, blocks: 2_560_000, bsize: 4096 }));
   syncBuiltinESMExports();
-  const scratch = memberScratch(directory, availableOnDisk);
+  const scratch = asyncTempFile(directory, availableOnDisk);
   await scratch.write(Buffer.from('abc'), 0);
   assert.equal(`${await scratch.read(1, 2)}`, 'bc');
   bavail = 25_600;
-  await assert.rejects(async () => scratch.write(Buffer.from('abc'), 1e7), ScratchFault);
+  await assert.rejects(async () => scratch.write(Buffer.from('abc'), 1e7), TempFileError);
   await scratch.close();
   t.mock.restoreAll();
   syncBuiltinESMExports();

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { keyValue } from '../../../../src/store/api/kv.ts';
-import { sizeOf } from '../../../../src/store/server/backup/schema.ts';
+import { encodedSizeOf } from '../../../../src/store/server/backup/schema.ts';
 
 test('the computed size of a key-value pair equals its encoded length', () => {
   const lengths = [0, 1, 127, 128, 16_383, 16_384];
@@ -20,7 +20,11 @@ test('the computed size of a key-value pair equals its encoded length', () => {
           modRevision: number,
           version: number,
         });
-        assert.equal(sizeOf(kv).length, keyValue.encode(kv).length, `${length} ${number} ${lease}`);
+        assert.equal(
+          encodedSizeOf(kv).length,
+          keyValue.encode(kv).length,
+          `${length} ${number} ${lease}`,
+        );
       }
     }
   }

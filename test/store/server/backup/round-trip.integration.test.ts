@@ -16,7 +16,7 @@ import { BackupContents } from '../../../../src/store/server/backup/contents.ts'
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
 import { loadBackup } from '../../../../src/store/server/backup/load-backup.ts';
 import { readBackup } from '../../../../src/store/server/backup/read-backup.ts';
-import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts';
+import { blockingTempFile } from '../../../../src/store/server/backup/scratch.ts';
 import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
 import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
 import { isDeep } from '../../../support/tiers.ts';
@@ -46,7 +46,7 @@ async function backupOf(keyspace: Keyspace, copiedBytes = 1024): Promise<Buffer>
     members: [],
     appliedIndex: 1,
     term: 1,
-    createSort: () => new ExternalSort(blockingScratch(directory), sortBytes),
+    createSort: () => new ExternalSort(blockingTempFile(directory), sortBytes),
   });
   const blobs: Buffer[] = [];
   const send = (blob: Buffer): null => {
@@ -97,7 +97,7 @@ async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspac
 /** Builds a keyspace from random puts, deletions, and transactions that may change a key twice. */
 function randomStore(random: Random): Keyspace {
   const keyspace = keyspaceInMemory();
-  keyspace.usesNewForms = true;
+  keyspace.usesNewFormat = true;
   for (const id of [7n, -7n]) keyspace.leases.grant(id, 60);
   const keyAt = (): string => ['a', 'b', 'b\0', 'c', 'c\0\xff'][nextInteger(random, 0, 4)] ?? '';
   for (let step = 0; step < 80; step++) {
@@ -180,7 +180,7 @@ test('the external sort returns all strings in order on every read, and leaves n
   );
   for (const runBytes of [2000, 100_000, 1e9]) {
     const own = mkdtempSync(join(directory, 'sort-'));
-    const sort = new ExternalSort(blockingScratch(own), runBytes);
+    const sort = new ExternalSort(blockingTempFile(own), runBytes);
     for (const text of texts) runSync(sort.add(text));
     runSync(sort.finish());
     for (const read of [sort.reader(), sort.reader()]) {

@@ -64,7 +64,7 @@ class ScannerFixture {
           fail(error);
         },
       };
-      this.#survey.answer(call, ranges, isFresh);
+      this.#survey.serve(call, ranges, isFresh);
     });
   }
 }

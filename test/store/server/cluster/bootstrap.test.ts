@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { damageAmong, readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
+import {
+  findMetadataDamage,
+  readBootstrap,
+} from '../../../../src/store/server/cluster/bootstrap.ts';
 import { realFiles } from '../../../../src/store/server/directory/text-files.ts';
 
 /** members.json as 0.4.0 writes it for an empty member that rejoins. */
@@ -28,8 +31,8 @@ test('a missing cluster.json counts as corruption only after a rejoining member 
   const stored = readBootstrap({ dataDir: 'data' }, { ...realFiles, read: () => ofRejoining });
   assert.ok(stored?.published);
   const facts = { identity: { format: 1, store: 's', node: 'a', cluster: 'c' }, record: null };
-  assert.equal(damageAmong('data', { ...facts, stored }), null);
+  assert.equal(findMetadataDamage('data', { ...facts, stored }), null);
   const { isInherited: _, ...published } = stored.published;
-  const damage = damageAmong('data', { ...facts, stored: { ...stored, published } });
+  const damage = findMetadataDamage('data', { ...facts, stored: { ...stored, published } });
   assert.equal(damage?.where, 'data/cluster.json');
 });

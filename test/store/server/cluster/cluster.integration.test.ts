@@ -10,7 +10,7 @@ import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
 import { AddressBook } from '../../../../src/store/server/cluster/address-book.ts';
 import { membersOf } from '../../../../src/store/server/cluster/cluster-service.ts';
-import { nextMembers } from '../../../../src/store/server/cluster/membership-sync.ts';
+import { nextMembership } from '../../../../src/store/server/cluster/membership-sync.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
@@ -205,11 +205,11 @@ test('a new member is promoted to voter only once it responds', () => {
       membership: { ...membershipOf([a]), learners: learners.map(asNodeId) },
       peers,
       electionTicks: 10,
-    }) as unknown as Parameters<typeof nextMembers>[0];
-  assert.deepEqual(nextMembers(status([], []), roster), { voters: ['a'], learners: ['b'] });
-  assert.equal(nextMembers(status(['b'], [{ peer: b, ticksSinceContact: 99 }]), roster), null);
+    }) as unknown as Parameters<typeof nextMembership>[0];
+  assert.deepEqual(nextMembership(status([], []), roster), { voters: ['a'], learners: ['b'] });
+  assert.equal(nextMembership(status(['b'], [{ peer: b, ticksSinceContact: 99 }]), roster), null);
   const answering = status(['b'], [{ peer: b, ticksSinceContact: 1, matchIndex: 1 }]);
-  assert.deepEqual(nextMembers(answering, roster), { voters: ['a', 'b'], learners: [] });
+  assert.deepEqual(nextMembership(answering, roster), { voters: ['a', 'b'], learners: [] });
 });
 
 test('a member is removed only if a majority of the remaining voters responds', () => {
@@ -225,10 +225,10 @@ test('a member is removed only if a majority of the remaining voters responds', 
         { peer: c, ticksSinceContact: 1, matchIndex: 1 },
       ],
       electionTicks: 10,
-    }) as unknown as Parameters<typeof nextMembers>[0];
-  assert.equal(nextMembers(status(99), roster), null);
-  assert.equal(nextMembers(status(1, 0), roster), null, 'it has not answered the new leader');
-  assert.deepEqual(nextMembers(status(1), roster)?.voters, ['a', 'b']);
+    }) as unknown as Parameters<typeof nextMembership>[0];
+  assert.equal(nextMembership(status(99), roster), null);
+  assert.equal(nextMembership(status(1, 0), roster), null, 'it has not answered the new leader');
+  assert.deepEqual(nextMembership(status(1), roster)?.voters, ['a', 'b']);
 });
 
 test('a removed member exits once its removal is committed, even if it was offline at the time', async (t) => {
@@ -241,18 +241,18 @@ test('a removed member exits once its removal is committed, even if it was offli
     lastIndex: 1,
     commitIndex: 1,
   };
-  const addressBook = (node: string, known: Roster, end = () => {}): AddressBook =>
+  const addressBook = (node: string, known: Roster, stop = () => {}): AddressBook =>
     new AddressBook({
       bootstrap: { cluster: 'c', node, first: ['a', 'b'], addresses: {} },
       clock,
-      end,
+      stop,
       log: () => {},
       machine: { roster: known },
       network: {},
       status: () => status,
       hasCaughtUp: () => true,
       flags: parseMemberFlags(['--data-dir', dataDir], {}),
-      identity: () => 'x',
+      clusterId: () => 'x',
       problems: { set() {} },
     } as unknown as ConstructorParameters<typeof AddressBook>[0]);
   const ended: string[] = [];
@@ -264,17 +264,17 @@ test('a removed member exits once its removal is committed, even if it was offli
       // A rejection by a newly added peer that does not know this member yet is not a removal.
       assert.ok(!removed.isRemoval('b is no peer of x, which was not told its address'));
       assert.ok(!removed.isRemoval('b was removed from the cluster y'), 'that is another cluster');
-      other.tidy();
+      other.cleanUp();
       try {
         other.admit('b');
       } catch (error) {
-        if (removed.isRemoval((error as Error).message)) removed.noteRemoval();
+        if (removed.isRemoval((error as Error).message)) removed.recordRemoval();
       }
     }
     await clock.advance(1000);
   };
   roster.change({ kind: 'remove', node: 'b' });
-  present.changed();
+  present.syncFromRoster();
   await connect();
   Object.assign(status, { membership: membershipOf([asNodeId('a')]), lastIndex: 2 });
   await connect();

@@ -9,7 +9,10 @@ import { realClock } from '../../../../src/replica/index.ts';
 import { connect } from '../../../../src/store/client/index.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { withDiscovered } from '../../../../src/store/server/cluster/discovery.ts';
-import { membersInDns, type Resolver } from '../../../../src/store/server/cluster/dns-discovery.ts';
+import {
+  discoverViaDns,
+  type Resolver,
+} from '../../../../src/store/server/cluster/dns-discovery.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
@@ -31,7 +34,7 @@ function names(records: { [name: string]: string[] }, settings = ''): Resolver {
       records[name]?.map((host) => ({ name: host, port: 1, priority: 0, weight: 0 })) ??
       Promise.reject(new Error(`no ${name}`)),
     lookup: async (host) => (/^\d/.test(host) ? [host] : (hosts[host] ?? Promise.reject())),
-    settings: async () => settings,
+    resolvConf: async () => settings,
   };
 }
 
@@ -42,7 +45,7 @@ test('DNS discovery gives all members the same list, including hosts that do not
   const nodes = { 'a:1': ['http://a:1'], 'b:1': ['https://B:1'], 'late:1': ['http://late:1'] };
   const selves = { 'http://10.0.0.1:1': 'a:1', 'https://b:1': 'b:1', 'http://late:1': 'late:1' };
   for (const [url, node] of Object.entries(selves)) {
-    const { bootstrapName, initialCluster } = await membersInDns(dns, [url], records);
+    const { bootstrapName, initialCluster } = await discoverViaDns(dns, [url], records);
     assert.deepEqual([bootstrapName, [...initialCluster]], [node, Object.entries(nodes)]);
   }
 });
@@ -52,14 +55,14 @@ test('DNS discovery applies the resolv.conf search list and --discovery-srv-name
   const { discovery } = parse('--discovery-srv=x', '--discovery-srv-name=y');
   assert.ok(discovery?.kind === 'dns');
   const count = async (settings: string): Promise<number> =>
-    (await membersInDns(discovery, ['http://a:1'], names(records, settings))).initialCluster.size;
+    (await discoverViaDns(discovery, ['http://a:1'], names(records, settings))).initialCluster.size;
   assert.equal(await count('search ns.svc svc.\noptions ndots:5\n'), 1);
   assert.equal(await count('search ns.svc svc\n'), 2);
 });
 
 test('DNS discovery fails unless exactly one SRV record matches this member', async () => {
   const find = (url: string, hosts: string[]) =>
-    membersInDns(dns, [url], names({ '_etcd-server._tcp.x': hosts }));
+    discoverViaDns(dns, [url], names({ '_etcd-server._tcp.x': hosts }));
   await assert.rejects(find('http://a:1', []), /found no members in x: no _etcd-server-ssl/);
   await assert.rejects(find('http://a:2', ['a']), /found http:\/\/a:1, but none of them is this/);
   await assert.rejects(find('https://a:1', ['a']), /none of them/);

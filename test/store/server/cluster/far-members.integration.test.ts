@@ -32,7 +32,7 @@ for (const size of [3, 5]) {
         isLearner: true,
       });
       await cluster.call(7000, follower, 'Cluster/MemberAdd', addition, api.memberAddResponse);
-      joining.ownFlags = ['--initial-cluster-state=existing'];
+      joining.extraFlags = ['--initial-cluster-state=existing'];
       joining.start();
       await cluster.until('joining', () => joining.process?.isReady, 30_000);
       const { id: ID, node } = memberAt(joining);
@@ -54,7 +54,7 @@ for (const size of [3, 5]) {
       await cluster.call(5000, first, 'Maintenance/MoveLeader', move, api.emptyMessage);
       assert.equal(memberAt(first).replica.leader, next.name);
       await cluster.pass(3000);
-      const stopping = next.process?.running?.stop();
+      const stopping = next.process?.incarnations?.stop();
       await cluster.within(5000, Promise.resolve(stopping));
       next.wipe();
       await cluster.call(5000, first, 'KV/Put', smallPut, putResponse);
@@ -111,7 +111,7 @@ test('with --election-timeout set, a member without a leader considers itself is
   let isIsolated = false;
   assert.ok(follower.process?.frontend);
   const { health } = follower.process.frontend.services;
-  new Isolation(member, cluster.world.clock, health).during({ isOver: false }, () => {
+  new Isolation(member, cluster.world.clock, health).onIsolated({ isOver: false }, () => {
     isIsolated = true;
   });
   cluster.hosts.partition([follower.address]);
@@ -134,7 +134,7 @@ test('a rejoining member corrects a stale peer address that it received at boots
   });
   rejoining.loseDirectory();
   rejoining.peerUrl = 'http://n2.new:2380';
-  rejoining.ownFlags = [
+  rejoining.extraFlags = [
     '--rejoin',
     `--initial-cluster=n1=${peerUrlOf('n1')},n2=${rejoining.peerUrl}`,
   ];

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { findSelf } from '../../../../src/store/server/cluster/introduction.ts';
-import { awaitOwnNames } from '../../../../src/store/server/cluster/own-names.ts';
-import { Search } from '../../../../src/store/server/cluster/search.ts';
+import { waitForListenHosts } from '../../../../src/store/server/cluster/own-names.ts';
+import { ClusterSearch } from '../../../../src/store/server/cluster/search.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 
@@ -18,7 +18,7 @@ test('a member waits until its listen host name resolves to a local address', as
     '--listen-peer-urls http://pod:2380 --listen-metrics-urls http://[::1]:1,http://localhost:2',
   );
   const lines: string[] = [];
-  const waiting = awaitOwnNames(
+  const waiting = waitForListenHosts(
     flags,
     clock,
     (_, msg) => void lines.push(msg),
@@ -43,11 +43,11 @@ for (const [url, more, minutes] of [
   test(`a member keeps searching for its cluster at ${url}${more} for ${minutes} minutes`, async () => {
     const clock = new VirtualClock();
     const flags = flagsOf(`--name a --initial-cluster a=http://a:2380,b=${url}${more}`);
-    const search = new Search(flags, clock, new Problems(clock, () => {}));
-    search.noteAsked(url, { kind: 'unreachable', reason: 'there is no route to the host' });
+    const search = new ClusterSearch(flags, clock, new Problems(clock, () => {}));
+    search.recordResult(url, { kind: 'unreachable', reason: 'there is no route to the host' });
     for (let minute = 1; minute <= 40; minute++) {
       await clock.advance(minuteMs);
-      assert.equal(search.isOver, minute > minutes);
+      assert.equal(search.hasTimedOut, minute > minutes);
     }
   });
 }

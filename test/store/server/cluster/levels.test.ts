@@ -10,9 +10,9 @@ import { putRequest } from '../../../../src/store/api/kv.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { Levels } from '../../../../src/store/server/cluster/levels.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
-import { ownLevel } from '../../../../src/store/server/config/version.ts';
+import { maxSupportedLevel } from '../../../../src/store/server/config/version.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
-import { commandKinds, neededLevels } from '../../../../src/store/server/machine/commands.ts';
+import { commandKinds, requiredLevels } from '../../../../src/store/server/machine/commands.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member } from '../../../../src/store/server/member/member.ts';
@@ -42,9 +42,9 @@ function leader() {
   } as unknown as Member['replica'];
   // Pretend that puts require a new feature level.
   const needed = new Map([[commandKinds.put, 1]]);
-  const member = new Member({ node: 'a', cluster: 'x', replica, machine, neededLevels: needed });
+  const member = new Member({ node: 'a', cluster: 'x', replica, machine, requiredLevels: needed });
   const levels = new Levels('2.0.0', () => machine.roster.level);
-  levels.startRaising(member, clock);
+  levels.startUpgradeTimer(member, clock);
   const put = (value = 'v'): Promise<string> =>
     new Promise((resolve) => {
       const call = { timeoutMs: 1000, fail: (error: object) => resolve(String(error)) };
@@ -64,7 +64,7 @@ test('a command that an older member does not support is rejected until that mem
   levels.admit('c', levels.about);
   await clock.advance(1000);
   assert.equal(await put(), 'OK');
-  assert.equal(machine.roster.level, ownLevel);
+  assert.equal(machine.roster.level, maxSupportedLevel);
   assert.throws(() => levels.check(null), /too old for the cluster/);
 });
 
@@ -110,12 +110,12 @@ test('adding a member cancels a concurrent feature level increase, because it ma
 });
 
 const remedy = RegExp(
-  `this version \\(${version}, feature level ${ownLevel}\\) is too old for the cluster \\(feature level ${ownLevel + 1}\\): ` +
+  `this version \\(${version}, feature level ${maxSupportedLevel}\\) is too old for the cluster \\(feature level ${maxSupportedLevel + 1}\\): ` +
     'start this member with the same version as the others',
 );
 
 test('a member stops applying the log at a feature level that it does not support', () => {
-  const level = ownLevel + 1;
+  const level = maxSupportedLevel + 1;
   assert.throws(() => new Roster().raise({ level, members: [] }), remedy);
   assert.throws(() => new Roster({ members: [], removed: [], level }), remedy);
 });
@@ -124,7 +124,7 @@ test('a member whose version is too old for its cluster refuses to start, and ch
   const members = await Members.start(1);
   await members.kill(0);
   const path = join(members.dataOf(0), 'members.json');
-  const newer = { ...JSON.parse(readFileSync(path, 'utf8')), level: ownLevel + 1 };
+  const newer = { ...JSON.parse(readFileSync(path, 'utf8')), level: maxSupportedLevel + 1 };
   writeFileSync(path, JSON.stringify(newer));
   assert.match(await members.refusal(0), remedy);
   assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), newer);
@@ -132,7 +132,13 @@ test('a member whose version is too old for its cluster refuses to start, and ch
 
 test('a member whose version is too old for a cluster refuses to join it', async (t) => {
   const addresses = await freeAddresses('a', 'b');
-  const known = { cluster: 'x', isNewest: true, first: ['a'], members: [], level: ownLevel + 1 };
+  const known = {
+    cluster: 'x',
+    isNewest: true,
+    first: ['a'],
+    members: [],
+    level: maxSupportedLevel + 1,
+  };
   const introduction = async (): Promise<string> => JSON.stringify(known);
   const station = await openTestNode('a', addresses, { introduction });
   t.after(() => station.links.close());
@@ -151,5 +157,5 @@ test('a member whose version is too old for a cluster refuses to join it', async
 test('every log command kind newer than feature level 0 declares the level that it requires', () => {
   const newer = Object.values(commandKinds).filter((kind) => kind > commandKinds.level);
   // `puts` needs no declared level, because this version never writes it.
-  assert.deepEqual([commandKinds.puts, ...neededLevels.keys()], newer);
+  assert.deepEqual([commandKinds.puts, ...requiredLevels.keys()], newer);
 });

@@ -7,19 +7,19 @@ import { createServer, type Server, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect } from 'node:tls';
 import {
-  type Failure,
+  type LinkFailure,
   linkProblem,
   unknownPeerProblem,
 } from '../../../../src/store/server/cluster/link-problems.ts';
-import type { Fault } from '../../../../src/store/server/net/fault-codes.ts';
-import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import type { ConnectionFailure } from '../../../../src/store/server/net/fault-codes.ts';
+import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import {
-  askNode,
+  discoverMembers,
   parseAddress,
   type TcpNetworkOptions,
   type TcpObserver,
 } from '../../../../src/transport/index.ts';
-import { dialFault } from '../../../../src/transport/tcp/faults.ts';
+import { dialErrorOf } from '../../../../src/transport/tcp/faults.ts';
 import { frame } from '../../../../src/transport/tcp/frames.ts';
 import { helloBody } from '../../../../src/transport/tcp/hello.ts';
 import { clientOnly, foreign, own, serverOnly } from '../../../transport/certificates.ts';
@@ -37,24 +37,24 @@ import {
 type Tls = TcpNetworkOptions['tls'];
 
 const between = (from: string, to: string) =>
-  selfSigned({ hosts: [from], fromMs: Date.parse(from), toMs: Date.parse(to) });
+  generateSelfSigned({ hosts: [from], fromMs: Date.parse(from), toMs: Date.parse(to) });
 const expired = between('2001', '2002');
 const early = between('2201', '2202');
 
-function remedyOf(failure: Failure): string {
+function remedyOf(failure: LinkFailure): string {
   return `${linkProblem(failure, { name: 'a', url: 'http://10.0.0.1:2380' }, true).remedy}`;
 }
 
 async function remedyAt(address: string, tls?: Tls, clock = stoppedClock): Promise<string> {
   const question = { cluster: 'test', from: 'b', tls, clock, timeoutMs: 3000 };
-  const reply = await askNode({ address: parseAddress(address), ...question });
+  const reply = await discoverMembers({ address: parseAddress(address), ...question });
   return reply.kind === 'answer' ? reply.text : remedyOf(reply);
 }
 
 async function nodeWith(t: TestContext, tls: Tls, clock = stoppedClock) {
   const addresses = await freeAddresses('a');
   const introduction = async (): Promise<string> => 'the secret';
-  const faults: Fault[] = [];
+  const faults: ConnectionFailure[] = [];
   const observer: TcpObserver = {
     onTurnedAway: (_peer, reason, _about, caller) => faults.push({ reason, cause: caller?.cause }),
   };
@@ -153,7 +153,7 @@ test('each simulated peer connection error yields the matching advice for the op
     ['ETIMEDOUT', /firewall/],
     ['EMFILE', /ulimit/],
   ] as const) {
-    const cause = dialFault(new Socket(), Object.assign(new Error(code), { code }));
+    const cause = dialErrorOf(new Socket(), Object.assign(new Error(code), { code }));
     assert.match(remedyOf({ kind: 'unreachable', reason: cause.message, cause }), remedy);
   }
 });

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LinkWatch } from '../../../../src/store/server/cluster/link-watch.ts';
-import { Search } from '../../../../src/store/server/cluster/search.ts';
+import { LinkMonitor } from '../../../../src/store/server/cluster/link-watch.ts';
+import { ClusterSearch } from '../../../../src/store/server/cluster/search.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
-import { ConnectionFault } from '../../../../src/transport/index.ts';
+import { ConnectionError } from '../../../../src/transport/index.ts';
 import { ended, recordProblems } from '../log/recorded-problems.ts';
 
 const url = 'http://10.0.0.2:2380';
-const cause = new ConnectionFault(
+const cause = new ConnectionError(
   'portClosed',
   'the connection was refused (connect ECONNREFUSED)',
 );
@@ -19,15 +19,15 @@ function connected() {
   const world = recordProblems();
   const peers = new Map([['b', url]]);
   const names = { nameOf: () => 'bert', idOf: () => 0xb0bn };
-  const links = new LinkWatch({ ...world, ...names, hasTls: false, peers: () => peers });
+  const links = new LinkMonitor({ ...world, ...names, hasTls: false, peers: () => peers });
   world.clock.every(250, () => links.poll());
   const connect = (): void => {
-    links.noteConnected('b');
-    links.noteInbound('b', url);
+    links.recordConnected('b');
+    links.recordInbound('b', url);
   };
   const disconnect = (): void => {
-    links.noteDisconnected('b', closedPort);
-    links.noteInboundClosed('b');
+    links.recordDisconnected('b', closedPort);
+    links.recordInboundClosed('b');
   };
   connect();
   return { ...world, peers, links, connect, disconnect };
@@ -59,18 +59,18 @@ test('the warning about an unreachable member clears when that member is removed
 
 test('a rejected peer connection is reported promptly, naming the member that needs fixing', async () => {
   const { clock, links, textOf } = connected();
-  links.noteOutboundRejected('b', { kind: 'refused', ...expired });
-  links.noteDisconnected('b', { reason: 'not welcome' });
+  links.recordOutboundRejected('b', { kind: 'refused', ...expired });
+  links.recordDisconnected('b', { reason: 'not welcome' });
   await clock.advance(4000);
   assert.match(textOf('peer:bert'), /refuses this one.*renew --peer-cert-file of this member/);
 });
 
 test('a peer with no inbound connection is reported, with the rejection reason if there is one', async () => {
   const { clock, links, problems, textOf } = connected();
-  links.noteInboundClosed('b');
+  links.recordInboundClosed('b');
   await clock.advance(11_000);
   assert.match(textOf('peer:bert'), /does not connect to this one/);
-  links.noteInboundRejected({ host: '10.0.0.2', name: 'b' }, expired);
+  links.recordInboundRejected({ host: '10.0.0.2', name: 'b' }, expired);
   await clock.advance(250);
   assert.match(textOf('peer:bert'), /refuses another one.*renew --peer-cert-file of bert/);
   assert.equal(problems.open.length, 1);
@@ -79,7 +79,7 @@ test('a peer with no inbound connection is reported, with the rejection reason i
 test('an unknown peer that claims the name of a dead member does not hide that the member is down', async () => {
   const { clock, links, textOf, disconnect } = connected();
   disconnect();
-  clock.every(2000, () => links.noteInboundRejected({ host: '10.0.0.7', name: 'b' }, expired));
+  clock.every(2000, () => links.recordInboundRejected({ host: '10.0.0.7', name: 'b' }, expired));
   await clock.advance(11_000);
   assert.match(textOf('peer:bert'), /connection was refused/);
   assert.match(textOf('caller:10.0.0.7'), /expired/);
@@ -88,7 +88,7 @@ test('an unknown peer that claims the name of a dead member does not hide that t
 test('the warning about a peer that advertises a different address includes the member update command', async () => {
   const { clock, links, textOf, disconnect } = connected();
   disconnect();
-  links.noteInbound('b', 'http://10.0.0.9:2380');
+  links.recordInbound('b', 'http://10.0.0.9:2380');
   await clock.advance(11_000);
   assert.match(textOf('peer:bert'), /member update b0b --peer-urls=http:\/\/10.0.0.9:2380/);
 });
@@ -99,7 +99,7 @@ for (const [name, reason] of [
 ] as const) {
   test(`rejected inbound connections are reported only if they persist, and are not blamed on a member: ${reason}`, async () => {
     const { clock, links, lines } = connected();
-    clock.every(2000, () => links.noteInboundRejected({ host: '10.0.0.7', name }, { reason }));
+    clock.every(2000, () => links.recordInboundRejected({ host: '10.0.0.7', name }, { reason }));
     await clock.advance(name === 'b' ? 4000 : 9000);
     assert.equal(lines.length, 0);
     await clock.advance(100_000);
@@ -111,10 +111,10 @@ test('a joining member reports why each peer address is unreachable', async () =
   const { clock, problems, lines, textOf } = recordProblems();
   const cluster = `a=http://127.0.0.1:2380,bert=${url}`;
   const flags = parseMemberFlags(['--name', 'a', '--initial-cluster', cluster], {});
-  const search = new Search(flags, clock, problems);
+  const search = new ClusterSearch(flags, clock, problems);
   clock.every(250, () => {
-    search.noteAsked(url, { kind: 'unreachable', ...closedPort });
-    search.noteObstacle({ code: 'NO_MAJORITY', cause: 'nobody answers', remedy: 'wait' });
+    search.recordResult(url, { kind: 'unreachable', ...closedPort });
+    search.reportBlocker({ code: 'NO_MAJORITY', cause: 'nobody answers', remedy: 'wait' });
   });
   await clock.advance(50_000);
   assert.match(textOf(`peer:${url}`), /start bert/);

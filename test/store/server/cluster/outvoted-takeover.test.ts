@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
-import type { Answer } from '../../../../src/store/server/cluster/introduction.ts';
+import type { PeerIntroduction } from '../../../../src/store/server/cluster/introduction.ts';
 import { bootstrapIfOutvoted } from '../../../../src/store/server/cluster/outvoted-takeover.ts';
 import { realFiles } from '../../../../src/store/server/directory/text-files.ts';
 
@@ -28,7 +28,7 @@ const membersWith = (started: string) =>
     hasStarted: started.includes(node),
   }));
 
-const majority: Answer = {
+const majority: PeerIntroduction = {
   url: 'http://b:1',
   cluster: 'etcd continued as 2',
   isNewest: true,

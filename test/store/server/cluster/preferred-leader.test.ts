@@ -40,7 +40,7 @@ function setUp(preferredLeader = 'a') {
       machine: { roster },
     },
     flags: { name: 'a', preferredLeader },
-    ask: () => asks.push(clock.now()),
+    requestLeadership: () => asks.push(clock.now()),
     isReady: () => !roster.corrupt.has('a'),
     clock,
     problems,
@@ -72,7 +72,7 @@ test('the preferred leader doubles its backoff after each request, and resets it
 
 test('after move-leader, the preferred leader stops requesting leadership until it has led again', async () => {
   const { clock, status, asks, preference } = setUp();
-  preference.noteMoved();
+  preference.recordManualTransfer();
   await clock.advance(600_000);
   assert.equal(asks.length, 0);
   status.role = 'leader';

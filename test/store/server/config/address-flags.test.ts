@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addressText } from '../../../../src/common/socket-address.ts';
+import { formatAddress } from '../../../../src/common/socket-address.ts';
 import {
   type KeepPublishedOptions,
   keepPublished,
@@ -97,7 +97,7 @@ test('an auto-detected peer URL replaces an earlier auto-detected one, but not o
       flags: parse('--listen-peer-urls=http://0.0.0.0:2'),
       guard: { cluster: null },
       clock: { every: (_: number, look: () => void) => look() },
-      addressBook: { published, notePublished: () => {} },
+      addressBook: { published, recordPublished: () => {} },
     } as unknown as KeepPublishedOptions);
     return isPublished;
   };
@@ -107,7 +107,7 @@ test('an auto-detected peer URL replaces an earlier auto-detected one, but not o
 test('listen URLs share a socket unless that would expose plaintext or TLS on an address where it was not requested', () => {
   const sockets = (...urls: string[]): string[] =>
     bindingsOf(urls).map(({ address, hasPlain, hasTls }) =>
-      [addressText(address), hasPlain ? 'plain' : [], hasTls ? 'tls' : []].flat().join(' '),
+      [formatAddress(address), hasPlain ? 'plain' : [], hasTls ? 'tls' : []].flat().join(' '),
     );
   assert.deepEqual(sockets('http://LocalHost:1', 'https://127.0.0.1:1'), ['127.0.0.1:1 plain tls']);
   assert.deepEqual(sockets('unix:///s', 'unixs:/s', 'unix://s'), ['/s plain tls', 's plain']);

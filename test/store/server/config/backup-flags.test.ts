@@ -38,6 +38,6 @@ test('invalid or incomplete backup flags are rejected with the reason', () => {
 });
 
 test('a --backup-dir inside the data directory causes a warning', () => {
-  assert.match(`${parsed('--data-dir d --backup-dir d/b').remarks[0]?.msg}`, /backups are inside/);
-  assert.deepEqual(parsed('--data-dir d --backup-dir d2').remarks, []);
+  assert.match(`${parsed('--data-dir d --backup-dir d/b').notices[0]?.msg}`, /backups are inside/);
+  assert.deepEqual(parsed('--data-dir d --backup-dir d2').notices, []);
 });

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { FlagFault } from '../../../../src/store/server/config/flag-values.ts';
+import { FlagError } from '../../../../src/store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import type { Environment } from '../../../../src/store/server/config/read-flags.ts';
 
@@ -18,10 +18,10 @@ function read(contents: string | Buffer, args: string[] = [], env: Environment =
   return parseMemberFlags(['--config-file', file, ...args], env);
 }
 
-const settingsOf = (flags: MemberFlags): MemberFlags => ({ ...flags, remarks: [] });
+const settingsOf = (flags: MemberFlags): MemberFlags => ({ ...flags, notices: [] });
 
-const warnings = ({ remarks }: MemberFlags): string[] =>
-  remarks
+const warnings = ({ notices }: MemberFlags): string[] =>
+  notices
     .filter(({ level }) => level === 'warn')
     .map(({ fields }) => Object.values(fields).join(': ').replaceAll(`${directory}/`, ''));
 
@@ -78,7 +78,7 @@ test('a config file may be JSON, and may be named by ETCD_CONFIG_FILE', () => {
   const settings = { name: 'n7', 'max-txn-ops': 7, 'wal-dir': null, 'unsafe-no-fsync': true };
   writeFileSync(file, JSON.stringify(settings, null, '\t'));
   const flags = parseMemberFlags([], { ETCD_CONFIG_FILE: file });
-  assert.deepEqual([flags.name, flags.maxTxnOps, flags.isWithoutSync], ['n7', 7, true]);
+  assert.deepEqual([flags.name, flags.maxTxnOps, flags.skipsFsync], ['n7', 7, true]);
 });
 
 test("a config file overrides etcd's flags and variables, but not the store's own flags", () => {
@@ -129,7 +129,7 @@ test('config file errors include the file name and line', () => {
   for (const [contents, reason] of wrong) {
     assert.throws(
       () => read(contents),
-      (error) => error instanceof FlagFault && reason.test(error.message),
+      (error) => error instanceof FlagError && reason.test(error.message),
       String(reason),
     );
   }

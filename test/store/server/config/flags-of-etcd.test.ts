@@ -62,6 +62,6 @@ test('every non-boolean etcd flag consumes the next argument, and is applied or 
   for (const name of namesIn(withValues)) {
     const value = { proxy: 'off', 'feature-gates': 'AllBeta=true' }[name] ?? 'x';
     const given = readFlags([`--${name}`, value], {});
-    assert.equal(given.all().length + given.remarks.length, 1, name);
+    assert.equal(given.all().length + given.notices.length, 1, name);
   }
 });

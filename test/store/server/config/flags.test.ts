@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultSettings } from '../../../../src/raft/index.ts';
 import { checkSettings } from '../../../../src/raft/settings.ts';
-import { FlagFault } from '../../../../src/store/server/config/flag-values.ts';
+import { FlagError } from '../../../../src/store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { raftSettings } from '../../../../src/store/server/config/raft-settings.ts';
 
@@ -53,12 +53,11 @@ test("flags are accepted in all of etcd's syntaxes, and override environment var
   const flags = parseMemberFlags([...args, '--pre-vote=true'], env);
   assert.deepEqual([flags.name, flags.dataDir, flags.maxTxnOps], ['n1', '/data', 7]);
   assert.deepEqual([...flags.initialCluster.keys()], ['n1', 'n2']);
-  assert.ok(flags.isWithoutSync);
+  assert.ok(flags.skipsFsync);
 });
 
 test("boolean flags accept all of Go's spellings of true and false", () => {
-  const isOn = (value: string) =>
-    parseMemberFlags([], { ETCD_UNSAFE_NO_FSYNC: value }).isWithoutSync;
+  const isOn = (value: string) => parseMemberFlags([], { ETCD_UNSAFE_NO_FSYNC: value }).skipsFsync;
   assert.ok(['1', 't', 'T', 'true', 'TRUE', 'True'].every(isOn));
   assert.ok(!['0', 'f', 'F', 'false', 'FALSE', 'False'].some(isOn));
   assert.throws(() => isOn('yes'), /must be true or false, got yes$/);
@@ -86,10 +85,10 @@ test('empty environment variables and Kubernetes service variables are ignored',
 
 test('unknown ETCD_ variables cause a warning, or an error if they look like a misspelled ETCD_DATA_DIR', () => {
   const image = { ETCD_VERSION: '3.6.1', ETCD_UNSUPPORTED_ARCH: 'arm64', ETCD_VERIFY: 'all' };
-  const { remarks, ...rest } = parseMemberFlags([], { ...image, ETCD_NAME: 'default' });
-  const named = remarks.map(({ fields }) => fields['environment-variable']);
+  const { notices, ...rest } = parseMemberFlags([], { ...image, ETCD_NAME: 'default' });
+  const named = notices.map(({ fields }) => fields['environment-variable']);
   assert.deepEqual(named, Object.keys(image));
-  assert.deepEqual({ ...rest, remarks: [] }, parseMemberFlags([], {}));
+  assert.deepEqual({ ...rest, notices: [] }, parseMemberFlags([], {}));
   assert.throws(() => parseMemberFlags([], { ETCD_DATADIR: 'x' }), /did you mean --data-dir/);
 });
 
@@ -158,7 +157,7 @@ test('unsupported or invalid flags are rejected with an error that names them', 
   for (const [args, env, reason] of wrong) {
     assert.throws(
       () => parseMemberFlags(args, env),
-      (error) => error instanceof FlagFault && reason.test(error.message),
+      (error) => error instanceof FlagError && reason.test(error.message),
       args.join(' '),
     );
   }

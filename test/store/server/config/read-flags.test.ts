@@ -8,8 +8,8 @@ import { test } from 'node:test';
 import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 
 const parse = (...args: readonly string[]): MemberFlags => parseMemberFlags(args, {});
-const remarked = ({ remarks }: MemberFlags): string[] =>
-  remarks.map(({ level, fields }) => `${level} ${Object.values(fields)[0]}`);
+const remarked = ({ notices }: MemberFlags): string[] =>
+  notices.map(({ level, fields }) => `${level} ${Object.values(fields)[0]}`);
 
 test('line endings, quotes and spaces around a flag value are stripped, with a warning', () => {
   for (const given of ['n1\r', 'n1 ', ' n1', '"n1"', "'n1'", '"n1"\r', 'n1\n']) {
@@ -18,8 +18,8 @@ test('line endings, quotes and spaces around a flag value are stripped, with a w
     assert.deepEqual(remarked(flags), ['warn ETCD_NAME', 'warn --data-dir']);
   }
   const empty = { ETCD_NAME: '""', ETCD_DATA_DIR: '\r', ETCD_UNSAFE_NO_FSYNC: '"true"\r' };
-  const { name, dataDir, isWithoutSync } = parseMemberFlags([], empty);
-  assert.deepEqual([name, dataDir, isWithoutSync], ['default', 'raftwright.data', true]);
+  const { name, dataDir, skipsFsync } = parseMemberFlags([], empty);
+  assert.deepEqual([name, dataDir, skipsFsync], ['default', 'raftwright.data', true]);
   assert.ok(parse('--rejoin\r').isRejoining && parse('--rejoin', '\r').isRejoining);
   assert.deepEqual(remarked(parse('--discovery-password= sec"ret"')), []);
   assert.throws(() => parseMemberFlags([], { ETCD_NAME: '"n1' }), /ETCD_NAME has a stray quote/);
@@ -105,7 +105,7 @@ test('feature gates are applied, or logged as having no effect', () => {
 test('flags for etcd features that the store lacks are logged as having no effect', () => {
   const args = ['--enable-pprof', '--max-wals', '5', '--pre-vote=false', '--enable-v2', '--'];
   const flags = parseMemberFlags(args, { ETCD_PROXY: 'off' });
-  assert.deepEqual({ ...flags, remarks: [] }, parse());
+  assert.deepEqual({ ...flags, notices: [] }, parse());
   assert.deepEqual(remarked(flags), [
     ...['info ETCD_PROXY', 'info --enable-pprof', 'info --max-wals', 'info --pre-vote'],
     'warn --enable-v2',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getCiphers } from 'node:tls';
-import { FlagFault } from '../../../../src/store/server/config/flag-values.ts';
+import { FlagError } from '../../../../src/store/server/config/flag-values.ts';
 import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 
 const parse = (line: string): MemberFlags => parseMemberFlags(line.trim().split(/\s+/), {});
@@ -33,12 +33,12 @@ test('empty TLS flags enable nothing, and are not logged', () => {
     clientTls,
     peerTls,
     disabledChecks: undoneChecks,
-    remarks,
+    notices,
   } = parse(`--cert-file= --key-file=
     --trusted-ca-file= --client-cert-auth=false --auto-tls=false --client-crl-file=
     --peer-cert-file= --peer-key-file= --peer-client-cert-auth=false --peer-cert-allowed-cn=
     --cipher-suites= --tls-min-version= --tls-max-version= --self-signed-cert-validity=0`);
-  assert.deepEqual([clientTls, peerTls, undoneChecks.size, remarks], [null, null, 0, []]);
+  assert.deepEqual([clientTls, peerTls, undoneChecks.size, notices], [null, null, 0, []]);
 });
 
 test('client certificates are required as in etcd, with a warning if a requested certificate check has no effect', () => {
@@ -77,7 +77,7 @@ test('client certificates are required as in etcd, with a warning if a requested
   for (const [line, side, isDemanded, told] of table) {
     const flags = parse(line);
     assert.equal(flags[`${side}Tls`]?.requiresClientCert ?? false, isDemanded, line);
-    const warnings = flags.remarks.flatMap(({ level, msg }) => (level === 'warn' ? msg : []));
+    const warnings = flags.notices.flatMap(({ level, msg }) => (level === 'warn' ? msg : []));
     const causes = [...flags.disabledChecks.values()].map(({ cause }) => cause);
     assert.match([...warnings, ...causes].join(), told, line);
   }
@@ -99,11 +99,11 @@ test("Go's cipher suite names map to suites that Node.js knows, strongest first"
     TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384
     TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305 TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256
     TLS_AES_128_GCM_SHA256 TLS_RSA_WITH_3DES_EDE_CBC_SHA`.split(/\s+/);
-  const { clientTls, remarks } = parse(`${clients} ${clientPair} --cipher-suites=${suites}`);
+  const { clientTls, notices } = parse(`${clients} ${clientPair} --cipher-suites=${suites}`);
   const names = clientTls?.protocol.ciphers?.toLowerCase().split(':') ?? [];
   assert.equal(new Set(names.filter((name) => getCiphers().includes(name))).size, 3 + 17);
   assert.equal(names[3], 'ecdhe-ecdsa-aes128-gcm-sha256');
-  assert.match(JSON.stringify(remarks), /no effect.*3DES/);
+  assert.match(JSON.stringify(notices), /no effect.*3DES/);
 });
 
 test('TLS settings that etcd rejects are rejected with an error that names the flag', () => {
@@ -122,7 +122,7 @@ test('TLS settings that etcd rejects are rejected with an error that names the f
       /are mutually exclusive/,
     ],
   ] as const) {
-    const fits = (error: unknown) => error instanceof FlagFault && reason.test(error.message);
+    const fits = (error: unknown) => error instanceof FlagError && reason.test(error.message);
     assert.throws(() => parse(line), fits, line);
   }
 });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseDocument, stringify } from 'yaml';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/random.ts';
-import { YamlFault } from '../../../../src/store/server/config/yaml/cursor.ts';
+import { YamlError } from '../../../../src/store/server/config/yaml/cursor.ts';
 import { readYaml, type YamlNode } from '../../../../src/store/server/config/yaml/yaml.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
@@ -18,7 +18,7 @@ function ours(text: string): unknown {
   try {
     return plain(readYaml(text));
   } catch (error) {
-    assert.ok(error instanceof YamlFault, `${error} for ${JSON.stringify(text)}`);
+    assert.ok(error instanceof YamlError, `${error} for ${JSON.stringify(text)}`);
     assert.ok(error.line >= 1 && error.line <= text.split('\n').length + 1);
     return error;
   }
@@ -102,7 +102,7 @@ test('the YAML parser agrees with the yaml package on documents that the package
   for (let round = 0; round < rounds; round++) {
     const text = documentOf(random);
     const [found, expected] = [ours(text), theirs(text)];
-    if (found instanceof YamlFault || expected === null) continue;
+    if (found instanceof YamlError || expected === null) continue;
     assert.deepEqual(found, expected, JSON.stringify(text));
     read++;
   }
@@ -120,8 +120,8 @@ test('the YAML parser agrees with the yaml package on mutated documents, or reje
       text = `${text.slice(0, at)}${textOf(random, 2)}${text.slice(at + nextInteger(random, 0, 2), -1)}\n`;
     }
     const found = ours(text);
-    if (found instanceof YamlFault) refused++;
-    const expected = found instanceof YamlFault ? null : theirs(text);
+    if (found instanceof YamlError) refused++;
+    const expected = found instanceof YamlError ? null : theirs(text);
     // Like etcd, the parser ignores the indentation inside brackets and quotes.
     if (expected === null || unlikeEtcd.test(text)) continue;
     assert.deepEqual(found, expected, JSON.stringify(text));
@@ -157,7 +157,7 @@ test('invalid or unsupported YAML is rejected with its line number', () => {
   ];
   for (const [text, line, reason] of wrong) {
     const fault = ours(text);
-    assert.ok(fault instanceof YamlFault, text);
+    assert.ok(fault instanceof YamlError, text);
     assert.match(fault.message, reason);
     assert.equal(fault.line, line, text);
   }

@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { type Diagnosis, diagnosis, type Report } from '../../../../src/store/api/doctor.ts';
 import { Doctor, type DoctorOptions } from '../../../../src/store/server/doctor/doctor.ts';
-import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
+import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk.ts';
 import { earlier, gone, reportOf, three } from './reports.ts';
 
 /** Fake members with these reports. Messages take one millisecond by default. */
@@ -108,7 +108,7 @@ test('the doctor shows problem details only to root, even on a member that does 
 
 test('the reported fsync latency covers only recent fsyncs, and ignores a single outlier', async () => {
   const clock = new VirtualClock();
-  const syncs = new LogDisk(clock);
+  const syncs = new LogDiskMonitor(clock);
   const { onPersisted } = syncs.wrapObserver({});
   for (const ms of [...Array<number>(200).fill(900), ...Array<number>(127).fill(2)]) {
     onPersisted(1, 0, ms);

@@ -8,7 +8,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
-import { CallNotStarted, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { CallNotStartedError, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
 import type { StoreClient } from '../../../../src/store/client/index.ts';
 import { connect } from '../../../../src/store/client/index.ts';
@@ -77,7 +77,7 @@ test('clients fail over from a follower with a full disk', needsSmallDisk, async
     const renewal = client.unary('/etcdserverpb.Lease/LeaseKeepAlive', new Uint8Array(0));
     await assert.rejects(
       renewal.finally(() => client.close()),
-      CallNotStarted,
+      CallNotStartedError,
     );
   });
 

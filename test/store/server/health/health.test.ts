@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ReadFailure } from '../../../../src/persistence/read-failure.ts';
+import { ReadError } from '../../../../src/persistence/read-failure.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
 import type { DamageStatus } from '../../../../src/startup/repairability.ts';
 import { Leadership } from '../../../../src/store/server/cluster/leadership.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Health, type HealthOptions } from '../../../../src/store/server/health/health.ts';
-import { LogDisk } from '../../../../src/store/server/health/log-disk.ts';
-import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
+import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk.ts';
+import { type HttpOptions, serveHttp } from '../../../../src/store/server/http/http-routes.ts';
 import { Quota } from '../../../../src/store/server/kv/quota.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
@@ -47,13 +47,13 @@ function setUp(electionMs = 1000) {
   const guard = {
     admissionStatus: { kind: 'admitted' },
     isDamageWidespread: false,
-    successors: ['b'],
+    transferTargets: ['b'],
     hasLostData: (_: string): boolean => false,
   };
   const peers = {
     guard,
     isRenewalDue: false,
-    reaches: () => false,
+    isReachable: () => false,
     nameOf: (node: string) => node,
   };
   const evidence = {
@@ -61,15 +61,16 @@ function setUp(electionMs = 1000) {
     peers,
     flags: parseMemberFlags([], {}),
     leadership: new Leadership({ ...world, peers }),
-    files: { damaged: null as DamageStatus | null, unreadable: null as ReadFailure | null },
-    logDisk: new LogDisk(world.clock),
+    files: { damaged: null as DamageStatus | null, unreadable: null as ReadError | null },
+    logDisk: new LogDiskMonitor(world.clock),
     stalls: { isStalled: false, poll() {}, hasNoticeFrom: () => false },
     quota: new Quota(member, 100, { isShort: false }),
     space: { volumes: [], intake: { shortfall: null } },
     reports: { successors: [] },
   };
   const health = new Health({ ...world, ...evidence } as unknown as HealthOptions);
-  const failing = (): string => health.obstacles.map(({ fails }) => fails).join();
+  const failing = (): string =>
+    health.readinessBlockers.map(({ failedCheck }) => failedCheck).join();
   return { ...world, ...evidence, status, machine, guard, transfers, health, failing };
 }
 
@@ -105,7 +106,7 @@ test('one wiped voter of three counts as a lost quorum only while another member
 test('frequent elections are reported until they stop, and rare ones are not', async () => {
   const { clock, textOf, leadership } = setUp();
   for (let term = 1; term <= 20; term++) {
-    leadership.follow('b', term);
+    leadership.recordChange('b', term);
     await clock.advance(term < 15 ? 100_000 : 1000);
     if (term < 15) assert.equal(textOf('elections'), '');
   }
@@ -177,16 +178,16 @@ test('consecutive slow fsyncs raise the slow disk warning, and isolated ones do 
   const { clock, logDisk, health } = setUp();
   const { onPersisted } = logDisk.wrapObserver({});
   for (let at = 0; at < 100; at++) onPersisted(1, 0, at % 5 === 4 ? 1 : 400);
-  assert.equal(health.examine().size, 0);
+  assert.equal(health.evaluate().size, 0);
   for (let at = 0; at < 10; at++) onPersisted(1, 50, 150);
-  assert.match(`${health.examine().get('disk')?.cause}`, /10 syncs .* 200 ms/);
+  assert.match(`${health.evaluate().get('disk')?.cause}`, /10 syncs .* 200 ms/);
   await clock.advance(11_000);
-  assert.equal(health.examine().size, 0);
+  assert.equal(health.evaluate().size, 0);
 });
 
 test('corrupt or unreadable files make a member unready only while another member is healthier', () => {
   const { files, guard, health, failing } = setUp();
-  files.unreadable = new ReadFailure('a.table', new Error('EIO'));
+  files.unreadable = new ReadError('a.table', new Error('EIO'));
   assert.deepEqual([failing(), health.alarms], ['serializable_read', []]);
   const damage = { where: 'b.table', what: 'its checksum is wrong' };
   files.damaged = { damage, repairability: 'noOption', repairRequest: null };
@@ -220,7 +221,7 @@ test('a corrupt member, a learner and a stalled member are reported as not healt
   };
   const ask = async (target: string): Promise<readonly [status: number, body: string]> => {
     let answer: readonly [number, string] = [0, ''];
-    await answerHttp({ member, health } as unknown as HttpOptions, {
+    await serveHttp({ member, health } as unknown as HttpOptions, {
       verb: 'GET',
       target,
       body: (async function* () {})(),

@@ -19,7 +19,7 @@ import {
   watchRequest,
   watchResponse,
 } from '../../../../src/store/api/watch.ts';
-import { JsonValues } from '../../../../src/store/server/http/json-values.ts';
+import { JsonSplitter } from '../../../../src/store/server/http/json-values.ts';
 import { Members, post } from '../members.ts';
 import { base64, Wire } from './wire.ts';
 
@@ -128,7 +128,7 @@ test('a gateway watch stream outlives its watches, and ends cleanly when its mem
 
 test('the gateway preserves 64-bit integers, whether sent as JSON strings or numbers', () => {
   const found: unknown[] = [];
-  const values = new JsonValues(1000, (value) => found.push(value));
+  const values = new JsonSplitter(1000, (value) => found.push(value));
   const text = '"name\\"1234567890123456789"';
   values.push(Buffer.from(`{"ID":7587862094894712071,"a":[-9007199254740993,${text},0.1,1e3]}`));
   const id = '7587862094894712071';
@@ -167,7 +167,7 @@ test('the gateway parses requests regardless of chunk boundaries', () => {
   const text = Buffer.from('{"a":"}\\"{"} {"b":{"c":1}}\n{}');
   for (let length = 1; length <= text.length; length++) {
     const found: unknown[] = [];
-    const values = new JsonValues(1000, (value) => found.push(value));
+    const values = new JsonSplitter(1000, (value) => found.push(value));
     for (let at = 0; at < text.length; at += length) values.push(text.subarray(at, at + length));
     values.end();
     assert.deepEqual(found, [{ a: '}"{' }, { b: { c: 1 } }, {}], `${length} bytes at once`);

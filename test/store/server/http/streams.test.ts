@@ -6,11 +6,11 @@ import { connect } from 'node:http2';
 import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
-import type { Account } from '../../../../src/rpc/memory-shares.ts';
+import type { MemoryAccount } from '../../../../src/rpc/memory-shares.ts';
 import { keyValue, rangeResponse } from '../../../../src/store/api/kv.ts';
 import { event, watchResponse } from '../../../../src/store/api/watch.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
-import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
+import { type HttpOptions, serveHttp } from '../../../../src/store/server/http/http-routes.ts';
 import { listen } from '../../../../src/store/server/net/listener.ts';
 import { FrameReader } from '../../../../src/store/server/net/websocket-frames.ts';
 import { clientsOf } from '../net/accounts.ts';
@@ -27,7 +27,7 @@ const eventsOf = (count: number): Buffer =>
 
 async function start(t: TestContext, flags: readonly string[] = [], budgetBytes = 2 ** 32) {
   const watches: StreamCall[] = [];
-  const accounts: Account[] = [];
+  const accounts: MemoryAccount[] = [];
   const seen = { puts: 0, problems: new Set<string>() };
   const watch: Method = {
     kind: 'stream',
@@ -68,7 +68,7 @@ async function start(t: TestContext, flags: readonly string[] = [], budgetBytes 
     clients: clientsOf({ budgetBytes }),
     onRequest(exchange, openStreams, account) {
       accounts.push(account);
-      void answerHttp({ ...http, openStreams, account } as unknown as HttpOptions, exchange);
+      void serveHttp({ ...http, openStreams, account } as unknown as HttpOptions, exchange);
     },
   });
   const { port } = listener;

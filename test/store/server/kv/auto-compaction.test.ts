@@ -135,7 +135,7 @@ test('a corrupt revision sample file is rewritten immediately, so it is reported
   const files: TextFiles = {
     read: () => text,
     replace,
-    replaceSoon: async (path, next) => replace(path, next),
+    replaceUnsynced: async (path, next) => replace(path, next),
     async createDirectory() {},
   };
   let reports = 0;

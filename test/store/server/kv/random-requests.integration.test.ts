@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
-import { unlimited } from '../../../../src/rpc/memory-shares.ts';
+import { unlimitedAccount } from '../../../../src/rpc/memory-shares.ts';
 import type { MessageType } from '../../../../src/rpc/protobuf/message-type.ts';
 import { type ApiErrorName, apiError } from '../../../../src/store/api/errors.ts';
 import * as api from '../../../../src/store/api/kv.ts';
@@ -17,7 +17,7 @@ import { type Operation, RefusedRequest } from '../../../../src/store/mvcc/reque
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { type KvLimits, kvService } from '../../../../src/store/server/kv/kv-service.ts';
 import { rangeStream } from '../../../../src/store/server/kv/range-stream.ts';
-import { Reads } from '../../../../src/store/server/kv/reads.ts';
+import { ReadScheduler } from '../../../../src/store/server/kv/reads.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';
@@ -68,7 +68,7 @@ class Service {
       admission: { admit: (request, _, __, next) => next(request) },
       checkLeases() {},
     };
-    const reads = new Reads(
+    const reads = new ReadScheduler(
       { ...member.thresholds, answersBytes: 2 ** 24 },
       realClock,
       member.loop,
@@ -112,7 +112,7 @@ class Service {
         metadata: () => undefined,
         isOver: false,
         waitingBytes: 0,
-        account: unlimited,
+        account: unlimitedAccount,
         // Only root may compact.
         identity: { user: name === 'Compact' ? 'root' : 'ann', since: null },
         reply,

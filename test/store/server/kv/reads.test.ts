@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import type { Steps } from '../../../../src/store/mvcc/steps.ts';
-import { type ReadSlot, Reads } from '../../../../src/store/server/kv/reads.ts';
+import { ReadScheduler, type ReadSlot } from '../../../../src/store/server/kv/reads.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { accountOf, clientsOf } from '../net/accounts.ts';
 
@@ -15,7 +15,7 @@ const tooMany = 'etcdserver: too many requests';
 /** Creates a read scheduler. By default, it allows two concurrent reads of each class. */
 function setUp(answersBytes = 8 * 2 ** 20) {
   const clock = new VirtualClock();
-  const reads = new Reads({ ...defaultThresholds, answersBytes }, clock, {
+  const reads = new ReadScheduler({ ...defaultThresholds, answersBytes }, clock, {
     ...realLoop,
     now: () => 0,
   });
@@ -56,7 +56,7 @@ test('a long read does not wait for other, slow clients, and does not delay shor
   const { clock, events, callOf, run, longFor } = setUp();
   const manySteps = async (slot: ReadSlot): Promise<void> => {
     for (let step = 0; step < 100; step++) void slot.pause();
-    if (slot.lacking !== null) return;
+    if (slot.awaitedSlot !== null) return;
     await new Promise<void>((resolve) => clock.after(100, resolve));
   };
   for (const name of 'ab') run(name, callOf(), longFor(5000));
@@ -83,7 +83,7 @@ test('a streaming read whose client has stalled is aborted when another client i
   run('stalled', call, (slot) => {
     slot.beginStreaming();
     slot.hold(1000);
-    return slot.untilRead();
+    return slot.waitForDrain();
   });
   run('busy', callOf(), longFor(1e6));
   await clock.advance(10_000);
@@ -99,7 +99,7 @@ test('a streaming read continues for a slow client, but is eventually aborted fo
   const slow = { ...callOf(), waitingBytes: 2 ** 21 };
   const untilRead = (slot: ReadSlot): Promise<void> => {
     slot.beginStreaming();
-    return slot.untilRead();
+    return slot.waitForDrain();
   };
   run('slow', slow, untilRead);
   run('busy', callOf(), longFor(6500));
@@ -146,7 +146,7 @@ for (const [clientCount, cpuMs] of [
         slot.onLong();
         for (let usedMs = 0; usedMs < cpuMs; usedMs += 10) {
           void slot.pause();
-          if (slot.lacking !== null) return;
+          if (slot.awaitedSlot !== null) return;
           await new Promise<void>((resolve) => runnable.push(resolve));
         }
         cancelRetry();
@@ -166,7 +166,7 @@ test('a range read with a short timeout does not make other reads wait for a run
     run(name, { ...callOf(), timeoutMs }, async (slot) => {
       slot.onLong();
       void slot.pause();
-      if (slot.lacking === null) await new Promise<void>((resolve) => clock.after(ms, resolve));
+      if (slot.awaitedSlot === null) await new Promise<void>((resolve) => clock.after(ms, resolve));
     });
   list('scan', 60_000, Number.POSITIVE_INFINITY);
   list('impatient', 30, 100);

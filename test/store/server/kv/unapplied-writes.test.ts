@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall, UnaryCall } from '../../../../src/rpc/grpc/server.ts';
-import { unlimited } from '../../../../src/rpc/memory-shares.ts';
+import { unlimitedAccount } from '../../../../src/rpc/memory-shares.ts';
 import { userAddRequest, userGrantRoleRequest } from '../../../../src/store/api/auth.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import {
@@ -86,13 +86,13 @@ test('a serializable read waits until acknowledged writes are applied, unless th
   const { member } = late;
   await late.put('1');
   const reads: string[] = [];
-  member.queryOwn(() => reads.push('first'), 1000);
+  member.queryOwnWrites(() => reads.push('first'), 1000);
   assert.equal(reads.length, 0);
   late.catchUp();
   assert.deepEqual(reads, ['first']);
   await late.put('2');
-  member.queryOwn(() => reads.push('second'), 1000);
-  member.follow(null, 1);
+  member.queryOwnWrites(() => reads.push('second'), 1000);
+  member.setLeader(null, 1);
   assert.deepEqual(reads, ['first', 'second']);
   late.catchUp();
   assert.deepEqual(reads, ['first', 'second'], 'each is answered once');
@@ -102,7 +102,7 @@ test('a serializable read fails if an acknowledged write is not applied in time'
   const late = new LateMember();
   await late.put('1');
   const ends: string[] = [];
-  late.member.queryOwn(
+  late.member.queryOwnWrites(
     () => ends.push('read'),
     1000,
     ({ message }) => ends.push(message),
@@ -123,7 +123,7 @@ test('a new watch and its progress responses account for writes that are acknowl
   const seen: string[] = [];
   const stream = {
     metadata: () => undefined,
-    account: unlimited,
+    account: unlimitedAccount,
     accept() {},
     send(...parts: Uint8Array[]) {
       const { header, events } = watchResponse.decode(Buffer.concat(parts));

@@ -94,7 +94,7 @@ class Cluster {
       ? { ...expiry, renewed: [], logsRenewals: false }
       : expiry;
     for (const { keyspace, leaseClock } of this.#members.values()) {
-      leaseClock.ages.follow(written);
+      leaseClock.ages.observeExpiry(written);
       const ending = expiry.ids.flatMap((id) => keyspace.leases.get(id) ?? []);
       runSync(keyspace.expire(expiry.term, expiry.ids));
       for (const lease of ending) leaseClock.ended(lease);

@@ -296,7 +296,7 @@ test('the memory of a revoked lease is freed immediately, regardless of its TTL'
     const id = BigInt(at + 1);
     grant(id, 1_000_000 + at);
     const lease = new WeakRef(keyspace.leases.get(id) ?? {});
-    assert.equal(leaseClock.ages.unsure.size, at === 0 ? 1 : 0);
+    assert.equal(leaseClock.ages.unknownAges.size, at === 0 ? 1 : 0);
     revoke(id);
     return lease;
   });

@@ -7,7 +7,7 @@ import { systemCodeOf } from '../../../../src/common/system-remedy.ts';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
-import { answerHttp, type HttpOptions } from '../../../../src/store/server/http/http-routes.ts';
+import { type HttpOptions, serveHttp } from '../../../../src/store/server/http/http-routes.ts';
 import { catchingClock } from '../../../../src/store/server/log/failed-tasks.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
@@ -79,7 +79,7 @@ test('an HTTP route that fails still answers its client', async () => {
   };
   const options = { registry: { collect: () => assert.fail('broken') } };
   await assert.rejects(
-    answerHttp(options as unknown as HttpOptions, exchange as unknown as HttpExchange),
+    serveHttp(options as unknown as HttpOptions, exchange as unknown as HttpExchange),
     /broken/,
   );
   assert.deepEqual(statuses, [500]);

@@ -9,7 +9,7 @@ import { setTimeout } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
-import { maxWaitingBytes } from '../../../../src/store/server/log/line-file.ts';
+import { maxBufferedBytes } from '../../../../src/store/server/log/line-file.ts';
 import { openLogOutputs } from '../../../../src/store/server/log/log-outputs.ts';
 import { lineOf } from '../../../../src/store/server/log/logger.ts';
 import { type Rotation, Rotator } from '../../../../src/store/server/log/rotation.ts';
@@ -49,9 +49,9 @@ test('log outputs and levels accept the spellings of etcd 3.4 to 3.7', () => {
     ['info', 'info', 'warn', 'warn', 'panic', 'debug', 'info'],
   );
   for (const arg of ['--logger=capnslog', '--log-package-levels=a=INFO', '--enable-log-rotation']) {
-    assert.equal(flags(arg).remarks.length, 1, arg);
+    assert.equal(flags(arg).notices.length, 1, arg);
   }
-  assert.deepEqual(flags('--logger=zap', '--log-format=').remarks, []);
+  assert.deepEqual(flags('--logger=zap', '--log-format=').notices, []);
   for (const arg of ['--logger=other', '--log-format=xml', '--log-outputs=tcp://host:514']) {
     assert.throws(() => flags(arg), { message: new RegExp(`^${arg.split('=')[0]} `) });
   }
@@ -85,10 +85,10 @@ test('a failing log file does not block other outputs, and later reports how man
     while (!holds()) await Promise.all([clock.advance(1000), setTimeout(1)]);
   };
   fs.rmSync(join(directory, 'gone'), { recursive: true });
-  const line = 'x'.repeat(maxWaitingBytes / 2 - 1);
+  const line = 'x'.repeat(maxBufferedBytes / 2 - 1);
   for (let count = 1; count <= 5; count++) {
     output.write(line, 'info');
-    await until(() => fs.statSync(good).size === (count * maxWaitingBytes) / 2);
+    await until(() => fs.statSync(good).size === (count * maxBufferedBytes) / 2);
     await until(() => /bad: ENOENT/.test(output.fault ?? ''));
   }
   fs.mkdirSync(join(directory, 'gone'));
@@ -131,7 +131,7 @@ test('rotated log files are pruned by age and count and are compressed, and unre
   let day = 7;
   const rotator = new Rotator(path, rotation, () => Date.UTC(2026, 0, day));
   const left = async (...days: number[]): Promise<void> => {
-    await rotator.tidied;
+    await rotator.cleanedUp;
     const expected = [...days.map((kept) => `${ofDay(kept)}.gz`), ...others];
     assert.deepEqual(fs.readdirSync(folder).sort(), expected.sort());
   };

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logAbove } from '../../../../src/store/server/log/logger.ts';
-import { maxWaitingBytes, Output } from '../../../../src/store/server/log/output.ts';
+import { createLog } from '../../../../src/store/server/log/logger.ts';
+import { maxBufferedBytes, Output } from '../../../../src/store/server/log/output.ts';
 
 /** An output that takes `room` bytes, and then fails with this code. */
 function start(code: string) {
@@ -39,7 +39,7 @@ test('log lines are buffered while the output fails, and are then written intact
 test('log lines beyond the buffer limit are dropped, and replaced by one line with their count', () => {
   const { device, output } = start('ENOSPC');
   const line = 'x'.repeat(1023);
-  const kept = maxWaitingBytes / 1024;
+  const kept = maxBufferedBytes / 1024;
   for (let at = 0; at < kept + 1000; at++) output.write(line);
   assert.equal(device.retries.length, 1);
   device.room = 5000;
@@ -51,6 +51,6 @@ test('log lines beyond the buffer limit are dropped, and replaced by one line wi
 
 test('a log line can contain a bigint lease ID', () => {
   const lines: string[] = [];
-  logAbove('info', { write: (line) => lines.push(line) })('warn', 'text', { lease: 7n });
+  createLog('info', { write: (line) => lines.push(line) })('warn', 'text', { lease: 7n });
   assert.equal(JSON.parse(lines[0] ?? '').lease, '7');
 });

@@ -72,7 +72,7 @@ test('disarming CORRUPT clears it, and triggers a new hash check', async () => {
   const events: unknown[] = [];
   const method = alarmMethod(member, {
     quota: new Quota(member, 1, { isShort: false }),
-    admission: { whenExact: (_, next) => next() },
+    admission: { whenSizeExact: (_, next) => next() },
     clock: new VirtualClock(),
     health: {
       get alarms() {

@@ -7,7 +7,7 @@ import { Roster } from '../../../../src/store/server/machine/roster.ts';
 import {
   CorruptionCheck,
   type CorruptionCheckOptions,
-  differingFrom,
+  divergentMembers,
 } from '../../../../src/store/server/maintenance/corruption-check.ts';
 import type { Member } from '../../../../src/store/server/member/member.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
@@ -113,8 +113,8 @@ test('no member is marked corrupt unless a majority agrees on a hash', () => {
     ['a', 1],
     ['b', 2],
   ]);
-  assert.deepEqual(differingFrom(hashes, ['a', 'b', 'c']), []);
-  assert.deepEqual(differingFrom(hashes.set('c', 2), ['a', 'b', 'c']), ['a']);
+  assert.deepEqual(divergentMembers(hashes, ['a', 'b', 'c']), []);
+  assert.deepEqual(divergentMembers(hashes.set('c', 2), ['a', 'b', 'c']), ['a']);
 });
 
 deepTest('continuous corruption checks under write load report no false positives', async () => {
@@ -173,9 +173,12 @@ test('the corruption check runs soon after startup and then once per interval, a
 
 test('corrupt learners never cause a voter to be marked corrupt, in any order of responses', () => {
   const hashes = new Map([['learner', 2]]);
-  assert.deepEqual(differingFrom(hashes, ['voter']), []);
-  assert.deepEqual(differingFrom(hashes.set('voter', 1), ['voter']), ['learner']);
+  assert.deepEqual(divergentMembers(hashes, ['voter']), []);
+  assert.deepEqual(divergentMembers(hashes.set('voter', 1), ['voter']), ['learner']);
   hashes.set('its copy', 2);
-  assert.deepEqual(differingFrom(hashes, ['voter', 'b', 'c']), []);
-  assert.deepEqual(differingFrom(hashes.set('b', 1), ['voter', 'b', 'c']), ['learner', 'its copy']);
+  assert.deepEqual(divergentMembers(hashes, ['voter', 'b', 'c']), []);
+  assert.deepEqual(divergentMembers(hashes.set('b', 1), ['voter', 'b', 'c']), [
+    'learner',
+    'its copy',
+  ]);
 });

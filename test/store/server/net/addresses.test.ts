@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
-import { everyHost, listenAt, unixAddress } from '../../../../src/common/socket-address.ts';
+import { listenOn, unixAddress, wildcardHost } from '../../../../src/common/socket-address.ts';
 import type { Method } from '../../../../src/rpc/grpc/server.ts';
 import { Channel } from '../../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../../src/store/client/endpoints.ts';
@@ -19,14 +19,14 @@ import {
   listen,
 } from '../../../../src/store/server/net/listener.ts';
 import type { Certificates } from '../../../../src/store/server/tls/certificates.ts';
-import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { hangMs } from '../../../support/process.ts';
 import { clientsOf } from './accounts.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'sockets-'));
 after(() => rmSync(directory, { recursive: true }));
 
-const tls = selfSigned({ hosts: ['localhost'], fromMs: 0, toMs: 2 ** 42 }) as Certificates;
+const tls = generateSelfSigned({ hosts: ['localhost'], fromMs: 0, toMs: 2 ** 42 }) as Certificates;
 const hasIPv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
 );
@@ -137,16 +137,16 @@ test('a port serves both TLS and plaintext only if configured to', {
 });
 
 test('a wildcard listener accepts IPv6, and reports IPv4 clients by their IPv4 addresses', async () => {
-  const { port } = await start({ host: everyHost });
+  const { port } = await start({ host: wildcardHost });
   assert.match(await get(connect(port, '127.0.0.1')), /from 127\.0\.0\.1:\d+/);
   if (hasIPv6) assert.match(await get(connect(port, '::1')), /from \[::1\]:\d+/);
 });
 
 test('a wildcard listener falls back to IPv4 if IPv6 is unavailable', async () => {
   const [other, server] = [createServer(), createServer()];
-  if (hasIPv6) await listenAt(other, { host: '::1', port: 0 });
-  await listenAt(server, {
-    host: everyHost,
+  if (hasIPv6) await listenOn(other, { host: '::1', port: 0 });
+  await listenOn(server, {
+    host: wildcardHost,
     port: (other.address() as AddressInfo | null)?.port ?? 0,
   });
   const { address } = server.address() as AddressInfo;

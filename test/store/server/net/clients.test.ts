@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
-import { guaranteedBytes, type Share } from '../../../../src/rpc/memory-shares.ts';
+import { guaranteedBytes, type MemoryShare } from '../../../../src/rpc/memory-shares.ts';
 import type { Problem } from '../../../../src/store/server/log/problems.ts';
 import type { Client } from '../../../../src/store/server/net/client.ts';
 import { type ClientsSetup, clientsOf, FakeSocket, quietConnection } from './accounts.ts';
@@ -23,7 +23,7 @@ function setUp(setup: ClientsSetup = {}) {
 }
 
 /** Takes as much memory as the share allows. Returns the number of mebibytes. */
-function takeAll(share: Share): number {
+function takeAll(share: MemoryShare): number {
   let count = 0;
   while (share.take(mebibyte)) count++;
   return count;
@@ -92,7 +92,7 @@ test('a slow or high-latency client may pause for longer before it counts as sta
   for (const { socket } of all) [socket.bytesWritten, socket.writableLength] = [7e6, 7e6];
   const closedAfter = async (seconds: number): Promise<boolean[]> => {
     for (let look = 0; look < 2 * seconds; look++) {
-      slow.client.answers.pool.wasShort = true;
+      slow.client.answers.pool.wasExhausted = true;
       await clock.advance(500);
     }
     return all.map(({ socket }) => socket.isClosed);

@@ -61,9 +61,9 @@ test("the gRPC keepalive flags have etcd's defaults, and 0 disables each", () =>
   assert.deepEqual(parse().keepalive, { intervalMs: 7_200_000, timeoutMs: 20_000 });
   assert.equal(parse('--grpc-keepalive-interval=0').keepalive, null);
   assert.equal(parse('--grpc-keepalive-timeout=0s').keepalive, null);
-  assert.equal(parse('--grpc-keepalive-min-time=10s').pingPauseMs, 10_000);
+  assert.equal(parse('--grpc-keepalive-min-time=10s').minPingIntervalMs, 10_000);
   assert.equal(parse('--max-concurrent-streams=0').maxStreams, parse().maxStreams);
-  assert.equal(parse('--socket-reuse-port', '--socket-reuse-address').remarks.length, 2);
+  assert.equal(parse('--socket-reuse-port', '--socket-reuse-address').notices.length, 2);
 });
 
 test('a silent client gets one keepalive ping, and is disconnected unless it responds or reads', () => {

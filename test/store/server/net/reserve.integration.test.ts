@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect as connectSecurely } from 'node:tls';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
-import { CallNotStarted, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
+import { CallNotStartedError, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { putRequest, rangeRequest } from '../../../../src/store/api/kv.ts';
 import { run } from '../../../support/process.ts';
 import { TestCa } from '../../client/certificates.ts';
@@ -79,9 +79,9 @@ for (const scheme of ['http', 'https']) {
 
     assert.equal(await watch(), 503);
     const put = call('/etcdserverpb.KV/Put', putRequest.encode({ key: 'a' }));
-    await assert.rejects(put, CallNotStarted);
+    await assert.rejects(put, CallNotStartedError);
     const get = call('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'a' }));
-    await assert.rejects(get, CallNotStarted);
+    await assert.rejects(get, CallNotStartedError);
     assert.doesNotMatch(members.logOf(0), /EMFILE|client TLS handshake/);
   });
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
-import { maxWaitingBytes, type OpenFile } from '../../../../src/store/server/log/line-file.ts';
+import { maxBufferedBytes, type OpenFile } from '../../../../src/store/server/log/line-file.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
@@ -84,13 +84,13 @@ for (const isEmptied of [false, true]) {
     for (const line of ['first', 'second', 'third']) file.add(line);
     await until(() => /^ENOSPC/.test(problems.open[0]?.cause ?? ''));
     assert.match(problems.open[0]?.remedy ?? '', /free up space/);
-    assert.equal(file.waitingLines, 2);
+    assert.equal(file.bufferedLines, 2);
     if (isEmptied) fs.truncateSync(path);
     // Wait for one more failed write, so that no write that saw the file's old contents is still in flight.
     const { failures } = disk;
     await until(() => disk.failures > failures);
     disk.room = 1000;
-    await until(() => file.waitingLines === 0 && problems.open.length === 0);
+    await until(() => file.bufferedLines === 0 && problems.open.length === 0);
     await file.close();
     assert.equal(textOf(path), `${isEmptied ? '' : 'first\n'}second\nthird\n`);
   });
@@ -126,6 +126,6 @@ test('a stalled audit log uses bounded memory, raises a warning, and records the
   const lines = textOf(path).trim().split('\n');
   const { operation, count } = JSON.parse(lines.pop() ?? '');
   assert.deepEqual([operation, count + lines.length], ['LinesLost', 10_000]);
-  assert.ok(textOf(path).length < maxWaitingBytes + 3000);
+  assert.ok(textOf(path).length < maxBufferedBytes + 3000);
   assert.equal(JSON.parse(lines[0] ?? '').outcome, 'unknown');
 });

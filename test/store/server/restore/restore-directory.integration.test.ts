@@ -13,7 +13,7 @@ import { runSync, stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { BackupContents } from '../../../../src/store/server/backup/contents.ts';
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
 import { backupName } from '../../../../src/store/server/backup/names.ts';
-import { blockingScratch } from '../../../../src/store/server/backup/scratch.ts';
+import { blockingTempFile } from '../../../../src/store/server/backup/scratch.ts';
 import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
@@ -36,7 +36,11 @@ async function backupAt(revision: number, ID: bigint): Promise<Buffer> {
       access: new AccessControl().save(),
       members: [member.create({ ID })],
     },
-    ...{ appliedIndex: 1, term: 1, createSort: () => new ExternalSort(blockingScratch(root), 1e6) },
+    ...{
+      appliedIndex: 1,
+      term: 1,
+      createSort: () => new ExternalSort(blockingTempFile(root), 1e6),
+    },
   });
   const blobs: Buffer[] = [];
   const send = (blob: Buffer): null => {

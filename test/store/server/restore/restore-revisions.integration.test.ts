@@ -9,7 +9,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { checkCommand } from '../../../../src/store/server/machine/check-command.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
-import { restoreEnd, revisionAt } from '../../../../src/store/server/machine/restored-revision.ts';
+import {
+  finishRestoreRequest,
+  revisionAt,
+} from '../../../../src/store/server/machine/restored-revision.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Child, hangMs, repositoryFile } from '../../../support/process.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
@@ -18,7 +21,7 @@ import { Members, post } from '../members.ts';
 import { Restorable } from '../restorable.ts';
 
 const finish = (revision: number): Uint8Array =>
-  commandOf(commandKinds.finishRestore, restoreEnd.encode({ revision }));
+  commandOf(commandKinds.finishRestore, finishRestoreRequest.encode({ revision }));
 
 /** The state machine as a member loads it from the snapshot that `restore` wrote. */
 function restoredAt(revision: number, raisesRevision = true): StoreMachine {

@@ -15,7 +15,7 @@ import {
   findBootstrap,
   saveBootstrap,
 } from '../../../../src/store/server/cluster/bootstrap.ts';
-import { restoredCluster } from '../../../../src/store/server/cluster/cluster-name.ts';
+import { restoredClusterName } from '../../../../src/store/server/cluster/cluster-name.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
 import { storedFormat } from '../../../../src/store/server/machine/sessions.ts';
@@ -242,7 +242,7 @@ test('a member refuses to start in a directory whose restore was interrupted', a
 test('a member that joins a restored cluster remembers the cluster name after an interrupted start', async () => {
   const dataDir = mkdtempSync(join(directory, 'joining-'));
   const bootstrap = {
-    cluster: restoredCluster('token', []),
+    cluster: restoredClusterName('token', []),
     node: 'n',
     first: ['a'],
     addresses: {},

@@ -171,7 +171,7 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
   }
   assert.equal(problemsOf(first), '');
   assert.doesNotMatch(problemsOf(small), /NOSPACE/);
-  assert.equal(small.process?.frontend?.services.health.obstacles.length, 1);
+  assert.equal(small.process?.frontend?.services.health.readinessBlockers.length, 1);
 
   // The member cannot know how much data it has missed, so it may ask for more disk space several times.
   for (let round = 0; round < 3; round++) {
@@ -179,7 +179,7 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
     await cluster.pass(6000);
   }
   await untilCaughtUp();
-  assert.deepEqual(small.process?.frontend?.services.health.obstacles, []);
+  assert.deepEqual(small.process?.frontend?.services.health.readinessBlockers, []);
 });
 
 test('a leader with a full disk transfers leadership once, and no put is rejected', async () => {
@@ -436,7 +436,7 @@ test('a member that is waiting for disk space can still shut down', async () => 
   small.volume.fill(true);
   memberAt(small).renewSnapshot();
   await untilLogged(/waiting for space/);
-  small.isHeld = true;
+  small.isKeptDown = true;
   small.stop();
   await cluster.until('the stop', () => small.process !== process);
 });

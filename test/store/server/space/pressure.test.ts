@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   decide,
+  emptyMeasurements,
   type Measurements,
-  nothingMeasured,
 } from '../../../../src/store/server/space/pressure.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 
@@ -13,7 +13,7 @@ const mebibyte = 2 ** 20;
 function decideWith(freeMebibytes: number, more: Partial<Measurements> = {}) {
   const [freeBytes, dataBytes] = [freeMebibytes * mebibyte, 200 * mebibyte];
   const sizes = { freeBytes, availableBytes: freeBytes, dataBytes, ownBytes: dataBytes };
-  const found = { ...nothingMeasured, ...sizes, largestTableBytes: 4 * mebibyte, ...more };
+  const found = { ...emptyMeasurements, ...sizes, largestTableBytes: 4 * mebibyte, ...more };
   const decision = decide(found, defaultThresholds);
   const due = Object.entries(decision.actions).flatMap(([action, isDue]) => (isDue ? action : []));
   return { ...decision, due };

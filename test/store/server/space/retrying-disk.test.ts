@@ -5,9 +5,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { finished } from '../../../../src/common/finished.ts';
+import { awaitCallback } from '../../../../src/common/finished.ts';
 import type { Disk, DiskFile } from '../../../../src/persistence/index.ts';
-import { prepareSegment } from '../../../../src/persistence/segment-file.ts';
+import { preallocateSegment } from '../../../../src/persistence/segment-file.ts';
 import { type Host, realHost } from '../../../../src/store/server/host.ts';
 import { retryingDisk } from '../../../../src/store/server/space/retrying-disk.ts';
 import { openVolumes } from '../../../../src/store/server/space/volume.ts';
@@ -53,14 +53,14 @@ async function nearlyFullLog() {
     disk: () => small.disk,
     statfs: async () => ({ bsize: 1, blocks: 12 * segmentBytes, bavail: small.freeBytes() }),
   };
-  const flags = { dataDir: 'data', walDir: null, thresholds, isWithoutSync: false };
+  const flags = { dataDir: 'data', walDir: null, thresholds, skipsFsync: false };
   const { log: volume } = await openVolumes(flags, host, () => undefined);
   for (let piece = 0; piece < 9; piece++) await volume.reserve.grow(segmentBytes);
   await volume.measure();
   const disk = retryingDisk(small.disk, volume);
-  const { file } = await prepareSegment(disk, 1, segmentBytes);
+  const { file } = await preallocateSegment(disk, 1, segmentBytes);
   const persist = (bytes: number): Promise<void> =>
-    finished((done) => file.persist(new Uint8Array(bytes), 0, done));
+    awaitCallback((done) => file.persist(new Uint8Array(bytes), 0, done));
   return { ...small, disk, volume, persist };
 }
 
@@ -73,7 +73,7 @@ test('ballast files are deleted before a WAL write that exceeds the free disk sp
 test('the next WAL segment can be preallocated after a write that overflows the current segment', async () => {
   const { disk, volume, persist, freeBytes, failedWrites } = await nearlyFullLog();
   await persist(3 * segmentBytes);
-  await prepareSegment(disk, 2, segmentBytes / 2);
+  await preallocateSegment(disk, 2, segmentBytes / 2);
   assert.deepEqual(failedWrites, []);
   assert.equal(volume.freeBytes, freeBytes());
 });

@@ -61,7 +61,7 @@ test("a member's components close once and in a fixed order, even if one of them
   const life = new Lifetime({ flags: parseMemberFlags([], {}), host: realHost, log });
   const closed: string[] = [];
   for (const part of ['state', 'logStore', 'peers', 'guard', 'links', 'frontend'] as const) {
-    life.atEnd(part, async () => {
+    life.onShutdown(part, async () => {
       closed.push(part);
       if (part === 'guard') throw new Error('the disk is gone');
     });

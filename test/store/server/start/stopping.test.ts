@@ -15,13 +15,13 @@ async function startCluster(size: number) {
     countAt: async (machine: Machine) =>
       (await cluster.call(5000, machine, 'KV/Range', all, rangeResponse)).count,
     async stop(machine: Machine) {
-      machine.isHeld = true;
+      machine.isKeptDown = true;
       machine.stop();
       await cluster.until('the stop', () => machine.process === null, 5000);
     },
     async start(...machines: readonly Machine[]) {
       for (const machine of machines) {
-        machine.isHeld = false;
+        machine.isKeptDown = false;
         machine.start();
       }
       await cluster.until('the start', () => machines.every(({ process }) => process?.isReady));

@@ -98,7 +98,7 @@ test("splitting a key count partition evenly does not overwrite the next partiti
     const added = Array.from({ length: count }, (_, at) => `${prefix}${1e4 + at}`);
     for (const key of added) {
       keys.set(key, true);
-      counts.note(key, 1);
+      counts.record(key, 1);
     }
     counts.begin();
     for (let turns = 0; turns < 20; turns++) await turn();

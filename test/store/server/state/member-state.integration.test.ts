@@ -11,7 +11,7 @@ import { compactionRequest, deleteRangeRequest, putRequest } from '../../../../s
 import { leaseGrantRequest } from '../../../../src/store/api/lease.ts';
 import { everything } from '../../../../src/store/mvcc/ordered-map.ts';
 import { runSync, stepByStep } from '../../../../src/store/mvcc/steps.ts';
-import { isPair } from '../../../../src/store/mvcc/values.ts';
+import { hasInlineValue } from '../../../../src/store/mvcc/values.ts';
 import { bytesOf } from '../../../../src/store/mvcc/versions.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
@@ -142,7 +142,7 @@ async function run(seed: number, steps: number): Promise<void> {
         ...(await live.read(everything, 1e9)),
         ...(await old.read(everything, 1e9)),
       ];
-      const apart = versions.filter(([, version]) => !isPair(version)).length;
+      const apart = versions.filter(([, version]) => !hasInlineValue(version)).length;
       assert.equal(await values.count(everything), apart, 'no value outlives its version');
       seen.valuesApart += apart;
     } else if (event === 4) {

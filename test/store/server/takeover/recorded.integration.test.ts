@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { AccessState } from '../../../../src/store/mvcc/access.ts';
 import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
-import { listOf } from '../../../../src/store/server/restore/plan.ts';
+import { formatInitialCluster } from '../../../../src/store/server/restore/plan.ts';
 import { newDirectory, recordedEtcd, recordedNames, restored, stateOf } from './states.ts';
 
 const takenOver = ({ data, name }: ReturnType<typeof recordedEtcd>) =>
@@ -68,8 +68,8 @@ test("migration skips a corrupt etcd snapshot, and without any snapshot requires
       'latin1',
     );
   }
-  assert.equal(listOf(await takenOver(damaged)), damaged.served.voters.join());
+  assert.equal(formatInitialCluster(await takenOver(damaged)), damaged.served.voters.join());
   const agreeing = withoutSnapshots('grown-3.5.37');
-  assert.equal(listOf(await takenOver(agreeing)), agreeing.served.voters.join());
+  assert.equal(formatInitialCluster(await takenOver(agreeing)), agreeing.served.voters.join());
   await assert.rejects(takenOver(withoutSnapshots('grown-3.5.16')), /members cannot be determined/);
 });

@@ -37,7 +37,7 @@ for (const version of ['3.4', '3.6']) {
     const data = etcdDirectory(version);
     const { bumpRevision, etcd } = await restored(data, '--data-dir', data);
     assert.equal(bumpRevision, 0);
-    assert.ok((etcd?.lateEntries ?? 0) > 50);
+    assert.ok((etcd?.unappliedEntries ?? 0) > 50);
     const last = join(directoryWith({ db: fixture('last.db', version) }), 'db');
     assert.deepEqual(await stateOf(data), await stateOfDatabase(last));
     assert.deepEqual(readFileSync(join(data, firstSegment)), fixture('wal', version));
@@ -242,7 +242,7 @@ test('migration uses a snapshot that etcd received but did not install, instead 
   });
   const walDir = ['--wal-dir', join(data, 'elsewhere')];
   assert.equal(
-    (await restored(data, '--data-dir', newDirectory(), ...walDir)).etcd?.lateEntries,
+    (await restored(data, '--data-dir', newDirectory(), ...walDir)).etcd?.unappliedEntries,
     1,
   );
   assert.deepEqual(await newKeysOf(data, ...walDir), ['+after']);

@@ -15,10 +15,10 @@ import {
   readCertificates,
 } from '../../../../src/store/server/tls/certificates.ts';
 import { RevocationList } from '../../../../src/store/server/tls/revocations.ts';
-import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { mayConnectFrom } from '../../../../src/store/server/tls/source-address.ts';
 import { certificatesIn, matchesHost, type Names } from '../../../../src/store/x509/index.ts';
-import { askNode, parseAddress } from '../../../../src/transport/index.ts';
+import { discoverMembers, parseAddress } from '../../../../src/transport/index.ts';
 import {
   addressOf,
   freeAddresses,
@@ -221,7 +221,7 @@ async function outcome(caller: Certificates, called: Certificates): Promise<stri
   });
   const a = await openTestNode('a', addresses, { tls: caller, clock });
   const address = parseAddress(addresses['b'] ?? '');
-  const reply = await askNode({
+  const reply = await discoverMembers({
     address,
     cluster: 'test',
     from: 'a',
@@ -288,7 +288,7 @@ test('a member sends SNI for host names, but not for IP addresses', async (t) =>
   const { port } = parseAddress(addressOf(await listening(server)));
   for (const host of ['localhost', '127.0.0.1']) {
     const address = { host, port, isPlain: false };
-    await askNode({
+    await discoverMembers({
       address,
       cluster: '',
       from: '',
@@ -301,7 +301,7 @@ test('a member sends SNI for host names, but not for IP addresses', async (t) =>
 });
 
 const certificateFor = (...hosts: readonly string[]): Names =>
-  certificatesIn(selfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert)[0].names;
+  certificatesIn(generateSelfSigned({ hosts, fromMs: 0, toMs: 1000 }).cert)[0].names;
 
 test('a certificate wildcard matches one label, and a comma does not split a name', () => {
   const certificate = certificateFor('*.Local', '::1', 'x, DNS:forged');

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
 import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
-import { selfSigned } from '../../../../src/store/server/tls/self-signed.ts';
+import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { foreign, own } from '../../../transport/certificates.ts';
 import { TestCa } from '../../client/certificates.ts';
@@ -123,7 +123,7 @@ test('with auto-TLS, members generate certificates, and reuse them until they ex
     return readFileSync(file('cert.pem'), 'utf8');
   };
   assert.equal(await restart(), first);
-  const ended = selfSigned({ hosts: ['127.0.0.1'], fromMs: 0, toMs: 1000 });
+  const ended = generateSelfSigned({ hosts: ['127.0.0.1'], fromMs: 0, toMs: 1000 });
   writeFileSync(file('cert.pem'), ended.cert);
   writeFileSync(file('key.pem'), ended.key);
   const second = await restart();

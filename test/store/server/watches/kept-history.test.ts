@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
-import { KeptHistory } from '../../../../src/store/server/watches/kept-history.ts';
+import { RetainedHistory } from '../../../../src/store/server/watches/kept-history.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
 test('each compaction keeps the history for lagging watches for the full period, even without new writes', async () => {
   const clock = new VirtualClock();
   const keyspace = keyspaceInMemory();
   const halfMs = keyspace.thresholds.keptHistoryMs / 2;
-  const kept = new KeptHistory(clock, keyspace.thresholds);
+  const kept = new RetainedHistory(clock, keyspace.thresholds);
   keyspace.restore(9, 2);
   for (const revision of [5, 9]) {
-    kept.keep(keyspace);
+    kept.retain(keyspace);
     keyspace.compact(revision);
     assert.equal(kept.firstRevision, 2);
     await clock.advance(halfMs);

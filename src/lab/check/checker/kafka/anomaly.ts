@@ -59,11 +59,11 @@ const maxExamplesPerType = 3;
 
 /** Counts all anomalies, and keeps the first few of each type. */
 export class KafkaFindings {
-  readonly #kept: KafkaAnomaly[] = [];
+  readonly #examples: KafkaAnomaly[] = [];
   readonly #counts = new Map<KafkaAnomalyName, number>();
 
   get anomalies(): readonly KafkaAnomaly[] {
-    return this.#kept;
+    return this.#examples;
   }
 
   get counts(): ReadonlyMap<KafkaAnomalyName, number> {
@@ -73,6 +73,6 @@ export class KafkaFindings {
   add(anomaly: KafkaAnomaly): void {
     const count = this.#counts.get(anomaly.name) ?? 0;
     this.#counts.set(anomaly.name, count + 1);
-    if (count < maxExamplesPerType) this.#kept.push(anomaly);
+    if (count < maxExamplesPerType) this.#examples.push(anomaly);
   }
 }

@@ -31,7 +31,9 @@ export function checkLog(
 function checkOffsets(log: KeyLog, findings: KafkaFindings): void {
   const { key } = log;
   for (const { offset, seen } of log.conflicts) {
-    const messages = seen.map(({ message }, it) => `${message} (${letter(it)})`).join(' and ');
+    const messages = seen
+      .map(({ message }, it) => `${message} (${operationLabel(it)})`)
+      .join(' and ');
     findings.add({
       name: 'inconsistent-offsets',
       key,
@@ -39,7 +41,7 @@ function checkOffsets(log: KeyLog, findings: KafkaFindings): void {
       problem: `offset ${offset} of key ${key} held ${messages}`,
     });
   }
-  for (const { message, places } of log.duplicates) {
+  for (const { message, offsets: places } of log.duplicates) {
     const offsets = [...places.keys()].join(' and ');
     findings.add({
       name: 'duplicate',
@@ -128,10 +130,10 @@ function checkLosses(
 function isEmptyPollFrom({ asked, messages }: Poll, key: string, offset: number): boolean {
   const from = asked.get(key);
   if (from === undefined || from > offset) return false;
-  return [...messages.values()].every((shown) => shown.length === 0);
+  return [...messages.values()].every((received) => received.length === 0);
 }
 
 /** Returns the label of an operation in an anomaly report: A, B, C and so on. */
-export function letter(position: number): string {
+export function operationLabel(position: number): string {
   return String.fromCharCode(65 + (position % 26));
 }

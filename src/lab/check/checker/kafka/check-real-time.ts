@@ -24,7 +24,7 @@ interface KnownOffset {
 class HighestOffsets {
   readonly #known = new Map<string, KnownOffset>();
 
-  of(key: string): KnownOffset | undefined {
+  get(key: string): KnownOffset | undefined {
     return this.#known.get(key);
   }
 
@@ -33,7 +33,7 @@ class HighestOffsets {
   }
 
   /** Removes the recorded offsets of all keys except `keys`. */
-  keep(keys: readonly string[]): void {
+  retainOnly(keys: readonly string[]): void {
     for (const key of this.#known.keys()) if (!keys.includes(key)) this.#known.delete(key);
   }
 }
@@ -50,17 +50,17 @@ export function checkRealTime(
     const operation = operations[position];
     if (operation === undefined) continue;
     if (isEnd) {
-      noteEnd(operation, position, { committed, present, sentBy });
+      recordCompletion(operation, position, { committed, present, sentBy });
       continue;
     }
     if (operation.outcome !== 'ok') continue;
     if (operation.f === 'send') {
-      const own = sentBy.get(operation.process)?.of(operation.key);
-      checkSend('send-nonmonotonic', operation, position, own, findings);
+      const previousSend = sentBy.get(operation.process)?.get(operation.key);
+      checkSend('send-nonmonotonic', operation, position, previousSend, findings);
     }
     if (!linearizable) continue;
     if (operation.f === 'send') {
-      checkSend('send-order-realtime', operation, position, present.of(operation.key), findings);
+      checkSend('send-order-realtime', operation, position, present.get(operation.key), findings);
     }
     if (operation.f === 'poll') checkRecency(operation, position, present, findings);
     if (operation.f === 'list') checkList(operation, position, committed, findings);
@@ -83,7 +83,7 @@ function chronologicalEvents(
     .sort((a, b) => a.rank - b.rank);
 }
 
-function noteEnd(
+function recordCompletion(
   operation: KafkaOperation,
   position: number,
   known: {
@@ -95,7 +95,7 @@ function noteEnd(
   const { committed, present, sentBy } = known;
   switch (operation.f) {
     case 'list':
-      sentBy.get(operation.process)?.keep(operation.keys);
+      sentBy.get(operation.process)?.retainOnly(operation.keys);
       for (const [key, offset] of operation.offsets) committed.raise(key, offset, position);
       break;
     case 'commit':
@@ -105,9 +105,9 @@ function noteEnd(
       const { process, key, offset } = operation;
       if (offset === undefined) break;
       present.raise(key, offset, position);
-      const own = sentBy.get(process) ?? new HighestOffsets();
-      sentBy.set(process, own);
-      own.raise(key, offset, position);
+      const clientOffsets = sentBy.get(process) ?? new HighestOffsets();
+      sentBy.set(process, clientOffsets);
+      clientOffsets.raise(key, offset, position);
       break;
     }
     case 'poll':
@@ -143,27 +143,27 @@ function checkList(
   findings: KafkaFindings,
 ): void {
   for (const key of keys) {
-    const before = committed.of(key);
-    const shown = offsets.get(key);
-    if (before === undefined || (shown !== undefined && shown >= before.offset)) continue;
+    const before = committed.get(key);
+    const listed = offsets.get(key);
+    if (before === undefined || (listed !== undefined && listed >= before.offset)) continue;
     findings.add({
       name: 'committed-backwards',
       key,
       operations: [before.operation, position],
       problem:
         `offset ${before.offset} of key ${key} was committed when A ended, but B, which began after ` +
-        `that, received ${shown ?? 'none'}`,
+        `that, received ${listed ?? 'none'}`,
     });
   }
 }
 
 /** Servers limit the size of a poll response. A response of at least this size may omit keys. */
-const fullPoll = { messages: 100, characters: 64 * 1024 };
+const pollSizeLimit = { messages: 100, characters: 64 * 1024 };
 
-function mayBeCutOff({ messages }: Poll): boolean {
-  const shown = [...messages.values()].flat();
-  const characters = shown.reduce((sum, { message }) => sum + message.length, 0);
-  return shown.length >= fullPoll.messages || characters >= fullPoll.characters;
+function mayBeTruncated({ messages }: Poll): boolean {
+  const received = [...messages.values()].flat();
+  const characters = received.reduce((sum, { message }) => sum + message.length, 0);
+  return received.length >= pollSizeLimit.messages || characters >= pollSizeLimit.characters;
 }
 
 function checkRecency(
@@ -174,10 +174,10 @@ function checkRecency(
 ): void {
   const { asked, messages } = poll;
   for (const [key, from] of asked) {
-    const known = present.of(key);
+    const known = present.get(key);
     if (known === undefined || known.offset < from || (messages.get(key) ?? []).length > 0)
       continue;
-    if (mayBeCutOff(poll)) return;
+    if (mayBeTruncated(poll)) return;
     findings.add({
       name: 'stale-poll',
       key,
@@ -192,20 +192,20 @@ function checkRecency(
 /** Checks that each listed committed offset belongs to a commit that had been invoked. */
 function checkCommitted(operations: readonly KafkaOperation[], findings: KafkaFindings): void {
   /** For each key and offset, the history position at which a client first tried to commit that offset. */
-  const begun = new Map<string, Map<number, number>>();
+  const firstCommitRanks = new Map<string, Map<number, number>>();
   for (const operation of operations) {
     if (operation.f !== 'commit' || operation.outcome === 'fail') continue;
     for (const [key, offset] of operation.offsets) {
-      const ofKey = begun.get(key) ?? new Map<number, number>();
-      begun.set(key, ofKey);
+      const ranksByOffset = firstCommitRanks.get(key) ?? new Map<number, number>();
+      firstCommitRanks.set(key, ranksByOffset);
       const { rank } = operation.invoked;
-      ofKey.set(offset, Math.min(rank, ofKey.get(offset) ?? rank));
+      ranksByOffset.set(offset, Math.min(rank, ranksByOffset.get(offset) ?? rank));
     }
   }
   for (const [position, operation] of operations.entries()) {
     if (operation.f !== 'list') continue;
     for (const [key, offset] of operation.offsets) {
-      const begin = begun.get(key)?.get(offset);
+      const begin = firstCommitRanks.get(key)?.get(offset);
       if (begin !== undefined && begin < endOf(operation)) continue;
       findings.add({
         name: 'committed-unknown',

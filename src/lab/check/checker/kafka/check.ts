@@ -4,7 +4,7 @@
  * every history that they accept is valid.
  */
 
-import { checkOptionalsOf } from '../../../../common/options.ts';
+import { checkOptionalOptions } from '../../../../common/options.ts';
 import {
   type KafkaAnomaly,
   type KafkaAnomalyName,
@@ -53,7 +53,7 @@ export function checkKafka(
   operations: readonly KafkaOperation[],
   rules: KafkaRules = {},
 ): KafkaResult {
-  checkOptionalsOf('checkKafka', rules, { linearizable: 'boolean', contiguous: 'boolean' });
+  checkOptionalOptions('checkKafka', rules, { linearizable: 'boolean', contiguous: 'boolean' });
   const { linearizable = false, contiguous = false } = rules;
   const findings = new KafkaFindings();
   const logs = logsOf(operations);

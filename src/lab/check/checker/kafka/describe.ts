@@ -2,7 +2,7 @@
 
 import { type KafkaAnomaly, type KafkaAnomalyName, kafkaMeaningOf } from './anomaly.ts';
 import type { KafkaResult } from './check.ts';
-import { letter } from './check-log.ts';
+import { operationLabel } from './check-log.ts';
 import type { KafkaOperation, Offsets, Placed } from './operation.ts';
 
 /** The maximum number of anomalies described in full. */
@@ -34,7 +34,7 @@ function describeKafkaAnomaly(
 ): string {
   const listed = involved.slice(0, 26).map((it, position) => {
     const operation = operations[it];
-    return `  ${letter(position)}  ${operation === undefined ? '' : show(operation, key)}`;
+    return `  ${operationLabel(position)}  ${operation === undefined ? '' : show(operation, key)}`;
   });
   return [`${name}: ${kafkaMeaningOf[name]}.`, ...listed, `  ${problem}.`].join('\n');
 }
@@ -42,10 +42,10 @@ function describeKafkaAnomaly(
 /** Formats an operation, restricted to `key`: `send a 5 → offset 3   process 2, lines 3–4`. */
 function show(operation: KafkaOperation, key: string): string {
   const { process, outcome, invoked, completed, isFinal } = operation;
-  const ending = outcome === 'ok' ? '' : ` (${outcome})`;
+  const suffix = outcome === 'ok' ? '' : ` (${outcome})`;
   const phase = isFinal ? ', at the end' : '';
   const end = outcome === 'ok' ? (completed?.line ?? '') : '';
-  return `${describeOperation(operation, key)}${ending}   process ${process}, lines ${invoked.line}–${end}${phase}`;
+  return `${describeOperation(operation, key)}${suffix}   process ${process}, lines ${invoked.line}–${end}${phase}`;
 }
 
 function describeOperation(operation: KafkaOperation, key: string): string {

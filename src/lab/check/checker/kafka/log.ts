@@ -17,7 +17,7 @@ export class KeyLog {
   /** The messages that were seen at each offset, by acknowledgements and polls. */
   readonly #byOffset = new Map<number, Sighting[]>();
   /** For each message, its observed offsets and the first operation that observed each. */
-  readonly #placesOf = new Map<string, Map<number, number>>();
+  readonly #offsetsByMessage = new Map<string, Map<number, number>>();
   readonly #polled = new Set<string>();
   /** The highest polled offset, and the operation that polled it. */
   highestPoll: { readonly offset: number; readonly operation: number } | undefined;
@@ -27,13 +27,13 @@ export class KeyLog {
     this.key = key;
   }
 
-  note({ offset, message }: Placed, operation: number, isPoll: boolean): void {
-    const atOffset = this.#byOffset.get(offset) ?? [];
-    this.#byOffset.set(offset, atOffset);
-    if (atOffset.every((it) => it.message !== message)) atOffset.push({ message, operation });
-    const places = this.#placesOf.get(message) ?? new Map<number, number>();
-    this.#placesOf.set(message, places);
-    if (!places.has(offset)) places.set(offset, operation);
+  record({ offset, message }: Placed, operation: number, isPoll: boolean): void {
+    const sightings = this.#byOffset.get(offset) ?? [];
+    this.#byOffset.set(offset, sightings);
+    if (sightings.every((it) => it.message !== message)) sightings.push({ message, operation });
+    const offsets = this.#offsetsByMessage.get(message) ?? new Map<number, number>();
+    this.#offsetsByMessage.set(message, offsets);
+    if (!offsets.has(offset)) offsets.set(offset, operation);
     this.#sorted = undefined;
     if (!isPoll) return;
     this.#polled.add(message);
@@ -54,11 +54,12 @@ export class KeyLog {
   /** Messages with more than one offset, and the operations that first showed them. */
   get duplicates(): readonly {
     readonly message: string;
-    readonly places: ReadonlyMap<number, number>;
+    readonly offsets: ReadonlyMap<number, number>;
   }[] {
-    return Array.from(this.#placesOf, ([message, places]) => ({ message, places })).filter(
-      ({ places }) => places.size > 1,
-    );
+    return Array.from(this.#offsetsByMessage, ([message, offsets]) => ({
+      message,
+      offsets,
+    })).filter(({ offsets }) => offsets.size > 1);
   }
 
   /** Returns the first message observed at `offset`, and the operation that observed it. */
@@ -97,16 +98,16 @@ export function logsOf(operations: readonly KafkaOperation[]): ReadonlyMap<strin
     return log;
   };
   for (const [position, operation] of operations.entries()) {
-    if (operation.f === 'send') noteSend(logOf(operation.key), operation, position);
+    if (operation.f === 'send') recordSend(logOf(operation.key), operation, position);
     if (operation.f !== 'poll') continue;
     for (const [key, messages] of operation.messages) {
-      for (const it of messages) logOf(key).note(it, position, true);
+      for (const it of messages) logOf(key).record(it, position, true);
     }
   }
   return logs;
 }
 
-function noteSend(log: KeyLog, send: Send, position: number): void {
+function recordSend(log: KeyLog, send: Send, position: number): void {
   const { key, message, offset, invoked } = send;
   if (log.senders.has(message)) {
     throw new MalformedHistory(
@@ -116,6 +117,6 @@ function noteSend(log: KeyLog, send: Send, position: number): void {
   }
   log.senders.set(message, position);
   if (offset !== undefined && endOf(send) !== Number.POSITIVE_INFINITY) {
-    log.note({ offset, message }, position, false);
+    log.record({ offset, message }, position, false);
   }
 }

@@ -62,7 +62,7 @@ const maxExamplesPerType = 3;
 
 /** Collects anomalies. Counts all of them by type, and keeps the first few of each type as examples. */
 export class Findings {
-  #kept: Anomaly[] = [];
+  #examples: Anomaly[] = [];
   readonly #counts = new Map<AnomalyName, number>();
 
   /** The number of anomalies of each type. */
@@ -71,11 +71,11 @@ export class Findings {
   }
 
   get anomalies(): readonly Anomaly[] {
-    return this.#kept;
+    return this.#examples;
   }
 
   add(anomaly: Exclude<Anomaly, PlainAnomaly>): void {
-    if (this.#count(anomaly.name)) this.#kept.push(anomaly);
+    if (this.#count(anomaly.name)) this.#examples.push(anomaly);
   }
 
   /**
@@ -84,13 +84,13 @@ export class Findings {
    */
   addPlain(name: AnomalyName, transactions: readonly number[], problem: () => string): void {
     if (!this.#count(name)) return;
-    this.#kept.push({ kind: 'plain', name, transactions, problem: problem() });
+    this.#examples.push({ kind: 'plain', name, transactions, problem: problem() });
   }
 
   /** Removes all anomalies of one type. */
   drop(name: AnomalyName): void {
     this.#counts.delete(name);
-    this.#kept = this.#kept.filter((it) => it.name !== name);
+    this.#examples = this.#examples.filter((it) => it.name !== name);
   }
 
   /** Counts an anomaly, and returns whether to keep it as an example. */

@@ -1,8 +1,13 @@
 /** Checks a transaction history against consistency models. */
 
 import { type Anomaly, Findings } from './anomaly.ts';
-import { componentsOf, largestComponent } from './components.ts';
-import { type CycleRule, cycleRuleOf, cyclesWith, type TransactionOrder } from './cycle-classes.ts';
+import { componentsOf, largestComponentSize } from './components.ts';
+import {
+  type CycleRule,
+  cycleClassesWith,
+  cycleRuleOf,
+  type TransactionOrder,
+} from './cycle-classes.ts';
 import { cycleInEveryOrder, findCycles } from './cycles.ts';
 import { type Graph, GraphBuilder, label } from './graph.ts';
 import { ListHistory } from './list-append.ts';
@@ -91,7 +96,7 @@ export function checkRwRegister(
 interface History {
   readonly committed: readonly number[];
   /** Writes whose order no read reveals. */
-  readonly openOrders: readonly UnorderedVersions[];
+  readonly unorderedVersions: readonly UnorderedVersions[];
   addEdges(graph: GraphBuilder<Reason>): void;
 }
 
@@ -114,15 +119,15 @@ function checkTransactions(
   const isComplete = graphs.map((it) => findCycles(it, findings)).every((it) => it);
   const hasForbiddenAnomaly = (): boolean =>
     findings.anomalies.some(({ name }) => ruledOut.has(name));
-  const openOrders = hasForbiddenAnomaly() ? [] : history.openOrders;
+  const unorderedVersions = hasForbiddenAnomaly() ? [] : history.unorderedVersions;
   for (const rule of rules) {
-    if (hasForbiddenAnomaly() || openOrders.length === 0) break;
+    if (hasForbiddenAnomaly() || unorderedVersions.length === 0) break;
     const graph = graphs.find(({ order }) => order === rule.order) ?? graphs[0];
-    const cycle = graph && cycleInEveryOrder(graph, openOrders, rule);
+    const cycle = graph && cycleInEveryOrder(graph, unorderedVersions, rule);
     if (cycle !== undefined) findings.add(cycle);
   }
 
-  dropRepetition(findings);
+  dropRedundantAnomalies(findings);
   const found = [...findings.anomalies]
     .sort((a, b) => anomalyNames.indexOf(a.name) - anomalyNames.indexOf(b.name))
     .map((anomaly) => ({ anomaly, isRuledOut: ruledOut.has(anomaly.name) }));
@@ -143,7 +148,7 @@ function checkTransactions(
       infoSeen: history.committed.filter((it) => transactions[it]?.outcome === 'info').length,
       dependencies: Math.max(...graphs.map(({ graph }) => graph.to.length)),
       largestComponent: Math.max(
-        ...graphs.map(({ graph }) => largestComponent(componentsOf(graph, () => true))),
+        ...graphs.map(({ graph }) => largestComponentSize(componentsOf(graph, () => true))),
       ),
     },
   };
@@ -177,9 +182,9 @@ function graphOf(
  * Drops the `cyclic-versions-serial` and `cyclic-versions-realtime` anomalies if a transaction cycle already violates
  * the same models. The transaction cycle explains the problem better.
  */
-function dropRepetition(findings: Findings): void {
+function dropRedundantAnomalies(findings: Findings): void {
   const hasAny = (orders: readonly TransactionOrder[]): boolean =>
-    orders.flatMap(cyclesWith).some(({ name }) => findings.counts.has(name));
+    orders.flatMap(cycleClassesWith).some(({ name }) => findings.counts.has(name));
   if (hasAny(['none'])) findings.drop('cyclic-versions-serial');
   if (hasAny(['none', 'realtime'])) findings.drop('cyclic-versions-realtime');
 }

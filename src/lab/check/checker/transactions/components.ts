@@ -23,9 +23,9 @@ export function componentsOf(
   const order = new Int32Array(nodeCount);
   /** Tarjan's low-link value: for each node, the lowest discovery index known to be in the same component. */
   const low = new Int32Array(nodeCount);
-  const isOpen = new Uint8Array(nodeCount);
+  const isOnStack = new Uint8Array(nodeCount);
   const nextEdge = start.slice();
-  const open: number[] = [];
+  const stack: number[] = [];
   const path: number[] = [];
   let visited = 0;
   let found = 0;
@@ -34,8 +34,8 @@ export function componentsOf(
     visited++;
     order[node] = visited;
     low[node] = visited;
-    isOpen[node] = 1;
-    open.push(node);
+    isOnStack[node] = 1;
+    stack.push(node);
     path.push(node);
   };
   const lower = (node: number, bound: number): void => {
@@ -52,7 +52,7 @@ export function componentsOf(
         visit(target);
         return true;
       }
-      if (isOpen[target] === 1) lower(node, order[target] ?? 0);
+      if (isOnStack[target] === 1) lower(node, order[target] ?? 0);
     }
     return false;
   };
@@ -61,8 +61,8 @@ export function componentsOf(
     const before = path.at(-1);
     if (before !== undefined) lower(before, low[node] ?? 0);
     if (low[node] !== order[node]) return;
-    const members = open.splice(open.lastIndexOf(node));
-    for (const member of members) isOpen[member] = 0;
+    const members = stack.splice(stack.lastIndexOf(node));
+    for (const member of members) isOnStack[member] = 0;
     if (members.length === 1) return;
     for (const member of members) components[member] = found;
     found++;
@@ -79,7 +79,7 @@ export function componentsOf(
 }
 
 /** How many nodes the largest component has; 0 when there is none. */
-export function largestComponent(components: Int32Array): number {
+export function largestComponentSize(components: Int32Array): number {
   const sizes = new Map<number, number>();
   for (const it of components) if (it !== noComponent) sizes.set(it, (sizes.get(it) ?? 0) + 1);
   let largest = 0;

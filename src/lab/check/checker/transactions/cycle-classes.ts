@@ -18,11 +18,11 @@ export interface CycleClass {
    * Whether the cycle search should start at an edge with this label. Selects a rare edge kind that every cycle of this
    * class contains.
    */
-  readonly begins: (edgeLabel: number) => boolean;
+  readonly isStartEdge: (edgeLabel: number) => boolean;
   /** Whether a cycle of this class may contain an edge with this label. */
   readonly allows: (edgeLabel: number) => boolean;
   /** Whether a cycle belongs to this class, given its combined edge labels. */
-  readonly accepts: (sum: number) => boolean;
+  readonly accepts: (combinedLabel: number) => boolean;
   /** The maximum number of rw edges; 2 means unlimited. */
   readonly rwMax: number;
   /** Whether two rw edges must not follow each other. */
@@ -37,17 +37,19 @@ const hasOneRw = (it: number): boolean => rwCountOf(it) === 1;
 const hasOneRwAtMost = (it: number): boolean => rwCountOf(it) <= 1;
 const hasRw = (it: number): boolean => rwCountOf(it) > 0;
 
-type Shape = Pick<CycleClass, 'begins' | 'allows' | 'rwMax'> & { readonly isNonadjacent?: true };
+type Shape = Pick<CycleClass, 'isStartEdge' | 'allows' | 'rwMax'> & {
+  readonly isNonadjacent?: true;
+};
 
 /**
  * The basic cycle classes, most severe first. A model that forbids one class also forbids all classes listed before it.
  */
 const shapes = {
-  G0: { begins: any, allows: isWriteOrder, rwMax: 0 },
-  G1c: { begins: hasWr, allows: hasNoRw, rwMax: 0 },
-  'G-single': { begins: hasOneRw, allows: hasOneRwAtMost, rwMax: 1 },
-  'G-nonadjacent': { begins: hasOneRw, allows: hasOneRwAtMost, rwMax: 2, isNonadjacent: true },
-  'G2-item': { begins: hasRw, allows: any, rwMax: 2 },
+  G0: { isStartEdge: any, allows: isWriteOrder, rwMax: 0 },
+  G1c: { isStartEdge: hasWr, allows: hasNoRw, rwMax: 0 },
+  'G-single': { isStartEdge: hasOneRw, allows: hasOneRwAtMost, rwMax: 1 },
+  'G-nonadjacent': { isStartEdge: hasOneRw, allows: hasOneRwAtMost, rwMax: 2, isNonadjacent: true },
+  'G2-item': { isStartEdge: hasRw, allows: any, rwMax: 2 },
 } as const satisfies { readonly [name: string]: Shape };
 
 type ShapeName = keyof typeof shapes;
@@ -58,17 +60,18 @@ const suffixes = { none: '', process: '-process', realtime: '-realtime' } as con
  * Returns the cycle classes that contain at least one edge of the given order (process or real-time), most severe
  * first. For `none`, returns the classes with only data dependencies.
  */
-export function cyclesWith(order: TransactionOrder): readonly CycleClass[] {
+export function cycleClassesWith(order: TransactionOrder): readonly CycleClass[] {
   const isOrdered = order !== 'none';
   const within = isOrdered ? any : isData;
   return Object.entries(shapes).map(([name, shape]: [string, Shape]): CycleClass => {
-    const { begins, allows, rwMax, isNonadjacent = false } = shape;
+    const { isStartEdge, allows, rwMax, isNonadjacent = false } = shape;
     return {
       name: `${name as ShapeName}${suffixes[order]}`,
       // Process and real-time order are acyclic, so every cycle has a data edge to start from.
-      begins: (it) => !isOnlyRealTime(it) && within(it) && begins(it) && allows(it),
+      isStartEdge: (it) => !isOnlyRealTime(it) && within(it) && isStartEdge(it) && allows(it),
       allows: (it) => within(it) && allows(it),
-      accepts: (sum) => rwCountOf(sum) === rwMax && hasRealTime(sum) === isOrdered,
+      accepts: (combinedLabel) =>
+        rwCountOf(combinedLabel) === rwMax && hasRealTime(combinedLabel) === isOrdered,
       rwMax,
       isNonadjacent,
     };
@@ -78,7 +81,7 @@ export function cyclesWith(order: TransactionOrder): readonly CycleClass[] {
 /** A summary of the cycles that a model rules out. */
 export interface CycleRule {
   readonly order: TransactionOrder;
-  /** The model forbids the first `level` cycle classes in `cyclesWith(order)`. */
+  /** The model forbids the first `level` cycle classes in `cycleClassesWith(order)`. */
   readonly level: number;
 }
 
@@ -90,13 +93,13 @@ export interface CycleRule {
 export function cycleRuleOf(ruledOut: ReadonlySet<AnomalyName>): CycleRule {
   const orders = ['realtime', 'process'] as const;
   const order = orders.find((it) => ruledOut.has(`G0${suffixes[it]}`)) ?? 'none';
-  return { order, level: cyclesWith(order).filter(({ name }) => ruledOut.has(name)).length };
+  return { order, level: cycleClassesWith(order).filter(({ name }) => ruledOut.has(name)).length };
 }
 
 /** Returns the most severe class that matches a cycle's combined labels. */
-export function nameOfCycle(sum: number, order: TransactionOrder): AnomalyName {
-  const suffix = suffixes[hasRealTime(sum) ? order : 'none'];
-  if (rwCountOf(sum) >= 2) return `G2-item${suffix}`;
-  if (rwCountOf(sum) === 1) return `G-single${suffix}`;
-  return hasWr(sum) ? `G1c${suffix}` : `G0${suffix}`;
+export function nameOfCycle(combinedLabel: number, order: TransactionOrder): AnomalyName {
+  const suffix = suffixes[hasRealTime(combinedLabel) ? order : 'none'];
+  if (rwCountOf(combinedLabel) >= 2) return `G2-item${suffix}`;
+  if (rwCountOf(combinedLabel) === 1) return `G-single${suffix}`;
+  return hasWr(combinedLabel) ? `G1c${suffix}` : `G0${suffix}`;
 }

@@ -8,7 +8,14 @@
 
 import { componentsOf, noComponent } from './components.ts';
 import type { CycleClass } from './cycle-classes.ts';
-import { combined, type Graph, hasRealTime, isOnlyRealTime, label, rwCountOf } from './graph.ts';
+import {
+  combineLabels,
+  type Graph,
+  hasRealTime,
+  isOnlyRealTime,
+  label,
+  rwCountOf,
+} from './graph.ts';
 
 /** A cycle: `edges[i]` leads from `nodes[i]` to the next node, and the last edge leads back to the first node. */
 export interface Cycle {
@@ -16,7 +23,7 @@ export interface Cycle {
   /** Indexes into the graph's edge arrays. Undefined represents a chain of real-time edges. */
   readonly edges: readonly (number | undefined)[];
   /** The combined labels of all edges in the cycle. */
-  readonly sum: number;
+  readonly combinedLabel: number;
 }
 
 export interface CycleSearchResult {
@@ -39,17 +46,17 @@ const statesPerNode = 12;
 
 /** The properties of a path that determine whether it can close a cycle of the requested class. */
 interface PathSummary {
-  readonly sum: number;
+  readonly combinedLabel: number;
   readonly isLastSpecial: boolean;
 }
 
 const pathSummaries: readonly PathSummary[] = Array.from({ length: statesPerNode }, (_, it) => ({
-  sum: (it % 3) | (it % 6 >= 3 ? label.realTime : 0),
+  combinedLabel: (it % 3) | (it % 6 >= 3 ? label.realTime : 0),
   isLastSpecial: it >= 6,
 }));
 
-function summaryIndex(sum: number, isLastSpecial: boolean): number {
-  return rwCountOf(sum) + (hasRealTime(sum) ? 3 : 0) + (isLastSpecial ? 6 : 0);
+function summaryIndex(combinedLabel: number, isLastSpecial: boolean): number {
+  return rwCountOf(combinedLabel) + (hasRealTime(combinedLabel) ? 3 : 0) + (isLastSpecial ? 6 : 0);
 }
 
 /** Scratch arrays, reused across searches. An entry is valid only if its stamp is the current one. */
@@ -86,22 +93,22 @@ export class CycleSearch<Reason> {
     }
   }
 
-  shortest(wanted: CycleClass): CycleSearchResult {
+  shortest(cycleClass: CycleClass): CycleSearchResult {
     const { labels, to } = this.#graph;
-    const components = componentsOf(this.#graph, wanted.allows);
-    const begins: number[] = [];
+    const components = componentsOf(this.#graph, cycleClass.allows);
+    const startEdges: number[] = [];
     for (let edge = 0; edge < labels.length; edge++) {
       const component = components[this.#from[edge] ?? 0];
       if (component === noComponent || component !== components[to[edge] ?? 0]) continue;
-      if (wanted.begins(labels[edge] ?? 0)) begins.push(edge);
+      if (cycleClass.isStartEdge(labels[edge] ?? 0)) startEdges.push(edge);
     }
-    let best = this.#closedByRealTime(wanted, begins);
+    let best = this.#closedByRealTime(cycleClass, startEdges);
     let steps = 0;
-    for (const edge of begins) {
+    for (const edge of startEdges) {
       // No cycle is shorter than two transactions.
       if (best?.nodes.length === 2) break;
       if (steps > maxSteps) return { cycle: best, isExhaustive: false };
-      const found = this.#cycleBeginning(wanted, edge, components, best?.nodes.length);
+      const found = this.#shortestFromEdge(cycleClass, edge, components, best?.nodes.length);
       steps += found.steps;
       best = found.cycle ?? best;
     }
@@ -115,7 +122,7 @@ export class CycleSearch<Reason> {
     let best: Cycle | undefined;
     for (let edge = start[node] ?? 0; edge < (start[node + 1] ?? 0); edge++) {
       if (!allows(labels[edge] ?? 0)) continue;
-      best = this.#cycleBeginning(anyClass, edge, components, best?.nodes.length).cycle ?? best;
+      best = this.#shortestFromEdge(anyClass, edge, components, best?.nodes.length).cycle ?? best;
     }
     if (best === undefined)
       throw new Error(`found no cycle in the strongly connected component of graph node ${node}`);
@@ -123,14 +130,14 @@ export class CycleSearch<Reason> {
   }
 
   /** Finds the simplest cycle: a single edge whose target completed before its source began. */
-  #closedByRealTime(wanted: CycleClass, begins: readonly number[]): Cycle | undefined {
+  #closedByRealTime(cycleClass: CycleClass, startEdges: readonly number[]): Cycle | undefined {
     const { to, labels } = this.#graph;
-    for (const edge of begins) {
+    for (const edge of startEdges) {
       const from = this.#from[edge] ?? 0;
       const target = to[edge] ?? 0;
-      const sum = (labels[edge] ?? 0) | label.realTime;
-      if (!wanted.accepts(sum) || !this.#isBefore(target, from)) continue;
-      return { nodes: [from, target], edges: [edge, undefined], sum };
+      const combinedLabel = (labels[edge] ?? 0) | label.realTime;
+      if (!cycleClass.accepts(combinedLabel) || !this.#isBefore(target, from)) continue;
+      return { nodes: [from, target], edges: [edge, undefined], combinedLabel };
     }
     return undefined;
   }
@@ -140,8 +147,8 @@ export class CycleSearch<Reason> {
    *
    * @returns the cycle, and the number of edges followed
    */
-  #cycleBeginning(
-    wanted: Pick<CycleClass, 'accepts' | 'allows' | 'isNonadjacent' | 'rwMax'>,
+  #shortestFromEdge(
+    cycleClass: Pick<CycleClass, 'accepts' | 'allows' | 'isNonadjacent' | 'rwMax'>,
     first: number,
     components: Int32Array,
     bestLength: number = Number.POSITIVE_INFINITY,
@@ -152,13 +159,14 @@ export class CycleSearch<Reason> {
     const origin = this.#from[first] ?? 0;
     const component = components[origin];
     if (components[to[first] ?? 0] !== component) return { cycle: undefined, steps: 0 };
-    const isSpecial = wanted.isNonadjacent
+    const isSpecial = cycleClass.isNonadjacent
       ? (it: number): boolean => rwCountOf(it) > 0
       : isOnlyRealTime;
     /** Records a state if it is new or reached by a shorter path. Returns undefined otherwise. */
-    const mark = (sum: number, edge: number, parent: number, length: number) => {
+    const mark = (combinedLabel: number, edge: number, parent: number, length: number) => {
       const node = to[edge] ?? 0;
-      const state = node * statesPerNode + summaryIndex(sum, isSpecial(labels[edge] ?? 0));
+      const state =
+        node * statesPerNode + summaryIndex(combinedLabel, isSpecial(labels[edge] ?? 0));
       if (stamps[state] === stamp && (distances[state] ?? 0) <= length) return undefined;
       stamps[state] = stamp;
       distances[state] = length;
@@ -176,7 +184,7 @@ export class CycleSearch<Reason> {
         const summary = pathSummaries[state % statesPerNode];
         if (summary === undefined) continue;
         if (node === origin) {
-          if (!this.#closes(wanted, summary, first)) continue;
+          if (!this.#closes(cycleClass, summary, first)) continue;
           const cycle = this.#cycleOf(state, first);
           if (cycle !== undefined) return { cycle, steps };
           continue;
@@ -185,12 +193,12 @@ export class CycleSearch<Reason> {
           steps++;
           const edgeLabel = labels[edge] ?? 0;
           const target = to[edge] ?? 0;
-          if (components[target] !== component || !wanted.allows(edgeLabel)) continue;
+          if (components[target] !== component || !cycleClass.allows(edgeLabel)) continue;
           const isFree = summary.isLastSpecial && isSpecial(edgeLabel);
-          if (isFree && wanted.isNonadjacent) continue;
-          const sum = combined(summary.sum, edgeLabel);
-          if (rwCountOf(sum) > wanted.rwMax) continue;
-          const reached = mark(sum, edge, state, isFree ? length : length + 1);
+          if (isFree && cycleClass.isNonadjacent) continue;
+          const combinedLabel = combineLabels(summary.combinedLabel, edgeLabel);
+          if (rwCountOf(combinedLabel) > cycleClass.rwMax) continue;
+          const reached = mark(combinedLabel, edge, state, isFree ? length : length + 1);
           if (reached !== undefined) (isFree ? level : next).push(reached);
         }
       }
@@ -200,13 +208,13 @@ export class CycleSearch<Reason> {
   }
 
   #closes(
-    wanted: Pick<CycleClass, 'accepts' | 'isNonadjacent'>,
+    cycleClass: Pick<CycleClass, 'accepts' | 'isNonadjacent'>,
     summary: PathSummary,
     first: number,
   ): boolean {
-    if (!wanted.accepts(summary.sum)) return false;
+    if (!cycleClass.accepts(summary.combinedLabel)) return false;
     const isAdjacent = summary.isLastSpecial && rwCountOf(this.#graph.labels[first] ?? 0) > 0;
-    return !(wanted.isNonadjacent && isAdjacent);
+    return !(cycleClass.isNonadjacent && isAdjacent);
   }
 
   /**
@@ -222,10 +230,10 @@ export class CycleSearch<Reason> {
     path.reverse();
     const nodes: number[] = [];
     const edges: (number | undefined)[] = [];
-    let sum = labels[first] ?? 0;
+    let combinedLabel = labels[first] ?? 0;
     for (const edge of path) {
       const edgeLabel = labels[edge] ?? 0;
-      sum = combined(edge === first ? 0 : sum, edgeLabel);
+      combinedLabel = combineLabels(edge === first ? 0 : combinedLabel, edgeLabel);
       const before = edges.at(-1);
       const isChain =
         isOnlyRealTime(edgeLabel) &&
@@ -238,6 +246,6 @@ export class CycleSearch<Reason> {
       nodes.push(this.#from[edge] ?? 0);
       edges.push(edge);
     }
-    return new Set(nodes).size === nodes.length ? { nodes, edges, sum } : undefined;
+    return new Set(nodes).size === nodes.length ? { nodes, edges, combinedLabel } : undefined;
   }
 }

@@ -4,7 +4,12 @@
 
 import type { CycleAnomaly, DecidedOrder, Findings } from './anomaly.ts';
 import { componentsOf, noComponent } from './components.ts';
-import { type CycleRule, cyclesWith, nameOfCycle, type TransactionOrder } from './cycle-classes.ts';
+import {
+  type CycleRule,
+  cycleClassesWith,
+  nameOfCycle,
+  type TransactionOrder,
+} from './cycle-classes.ts';
 import { type Cycle, CycleSearch } from './cycle-search.ts';
 import { type Graph, hasRealTime } from './graph.ts';
 import type { AnomalyName } from './models.ts';
@@ -12,8 +17,8 @@ import type { Reason } from './reason.ts';
 import { type AnyTransaction, endOf } from './transaction.ts';
 import {
   type Contradiction,
-  contradictionIn,
-  cycleWithout,
+  cycleOfOppositeOrder,
+  findContradiction,
   type UnorderedVersions,
 } from './write-order.ts';
 
@@ -53,7 +58,7 @@ export function findCycles(ordered: OrderedGraph, findings: Findings): boolean {
   // other graph.
   const known = new Set(findings.counts.keys());
   let isComplete = true;
-  let foundSome = cyclesWith('none').some(({ name }) => known.has(name));
+  let foundSome = cycleClassesWith('none').some(({ name }) => known.has(name));
   const reported = new Set<string>();
   const add = (name: AnomalyName, cycle: Cycle, isShortest: boolean): void => {
     foundSome = true;
@@ -63,7 +68,10 @@ export function findCycles(ordered: OrderedGraph, findings: Findings): boolean {
     reported.add(signature);
     findings.add(anomalyOf(name, cycle, graph, isShortest));
   };
-  for (const it of [...cyclesWith('none'), ...(order === 'none' ? [] : cyclesWith(order))]) {
+  for (const it of [
+    ...cycleClassesWith('none'),
+    ...(order === 'none' ? [] : cycleClassesWith(order)),
+  ]) {
     if (known.has(it.name)) continue;
     const { cycle, isExhaustive } = search.shortest(it);
     if (cycle !== undefined) add(it.name, cycle, isExhaustive);
@@ -73,13 +81,14 @@ export function findCycles(ordered: OrderedGraph, findings: Findings): boolean {
   // The graph has a cycle, but none of the searches for a specific class found one. Find any cycle, and classify it.
   const isData = (it: number): boolean => !hasRealTime(it);
   const dataComponents = componentsOf(graph, isData);
-  const inData = dataComponents.findIndex((it) => it !== noComponent);
-  const node = inData >= 0 ? inData : components.findIndex((it) => it !== noComponent);
+  const dataCycleNode = dataComponents.findIndex((it) => it !== noComponent);
+  const node =
+    dataCycleNode >= 0 ? dataCycleNode : components.findIndex((it) => it !== noComponent);
   const cycle =
-    inData >= 0
+    dataCycleNode >= 0
       ? search.through(node, dataComponents, isData)
       : search.through(node, components, () => true);
-  add(nameOfCycle(cycle.sum, order), cycle, false);
+  add(nameOfCycle(cycle.combinedLabel, order), cycle, false);
   return isComplete;
 }
 
@@ -99,11 +108,12 @@ function anomalyOf(
  */
 export function cycleInEveryOrder(
   ordered: OrderedGraph,
-  openOrders: readonly UnorderedVersions[],
+  unorderedVersions: readonly UnorderedVersions[],
   rule: CycleRule,
 ): CycleAnomaly | undefined {
   const isBefore = isBeforeIn(ordered);
-  const search = (it: CycleRule) => contradictionIn(ordered.graph, openOrders, it, isBefore);
+  const search = (it: CycleRule) =>
+    findContradiction(ordered.graph, unorderedVersions, it, isBefore);
   if (search(rule) === undefined) return undefined;
   for (const order of new Set(['none', rule.order] as const)) {
     for (let level = 1; level <= rule.level; level++) {
@@ -116,27 +126,32 @@ export function cycleInEveryOrder(
 }
 
 /** The maximum number of inferred write orders reported with a cycle. */
-const maxDecided = 6;
+const maxInferredOrders = 6;
 
 function anomalyInEveryOrder(
   { cycle, graph, conclusions }: Contradiction,
   rule: CycleRule,
   isBefore: IsBefore,
 ): CycleAnomaly {
-  const name = cyclesWith(rule.order)[rule.level - 1]?.name ?? 'G2-item';
+  const name = cycleClassesWith(rule.order)[rule.level - 1]?.name ?? 'G2-item';
   const anomaly = anomalyOf(name, cycle, graph, true);
   const decided: DecidedOrder[] = [];
   const reported = new Set<string>();
   const pending = [...anomaly.steps];
-  for (let step = pending.shift(); decided.length < maxDecided; step = pending.shift()) {
+  for (let step = pending.shift(); decided.length < maxInferredOrders; step = pending.shift()) {
     const conclusion = step === undefined ? undefined : conclusions.get(step);
     if (conclusion !== undefined) {
       const { key, before, after } = conclusion;
-      const otherwise = cycleWithout(conclusion, rule, isBefore);
+      const oppositeCycle = cycleOfOppositeOrder(conclusion, rule, isBefore);
       const signature = JSON.stringify([key, before.value, after.value]);
-      if (otherwise !== undefined && !reported.has(signature)) {
+      if (oppositeCycle !== undefined && !reported.has(signature)) {
         reported.add(signature);
-        const { transactions, steps } = anomalyOf(name, otherwise.cycle, otherwise.graph, true);
+        const { transactions, steps } = anomalyOf(
+          name,
+          oppositeCycle.cycle,
+          oppositeCycle.graph,
+          true,
+        );
         decided.push({ key, before: before.value, after: after.value, transactions, steps });
         pending.push(...steps);
       }

@@ -2,7 +2,12 @@
 
 import type { Anomaly, CycleAnomaly, VersionCycle, VersionStep } from './anomaly.ts';
 import type { FoundAnomaly, TransactionsResult } from './check.ts';
-import { type AnomalyName, meaningOf, modelsWithout, weakestWithout } from './models.ts';
+import {
+  type AnomalyName,
+  meaningOf,
+  modelsForbidding,
+  weakestModelsForbidding,
+} from './models.ts';
 import type { Reason, VersionReason } from './reason.ts';
 import { type AnyTransaction, endOf, type MicroOperation } from './transaction.ts';
 import { showList, showText, showVersion } from './values.ts';
@@ -35,18 +40,18 @@ function paragraphsOf(result: TransactionsResult): readonly string[] {
 
 function summaryOf({ verdict, models, figures, counts }: TransactionsResult): string {
   const { ok, fail, info, infoSeen } = figures;
-  const asked = models.join(', ');
+  const requested = models.join(', ');
   const count = `${ok} transaction${ok === 1 ? '' : 's'}`;
   const more = info === 0 ? '' : `, ${info} indeterminate (${infoSeen} known to have committed)`;
   const all = `${count}${more}${fail === 0 ? '' : `, ${fail} that failed`}`;
   switch (verdict) {
     case 'valid':
-      return `No anomaly that ${asked} rules out: ${all}.`;
+      return `No anomaly that ${requested} rules out: ${all}.`;
     case 'unknown':
-      return `Unknown whether ${asked}: the dependency graph is too large to search. ${all}.`;
+      return `Unknown whether ${requested}: the dependency graph is too large to search. ${all}.`;
     case 'invalid': {
       const names = Object.entries(counts).map(([name, count]) => `${name} (${count})`);
-      return `Not ${asked}: ${all}. Found: ${names.join(', ')}.`;
+      return `Not ${requested}: ${all}. Found: ${names.join(', ')}.`;
     }
   }
 }
@@ -70,7 +75,7 @@ export function describeAnomaly(
   const heading = `${name}: ${meaningOf[name]}.`;
   const rules = `  Ruled out by ${describeForbiddingModels(name)}${isRuledOut ? '.' : '; allowed here.'}`;
   const numbers = new Map(transactions.map((it, position) => [it, `T${position + 1}`]));
-  const names: Names = (it) => {
+  const names: TransactionLabeler = (it) => {
     const { process, invoked } = result.transactions[it] ?? {};
     return numbers.get(it) ?? `a transaction of process ${process} (line ${invoked?.line})`;
   };
@@ -92,8 +97,8 @@ export function describeAnomaly(
 
 /** Lists the models that forbid an anomaly, for example `repeatable-read, snapshot-isolation, and all stronger`. */
 function describeForbiddingModels(name: AnomalyName): string {
-  const weakest = weakestWithout(name);
-  return `${weakest.join(', ')}${weakest.length < modelsWithout(name).length ? ', and all stronger' : ''}`;
+  const weakest = weakestModelsForbidding(name);
+  return `${weakest.join(', ')}${weakest.length < modelsForbidding(name).length ? ', and all stronger' : ''}`;
 }
 
 /** Whether the anomaly has a real-time edge, in which case the report draws timelines. */
@@ -104,9 +109,9 @@ function hasRealTime(anomaly: Anomaly): boolean {
 }
 
 /** Maps a transaction's index in the history to its label in the report. */
-type Names = (transaction: number) => string;
+type TransactionLabeler = (transaction: number) => string;
 
-function reasonsOf(kind: Kind, anomaly: Anomaly, names: Names): readonly string[] {
+function reasonsOf(kind: Kind, anomaly: Anomaly, names: TransactionLabeler): readonly string[] {
   switch (anomaly.kind) {
     case 'plain':
       return [`  ${anomaly.problem}.`];
@@ -123,7 +128,7 @@ type Kind = TransactionsResult['kind'];
 function cycleReasons(
   kind: Kind,
   { transactions, steps, isShortest, decided = [] }: CycleAnomaly,
-  names: Names,
+  names: TransactionLabeler,
 ): readonly string[] {
   const note = isShortest ? [] : ['  (The search hit its limit, so a shorter cycle may exist.)'];
   return [
@@ -140,7 +145,7 @@ function cycleReasons(
 function cycleLines(
   kind: Kind,
   { transactions, steps }: Pick<CycleAnomaly, 'transactions' | 'steps'>,
-  names: Names,
+  names: TransactionLabeler,
 ): readonly string[] {
   const name = (position: number): string => names(transactions[position] ?? -1);
   return steps.map((reason, position) => {
@@ -159,7 +164,7 @@ function describeReason(
   reason: Reason,
   from: string,
   to: string,
-  names: Names,
+  names: TransactionLabeler,
 ): string {
   const { key, order } = reason;
   const before = showVersion(reason.before);
@@ -186,13 +191,17 @@ function describeReason(
 }
 
 /** Two versions, formatted for display. */
-interface Shown {
+interface VersionPairText {
   readonly before: string;
   readonly after: string;
 }
 
 /** Returns a clause that explains why one version precedes the other. */
-function describeOrder(step: Shown, reason: VersionReason, names: Names): string {
+function describeOrder(
+  step: VersionPairText,
+  reason: VersionReason,
+  names: TransactionLabeler,
+): string {
   switch (reason.kind) {
     case 'initial':
       return 'every key is initially empty';
@@ -207,9 +216,9 @@ function describeOrder(step: Shown, reason: VersionReason, names: Names): string
 }
 
 function describePrecedence(
-  { before, after }: Shown,
+  { before, after }: VersionPairText,
   reason: Extract<VersionReason, { readonly earlier: number }>,
-  names: Names,
+  names: TransactionLabeler,
 ): string {
   const { earlier, later, hasEarlierWritten, hasLaterRead } = reason;
   const earlierVerb = hasEarlierWritten ? 'wrote' : 'read';
@@ -220,7 +229,10 @@ function describePrecedence(
     : `${names(later)} read from ${first} and itself ${laterVerb} ${after}`;
 }
 
-function versionReasons({ key, steps }: VersionCycle, names: Names): readonly string[] {
+function versionReasons(
+  { key, steps }: VersionCycle,
+  names: TransactionLabeler,
+): readonly string[] {
   const line = ({ reason, ...versions }: VersionStep): string => {
     const before = showVersion(versions.before);
     const after = showVersion(versions.after);
@@ -235,12 +247,12 @@ function showTransaction(kind: Kind, transaction: AnyTransaction): string {
   const shown = operations.slice(0, maxOperations).map((it) => showOperation(kind, it));
   const more = operations.length - shown.length;
   if (more > 0) shown.push(`and ${more} more`);
-  const ending = outcome === 'ok' ? '' : ` (${outcome})`;
+  const suffix = outcome === 'ok' ? '' : ` (${outcome})`;
   const end = outcome === 'ok' ? completed : undefined;
   const lines = `lines ${invoked.line}–${end?.line ?? ''}`;
   const times =
     invoked.timeNs === undefined ? '' : `, ${seconds(invoked.timeNs)}–${seconds(end?.timeNs)} s`;
-  return `${shown.join(', ')}${ending}   process ${process}, ${lines}${times}`;
+  return `${shown.join(', ')}${suffix}   process ${process}, ${lines}${times}`;
 }
 
 function showOperation(kindOfHistory: Kind, operation: MicroOperation<unknown>): string {

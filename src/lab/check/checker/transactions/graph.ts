@@ -42,7 +42,7 @@ export function isOnlyRealTime(it: number): boolean {
 }
 
 /** Combines two labels: merges their flags, and adds their rw counts. */
-export function combined(a: number, b: number): number {
+export function combineLabels(a: number, b: number): number {
   return ((a | b) & ~rwMask) | Math.min(2, rwCountOf(a) + rwCountOf(b));
 }
 
@@ -106,11 +106,11 @@ export class GraphBuilder<Reason> {
     const reasons = new Array<Reason | undefined>(edgeCount);
     for (let it = 0; it < edgeCount; it++) {
       const from = this.#from[it] ?? 0;
-      const place = next[from] ?? 0;
-      next[from] = place + 1;
-      to[place] = this.#to[it] ?? 0;
-      labels[place] = this.#labels[it] ?? 0;
-      reasons[place] = this.#reasons[it];
+      const slot = next[from] ?? 0;
+      next[from] = slot + 1;
+      to[slot] = this.#to[it] ?? 0;
+      labels[slot] = this.#labels[it] ?? 0;
+      reasons[slot] = this.#reasons[it];
     }
     return { nodeCount, start, to, labels, reasons };
   }

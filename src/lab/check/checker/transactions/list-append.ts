@@ -39,7 +39,7 @@ interface KeyReads {
  * used. Workloads append only a few values per key. Without this limit, a store whose reads are always empty would need
  * an edge for every combination of a read and an append.
  */
-const maxUnseen = 16;
+const maxUnseenAppends = 16;
 
 export class ListHistory {
   readonly #transactions: readonly ListTransaction[];
@@ -51,7 +51,7 @@ export class ListHistory {
    */
   readonly #seen = new Set<number>();
   /** For each key, the committed appends that its longest read lacks, in completion order. */
-  readonly #unseen: ReadonlyMap<string, readonly Unseen[]>;
+  readonly #unseen: ReadonlyMap<string, readonly UnseenAppend[]>;
 
   /** @throws MalformedHistory when an element is appended to a key twice */
   constructor(transactions: readonly ListTransaction[], findings: Findings) {
@@ -63,7 +63,7 @@ export class ListHistory {
       checkListReads(transactions, reader, this.#writers, findings);
       for (const operation of operations) {
         if (operation.kind !== 'read' || operation.value === undefined) continue;
-        this.#noteRead(reader, operation.key, operation.value);
+        this.#recordRead(reader, operation.key, operation.value);
       }
     }
     for (const reads of this.#keys.values()) this.#checkOrder(reads);
@@ -73,7 +73,7 @@ export class ListHistory {
 
   /** The indexes of the transactions that are known to have committed. */
   get committed(): readonly number[] {
-    return [...this.#transactions.keys()].filter((it) => this.#hasHappened(it));
+    return [...this.#transactions.keys()].filter((it) => this.#isCommitted(it));
   }
 
   addEdges(graph: GraphBuilder<Reason>): void {
@@ -83,7 +83,7 @@ export class ListHistory {
   }
 
   /** The unobserved appends of each key, whose relative order is unknown. */
-  get openOrders(): readonly UnorderedVersions[] {
+  get unorderedVersions(): readonly UnorderedVersions[] {
     return Array.from(this.#unseen, ([key, unseen]) => {
       const last = new Map(unseen.map(({ element, transaction }) => [transaction, element]));
       const versions = Array.from(last, ([writer, value]) => ({ value, writer, readers: [] }));
@@ -91,12 +91,12 @@ export class ListHistory {
     }).filter(({ versions }) => versions.length > 1);
   }
 
-  #hasHappened(transaction: number): boolean {
+  #isCommitted(transaction: number): boolean {
     const outcome = this.#transactions[transaction]?.outcome;
     return outcome === 'ok' || (outcome === 'info' && this.#seen.has(transaction));
   }
 
-  #noteRead(reader: number, key: string, elements: ListRead): void {
+  #recordRead(reader: number, key: string, elements: ListRead): void {
     const read = { reader, elements };
     const reads = this.#keys.get(key) ?? { key, reads: [], longest: read };
     this.#keys.set(key, reads);
@@ -151,20 +151,20 @@ export class ListHistory {
     for (const [transaction, { outcome, operations }] of this.#transactions.entries()) {
       if (outcome !== 'ok') continue;
       for (const [key, length] of this.#updatesOf(operations)) {
-        const ofKey = updates.get(key) ?? new Map<number, number[]>();
-        updates.set(key, ofKey);
-        addToGroup(ofKey, length, transaction);
+        const updatersByLength = updates.get(key) ?? new Map<number, number[]>();
+        updates.set(key, updatersByLength);
+        addToGroup(updatersByLength, length, transaction);
       }
     }
-    for (const [key, ofKey] of updates) {
-      for (const [length, same] of ofKey) {
-        if (same.length < 2) continue;
+    for (const [key, updatersByLength] of updates) {
+      for (const [length, updaters] of updatersByLength) {
+        if (updaters.length < 2) continue;
         const version = this.#keys.get(key)?.longest.elements.slice(0, length) ?? [];
         this.#findings.addPlain(
           'lost-update',
-          same,
+          updaters,
           () =>
-            `each of ${same.length} transactions read ${showList(version)} of key ${key} and then ` +
+            `each of ${updaters.length} transactions read ${showList(version)} of key ${key} and then ` +
             'appended to it; the second to append should have seen the append of the first',
         );
       }
@@ -190,30 +190,30 @@ export class ListHistory {
     return updated;
   }
 
-  #unseenAppends(): ReadonlyMap<string, readonly Unseen[]> {
-    const unseen = new Map<string, Unseen[]>();
+  #unseenAppends(): ReadonlyMap<string, readonly UnseenAppend[]> {
+    const unseen = new Map<string, UnseenAppend[]>();
     for (const [key, writers] of this.#writers) {
       const shown = new Set(this.#keys.get(key)?.longest.elements);
-      const ofKey: Unseen[] = [];
+      const appends: UnseenAppend[] = [];
       for (const [element, { transaction }] of writers) {
-        if (shown.has(element) || !this.#hasHappened(transaction)) continue;
-        ofKey.push({ element, transaction });
+        if (shown.has(element) || !this.#isCommitted(transaction)) continue;
+        appends.push({ element, transaction });
       }
-      const end = ({ transaction }: Unseen): number => {
+      const end = ({ transaction }: UnseenAppend): number => {
         const it = this.#transactions[transaction];
         return it === undefined
           ? Number.MAX_SAFE_INTEGER
           : Math.min(endOf(it), Number.MAX_SAFE_INTEGER);
       };
-      ofKey.sort((a, b) => end(a) - end(b));
-      unseen.set(key, ofKey.slice(0, maxUnseen));
+      appends.sort((a, b) => end(a) - end(b));
+      unseen.set(key, appends.slice(0, maxUnseenAppends));
     }
     return unseen;
   }
 
   #addEdgesOfKey(
     { key, reads, longest }: KeyReads,
-    unseen: readonly Unseen[],
+    unseen: readonly UnseenAppend[],
     graph: GraphBuilder<Reason>,
   ): void {
     const order = longest.elements;
@@ -221,7 +221,7 @@ export class ListHistory {
     /** The transaction that appended each element; undefined if it did not commit. */
     const writer = order.map((element) => {
       const transaction = writers?.get(element)?.transaction;
-      return transaction !== undefined && this.#hasHappened(transaction) ? transaction : undefined;
+      return transaction !== undefined && this.#isCommitted(transaction) ? transaction : undefined;
     });
     /** Returns the index of the last committed element among the first `length` list elements, or -1. */
     const previous = (length: number): number => {
@@ -265,7 +265,7 @@ export class ListHistory {
   }
 }
 
-interface Unseen {
+interface UnseenAppend {
   readonly element: string;
   readonly transaction: number;
 }

@@ -31,7 +31,7 @@ export function checkListReads(
 }
 
 /** What a transaction's earlier operations imply about a list: its full contents, or only a suffix. */
-interface Known {
+interface KnownList {
   readonly isWhole: boolean;
   readonly elements: readonly string[];
 }
@@ -41,7 +41,7 @@ function checkInternal(
   operations: ListTransaction['operations'],
   findings: Findings,
 ): void {
-  const known = new Map<string, Known>();
+  const known = new Map<string, KnownList>();
   for (const [position, { kind, key, value }] of operations.entries()) {
     const before = known.get(key) ?? { isWhole: false, elements: [] };
     if (kind === 'write') {
@@ -52,8 +52,8 @@ function checkInternal(
     const { isWhole, elements } = before;
     if (isWhole ? !isSame(elements, value) : !endsWith(value, elements)) {
       findings.addPlain('internal', [transaction], () => {
-        const should = `${isWhole ? 'is' : 'ends in'} ${showList(elements)}`;
-        return `T1 read ${showList(value)} of key ${key}, but its own earlier operations imply that the list ${should}`;
+        const expectation = `${isWhole ? 'is' : 'ends in'} ${showList(elements)}`;
+        return `T1 read ${showList(value)} of key ${key}, but its own earlier operations imply that the list ${expectation}`;
       });
     }
     const later = operations
@@ -78,10 +78,10 @@ function checkRead(
   writers: Writers,
   findings: Findings,
 ): void {
-  const ofKey = writers.get(key);
+  const keyWriters = writers.get(key);
   const shown = (): string => `T1 read ${showList(elements)} of key ${key}`;
   for (const element of elements) {
-    const writer = ofKey?.get(element);
+    const writer = keyWriters?.get(element);
     if (writer === undefined) {
       const problem = (): string =>
         `${shown()}; no transaction appended ${showText(element)} to it`;
@@ -98,7 +98,7 @@ function checkRead(
     findings.addPlain('duplicate-elements', [reader], problem);
   }
   const last = elements.at(-1);
-  const writer = last === undefined ? undefined : ofKey?.get(last);
+  const writer = last === undefined ? undefined : keyWriters?.get(last);
   if (last === undefined || writer === undefined) return;
   if (writer.isFinal || writer.transaction === reader) return;
   const problem = (): string =>

@@ -232,13 +232,13 @@ export function ruledOutBy(model: ModelName): ReadonlySet<AnomalyName> {
 }
 
 /** Returns the models that forbid an anomaly, weakest first. */
-export function modelsWithout(anomaly: AnomalyName): readonly ModelName[] {
+export function modelsForbidding(anomaly: AnomalyName): readonly ModelName[] {
   return modelNames.filter((model) => ruledOutBy(model).has(anomaly));
 }
 
 /** The weakest models that rule out an anomaly. All stronger models do so, too. */
-export function weakestWithout(anomaly: AnomalyName): readonly ModelName[] {
-  const without = modelsWithout(anomaly);
+export function weakestModelsForbidding(anomaly: AnomalyName): readonly ModelName[] {
+  const forbidding = modelsForbidding(anomaly);
   // Checking direct implications is enough, because all intermediate models also forbid the anomaly.
-  return without.filter((model) => !models[model].implies.some((it) => without.includes(it)));
+  return forbidding.filter((model) => !models[model].implies.some((it) => forbidding.includes(it)));
 }

@@ -29,7 +29,7 @@ export function pathRuleOf(level: number, isOrdered: boolean): PathRule {
 export const maxSources = 32;
 
 /** The value in `#position` of a pair that is on the depth-first search path. */
-const open = -1;
+const onPath = -1;
 
 export class Reachability {
   readonly #graph: Graph<unknown>;
@@ -79,7 +79,7 @@ export class Reachability {
     for (let it = first; it < last; it++) {
       const pair = this.#order[it] ?? 0;
       const sources = this.#sources[pair] ?? 0;
-      if (sources !== 0) this.#pass(pair, sources, last);
+      if (sources !== 0) this.#propagate(pair, sources, last);
     }
   }
 
@@ -91,8 +91,8 @@ export class Reachability {
 
   /** Like `sourcesOf`, but counts only paths that one more rw edge could turn into a forbidden cycle. */
   sourcesBeforeRw(node: number): number {
-    const isSecond = this.#pathRule.rw === 'one';
-    return this.#sources[isSecond ? node + this.#graph.nodeCount : node] ?? 0;
+    const isSecondLayer = this.#pathRule.rw === 'one';
+    return this.#sources[isSecondLayer ? node + this.#graph.nodeCount : node] ?? 0;
   }
 
   #mark(pair: number, sources: number): void {
@@ -101,7 +101,7 @@ export class Reachability {
     this.#sources[pair] = before | sources;
   }
 
-  #pass(pair: number, sources: number, last: number): void {
+  #propagate(pair: number, sources: number, last: number): void {
     const { nodeCount, start } = this.#graph;
     const node = pair % nodeCount;
     const end = start[node + 1] ?? 0;
@@ -123,9 +123,9 @@ export class Reachability {
     const target = to[edge] ?? 0;
     const { rw } = this.#pathRule;
     if (rw === 'none' || rw === 'any') return target;
-    const isSecond = pair >= nodeCount;
-    if (rwCountOf(edgeLabel) > 0) return isSecond ? -1 : target + nodeCount;
-    return isSecond && rw === 'one' ? target + nodeCount : target;
+    const isSecondLayer = pair >= nodeCount;
+    if (rwCountOf(edgeLabel) > 0) return isSecondLayer ? -1 : target + nodeCount;
+    return isSecondLayer && rw === 'one' ? target + nodeCount : target;
   }
 
   /**
@@ -140,7 +140,7 @@ export class Reachability {
     let free = size;
     const path: number[] = [];
     const enter = (pair: number): void => {
-      position[pair] = open;
+      position[pair] = onPath;
       nextEdge[pair] = start[pair % nodeCount] ?? 0;
       path.push(pair);
     };
@@ -167,7 +167,7 @@ export class Reachability {
         if (isVisited[next] === 0) {
           isVisited[next] = 1;
           enter(next);
-        } else if (position[next] === open) return false;
+        } else if (position[next] === onPath) return false;
       }
     }
     return true;

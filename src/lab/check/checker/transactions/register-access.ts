@@ -36,17 +36,17 @@ function accessesIn(
   transaction: number,
 ): ReadonlyMap<string, Access> {
   const accesses = new Map<string, Access & { readonly reads: Reads }>();
-  const own = new Map<string, Set<string>>();
+  const ownWrites = new Map<string, Set<string>>();
   for (const { kind, key, value } of transactions[transaction]?.operations ?? []) {
     if (value === undefined) continue;
     const before = accesses.get(key);
     const { read, reads = new Set() as Reads, written } = before ?? {};
     if (kind === 'write') {
       accesses.set(key, { transaction, read, reads, written: value });
-      own.set(key, (own.get(key) ?? new Set()).add(value));
+      ownWrites.set(key, (ownWrites.get(key) ?? new Set()).add(value));
       continue;
     }
-    if (value === null || own.get(key)?.has(value) !== true) reads.add(value);
+    if (value === null || ownWrites.get(key)?.has(value) !== true) reads.add(value);
     accesses.set(key, { transaction, read: before === undefined ? value : read, reads, written });
   }
   return accesses;

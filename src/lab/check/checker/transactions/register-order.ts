@@ -21,7 +21,7 @@
 import type { VersionStep } from './anomaly.ts';
 import { componentsOf, noComponent } from './components.ts';
 import { CycleSearch } from './cycle-search.ts';
-import { combined, GraphBuilder, label } from './graph.ts';
+import { combineLabels, GraphBuilder, label } from './graph.ts';
 import { linkRealTime } from './real-time.ts';
 import type { VersionReason } from './reason.ts';
 import { type Access, firstVersion, lastVersion } from './register-access.ts';
@@ -60,7 +60,7 @@ export function orderVersions(
   options: OrderOptions,
 ): RegisterOrder {
   let edges: readonly VersionEdge[] = [];
-  const between = (): readonly VersionEdge[] => nothingBetween(accesses, edges);
+  const between = (): readonly VersionEdge[] => nothingBetweenEdges(accesses, edges);
   const sources: readonly (() => readonly VersionEdge[])[] = [
     () => [...initialEdges(accesses), ...readEdges(accesses)],
     ...(options.serializable ? [between, () => readFrom.flatMap(readFromEdge)] : []),
@@ -133,7 +133,7 @@ interface Chain {
  * If a transaction read v and wrote w, orders every other successor of v after w. These edges count as rw, because the
  * transaction's read would have missed a write between v and w.
  */
-function nothingBetween(
+function nothingBetweenEdges(
   accesses: readonly Access[],
   edges: readonly VersionEdge[],
 ): readonly VersionEdge[] {
@@ -144,7 +144,7 @@ function nothingBetween(
     if (chain === undefined || end === undefined || chain.versions.has(after)) return [];
     if (before === end) return [];
     const reason: VersionReason = { kind: 'nothing-between', by: chain.end.transaction };
-    return [{ before: end, after, reason, label: combined(edgeLabel, label.rw) }];
+    return [{ before: end, after, reason, label: combineLabels(edgeLabel, label.rw) }];
   });
 }
 
@@ -200,7 +200,7 @@ function realTimeEdges(
     const earlier = byTransaction.get(a);
     const later = byTransaction.get(b);
     if (earlier === undefined || later === undefined) return;
-    const reason = { kind: 'real-time', ...namesOf({ earlier, later }) } as const;
+    const reason = { kind: 'real-time', ...precedenceOf({ earlier, later }) } as const;
     const edge = edgeOf({ earlier, later }, reason, label.realTime);
     if (edge !== undefined) edges.push({ later, edge });
   });
@@ -208,11 +208,11 @@ function realTimeEdges(
 }
 
 function readFromEdge(pair: AccessPair): readonly VersionEdge[] {
-  const edge = edgeOf(pair, { kind: 'read-from', ...namesOf(pair) }, label.ww);
+  const edge = edgeOf(pair, { kind: 'read-from', ...precedenceOf(pair) }, label.ww);
   return edge === undefined ? [] : [edge];
 }
 
-function namesOf({
+function precedenceOf({
   earlier,
   later,
 }: AccessPair): Pick<
@@ -242,8 +242,8 @@ function edgeOf(
   // write.
   if (before === after || (before === null && after !== null)) return undefined;
   const isRead = earlier.written === undefined || reason.kind === 'read-from';
-  let edgeLabel = isRead ? combined(known, label.wr) : known;
-  if (later.read !== undefined) edgeLabel = combined(edgeLabel, label.rw);
+  let edgeLabel = isRead ? combineLabels(known, label.wr) : known;
+  if (later.read !== undefined) edgeLabel = combineLabels(edgeLabel, label.rw);
   return { before, after, reason, label: edgeLabel };
 }
 

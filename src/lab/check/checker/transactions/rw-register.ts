@@ -9,7 +9,7 @@
 
 import { addToGroup } from '../../../ground/collections.ts';
 import type { Findings, VersionCycle, VersionStep } from './anomaly.ts';
-import { combined, type GraphBuilder, label } from './graph.ts';
+import { combineLabels, type GraphBuilder, label } from './graph.ts';
 import type { Reason } from './reason.ts';
 import { type Access, accessesOf } from './register-access.ts';
 import {
@@ -25,7 +25,7 @@ import type { UnorderedVersions } from './write-order.ts';
 import { type Writers, writersOf } from './writers.ts';
 
 /** The maximum number of rw edges from the readers of one version. Further edges would be repetitive. */
-const maxPairs = 4096;
+const maxRwEdgesPerVersion = 4096;
 
 export class RegisterHistory {
   readonly #transactions: readonly RegisterTransaction[];
@@ -61,18 +61,18 @@ export class RegisterHistory {
   addEdges(graph: GraphBuilder<Reason>): void {
     for (const [key, accesses] of this.#accesses) {
       const readers = readersIn(accesses);
-      for (const [read, ofVersion] of readers) {
+      for (const [read, versionReaders] of readers) {
         const writer = read === null ? undefined : this.#writerOf(key, read);
         if (writer === undefined) continue;
         const reason = { kind: 'wr', key, before: read, after: read } as const;
-        for (const reader of ofVersion) graph.add(writer, reader, label.wr, reason);
+        for (const reader of versionReaders) graph.add(writer, reader, label.wr, reason);
       }
       this.#addOrder(key, readers, graph);
     }
   }
 
   /** Each key's written versions, for `write-order.ts` to put in order. Omits keys with fewer than two versions. */
-  get openOrders(): readonly UnorderedVersions[] {
+  get unorderedVersions(): readonly UnorderedVersions[] {
     return Array.from(this.#accesses, ([key, accesses]) => {
       const readers = readersIn(accesses);
       const versions = accesses.flatMap(({ transaction: writer, written: value }) =>
@@ -90,8 +90,8 @@ export class RegisterHistory {
     const byTransaction = new Map<number, Map<string, Access>>();
     for (const [key, accesses] of this.#accesses) {
       for (const access of accesses) {
-        const ofTransaction = byTransaction.get(access.transaction) ?? new Map<string, Access>();
-        byTransaction.set(access.transaction, ofTransaction.set(key, access));
+        const accessesByKey = byTransaction.get(access.transaction) ?? new Map<string, Access>();
+        byTransaction.set(access.transaction, accessesByKey.set(key, access));
       }
     }
     const pairs = new Map<string, AccessPair[]>();
@@ -152,7 +152,7 @@ export class RegisterHistory {
       const later = after === null ? undefined : this.#writerOf(key, after);
       if (later === undefined) continue;
       const add = (kind: 'ww' | 'rw', from: number): void =>
-        graph.add(from, later, combined(label[kind], orderLabel), {
+        graph.add(from, later, combineLabels(label[kind], orderLabel), {
           kind,
           key,
           before,
@@ -163,7 +163,7 @@ export class RegisterHistory {
       if (earlier !== undefined) add('ww', earlier);
       for (const reader of readers.get(before) ?? []) {
         const count = pairs.get(before) ?? 0;
-        if (count >= maxPairs) break;
+        if (count >= maxRwEdgesPerVersion) break;
         pairs.set(before, count + 1);
         add('rw', reader);
       }
@@ -207,13 +207,13 @@ function checkLostUpdates(key: string, accesses: readonly Access[], findings: Fi
     if (read === undefined || written === undefined) continue;
     addToGroup(updates, read, transaction);
   }
-  for (const [version, same] of updates) {
-    if (same.length < 2) continue;
+  for (const [version, updaters] of updates) {
+    if (updaters.length < 2) continue;
     findings.addPlain(
       'lost-update',
-      same,
+      updaters,
       () =>
-        `each of ${same.length} transactions read ${showVersion(version)} of key ${key} and then ` +
+        `each of ${updaters.length} transactions read ${showVersion(version)} of key ${key} and then ` +
         'wrote to it; the second to write should have seen the write of the first',
     );
   }

@@ -1,13 +1,13 @@
 /** Formats values for reports. */
 
 /** Only this many trailing elements of a list are printed, because lists differ at their ends. */
-const shownElements = 8;
+const maxShownElements = 8;
 
 /** Longer strings are truncated. */
-const shownCharacters = 40;
+const maxShownCharacters = 40;
 
 export function showText(text: string): string {
-  return text.length <= shownCharacters ? text : `${text.slice(0, shownCharacters - 1)}…`;
+  return text.length <= maxShownCharacters ? text : `${text.slice(0, maxShownCharacters - 1)}…`;
 }
 
 export function showVersion(version: string | null): string {
@@ -16,6 +16,6 @@ export function showVersion(version: string | null): string {
 
 /** Formats a list as `[1 2 3]`, or as `[… 8 9 10]` if it is long. */
 export function showList(elements: readonly string[]): string {
-  const shown = elements.slice(-shownElements).map(showText);
+  const shown = elements.slice(-maxShownElements).map(showText);
   return `[${[...(shown.length < elements.length ? ['…'] : []), ...shown].join(' ')}]`;
 }

@@ -10,7 +10,7 @@
  * NP-complete (Papadimitriou 1979; Biswas and Enea 2019).
  */
 
-import { type CycleClass, type CycleRule, cyclesWith } from './cycle-classes.ts';
+import { type CycleClass, type CycleRule, cycleClassesWith } from './cycle-classes.ts';
 import { type Cycle, CycleSearch } from './cycle-search.ts';
 import { type Graph, GraphBuilder, label } from './graph.ts';
 import { maxSources, type PathRule, pathRuleOf, Reachability } from './reachability.ts';
@@ -33,7 +33,7 @@ export interface UnorderedVersions {
 /**
  * An inferred version order: `before` must precede `after`, because the opposite order would create a forbidden cycle.
  */
-export interface Conclusion {
+export interface InferredOrder {
   readonly key: string;
   readonly before: Version;
   readonly after: Version;
@@ -46,7 +46,7 @@ export interface Contradiction {
   readonly name: CycleClass['name'];
   readonly cycle: Cycle;
   readonly graph: Graph<Reason>;
-  readonly conclusions: ReadonlyMap<Reason, Conclusion>;
+  readonly conclusions: ReadonlyMap<Reason, InferredOrder>;
 }
 
 /** The maximum number of edges followed before the search gives up. */
@@ -56,16 +56,16 @@ const maxSteps = 50_000_000;
 const maxRounds = 20;
 
 /** Tries to prove that `rule` forbids every write order. Returns undefined if a valid order may exist. */
-export function contradictionIn(
+export function findContradiction(
   known: Graph<Reason>,
-  openOrders: readonly UnorderedVersions[],
+  unorderedVersions: readonly UnorderedVersions[],
   rule: CycleRule,
   isBefore: (a: number, b: number) => boolean,
 ): Contradiction | undefined {
   const pathRule = pathRuleOf(rule.level, rule.order !== 'none');
   const builder = GraphBuilder.from(known, pathRule.allows);
-  const keys = openOrders.map((it) => new KeyOrder(it));
-  const conclusions = new Map<Reason, Conclusion>();
+  const keys = unorderedVersions.map((it) => new KeyOrder(it));
+  const conclusions = new Map<Reason, InferredOrder>();
   let steps = 0;
   for (let round = 0; round < maxRounds && steps < maxSteps; round++) {
     const graph = builder.build();
@@ -94,8 +94,8 @@ export function contradictionIn(
 }
 
 /** Justifies an inferred version order by returning the dependency cycle that the opposite order would create. */
-export function cycleWithout(
-  { key, before, after, known }: Conclusion,
+export function cycleOfOppositeOrder(
+  { key, before, after, known }: InferredOrder,
   rule: CycleRule,
   isBefore: (a: number, b: number) => boolean,
 ): { readonly cycle: Cycle; readonly graph: Graph<Reason> } | undefined {
@@ -116,8 +116,8 @@ function cycleIn(
 ): { readonly name: CycleClass['name']; readonly cycle: Cycle } | undefined {
   const search = new CycleSearch(graph, isBefore);
   const classes = [
-    ...cyclesWith('none').slice(0, level),
-    ...(order === 'none' ? [] : cyclesWith(order).slice(0, level)),
+    ...cycleClassesWith('none').slice(0, level),
+    ...(order === 'none' ? [] : cycleClassesWith(order).slice(0, level)),
   ];
   for (const it of classes) {
     const { cycle } = search.shortest(it);
@@ -126,16 +126,16 @@ function cycleIn(
   return undefined;
 }
 
-interface ConcludedEdge {
+interface InferredEdge {
   readonly from: number;
   readonly to: number;
   readonly reason: Reason;
 }
 
 /** Returns the ww and rw edges implied by one version preceding another. */
-function edgesOf(key: string, before: Version, after: Version): readonly ConcludedEdge[] {
+function edgesOf(key: string, before: Version, after: Version): readonly InferredEdge[] {
   const to = after.writer;
-  const edge = (kind: 'ww' | 'rw', from: number): ConcludedEdge => {
+  const edge = (kind: 'ww' | 'rw', from: number): InferredEdge => {
     return { from, to, reason: { kind, key, before: before.value, after: after.value } };
   };
   return [
@@ -169,7 +169,7 @@ class KeyOrder {
   ): { readonly before: Version; readonly after: Version }[] {
     const versions = this.#versions;
     for (let first = 0; first < versions.length; first += maxSources) {
-      this.#learn(reachability, pathRule, first);
+      this.#inferBatch(reachability, pathRule, first);
     }
     const earlier = closureOf(this.#earlier);
     const isCyclic = earlier.some((it, at) => has(it, at));
@@ -200,26 +200,27 @@ class KeyOrder {
    * Infers version orders for the batch of versions that starts at index `first`. Version v precedes w if there is a
    * dependency path from v's writer to w's writer, or to a reader of w.
    */
-  #learn(reachability: Reachability, { rw }: PathRule, first: number): void {
+  #inferBatch(reachability: Reachability, { rw }: PathRule, first: number): void {
     const versions = this.#versions;
     const sources = versions.slice(first, first + maxSources).map(({ writer }) => writer);
     /**
      * Records that the versions in the bitset `reached` precede version `at`. Excludes `at` itself, and any version
      * written by transaction `end`.
      */
-    const note = (at: number, end: number, reached: number): void => {
-      const own = sources.indexOf(end);
-      const others = (own < 0 ? reached : reached & ~(1 << own)) >>> 0;
+    const recordPredecessors = (at: number, end: number, reached: number): void => {
+      const ownBit = sources.indexOf(end);
+      const others = (ownBit < 0 ? reached : reached & ~(1 << ownBit)) >>> 0;
       const earlier = (BigInt(others) << BigInt(first)) & ~(1n << BigInt(at));
       this.#earlier[at] = (this.#earlier[at] ?? 0n) | earlier;
     };
     reachability.follow(sources, false, this.#ends);
     for (const [at, { writer }] of versions.entries())
-      note(at, writer, reachability.sourcesOf(writer));
+      recordPredecessors(at, writer, reachability.sourcesOf(writer));
     if (rw === 'none') return;
     if (rw !== 'any') reachability.follow(sources, true, this.#ends);
     for (const [at, { readers }] of versions.entries()) {
-      for (const reader of readers) note(at, reader, reachability.sourcesBeforeRw(reader));
+      for (const reader of readers)
+        recordPredecessors(at, reader, reachability.sourcesBeforeRw(reader));
     }
   }
 }

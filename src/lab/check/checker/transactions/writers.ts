@@ -25,15 +25,15 @@ export function writersOf(transactions: readonly Transaction<unknown>[]): Writer
     for (const operation of [...operations].reverse()) {
       if (operation.kind === 'read') continue;
       const { key, value } = operation;
-      const ofKey = writers.get(key) ?? new Map<string, Writer>();
-      writers.set(key, ofKey);
-      if (ofKey.has(value)) {
+      const keyWriters = writers.get(key) ?? new Map<string, Writer>();
+      writers.set(key, keyWriters);
+      if (keyWriters.has(value)) {
         throw new MalformedHistory(
           invoked.line,
           `${value} is written to key ${key} a second time; values must be unique per key, so that a read identifies its writer`,
         );
       }
-      ofKey.set(value, { transaction, isFinal: !written.has(key) });
+      keyWriters.set(value, { transaction, isFinal: !written.has(key) });
       written.add(key);
     }
   }

@@ -1,6 +1,6 @@
 /** Checks linearizability during a run, so that a stale read appears on the page at once. */
 
-import type { Sentence } from '../../../../observe/pages/cluster/story.ts';
+import type { ClusterEvent } from '../../../../observe/pages/cluster/story.ts';
 import { checkHistory, describeResult } from '../../../check/checker/index.ts';
 import { asCheckerHistory } from '../../../check/workloads/checker-history.ts';
 import { addToGroup } from '../../../ground/collections.ts';
@@ -15,7 +15,7 @@ const maxEventsPerKey = 5000;
 
 export class LiveCheck {
   /** The first violation. */
-  violation: Sentence | null = null;
+  violation: ClusterEvent | null = null;
   readonly #eventsByKey = new Map<unknown, ClientEvent[]>();
   /** The line that each event will have in history.jsonl. */
   readonly #lines = new Map<HistoryEvent, number>();
@@ -33,7 +33,7 @@ export class LiveCheck {
     for (const key of keys) this.violation ??= this.#check(key, nowMs);
   }
 
-  #check(key: unknown, atMs: number): Sentence | null {
+  #check(key: unknown, atMs: number): ClusterEvent | null {
     const events = this.#eventsByKey.get(key) ?? [];
     if (events.length > maxEventsPerKey) return null;
     const history = asCheckerHistory(events, (event) => this.#lines.get(event) ?? 0);

@@ -4,7 +4,7 @@ import { noGraphs } from '../../../../observe/pages/cluster/graphs.ts';
 import { type ClusterHistory, stateOf } from '../../../../observe/pages/cluster/history.ts';
 import { clusterAt, type NodeAtMoment } from '../../../../observe/pages/cluster/moment.ts';
 import { withRelaying } from '../../../../observe/pages/cluster/relaying.ts';
-import { storyOf, withFaults } from '../../../../observe/pages/cluster/story.ts';
+import { eventsOf, withFaults } from '../../../../observe/pages/cluster/story.ts';
 import type { Span } from '../../../../observe/pages/timeline.ts';
 import type { SamplesByNode } from '../../../../observe/samples/sample.ts';
 import { type FaultPeriod, faultPeriodsIn } from '../../../ground/history/fault-periods.ts';
@@ -36,8 +36,8 @@ export function liveView(
   const { events, traced, nowMs } = run;
   const inferred = traced.history;
   const { nodes } = inferred;
-  const situations = faultPeriodsIn(events, nodes);
-  const history = run.samples === null ? inferred : sampledHistory(run, run.samples, situations);
+  const faultPeriods = faultPeriodsIn(events, nodes);
+  const history = run.samples === null ? inferred : sampledHistory(run, run.samples, faultPeriods);
   const atMs = Math.max(0, Math.min(chosenMs, nowMs));
   const range = { fromMs: Math.max(0, Math.min(atMs, nowMs - windowMs)), toMs: nowMs };
   // Time spans exclude their end, so extend active faults 1 ms past the present to keep them visible.
@@ -48,7 +48,7 @@ export function liveView(
     const links = withRecordedCuts(
       nodes,
       traffic,
-      situations.filter((it) => it.fromMs <= ms).slice(-1),
+      faultPeriods.filter((it) => it.fromMs <= ms).slice(-1),
     );
     return clusterAt({ ...history, links }, lanes, ms);
   };
@@ -77,14 +77,16 @@ export function liveView(
 function sampledHistory(
   { traced, zeroMs }: LiveRun,
   samples: SamplesByNode,
-  situations: readonly FaultPeriod[],
+  faultPeriods: readonly FaultPeriod[],
 ): ClusterHistory {
   const nodes = [...samples.keys()];
   return withRelaying({
     nodes,
-    states: [...samples.values()].map((own) => own.map((sample) => stateOf(sample, zeroMs))),
-    links: withRecordedCuts(nodes, [], situations),
-    story: [...storyOf(samples, zeroMs), ...traced.userStory],
+    states: [...samples.values()].map((nodeSamples) =>
+      nodeSamples.map((sample) => stateOf(sample, zeroMs)),
+    ),
+    links: withRecordedCuts(nodes, [], faultPeriods),
+    story: [...eventsOf(samples, zeroMs), ...traced.userNarration],
     graphs: noGraphs,
   });
 }

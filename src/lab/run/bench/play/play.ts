@@ -9,7 +9,7 @@ import type { ClientOperation } from '../../../ground/workload/client-operation.
 import { renderPlayPage } from '../../../show/pages/play/page.ts';
 import {
   type Action,
-  type Flight,
+  type InFlightMessage,
   type PlayState,
   pollIntervalMs,
   type RequestAction,
@@ -34,8 +34,8 @@ export interface PlayOptions
   readonly traced: TracedCluster;
   /** The history and the nodes' protocol errors. Both grow during the run. */
   readonly events: readonly HistoryEvent[];
-  readonly protocolFaults: readonly string[];
-  readonly ask: (node: string, operation: ClientOperation) => Promise<void>;
+  readonly protocolViolations: readonly string[];
+  readonly sendRequest: (node: string, operation: ClientOperation) => Promise<void>;
   readonly onLatency: (meanMs: number) => void;
 }
 
@@ -43,7 +43,7 @@ export interface PlayOptions
 const maxRunMiB = 128;
 const maxActions = 2000;
 const maxOpenRequests = 20;
-const maxFlights = 400;
+const maxInFlightMessages = 400;
 const checkIntervalMs = 1000;
 
 export class Play {
@@ -52,7 +52,7 @@ export class Play {
   readonly #samples: SampleTail;
   readonly #check = new LiveCheck();
   readonly #openRequests = new Set<Promise<void>>();
-  readonly #flights: Flight[] = [];
+  readonly #inFlightMessages: InFlightMessage[] = [];
   #server: PlayServer | null = null;
   #latencyMs: number;
   #actionCount = 0;
@@ -100,7 +100,7 @@ export class Play {
   }
 
   /** Collects the messages that the page animates. */
-  note(event: TraceEvent): void {
+  record(event: TraceEvent): void {
     if (event.kind !== 'send' || this.#latencyMs === 0) return;
     const { nodes } = this.#options;
     const [sender, receiver] = [nodes.indexOf(event.from), nodes.indexOf(event.to)];
@@ -114,7 +114,7 @@ export class Play {
       fromMs: event.timeMs,
       toMs: event.timeMs + this.#latencyMs,
     } as const;
-    if (this.#flights.push(flight) > maxFlights) this.#flights.shift();
+    if (this.#inFlightMessages.push(flight) > maxInFlightMessages) this.#inFlightMessages.shift();
   }
 
   get #nowMs(): number {
@@ -130,7 +130,7 @@ export class Play {
   }
 
   #state(atMs: number): PlayState {
-    const { events, traced, originMs, args, protocolFaults } = this.#options;
+    const { events, traced, originMs, args, protocolViolations } = this.#options;
     const nowMs = this.#nowMs;
     const samples = this.#samples.read();
     traced.advance(nowMs);
@@ -138,16 +138,16 @@ export class Play {
       { events, traced, samples, nowMs, zeroMs: Math.round(performance.timeOrigin + originMs) },
       atMs,
     );
-    const ending =
+    const shutdownNotice =
       this.#endMs !== null && this.#result === null
         ? ['Waiting for open requests, and checking the history…']
         : [];
     return {
       ...view,
       story: view.story.concat(this.#check.violation ?? []).sort((a, b) => a.atMs - b.atMs),
-      warnings: [...ending, ...view.warnings, ...protocolFaults.slice(0, 1)],
+      warnings: [...shutdownNotice, ...view.warnings, ...protocolViolations.slice(0, 1)],
       latencyMs: this.#latencyMs,
-      messages: this.#flights.filter(({ toMs }) => toMs > nowMs - pollIntervalMs),
+      messages: this.#inFlightMessages.filter(({ toMs }) => toMs > nowMs - pollIntervalMs),
       persistence: samples === null ? 'unknown' : args.includes('--in-memory') ? 'lost' : 'kept',
       result: this.#result,
     };
@@ -179,7 +179,7 @@ export class Play {
         return this.#nemesis.setLink(action.node, action.peer, action.kind === 'cut');
       case 'latency':
         this.#latencyMs = action.ms;
-        this.#options.network.disturb({ ...this.#options.latency, meanMs: action.ms }, null);
+        this.#options.network.setFaults({ ...this.#options.latency, meanMs: action.ms }, null);
         return this.#options.onLatency(action.ms);
       case 'read':
       case 'write':
@@ -199,7 +199,7 @@ export class Play {
           ? [action.from, action.value]
           : action.value;
     const request = this.#options
-      .ask(node, { f, key, value })
+      .sendRequest(node, { f, key, value })
       .finally(() => this.#openRequests.delete(request));
     this.#openRequests.add(request);
   }

@@ -14,13 +14,13 @@ import type { Action, PlayData, PlayState } from '../play/protocol.ts';
 import { pollIntervalMs } from '../play/protocol.ts';
 import { Controls } from './play/controls.ts';
 import { Experiments } from './play/experiments.ts';
-import { Flights } from './play/flights.ts';
+import { MessageDots } from './play/flights.ts';
 
 const guideUrl = guideUrlOf(readData<PlayData>().guide);
 const view = new MomentView(hold, () => null);
 const controls = new Controls(perform);
 const experiments = new Experiments(perform);
-const flights = new Flights();
+const messageDots = new MessageDots();
 let state: PlayState | null = null;
 /** The time at which the user has frozen the display; null while the page follows the live run. */
 let heldMs: number | null = null;
@@ -69,11 +69,11 @@ async function poll(): Promise<void> {
 
 function show(): void {
   if (state === null) return;
-  const { shown, range, story, note, lanes, faults, requests, result } = state;
+  const { shown, range, story: events, note, lanes, faults, requests, result } = state;
   const hasRoles = shown.nodes.some((node) => node.state !== null);
   element('h1').textContent = hasRoles ? headline(shown.nodes) : 'Roles are unknown';
   const marked = requests.find(({ entry }) => entry !== null)?.entry ?? null;
-  view.show({ ...shown, range, story, note, guideUrl, marked });
+  view.show({ ...shown, range, events, note, guideUrl, marked });
   const rows = requests.map(({ request, outcome, entry, entryStatus }) =>
     shape('li', { class: entry !== null && entry === marked ? 'marked' : '' }, [
       shape('strong', {}, `${request}: `),
@@ -98,7 +98,7 @@ function show(): void {
   showAlerts(state);
   controls.show(state);
   experiments.show(state);
-  flights.show(heldMs === null && result === null ? state : null);
+  messageDots.show(heldMs === null && result === null ? state : null);
   for (const control of document.querySelectorAll(
     '#controls, header button, #scrub > *, #story button',
   )) {

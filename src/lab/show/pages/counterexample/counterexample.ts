@@ -7,7 +7,12 @@ import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
 import { plural } from '../../../ground/counts.ts';
 import { formatTime } from '../report/words.ts';
-import type { BadKey, CounterexampleInput, ShownDeadEnd, ShownOperation } from './input.ts';
+import type {
+  CounterexampleInput,
+  NonLinearizableKey,
+  ShownDeadEnd,
+  ShownOperation,
+} from './input.ts';
 import { timeline } from './timeline.ts';
 
 /** The maximum number of attempted linearization orders that the page lists per key. */
@@ -37,7 +42,7 @@ export function renderCounterexample(input: CounterexampleInput): string {
       `<p>${escapeHtml(summary)} The operations below are a subset of the history that cannot be linearized. Each must take effect between its invocation and its completion, but in every such order, one result contradicts the register’s value.</p>`,
       legend,
       contents,
-      ...keys.map((bad) => section(bad, input.diagram)),
+      ...keys.map((invalidKey) => section(invalidKey, input.diagram)),
       more,
     ].join('\n'),
   });
@@ -55,14 +60,14 @@ function nameOf(key: string | null): string {
   return key === null ? 'The register' : `Key ${escapeHtml(key)}`;
 }
 
-function section(bad: BadKey, diagram: string | null): string {
-  const { key, why, operations, leftOut, deadEnds } = bad;
+function section(invalidKey: NonLinearizableKey, diagram: string | null): string {
+  const { key, why, operations, leftOut, deadEnds } = invalidKey;
   const impossible = operations.find(({ isImpossible }) => isImpossible);
   const label = impossible === undefined ? '' : `: ${escapeHtml(impossible.label)}`;
   return `<section class="key" id="${anchor(key)}">
 <h2>${nameOf(key)}${label} is impossible</h2>
 <p class="why">${escapeHtml(why)}</p>
-${timeline(bad, diagram)}
+${timeline(invalidKey, diagram)}
 ${table(operations, diagram)}
 ${orders(deadEnds, operations)}
 ${leftOut.map((line) => `<p class="soft">${escapeHtml(line)}</p>`).join('\n')}
@@ -71,12 +76,23 @@ ${leftOut.map((line) => `<p class="soft">${escapeHtml(line)}</p>`).join('\n')}
 
 function table(operations: readonly ShownOperation[], diagram: string | null): string {
   const ordered = operations
-    .filter(({ place }) => place !== null)
-    .sort((a, b) => (a.place ?? 0) - (b.place ?? 0));
-  const others = operations.filter(({ place, isImpossible }) => place === null && !isImpossible);
+    .filter(({ linearizationPosition }) => linearizationPosition !== null)
+    .sort((a, b) => (a.linearizationPosition ?? 0) - (b.linearizationPosition ?? 0));
+  const others = operations.filter(
+    ({ linearizationPosition, isImpossible }) => linearizationPosition === null && !isImpossible,
+  );
   const impossible = operations.filter(({ isImpossible }) => isImpossible);
   const rows = [...ordered, ...impossible, ...others].map((it) => {
-    const { place, label, process, node, invokedMs, completedMs, leaves, isImpossible } = it;
+    const {
+      linearizationPosition,
+      label,
+      process,
+      node,
+      invokedMs,
+      completedMs,
+      valueAfter,
+      isImpossible,
+    } = it;
     const time = (ms: number | null): string => (ms === null ? '' : formatTime(ms));
     const from = time(invokedMs);
     const link =
@@ -85,10 +101,10 @@ function table(operations: readonly ShownOperation[], diagram: string | null): s
         : `<a href="${escapeHtml(diagram)}#ms=${invokedMs.toFixed(1)}&amp;operation=${it.id}">${from}</a>`;
     const effect = isImpossible
       ? 'cannot be linearized'
-      : place === null
+      : linearizationPosition === null
         ? 'not needed in this order'
-        : `register holds ${leaves ?? ''}`;
-    return `<tr${isImpossible ? ' class="impossible"' : ''}><th scope="row">${isImpossible ? '✗' : (place ?? '')}</th><td class="text">${escapeHtml(label)}</td><td class="text">process ${escapeHtml(process)}</td><td class="text">${escapeHtml(node)}</td><td>${link}</td><td>${it.completedRank === null ? 'open' : time(completedMs)}</td><td class="text">${escapeHtml(effect)}</td></tr>`;
+        : `register holds ${valueAfter ?? ''}`;
+    return `<tr${isImpossible ? ' class="impossible"' : ''}><th scope="row">${isImpossible ? '✗' : (linearizationPosition ?? '')}</th><td class="text">${escapeHtml(label)}</td><td class="text">process ${escapeHtml(process)}</td><td class="text">${escapeHtml(node)}</td><td>${link}</td><td>${it.completedRank === null ? 'open' : time(completedMs)}</td><td class="text">${escapeHtml(effect)}</td></tr>`;
   });
   return `<div class="scroll"><table>
 <thead><tr><th>order</th><th class="text">operation</th><th class="text">process</th><th class="text">node</th><th>invoked</th><th>completed</th><th class="text">effect</th></tr></thead>
@@ -101,10 +117,10 @@ function orders(
 ): string {
   if (deadEnds === null || deadEnds.length === 0) return '';
   const name = (at: number): string => `<b>${escapeHtml(operations[at]?.label ?? '')}</b>`;
-  const items = deadEnds.slice(0, maxOrders).map(({ order, holds, stuck }) => {
+  const items = deadEnds.slice(0, maxOrders).map(({ order, registerValue, blocked }) => {
     const before = order.length === 0 ? 'Initially' : `After ${order.map(name).join(', ')}`;
-    const next = stuck.map(name).join(' or ');
-    return `<li>${before} the register holds ${escapeHtml(holds)}; the next operation would have to be ${next}.</li>`;
+    const next = blocked.map(name).join(' or ');
+    return `<li>${before} the register holds ${escapeHtml(registerValue)}; the next operation would have to be ${next}.</li>`;
   });
   const more = deadEnds.length - items.length;
   const rest = more > 0 ? `<p class="soft">and ${plural(more, 'more order')}, none longer</p>` : '';

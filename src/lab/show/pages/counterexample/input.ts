@@ -10,12 +10,12 @@ export interface CounterexampleInput {
   readonly diagram: string | null;
   /** A sentence that says how many keys are not linearizable. */
   readonly summary: string;
-  readonly keys: readonly BadKey[];
+  readonly keys: readonly NonLinearizableKey[];
   /** The number of non-linearizable keys that are not shown. */
   readonly moreKeys: number;
 }
 
-export interface BadKey {
+export interface NonLinearizableKey {
   /** The key whose history is not linearizable; null if the history is of a single, unnamed register. */
   readonly key: string | null;
   /** A sentence that explains why the offending operation cannot be linearized. */
@@ -46,17 +46,17 @@ export interface ShownOperation {
   readonly invokedMs: number | null;
   readonly completedMs: number | null;
   /** The operation's 1-based position in the partial linearization that the page shows; null if it is not in it. */
-  readonly place: number | null;
+  readonly linearizationPosition: number | null;
   /** The register's value after this operation in the partial linearization. */
-  readonly leaves: string | null;
+  readonly valueAfter: string | null;
   readonly isImpossible: boolean;
   /** Whether minimizing the counterexample weakened this operation's outcome from successful to unknown. */
-  readonly isLoosened: boolean;
+  readonly isWeakened: boolean;
 }
 
 export interface ShownDeadEnd {
   /** Indexes into the key's `operations`, in linearization order. */
   readonly order: readonly number[];
-  readonly holds: string;
-  readonly stuck: readonly number[];
+  readonly registerValue: string;
+  readonly blocked: readonly number[];
 }

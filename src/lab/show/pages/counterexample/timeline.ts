@@ -5,9 +5,9 @@
  */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
-import { shortened } from '../../../../observe/pages/words.ts';
+import { truncate } from '../../../../observe/pages/words.ts';
 import { formatTime } from '../report/words.ts';
-import type { BadKey, ShownOperation } from './input.ts';
+import type { NonLinearizableKey, ShownOperation } from './input.ts';
 
 const left = 142;
 const rowHeight = 62;
@@ -29,27 +29,27 @@ interface EventPositions {
   readonly stepWidth: number;
 }
 
-export function timeline(bad: BadKey, diagram: string | null): string {
-  const { operations } = bad;
+export function timeline(invalidKey: NonLinearizableKey, diagram: string | null): string {
+  const { operations } = invalidKey;
   const rows = [...new Set(operations.map(({ process }) => process))];
-  const places = eventPositions(operations);
-  const width = left + places.stepWidth * (places.count + 0.5);
+  const positions = eventPositions(operations);
+  const width = left + positions.stepWidth * (positions.count + 0.5);
   const registerY = top + rows.length * rowHeight;
   const height = registerY + registerHeight;
-  const points = linearizationPoints(operations, places);
+  const points = linearizationPoints(operations, positions);
   const parts = rows.map((process, row) => {
     const y = top + row * rowHeight;
     const node = operations.find((it) => it.process === process)?.node ?? '';
-    const asked = node === '' ? '' : `<tspan class="soft"> via ${escapeHtml(node)}</tspan>`;
-    return `<line class="lane" x1="${left - 8}" x2="${width}" y1="${y + 40}" y2="${y + 40}"/><text class="who" x="0" y="${y + 40}">process ${escapeHtml(process)}${asked}</text>`;
+    const viaText = node === '' ? '' : `<tspan class="soft"> via ${escapeHtml(node)}</tspan>`;
+    return `<line class="lane" x1="${left - 8}" x2="${width}" y1="${y + 40}" y2="${y + 40}"/><text class="who" x="0" y="${y + 40}">process ${escapeHtml(process)}${viaText}</text>`;
   });
   for (const [at, operation] of operations.entries()) {
     const y = top + rows.indexOf(operation.process) * rowHeight;
-    parts.push(bar(operation, places, y, width, diagram));
+    parts.push(bar(operation, positions, y, width, diagram));
     const x = points.get(at);
     if (x !== undefined) parts.push(point(operation, x, y + 40, registerY + 14));
   }
-  parts.push(register(bad, points, registerY, width));
+  parts.push(register(invalidKey, points, registerY, width));
   return `<div class="scroll timeline" tabindex="0" role="group" aria-label="Timeline of the operations">
 <svg width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" aria-label="Operations of each process from invocation to completion, and the register’s value">
 <defs><pattern id="hatch" width="6" height="6" patternTransform="rotate(45)" patternUnits="userSpaceOnUse"><rect width="6" height="6" class="impossible-back"/><line x1="0" y1="0" x2="0" y2="6" class="impossible-line"/></pattern></defs>
@@ -70,29 +70,29 @@ function eventPositions(operations: readonly ShownOperation[]): EventPositions {
   return { of: new Map(ranks.map((rank, place) => [rank, place])), count, stepWidth };
 }
 
-function xOf(places: EventPositions, rank: number): number {
-  return left + places.stepWidth * ((places.of.get(rank) ?? 0) + 0.25);
+function xOf(positions: EventPositions, rank: number): number {
+  return left + positions.stepWidth * ((positions.of.get(rank) ?? 0) + 0.25);
 }
 
 /** Places each operation's linearization point between its invocation and completion, as early as the order allows. */
 function linearizationPoints(
   operations: readonly ShownOperation[],
-  places: EventPositions,
+  positions: EventPositions,
 ): Map<number, number> {
   const ordered = [...operations.entries()]
-    .filter(([, { place }]) => place !== null)
-    .sort(([, a], [, b]) => (a.place ?? 0) - (b.place ?? 0));
+    .filter(([, { linearizationPosition }]) => linearizationPosition !== null)
+    .sort(([, a], [, b]) => (a.linearizationPosition ?? 0) - (b.linearizationPosition ?? 0));
   const gaps = new Map<number, number[]>();
   let gap = -1;
   for (const [at, { invokedRank }] of ordered) {
-    gap = Math.max(gap, places.of.get(invokedRank) ?? 0);
+    gap = Math.max(gap, positions.of.get(invokedRank) ?? 0);
     gaps.set(gap, [...(gaps.get(gap) ?? []), at]);
   }
   const points = new Map<number, number>();
   for (const [place, indexes] of gaps) {
     for (const [nth, at] of indexes.entries()) {
       const share = (nth + 1) / (indexes.length + 1);
-      points.set(at, left + places.stepWidth * (place + 0.25 + share));
+      points.set(at, left + positions.stepWidth * (place + 0.25 + share));
     }
   }
   return points;
@@ -100,14 +100,14 @@ function linearizationPoints(
 
 function bar(
   operation: ShownOperation,
-  places: EventPositions,
+  positions: EventPositions,
   y: number,
   width: number,
   diagram: string | null,
 ): string {
   const { id, label, outcome, invokedRank, completedRank, invokedMs, isImpossible } = operation;
-  const x = xOf(places, invokedRank);
-  const end = completedRank === null ? width - 6 : xOf(places, completedRank);
+  const x = xOf(positions, invokedRank);
+  const end = completedRank === null ? width - 6 : xOf(positions, completedRank);
   const kind = isImpossible ? 'impossible' : completedRank === null ? 'open' : outcome;
   const [barTop, middle] = [y + 32, y + 40];
   // If the operation's outcome is unknown, draw its bar without a right edge.
@@ -122,36 +122,47 @@ function bar(
 }
 
 function tipOf(operation: ShownOperation): string {
-  const { label, process, node, invokedMs, completedMs, outcome, place, leaves } = operation;
+  const {
+    label,
+    process,
+    node,
+    invokedMs,
+    completedMs,
+    outcome,
+    linearizationPosition,
+    valueAfter,
+  } = operation;
   const lines = [`process ${process}${node === '' ? '' : ` via ${node}`}: ${label}`];
   if (invokedMs !== null) {
     const to = completedMs === null ? 'never answered' : `to ${formatTime(completedMs)}`;
     lines.push(`from ${formatTime(invokedMs)} ${to}`);
   }
-  if (outcome === 'info' && !operation.isLoosened) lines.push('may have happened, then or later');
-  if (operation.isLoosened) {
+  if (outcome === 'info' && !operation.isWeakened) lines.push('may have happened, then or later');
+  if (operation.isWeakened) {
     lines.push('completed, but is treated here as having an unknown outcome');
   }
-  if (place !== null)
-    lines.push(`position ${place} in the linearization: the register then holds ${leaves ?? ''}`);
+  if (linearizationPosition !== null)
+    lines.push(
+      `position ${linearizationPosition} in the linearization: the register then holds ${valueAfter ?? ''}`,
+    );
   if (operation.isImpossible) lines.push('cannot have happened');
   return lines.join('\n');
 }
 
 function point(operation: ShownOperation, x: number, y: number, toY: number): string {
-  const { place } = operation;
-  return `<g data-tip="${escapeHtml(tipOf(operation))}"><line class="effect" x1="${x}" x2="${x}" y1="${y + 9}" y2="${toY}"/><circle class="point" cx="${x}" cy="${y}" r="10"/><text class="place" x="${x}" y="${y + 0.5}">${place}</text></g>`;
+  const { linearizationPosition } = operation;
+  return `<g data-tip="${escapeHtml(tipOf(operation))}"><line class="effect" x1="${x}" x2="${x}" y1="${y + 9}" y2="${toY}"/><circle class="point" cx="${x}" cy="${y}" r="10"/><text class="place" x="${x}" y="${y + 0.5}">${linearizationPosition}</text></g>`;
 }
 
 /** Draws the register's value after each operation of the partial linearization. */
 function register(
-  { operations, possible }: BadKey,
+  { operations, possible }: NonLinearizableKey,
   points: ReadonlyMap<number, number>,
   y: number,
   width: number,
 ): string {
   const steps = [...points]
-    .map(([at, x]) => ({ x, leaves: operations[at]?.leaves ?? '' }))
+    .map(([at, x]) => ({ x, leaves: operations[at]?.valueAfter ?? '' }))
     .sort((a, b) => a.x - b.x);
   const impossible = operations.find(({ isImpossible }) => isImpossible);
   const parts = [`<text class="who" x="0" y="${y + 26}">register</text>`];
@@ -160,10 +171,10 @@ function register(
     if (leaves === holds) continue;
     const middle = (fromX + x) / 2;
     parts.push(
-      `<rect class="holds" x="${fromX}" y="${y + 14}" width="${Math.max(2, x - fromX)}" height="24" rx="3"/><text class="held" x="${middle}" y="${y + 26.5}">${escapeHtml(shortened(holds, 9))}</text>`,
+      `<rect class="holds" x="${fromX}" y="${y + 14}" width="${Math.max(2, x - fromX)}" height="24" rx="3"/><text class="held" x="${middle}" y="${y + 26.5}">${escapeHtml(truncate(holds, 9))}</text>`,
     );
     [fromX, holds] = [x, leaves];
   }
-  const can = `the register can hold ${possible.join(' or ')} when "${impossible?.label ?? ''}" completes`;
-  return `<g data-tip="${escapeHtml(can)}">${parts.join('')}</g>`;
+  const tip = `the register can hold ${possible.join(' or ')} when "${impossible?.label ?? ''}" completes`;
+  return `<g data-tip="${escapeHtml(tip)}">${parts.join('')}</g>`;
 }

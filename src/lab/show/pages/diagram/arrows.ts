@@ -6,10 +6,10 @@
 
 import type { Body } from './bodies.ts';
 import type { Fate } from './format.ts';
-import type { Retained, RetentionBuffer } from './retention-buffer.ts';
+import type { RetainedItem, RetentionBuffer } from './retention-buffer.ts';
 
 /** One message on its way from one node to the next. Times are in microseconds. */
-export interface Arrow extends Retained {
+export interface Arrow extends RetainedItem {
   readonly sentUs: number;
   /** When the message was received or lost; null while it is in flight. */
   endUs: number | null;

@@ -1,8 +1,8 @@
 /** Encodes the contents of messages as columns: see `Shape`. */
 
-import { encodeColumn, maxInColumn } from './columns.ts';
+import { encodeColumn, maxColumnValue } from './columns.ts';
 import type { Shape } from './format.ts';
-import type { Values } from './values.ts';
+import type { ValueTable } from './values.ts';
 
 export interface Body {
   readonly type: string;
@@ -10,7 +10,7 @@ export interface Body {
 }
 
 /** An encoded message body: the index of its `Shape` (type and field list), and one number per field. */
-export interface Contents {
+export interface EncodedBody {
   readonly shape: number;
   readonly row: readonly number[];
 }
@@ -23,40 +23,40 @@ interface OpenShape {
 
 /**
  * Limits on the distinct field lists (shapes) per message type, which dynamic keys like node names can inflate. Beyond
- * `deepShapes`, nested objects are no longer split into columns. Beyond `flatShapes`, each body is stored as one value.
+ * `maxNestedShapes`, nested objects are no longer split into columns. Beyond `maxFlatShapes`, each body is stored as one value.
  */
-const deepShapes = 16;
-const flatShapes = 48;
+const maxNestedShapes = 16;
+const maxFlatShapes = 48;
 
 /** The maximum number of shapes (distinct field lists) overall. Beyond it, each body is stored as one JSON value. */
 const maxShapes = 2000;
 const maxFields = 40;
 const maxDepth = 3;
 
-export class Bodies {
-  readonly #values: Values;
+export class BodyEncoder {
+  readonly #values: ValueTable;
   readonly #shapes: OpenShape[] = [];
   readonly #positions = new Map<string, number>();
   readonly #shapesOfType = new Map<string, number>();
 
-  constructor(values: Values) {
+  constructor(values: ValueTable) {
     this.#values = values;
   }
 
   /** Encodes a message body as the index of its shape (type and field list) and a row of field values. */
-  take(body: Body): Contents {
+  add(body: Body): EncodedBody {
     const known = this.#shapesOfType.get(body.type) ?? 0;
     const fields: string[][] = [];
     const leaves: unknown[] = [];
-    collect(body, [], fields, leaves, known < deepShapes ? maxDepth : 1);
-    const isWhole = fields.length > maxFields || known >= flatShapes;
-    if (isWhole || this.#shapes.length >= maxShapes) return this.#whole(body);
+    collect(body, [], fields, leaves, known < maxNestedShapes ? maxDepth : 1);
+    const isWhole = fields.length > maxFields || known >= maxFlatShapes;
+    if (isWhole || this.#shapes.length >= maxShapes) return this.#addAsSingleValue(body);
     const areNumbers = leaves.map(isForColumn);
     const row = leaves.map((leaf) => (isForColumn(leaf) ? leaf : this.#values.add(leaf)));
     return { shape: this.#shapeOf(body.type, fields, areNumbers), row };
   }
 
-  #whole(body: Body): Contents {
+  #addAsSingleValue(body: Body): EncodedBody {
     const isFull = this.#shapes.length >= maxShapes;
     const shape = this.#shapeOf(isFull ? '…' : body.type, [['body']], [false]);
     return { shape, row: [this.#values.add(body)] };
@@ -76,7 +76,7 @@ export class Bodies {
   }
 
   /** Groups the encoded message bodies by shape, in order, and encodes one column for each field of each shape. */
-  encode(contents: Iterable<Contents>): readonly Shape[] {
+  encode(contents: Iterable<EncodedBody>): readonly Shape[] {
     const rows: (readonly number[])[][] = this.#shapes.map(() => []);
     for (const { shape, row } of contents) rows[shape]?.push(row);
     return this.#shapes.map((shape, position) => ({
@@ -109,7 +109,7 @@ function collect(
 }
 
 function isForColumn(value: unknown): value is number {
-  return Number.isInteger(value) && Math.abs(value as number) <= maxInColumn;
+  return Number.isInteger(value) && Math.abs(value as number) <= maxColumnValue;
 }
 
 function isPlain(value: unknown): value is { readonly [field: string]: unknown } {

@@ -12,7 +12,7 @@ for (let digit = 0; digit < alphabet.length; digit++) {
 }
 
 /** The greatest magnitude that a column may hold. */
-export const maxInColumn: number = 2 ** 50;
+export const maxColumnValue: number = 2 ** 50;
 
 /**
  * Delta-encodes integers as text.
@@ -23,7 +23,7 @@ export function encodeColumn(values: Iterable<number>): string {
   const parts: string[] = [];
   let previous = 0;
   for (const value of values) {
-    if (!Number.isInteger(value) || Math.abs(value) > maxInColumn) {
+    if (!Number.isInteger(value) || Math.abs(value) > maxColumnValue) {
       throw new RangeError(`column value must be an integer within ±2^50: ${value}`);
     }
     const difference = value - previous;
@@ -42,7 +42,9 @@ export function encodeColumn(values: Iterable<number>): string {
 /** Like `encodeColumn`, for untrusted numbers: rounds them, and clamps them to the range. */
 export function encodeBounded(values: readonly number[]): string {
   return encodeColumn(
-    values.map((value) => Math.max(-maxInColumn, Math.min(maxInColumn, Math.round(value) || 0))),
+    values.map((value) =>
+      Math.max(-maxColumnValue, Math.min(maxColumnValue, Math.round(value) || 0)),
+    ),
   );
 }
 

@@ -17,14 +17,14 @@ interface NodeMessage {
 }
 
 /** Messages that are sent only when the write with this token is durable. */
-interface Held {
+interface HeldMessages {
   readonly token: number;
   readonly messages: readonly NodeMessage[];
 }
 
 /** Arrows with the same contents: those in flight, and the last that has arrived. */
 interface EqualArrows {
-  readonly onTheirWay: Arrow[];
+  readonly inFlight: Arrow[];
   arrived: Arrow | null;
 }
 
@@ -32,7 +32,7 @@ export class ContentArrows {
   readonly #buffer: RetentionBuffer<Arrow>;
   readonly #laneOf: (name: string) => number | null;
   readonly #byContent = new Map<string, EqualArrows>();
-  readonly #held = new Map<string, Held[]>();
+  readonly #held = new Map<string, HeldMessages[]>();
   #packet = 0;
 
   constructor(buffer: RetentionBuffer<Arrow>, laneOf: (name: string) => number | null) {
@@ -65,15 +65,15 @@ export class ContentArrows {
 
   receive(atUs: number, message: NodeMessage | undefined): void {
     if (!isMessage(message)) return;
-    const alike = this.#byContent.get(keyOf(message));
-    const arrow = alike?.onTheirWay.shift();
-    if (alike !== undefined && arrow !== undefined) {
+    const equalArrows = this.#byContent.get(keyOf(message));
+    const arrow = equalArrows?.inFlight.shift();
+    if (equalArrows !== undefined && arrow !== undefined) {
       arrow.endUs = atUs;
       arrow.fate = 'received';
-      alike.arrived = arrow;
-    } else if (alike !== undefined && alike.arrived !== null) {
-      const { sentUs } = alike.arrived;
-      this.#buffer.keep(sentUs, { ...alike.arrived, endUs: atUs, fate: 'receivedAgain' });
+      equalArrows.arrived = arrow;
+    } else if (equalArrows !== undefined && equalArrows.arrived !== null) {
+      const { sentUs } = equalArrows.arrived;
+      this.#buffer.keep(sentUs, { ...equalArrows.arrived, endUs: atUs, fate: 'receivedAgain' });
     } else {
       // The sender's trace is missing or begins later, so the sending time is unknown.
       const unknown = this.#arrow(atUs, message);
@@ -89,9 +89,9 @@ export class ContentArrows {
     const key = keyOf(message);
     const arrow = this.#arrow(atUs, message, () => this.#byContent.delete(key));
     if (arrow === null) return;
-    const alike = this.#byContent.get(key);
-    if (alike === undefined) this.#byContent.set(key, { onTheirWay: [arrow], arrived: null });
-    else alike.onTheirWay.push(arrow);
+    const equalArrows = this.#byContent.get(key);
+    if (equalArrows === undefined) this.#byContent.set(key, { inFlight: [arrow], arrived: null });
+    else equalArrows.inFlight.push(arrow);
     this.#buffer.keep(atUs, arrow);
   }
 

@@ -25,7 +25,7 @@ export interface DiagramData {
   readonly marks: MarkColumns;
   readonly operations: OperationColumns;
   readonly faults: readonly FaultBand[];
-  readonly leftOut: LeftOut;
+  readonly leftOut: Omissions;
 }
 
 /** One row for each message that one node sent another, in the order in which they were sent. */
@@ -129,7 +129,7 @@ export interface FaultBand {
 }
 
 /** The data that the page leaves out to limit its size. */
-export interface LeftOut {
+export interface Omissions {
   readonly messages: number;
   /** The time ranges in which the omitted messages were sent. */
   readonly spans: readonly { readonly fromUs: number; readonly toUs: number }[];

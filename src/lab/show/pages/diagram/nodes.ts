@@ -4,7 +4,7 @@ import type { StateSummary } from '../../../../observe/trace/format.ts';
 import type { RoleChange } from '../../../../raft/index.ts';
 import { encodeBounded } from './columns.ts';
 import type { MarkColumns, ProgressColumns, SpanColumns } from './format.ts';
-import type { Values } from './values.ts';
+import type { ValueTable } from './values.ts';
 
 interface Span {
   readonly node: number;
@@ -189,7 +189,7 @@ export class NodeStates {
     }
   }
 
-  encodeSpans(values: Values): SpanColumns {
+  encodeSpans(values: ValueTable): SpanColumns {
     const column = (of: (span: Span) => number) => encodeBounded(this.#spans.map(of));
     return {
       node: column(({ node }) => node),
@@ -212,7 +212,7 @@ export class NodeStates {
     }));
   }
 
-  encodeMarks(values: Values): MarkColumns {
+  encodeMarks(values: ValueTable): MarkColumns {
     const column = (of: (mark: Mark) => number) => encodeBounded(this.#marks.map(of));
     return {
       atUs: column(({ atUs }) => atUs),

@@ -1,16 +1,16 @@
 /** The operations of clients, with their results. */
 
 import type { ClientEvent } from '../../../../observe/trace/format.ts';
-import { isAnswerOfRegister } from '../../../ground/workload/observation.ts';
+import { isNegativeReply } from '../../../ground/workload/observation.ts';
 import { encodeBounded } from './columns.ts';
 import { type OperationColumns, type Outcome, outcomes } from './format.ts';
-import type { Retained, RetentionBuffer } from './retention-buffer.ts';
-import type { Values } from './values.ts';
+import type { RetainedItem, RetentionBuffer } from './retention-buffer.ts';
+import type { ValueTable } from './values.ts';
 
 type Invoke = Extract<ClientEvent, { readonly kind: 'invoke' }>;
 type Complete = Extract<ClientEvent, { readonly kind: 'complete' }>;
 
-export interface Operation extends Retained {
+export interface Operation extends RetainedItem {
   readonly invoke: Invoke;
   readonly invokedUs: number;
   readonly node: number;
@@ -46,13 +46,13 @@ export class Operations {
 
 function outcomeOf({ complete }: Operation): Outcome {
   if (complete === null) return 'open';
-  return complete.type === 'fail' && isAnswerOfRegister(complete.error) ? 'no' : complete.type;
+  return complete.type === 'fail' && isNegativeReply(complete.error) ? 'no' : complete.type;
 }
 
 export function encodeOperations(
   operations: readonly Operation[],
   endUs: number,
-  values: Values,
+  values: ValueTable,
 ): OperationColumns {
   const sorted = [...operations].sort((a, b) => a.invokedUs - b.invokedUs);
   const column = (of: (operation: Operation) => number) => encodeBounded(sorted.map(of));

@@ -6,7 +6,7 @@
 
 import { addToGroup } from '../../../ground/collections.ts';
 
-export interface Retained {
+export interface RetainedItem {
   /** Called when the item is dropped. */
   readonly forget?: () => void;
 }
@@ -22,7 +22,7 @@ const slack = 1.2;
 
 export type Priority = 1 | 2;
 
-export class RetentionBuffer<Item extends Retained> {
+export class RetentionBuffer<Item extends RetainedItem> {
   readonly #limit: number;
   readonly #intervals = new Map<number, Item[]>();
   readonly #priorities = new Map<number, Priority>();
@@ -34,62 +34,62 @@ export class RetentionBuffer<Item extends Retained> {
   }
 
   keep(atUs: number, item: Item): void {
-    const stretch = Math.floor(atUs / intervalUs);
-    if (this.#dropped.has(stretch)) {
-      this.#dropped.set(stretch, (this.#dropped.get(stretch) ?? 0) + 1);
+    const interval = Math.floor(atUs / intervalUs);
+    if (this.#dropped.has(interval)) {
+      this.#dropped.set(interval, (this.#dropped.get(interval) ?? 0) + 1);
       item.forget?.();
       return;
     }
-    addToGroup(this.#intervals, stretch, item);
+    addToGroup(this.#intervals, interval, item);
     this.#count++;
     if (this.#count > this.#limit * slack) this.#drop();
   }
 
   /** Raises the retention priority around a time: 2 for a failure, 1 for another notable event. */
   mark(atUs: number, priority: Priority): void {
-    const stretch = Math.floor(atUs / intervalUs);
-    if ((this.#priorities.get(stretch) ?? 0) < priority) this.#priorities.set(stretch, priority);
+    const interval = Math.floor(atUs / intervalUs);
+    if ((this.#priorities.get(interval) ?? 0) < priority) this.#priorities.set(interval, priority);
   }
 
   /** Returns the kept items, and the intervals of the dropped ones. */
   finish(): {
-    readonly things: readonly Item[];
+    readonly items: readonly Item[];
     readonly dropped: number;
     readonly spans: readonly { readonly fromUs: number; readonly toUs: number }[];
   } {
     this.#drop();
     const spans: { fromUs: number; toUs: number }[] = [];
     let dropped = 0;
-    for (const stretch of [...this.#dropped.keys()].sort((a, b) => a - b)) {
-      dropped += this.#dropped.get(stretch) ?? 0;
-      const fromUs = stretch * intervalUs;
+    for (const interval of [...this.#dropped.keys()].sort((a, b) => a - b)) {
+      dropped += this.#dropped.get(interval) ?? 0;
+      const fromUs = interval * intervalUs;
       const last = spans.at(-1);
       if (last?.toUs === fromUs) last.toUs += intervalUs;
       else spans.push({ fromUs, toUs: fromUs + intervalUs });
     }
-    return { things: [...this.#intervals.values()].flat(), dropped, spans };
+    return { items: [...this.#intervals.values()].flat(), dropped, spans };
   }
 
   #drop(): void {
     if (this.#count <= this.#limit) return;
     const byPriority = [...this.#intervals.keys()]
-      .map((stretch) => ({ stretch, worth: this.#priorityOf(stretch) }))
+      .map((interval) => ({ stretch: interval, worth: this.#priorityOf(interval) }))
       .sort((a, b) => a.worth - b.worth || a.stretch - b.stretch);
-    for (const { stretch } of byPriority) {
+    for (const { stretch: interval } of byPriority) {
       if (this.#count <= this.#limit) return;
-      const things = this.#intervals.get(stretch) ?? [];
-      for (const item of things) item.forget?.();
-      this.#intervals.delete(stretch);
-      this.#dropped.set(stretch, things.length);
-      this.#count -= things.length;
+      const items = this.#intervals.get(interval) ?? [];
+      for (const item of items) item.forget?.();
+      this.#intervals.delete(interval);
+      this.#dropped.set(interval, items.length);
+      this.#count -= items.length;
     }
   }
 
-  #priorityOf(stretch: number): number {
-    let worth = 0;
-    for (let near = stretch - contextIntervals; near <= stretch + contextIntervals; near++) {
-      worth = Math.max(worth, this.#priorities.get(near) ?? 0);
+  #priorityOf(interval: number): number {
+    let priority = 0;
+    for (let near = interval - contextIntervals; near <= interval + contextIntervals; near++) {
+      priority = Math.max(priority, this.#priorities.get(near) ?? 0);
     }
-    return worth;
+    return priority;
   }
 }

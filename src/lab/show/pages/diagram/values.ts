@@ -7,14 +7,14 @@ const maxValueChars = 4000;
 const maxChars = 24_000_000;
 
 /** The placeholder that replaces new values once the table has reached its total size limit. */
-export const notKept = '(omitted: the page reached its size limit)';
+export const omittedPlaceholder = '(omitted: the page reached its size limit)';
 
-export class Values {
+export class ValueTable {
   readonly list: unknown[] = [];
   readonly #positions = new Map<string, number>();
   #chars = 0;
   /** The number of values that were truncated or omitted. */
-  cuts = 0;
+  truncatedCount = 0;
 
   /** Stores a value if it is new, and returns its index. */
   add(value: unknown): number {
@@ -22,12 +22,12 @@ export class Values {
     const known = this.#positions.get(text);
     if (known !== undefined) return known;
     if (text.length > maxValueChars) {
-      this.cuts++;
+      this.truncatedCount++;
       return this.#keep(`${text.slice(0, maxValueChars)}… (${text.length} characters in total)`);
     }
     if (this.#chars > maxChars) {
-      this.cuts++;
-      return this.#keep(notKept);
+      this.truncatedCount++;
+      return this.#keep(omittedPlaceholder);
     }
     this.#chars += text.length;
     return this.#keep(value ?? null, text);

@@ -1,7 +1,7 @@
 /** The JSON that the play page and the test harness exchange. */
 
 import type { EntryId, NodeAtMoment } from '../../../../observe/pages/cluster/moment.ts';
-import type { Sentence } from '../../../../observe/pages/cluster/story.ts';
+import type { ClusterEvent } from '../../../../observe/pages/cluster/story.ts';
 import type { Fault, NodeLane, Span } from '../../../../observe/pages/timeline.ts';
 
 export const nodeActions = ['isolate', 'reconnect', 'pause', 'resume', 'kill', 'restart'] as const;
@@ -43,7 +43,7 @@ export interface PlayState {
   readonly range: Span;
   readonly current: readonly NodeAtMoment[];
   readonly shown: { readonly atMs: number; readonly nodes: readonly NodeAtMoment[] };
-  readonly story: readonly Sentence[];
+  readonly story: readonly ClusterEvent[];
   readonly note: string | undefined;
   readonly warnings: readonly string[];
   readonly lanes: readonly NodeLane[];
@@ -52,7 +52,7 @@ export interface PlayState {
   readonly requests: readonly RequestRow[];
   readonly latencyMs: number;
   /** The latest messages between nodes, if the latency is high enough to see them. */
-  readonly messages: readonly Flight[];
+  readonly messages: readonly InFlightMessage[];
   /** Whether a node's state survives a kill. This is `unknown` for node programs other than raftwright's own. */
   readonly persistence: 'kept' | 'lost' | 'unknown';
   /** The verdict and the path of the report, once the run has ended. */
@@ -68,7 +68,7 @@ export interface RequestRow {
 }
 
 /** A message in flight. `sender` and `receiver` are node indexes; the span runs from sending to expected delivery. */
-export interface Flight extends Span {
+export interface InFlightMessage extends Span {
   readonly sender: number;
   readonly receiver: number;
   readonly kind: 'vote' | 'entries' | 'other';

@@ -2,7 +2,7 @@
 
 import type { ClusterHistory } from '../../../../observe/pages/cluster/history.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
-import { shortened } from '../../../../observe/pages/words.ts';
+import { truncate } from '../../../../observe/pages/words.ts';
 import { type Bins, binsOf } from './bins.ts';
 import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from './input.ts';
 
@@ -71,9 +71,9 @@ export function sampleForPlot(
   const isNotable = (it: ReportOperation): boolean =>
     !it.isAnswered || it.durationMs > slowThresholdMs;
   const others = operations.filter((it) => !isNotable(it)).length;
-  const telling = operations.length - others;
-  const share = Math.max(0, limit - telling) / Math.max(1, others);
-  const notableShare = Math.min(1, limit / Math.max(1, telling));
+  const notableCount = operations.length - others;
+  const share = Math.max(0, limit - notableCount) / Math.max(1, others);
+  const notableShare = Math.min(1, limit / Math.max(1, notableCount));
   const due = { telling: 0, other: 0 };
   return operations.filter((it) => {
     const kind = isNotable(it) ? 'telling' : 'other';
@@ -92,18 +92,18 @@ function columnsOf(operations: readonly ReportOperation[], texts: StringTable): 
     beforeUs = startUs;
     return since;
   });
-  const inTexts = (text: (it: ReportOperation) => string): number[] =>
+  const stringColumn = (text: (it: ReportOperation) => string): number[] =>
     operations.map((it) => texts.add(text(it)));
   return {
     id: operations.map(({ id }) => id),
     sinceUs,
     durationUs: operations.map(({ durationMs }) => Math.round(durationMs * 1000)),
     outcome: operations.map((it) => outcomes.indexOf(outcomeOf(it))),
-    process: inTexts(({ process }) => process),
-    node: inTexts(({ node }) => node),
-    f: inTexts(({ f }) => f),
-    key: inTexts(({ key }) => key),
-    value: inTexts(({ value }) => value),
+    process: stringColumn(({ process }) => process),
+    node: stringColumn(({ node }) => node),
+    f: stringColumn(({ f }) => f),
+    key: stringColumn(({ key }) => key),
+    value: stringColumn(({ value }) => value),
     error: operations.map(({ error }) => (error === null ? -1 : texts.add(error))),
     missed: operations.map((it) => (isMissed(it) ? 1 : 0)),
   };
@@ -112,15 +112,15 @@ function columnsOf(operations: readonly ReportOperation[], texts: StringTable): 
 /** A table of deduplicated strings. */
 class StringTable {
   readonly all: string[] = [];
-  readonly #places = new Map<string, number>();
+  readonly #indexes = new Map<string, number>();
 
   add(text: string): number {
-    const short = shortened(text, maxTextCharacters);
-    let place = this.#places.get(short);
-    if (place === undefined) {
-      place = this.all.push(short) - 1;
-      this.#places.set(short, place);
+    const short = truncate(text, maxTextCharacters);
+    let index = this.#indexes.get(short);
+    if (index === undefined) {
+      index = this.all.push(short) - 1;
+      this.#indexes.set(short, index);
     }
-    return place;
+    return index;
   }
 }

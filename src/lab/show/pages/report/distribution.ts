@@ -31,17 +31,17 @@ export function distribution(operations: readonly ReportOperation[]): string {
   const high = Math.max(...curves.map(({ sortedMs }) => sortedMs.at(-1) ?? 0));
   const powers = { low: powerBelow(low), high: Math.ceil(Math.log10(Math.max(high, 0.1))) };
   if (powers.high <= powers.low) powers.high = powers.low + 1;
-  const x = (share: number): number =>
-    margin.left + (plotWidth * Math.min(decades, -Math.log10(1 - share))) / decades;
+  const x = (fraction: number): number =>
+    margin.left + (plotWidth * Math.min(decades, -Math.log10(1 - fraction))) / decades;
   const y = (ms: number): number => {
     const power = Math.log10(Math.max(ms, 10 ** powers.low));
     return margin.top + plotHeight * (1 - (power - powers.low) / (powers.high - powers.low));
   };
-  const parts = [...levels(powers, y), ...ticks(decades, x)];
+  const parts = [...gridLines(powers, y), ...ticks(decades, x)];
   for (const [at, curve] of curves.entries()) parts.push(drawCurve(curve, at, decades, x, y));
   const keys = curves.map(
     ({ f, sortedMs }, at) =>
-      `<span><i class="kind k${at % kinds}"></i>${escapeHtml(f)} (${sortedMs.length})</span>`,
+      `<span><i class="kind k${at % colourCount}"></i>${escapeHtml(f)} (${sortedMs.length})</span>`,
   );
   return `<h2>Latency by quantile</h2>
 <p class="soft">At 90 %, a curve shows the latency that 90 % of the ok operations did not exceed. The axis is stretched towards 100 %.</p>
@@ -52,7 +52,7 @@ ${parts.join('\n')}
 }
 
 /** The number of distinct line colours. */
-const kinds = 4;
+const colourCount = 4;
 
 function curvesOf(operations: readonly ReportOperation[]): Curve[] {
   const byKind = new Map<string, number[]>();
@@ -74,7 +74,7 @@ function powerBelow(ms: number): number {
   return Math.max(-2, Math.floor(Math.log10(Math.max(ms, 0.01))));
 }
 
-function levels(powers: { low: number; high: number }, y: (ms: number) => number): string[] {
+function gridLines(powers: { low: number; high: number }, y: (ms: number) => number): string[] {
   const lines: string[] = [];
   for (let power = powers.low; power <= powers.high; power++) {
     const at = y(10 ** power).toFixed(1);
@@ -86,15 +86,15 @@ function levels(powers: { low: number; high: number }, y: (ms: number) => number
   return lines;
 }
 
-function ticks(decades: number, x: (share: number) => number): string[] {
-  const shares = [
+function ticks(decades: number, x: (fraction: number) => number): string[] {
+  const fractions = [
     0,
     0.5,
     ...Array.from({ length: decades - 1 }, (_, nines) => 1 - 10 ** -(nines + 1)),
   ];
-  return shares.map((share) => {
-    const at = x(share).toFixed(1);
-    const label = `${Number((100 * share).toFixed(6))} %`;
+  return fractions.map((fraction) => {
+    const at = x(fraction).toFixed(1);
+    const label = `${Number((100 * fraction).toFixed(6))} %`;
     const bottom = margin.top + plotHeight;
     return `<line class="grid" x1="${at}" x2="${at}" y1="${margin.top}" y2="${bottom}"/><text class="tick" x="${at}" y="${height - 8}">${label}</text>`;
   });
@@ -104,7 +104,7 @@ function drawCurve(
   { f, sortedMs }: Curve,
   at: number,
   decades: number,
-  x: (share: number) => number,
+  x: (fraction: number) => number,
   y: (ms: number) => number,
 ): string {
   const steps = 40 * decades;
@@ -112,19 +112,19 @@ function drawCurve(
   const spots: string[] = [];
   const last = 1 - 1 / sortedMs.length;
   for (let step = 0; step <= steps; step++) {
-    const share = Math.min(last, 1 - 10 ** (-(decades * step) / steps));
-    const ms = quantile(sortedMs, Math.max(share, 1 / sortedMs.length));
-    const [px, py] = [x(share).toFixed(1), y(ms).toFixed(1)];
+    const fraction = Math.min(last, 1 - 10 ** (-(decades * step) / steps));
+    const ms = quantile(sortedMs, Math.max(fraction, 1 / sortedMs.length));
+    const [px, py] = [x(fraction).toFixed(1), y(ms).toFixed(1)];
     points.push(`${px},${py}`);
     if (step % 10 === 0) {
-      const tip = `${f}: ${(100 * share).toFixed(3)} % within ${formatMs(ms)}`;
+      const tip = `${f}: ${(100 * fraction).toFixed(3)} % within ${formatMs(ms)}`;
       spots.push(
         `<circle class="spot" cx="${px}" cy="${py}" r="9" data-tip="${escapeHtml(tip)}"/>`,
       );
     }
-    if (share === last) break;
+    if (fraction === last) break;
   }
   const worst = sortedMs.at(-1) ?? 0;
   points.push(`${x(1 - 10 ** -decades).toFixed(1)},${y(worst).toFixed(1)}`);
-  return `<polyline class="quantile k${at % kinds}" points="${points.join(' ')}"/>${spots.join('')}`;
+  return `<polyline class="quantile k${at % colourCount}" points="${points.join(' ')}"/>${spots.join('')}`;
 }

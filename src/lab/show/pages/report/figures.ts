@@ -1,8 +1,8 @@
 /** The statistics of a run: tiles, a table for each kind of operation, and explanations. */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
-import { shortened } from '../../../../observe/pages/words.ts';
-import { grouped, plural } from '../../../ground/counts.ts';
+import { truncate } from '../../../../observe/pages/words.ts';
+import { formatThousands, plural } from '../../../ground/counts.ts';
 import {
   type Bound,
   type Outcome,
@@ -10,11 +10,11 @@ import {
   type ReportInput,
   type ReportOperation,
 } from './input.ts';
-import { formatMs, outcomeWords, percent, whyAnsweredAnyway } from './words.ts';
+import { formatMs, outcomeLabels, percent, whyAnsweredAnyway } from './words.ts';
 
 /** Renders the headline statistics. */
-export function tiles({ figures, bound, operations }: ReportInput): string {
-  const { all, longestWithoutOkMs, messages } = figures;
+export function tiles({ statistics, bound, operations }: ReportInput): string {
+  const { all, longestWithoutOkMs, messages } = statistics;
   const shown: [figure: string, what: string][] = [];
   if (bound !== null && bound.attainable > 0) {
     shown.push([percent(bound.attainedShare), 'of the servable requests were served']);
@@ -42,14 +42,16 @@ function countNegativeReplies(operations: readonly ReportOperation[]): number {
   return operations.filter((it) => outcomeOf(it) === 'no').length;
 }
 
-export function figuresTable({ figures, operations }: ReportInput): string {
-  const { all, byFunction } = figures;
+export function statisticsTable({ statistics, operations }: ReportInput): string {
+  const { all, byFunction } = statistics;
   const hasNegativeReplies = countNegativeReplies(operations) > 0;
   const rows = Object.entries({ ...byFunction, all }).map(([name, row]) => {
     const { invoked, ok, fail, info, latencyMs } = row;
     const rowOperations = row === all ? operations : operations.filter(({ f }) => f === name);
     const no = countNegativeReplies(rowOperations);
-    const counts = [invoked, ok, ...(hasNegativeReplies ? [no] : []), fail - no, info].map(grouped);
+    const counts = [invoked, ok, ...(hasNegativeReplies ? [no] : []), fail - no, info].map(
+      formatThousands,
+    );
     const times =
       latencyMs === null
         ? ['', '', '', '']
@@ -64,14 +66,14 @@ export function figuresTable({ figures, operations }: ReportInput): string {
 }
 
 /** Renders the notes that explain the statistics. */
-export function remarks({
-  figures,
+export function statisticsNotes({
+  statistics,
   bound,
   operations,
   answersAlone,
   forwardsAsClient = false,
 }: ReportInput): string {
-  const { messages, faults } = figures;
+  const { messages, faults } = statistics;
   const sentences = ['Latencies cover successful operations only.'];
   if (countNegativeReplies(operations) > 0) {
     sentences.push(
@@ -79,8 +81,8 @@ export function remarks({
     );
   }
   if (messages !== null) {
-    const lost = messages.lost ? `, ${grouped(messages.lost)} lost to faults` : '';
-    sentences.push(`Messages between servers: ${grouped(messages.servers)}${lost}.`);
+    const lost = messages.lost ? `, ${formatThousands(messages.lost)} lost to faults` : '';
+    sentences.push(`Messages between servers: ${formatThousands(messages.servers)}${lost}.`);
   }
   const { kills, pauses, restarts, restartMs } = faults;
   const hits = [kills > 0 ? `killed: ${kills}` : '', pauses > 0 ? `paused: ${pauses}` : ''];
@@ -102,19 +104,19 @@ function boundText(
   const servableText =
     attainable === 0
       ? 'No request was servable.'
-      : `${grouped(attained)} of the ${plural(attainable, 'servable request')} ${attained === 1 ? 'was' : 'were'} served.`;
+      : `${formatThousands(attained)} of the ${plural(attainable, 'servable request')} ${attained === 1 ? 'was' : 'were'} served.`;
   const unservableText =
     unattainable.invoked === 0
       ? ''
-      : ` ${grouped(unattainable.invoked)} ${unattainable.invoked === 1 ? 'was' : 'were'} not servable.`;
+      : ` ${formatThousands(unattainable.invoked)} ${unattainable.invoked === 1 ? 'was' : 'were'} not servable.`;
   const uncertainText =
     uncertain.invoked === 0
       ? ''
-      : ` ${grouped(uncertain.invoked)} may or may not have been servable; ${answeredOf(uncertain)}.`;
+      : ` ${formatThousands(uncertain.invoked)} may or may not have been servable; ${answeredOf(uncertain)}.`;
   const wrong =
     unattainable.answered === 0
       ? ''
-      : ` <strong>${grouped(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} served anyway</strong>, ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}.`;
+      : ` <strong>${formatThousands(unattainable.answered)} of them ${unattainable.answered === 1 ? 'was' : 'were'} served anyway</strong>, ${whyAnsweredAnyway(answersAlone, forwardsAsClient)}.`;
   const criterion =
     answersAlone === true
       ? 'was running'
@@ -124,7 +126,7 @@ function boundText(
 
 function answeredOf({ answered }: Bound['uncertain']): string {
   if (answered === 0) return 'none of these was served';
-  return `${grouped(answered)} of these ${answered === 1 ? 'was' : 'were'} served`;
+  return `${formatThousands(answered)} of these ${answered === 1 ? 'was' : 'were'} served`;
 }
 
 /** The maximum number of rows in the error table. */
@@ -151,7 +153,7 @@ export function errorTable(operations: readonly ReportOperation[]): string {
     .slice(0, maxErrors)
     .map(
       ({ outcome, error, count, f }) =>
-        `<tr><th scope="row"><i class="dot ${outcome}"></i>${outcomeWords[outcome]}</th><td>${grouped(count)}</td><td class="text">${escapeHtml([...f].join(', '))}</td><td class="text">${escapeHtml(error)}</td></tr>`,
+        `<tr><th scope="row"><i class="dot ${outcome}"></i>${outcomeLabels[outcome]}</th><td>${formatThousands(count)}</td><td class="text">${escapeHtml([...f].join(', '))}</td><td class="text">${escapeHtml(error)}</td></tr>`,
     );
   const more = sorted.length - rows.length;
   const rest = more > 0 ? `<p class="soft">and ${plural(more, 'more kind')}</p>` : '';
@@ -163,6 +165,6 @@ export function errorTable(operations: readonly ReportOperation[]): string {
 
 /** Masks the numbers in an error's text, to group errors that differ only in a value or a node name. */
 function errorKind(error: string | null): string {
-  const [code, ...words] = shortened(error ?? 'no error message', 80).split(' ');
+  const [code, ...words] = truncate(error ?? 'no error message', 80).split(' ');
   return [code, ...words.map((word) => word.replace(/\d+/g, '…'))].join(' ');
 }

@@ -7,7 +7,7 @@ import type { SendTimes } from './input.ts';
 import { RoleSpans } from './lanes.ts';
 import { ConditionSpans } from './trace-faults.ts';
 
-export interface TraceFindings {
+export interface TraceSummary {
   /** Each node's roles over time. Nodes that have no events in the trace are absent. */
   readonly roles: ReadonlyMap<string, readonly RoleSpan[]>;
   readonly conditions: ReadonlyMap<string, readonly ConditionSpan[]>;
@@ -19,16 +19,16 @@ export interface TraceFindings {
 }
 
 /** Accumulates the report's roles, faults and message counts from trace events, which must arrive in time order. */
-export class TraceReading {
+export class TraceSummarizer {
   readonly #roles = new RoleSpans();
   readonly #conditions = new ConditionSpans();
   readonly #faults = new FaultSpans();
-  readonly #broken: Fault[] = [];
-  readonly #messages: Messages;
+  readonly #violations: Fault[] = [];
+  readonly #messages: MessageCounter;
   #endMs = 0;
 
   constructor(nodes: readonly string[]) {
-    this.#messages = new Messages(nodes);
+    this.#messages = new MessageCounter(nodes);
   }
 
   /** The time of the last event. */
@@ -36,23 +36,23 @@ export class TraceReading {
     return this.#endMs;
   }
 
-  note(event: TraceEvent): void {
+  record(event: TraceEvent): void {
     this.#endMs = Math.max(this.#endMs, event.timeMs);
-    this.#roles.note(event);
-    this.#conditions.note(event);
-    this.#messages.note(event);
+    this.#roles.record(event);
+    this.#conditions.record(event);
+    this.#messages.record(event);
     // A `restarted` event only reports that a node is back up, so it is not shown as a fault.
     if (event.kind === 'fault' && event.fault !== 'restarted') {
-      this.#faults.note(event.timeMs, event);
+      this.#faults.record(event.timeMs, event);
     }
     if (event.kind === 'broken') {
       const { timeMs, node, rule } = event;
       const text = `${rule}${node === null ? '' : ` (${node})`}`;
-      this.#broken.push({ kind: 'broken rule', fromMs: timeMs, toMs: timeMs, text });
+      this.#violations.push({ kind: 'broken rule', fromMs: timeMs, toMs: timeMs, text });
     }
   }
 
-  finish(durationMs: number): TraceFindings {
+  finish(durationMs: number): TraceSummary {
     return {
       roles: this.#roles.finish(durationMs),
       conditions: this.#conditions.finish(durationMs),
@@ -70,16 +70,16 @@ export class TraceReading {
       const { fault: kind, text } = event;
       return { kind, fromMs: from, toMs: Math.max(from, to ?? durationMs), text };
     });
-    return [...faults, ...this.#broken].sort((a, b) => a.fromMs - b.fromMs || a.toMs - b.toMs);
+    return [...faults, ...this.#violations].sort((a, b) => a.fromMs - b.fromMs || a.toMs - b.toMs);
   }
 }
 
 /** Counts messages between servers. */
-class Messages {
+class MessageCounter {
   readonly #servers: ReadonlySet<string>;
   readonly #timesMs: number[] = [];
   readonly #byType = new Map<string, number>();
-  readonly #underway = new Set<number>();
+  readonly #inFlight = new Set<number>();
   #lost = 0;
 
   constructor(nodes: readonly string[]) {
@@ -90,13 +90,13 @@ class Messages {
     return this.#lost;
   }
 
-  note(event: TraceEvent): void {
-    if (event.kind === 'lose' && this.#underway.delete(event.id)) this.#lost++;
-    if (event.kind === 'receive') this.#underway.delete(event.id);
+  record(event: TraceEvent): void {
+    if (event.kind === 'lose' && this.#inFlight.delete(event.id)) this.#lost++;
+    if (event.kind === 'receive') this.#inFlight.delete(event.id);
     if (event.kind !== 'send') return;
     const { id, from, to, body, timeMs } = event;
     if (!this.#servers.has(from) || !this.#servers.has(to)) return;
-    this.#underway.add(id);
+    this.#inFlight.add(id);
     this.#timesMs.push(timeMs);
     this.#byType.set(body.type, (this.#byType.get(body.type) ?? 0) + 1);
   }

@@ -28,13 +28,13 @@ export interface ReportInput {
   readonly title: string;
   readonly verdict: Verdict;
   /** The label of a valid verdict, such as "linearizable". */
-  readonly validWord: string;
+  readonly validLabel: string;
   /** Why the run is invalid or undecided. Each reason has one or a few lines. */
   readonly reasons: readonly string[];
   /** Warnings to show whatever the verdict is, such as two checkers that disagree. */
   readonly warnings: readonly string[];
   /** The run's flags and their values. */
-  readonly facts: readonly (readonly [name: string, value: string])[];
+  readonly settings: readonly (readonly [name: string, value: string])[];
   /** The other pages of the run. */
   readonly links: readonly Link[];
   /** The URL of the space-time diagram that operations link to; null if there is none. */
@@ -42,11 +42,11 @@ export interface ReportInput {
   /** The node names, in the order in which their lanes are drawn. */
   readonly nodes: readonly string[];
   readonly durationMs: number;
-  readonly figures: Figures;
+  readonly statistics: ReportStatistics;
   /** The availability bound: how many requests were servable despite the faults. Null if unknown. */
   readonly bound: Bound | null;
   /** The checker's statistics. */
-  readonly findings: readonly (readonly [name: string, value: string])[];
+  readonly checkerStatistics: readonly (readonly [name: string, value: string])[];
   /** Whether the workload's guarantees allow a node to answer without asking others. */
   readonly answersAlone: boolean | 'sometimes';
   /** Whether the nodes forward requests with the client as the sender, which bypasses partitions. */
@@ -97,7 +97,7 @@ export interface SendTimes {
   readonly byType: readonly (readonly [type: string, count: number])[];
 }
 
-export interface OperationFigures {
+export interface OperationStatistics {
   readonly invoked: number;
   readonly ok: number;
   readonly fail: number;
@@ -111,9 +111,9 @@ export interface OperationFigures {
   } | null;
 }
 
-export interface Figures {
-  readonly all: OperationFigures;
-  readonly byFunction: { readonly [f: string]: OperationFigures };
+export interface ReportStatistics {
+  readonly all: OperationStatistics;
+  readonly byFunction: { readonly [f: string]: OperationStatistics };
   /** The fraction of invoked operations that succeeded. */
   readonly availability: number;
   readonly longestWithoutOkMs: number;

@@ -11,7 +11,7 @@ export class RoleSpans {
   readonly #open = new Map<string, OpenSpan>();
 
   /** Updates the nodes' roles from a trace event. Events must be passed in time order. */
-  note(event: TraceEvent): void {
+  record(event: TraceEvent): void {
     // Nodes can log events before time 0. Show those events at the start of the run.
     const fromMs = Math.max(0, event.timeMs);
     if (event.kind === 'start' || event.kind === 'step') {

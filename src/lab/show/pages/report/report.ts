@@ -3,20 +3,20 @@
 import { momentSection } from '../../../../observe/pages/cluster/section.ts';
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
-import { faultClass, faultWord } from '../../../../observe/pages/timeline.ts';
-import { grouped } from '../../../ground/counts.ts';
+import { faultClass, faultLabel } from '../../../../observe/pages/timeline.ts';
+import { formatThousands } from '../../../ground/counts.ts';
 import { isMissed, outcomes, reportData, sampleForPlot } from './data.ts';
 import { distribution } from './distribution.ts';
-import { errorTable, figuresTable, remarks, tiles } from './figures.ts';
+import { errorTable, statisticsNotes, statisticsTable, tiles } from './figures.ts';
 import { type Link, type Outcome, outcomeOf, type ReportInput } from './input.ts';
 import { reportStyle } from './style.ts';
 import { faultTable, leaderTable, messageTable, missedTable, operationTables } from './tables.ts';
-import { outcomeWords } from './words.ts';
+import { outcomeLabels } from './words.ts';
 
 /** Renders a run's report as a self-contained HTML page. */
 export function renderReport(input: ReportInput): string {
   const { title, verdict } = input;
-  const word = verdict === 'valid' ? input.validWord : verdict;
+  const word = verdict === 'valid' ? input.validLabel : verdict;
   const shown = sampleForPlot(input.operations);
   return renderPage({
     title: `${title}: ${verdict}`,
@@ -31,9 +31,9 @@ export function renderReport(input: ReportInput): string {
       counterexampleLink(input.links),
       ...input.reasons.map((it) => `<pre class="reason">${escapeHtml(it)}</pre>`),
       tiles(input),
-      figuresTable(input),
-      remarks(input),
-      findings(input),
+      statisticsTable(input),
+      statisticsNotes(input),
+      checkerStatisticsTable(input),
       notes(input, shown.length),
       input.durationMs > 0 ? timePlots(input) : '',
       distribution(input.operations),
@@ -43,7 +43,7 @@ export function renderReport(input: ReportInput): string {
       faultTable(input.faults),
       leaderTable(input.lanes),
       messageTable(input),
-      facts(input),
+      runDetails(input),
     ].join('\n'),
   });
 }
@@ -77,7 +77,7 @@ function violations({ cluster }: ReportInput): string {
 }
 
 /** Renders the table of the workload checker's statistics. */
-function findings({ findings: all }: ReportInput): string {
+function checkerStatisticsTable({ checkerStatistics: all }: ReportInput): string {
   if (all.length === 0) return '';
   return `<h2>Checker statistics</h2>\n${namedValues(all)}`;
 }
@@ -87,7 +87,7 @@ function notes({ operations, omitted }: ReportInput, shown: number): string {
   const lines = [...omitted];
   if (shown < operations.length) {
     lines.push(
-      `The latency plot shows ${grouped(shown)} of ${grouped(operations.length)} operations: the slow ones, the unserved ones, and an even sample of the others. The statistics and the other plots cover all operations.`,
+      `The latency plot shows ${formatThousands(shown)} of ${formatThousands(operations.length)} operations: the slow ones, the unserved ones, and an even sample of the others. The statistics and the other plots cover all operations.`,
     );
   }
   return lines.map((line) => `<p class="soft note">${escapeHtml(line)}</p>`).join('\n');
@@ -116,7 +116,7 @@ function timePlots(input: ReportInput): string {
       canvas('latency', 'Latency of each operation, at the time of its invocation'),
       '<h2>Throughput</h2>',
       `<p class="legend">${outcomesIn(input)
-        .map((outcome) => lineKey(outcome, outcomeWords[outcome]))
+        .map((outcome) => lineKey(outcome, outcomeLabels[outcome]))
         .join('')}</p>`,
       canvas('rate', 'Operations completed per second, by outcome'),
       '<h2>Availability</h2>',
@@ -141,12 +141,12 @@ function canvas(name: string, label: string): string {
   return `<canvas data-plot="${name}" role="img" aria-label="${escapeHtml(label)}"></canvas>`;
 }
 
-function lineKey(name: string, words: string): string {
-  return `<span><i class="line ${name}"></i>${words}</span>`;
+function lineKey(name: string, label: string): string {
+  return `<span><i class="line ${name}"></i>${label}</span>`;
 }
 
 const roleOrder = ['leader', 'follower', 'pre-candidate', 'candidate', 'learner'];
-const conditionWords = [
+const conditionLabels = [
   ['down', 'down'],
   ['paused', 'paused'],
   ['cut-off', 'cut off from every majority'],
@@ -161,9 +161,9 @@ function laneLegend({ lanes, whyNoRoles }: ReportInput): string {
     ...roleOrder
       .filter((role) => roles.has(role))
       .map((role) => `<span><i class="${role}"></i>${role}</span>`),
-    ...conditionWords
+    ...conditionLabels
       .filter(([condition]) => conditions.has(condition))
-      .map(([condition, words]) => `<span><i class="${condition}"></i>${words}</span>`),
+      .map(([condition, label]) => `<span><i class="${condition}"></i>${label}</span>`),
   ];
   if (roles.size > 0) keys.push('<span>numbers are terms</span>');
   const why = whyNoRoles === null ? '' : `<p class="soft">${escapeHtml(whyNoRoles)}</p>`;
@@ -192,14 +192,14 @@ function latencyLegend(input: ReportInput): string {
     keys.push('<span><i class="ring"></i>missed: servable, but not served</span>');
   }
   for (const kind of new Set(faults.map(({ kind }) => kind))) {
-    const name = escapeHtml(faultWord(kind));
+    const name = escapeHtml(faultLabel(kind));
     keys.push(`<span><i class="swatch ${faultClass(kind)}"></i>${name}</span>`);
   }
   if (diagram !== null) keys.push('<span>click a dot to see it in the diagram</span>');
   return `<p class="legend">${keys.join('')}</p>`;
 }
 
-function facts({ facts: all }: ReportInput): string {
+function runDetails({ settings: all }: ReportInput): string {
   if (all.length === 0) return '';
   return `<h2>Run details</h2>\n${namedValues(all)}`;
 }

@@ -2,9 +2,9 @@
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
-import { faultClass, faultWord } from '../../../../observe/pages/timeline.ts';
-import { shortened } from '../../../../observe/pages/words.ts';
-import { grouped } from '../../../ground/counts.ts';
+import { faultClass, faultLabel } from '../../../../observe/pages/timeline.ts';
+import { truncate } from '../../../../observe/pages/words.ts';
+import { formatThousands } from '../../../ground/counts.ts';
 import { isMissed } from './data.ts';
 import type { Bound, ReportInput, ReportOperation } from './input.ts';
 import { leadershipPeriods } from './lanes.ts';
@@ -32,7 +32,7 @@ ${listing(slowest, input)}`);
   }
   if (unanswered.length > 0) {
     const isCut = unanswered.length > maxListed;
-    const which = `${isCut ? `The first ${maxListed} of` : 'All'} ${grouped(unanswered.length)}.`;
+    const which = `${isCut ? `The first ${maxListed} of` : 'All'} ${formatThousands(unanswered.length)}.`;
     parts.push(`<h2>Requests not served</h2>
 <p class="soft">${which}${what}</p>
 ${listing(unanswered.slice(0, maxListed), input)}`);
@@ -51,16 +51,10 @@ function listing(operations: readonly ReportOperation[], input: ReportInput): st
         ? when
         : `<a href="${escapeHtml(diagram)}#ms=${startMs.toFixed(1)}&amp;operation=${id}">${when}</a>`;
     const outcome = `<i class="dot ${type}"></i>${type}${isMissed(operation) ? ', missed' : ''}`;
-    const texts = [
-      f,
-      ...(hasKeys ? [shortened(key, 20)] : []),
-      shortened(value, 30),
-      node,
-      process,
-    ];
+    const texts = [f, ...(hasKeys ? [truncate(key, 20)] : []), truncate(value, 30), node, process];
     const cells = [
       `<td>${escapeHtml(formatMs(durationMs))}</td>`,
-      ...[...texts.map(escapeHtml), outcome, escapeHtml(shortened(error ?? '', 80))].map(
+      ...[...texts.map(escapeHtml), outcome, escapeHtml(truncate(error ?? '', 80))].map(
         (html) => `<td class="text">${html}</td>`,
       ),
     ];
@@ -89,12 +83,12 @@ export function faultTable(faults: readonly Fault[]): string {
     .slice(0, maxRows)
     .map(
       ({ kind, fromMs, toMs, text }) =>
-        `<tr><th scope="row"><i class="swatch ${faultClass(kind)}"></i>${escapeHtml(faultWord(kind))}</th><td>${seconds(fromMs)}</td><td>${toMs > fromMs ? seconds(toMs) : ''}</td><td class="text wrap">${escapeHtml(text)}</td></tr>`,
+        `<tr><th scope="row"><i class="swatch ${faultClass(kind)}"></i>${escapeHtml(faultLabel(kind))}</th><td>${seconds(fromMs)}</td><td>${toMs > fromMs ? seconds(toMs) : ''}</td><td class="text wrap">${escapeHtml(text)}</td></tr>`,
     );
   return `<h2>Faults</h2>
 <div class="scroll tall" tabindex="0"><table class="faults">
 <thead><tr><th></th><th>from</th><th>to (s)</th><th class="text">details</th></tr></thead>
-<tbody>${rows.join('\n')}</tbody></table></div>${rest(faults.length)}`;
+<tbody>${rows.join('\n')}</tbody></table></div>${moreRowsNote(faults.length)}`;
 }
 
 export function missedTable(bound: Bound | null): string {
@@ -108,7 +102,7 @@ export function missedTable(bound: Bound | null): string {
   return `<h2>Missed: servable, but not served</h2>
 <div class="scroll tall" tabindex="0"><table>
 <thead><tr><th>node</th><th>invoked from</th><th>to (s)</th><th>requests</th></tr></thead>
-<tbody>${rows.join('\n')}</tbody></table></div>${rest(bound.missed.length)}`;
+<tbody>${rows.join('\n')}</tbody></table></div>${moreRowsNote(bound.missed.length)}`;
 }
 
 export function leaderTable(lanes: readonly NodeLane[]): string {
@@ -123,27 +117,27 @@ export function leaderTable(lanes: readonly NodeLane[]): string {
   return `<h2>Leaders</h2>
 <div class="scroll tall" tabindex="0"><table>
 <thead><tr><th>node</th><th>term</th><th>from</th><th>to (s)</th></tr></thead>
-<tbody>${rows.join('\n')}</tbody></table></div>${rest(leaders.length)}`;
+<tbody>${rows.join('\n')}</tbody></table></div>${moreRowsNote(leaders.length)}`;
 }
 
-export function messageTable({ sends, figures }: ReportInput): string {
+export function messageTable({ sends, statistics }: ReportInput): string {
   if (sends === null || sends.byType.length === 0) return '';
-  const operations = Math.max(1, figures.all.invoked);
+  const operations = Math.max(1, statistics.all.invoked);
   const rows = [...sends.byType]
     .sort((a, b) => b[1] - a[1])
     .slice(0, maxRows)
     .map(
       ([type, count]) =>
-        `<tr><th scope="row">${escapeHtml(shortened(type, 40))}</th><td>${grouped(count)}</td><td>${(count / operations).toFixed(2)}</td></tr>`,
+        `<tr><th scope="row">${escapeHtml(truncate(type, 40))}</th><td>${formatThousands(count)}</td><td>${(count / operations).toFixed(2)}</td></tr>`,
     );
   return `<h2>Messages between servers</h2>
 <div class="scroll tall" tabindex="0"><table>
 <thead><tr><th>type</th><th>sent</th><th>per operation</th></tr></thead>
-<tbody>${rows.join('\n')}</tbody></table></div>${rest(sends.byType.length)}`;
+<tbody>${rows.join('\n')}</tbody></table></div>${moreRowsNote(sends.byType.length)}`;
 }
 
-function rest(count: number): string {
-  return count > maxRows ? `<p class="soft">and ${grouped(count - maxRows)} more</p>` : '';
+function moreRowsNote(count: number): string {
+  return count > maxRows ? `<p class="soft">and ${formatThousands(count - maxRows)} more</p>` : '';
 }
 
 function seconds(ms: number): string {

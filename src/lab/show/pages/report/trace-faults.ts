@@ -15,7 +15,7 @@ export class ConditionSpans {
   readonly #open = new Map<string, Map<Condition, { fromMs: number; text: string }>>();
 
   /** Starts or ends the intervals that a trace event affects. Events must be passed in time order. */
-  note(event: TraceEvent): void {
+  record(event: TraceEvent): void {
     const timeMs = Math.max(0, event.timeMs);
     if (event.kind === 'start') this.#end(event.node, 'down', timeMs);
     if (event.kind === 'crash') this.#begin(event.node, 'down', timeMs, 'crashed');

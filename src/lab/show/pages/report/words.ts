@@ -2,7 +2,7 @@
 
 import type { Outcome } from './input.ts';
 
-export const outcomeWords: { readonly [O in Outcome]: string } = {
+export const outcomeLabels: { readonly [O in Outcome]: string } = {
   ok: 'ok',
   no: 'negative reply',
   fail: 'fail',
@@ -20,9 +20,9 @@ export function formatTime(ms: number): string {
 }
 
 /** Formats a fraction as a percentage. Rounds down, so that only exactly 1 is shown as 100 %. */
-export function percent(share: number): string {
+export function percent(fraction: number): string {
   // The epsilon keeps floating-point error from rounding an exact percentage down.
-  return `${(Math.floor(1000 * share + 1e-9) / 10).toFixed(1)} %`;
+  return `${(Math.floor(1000 * fraction + 1e-9) / 10).toFixed(1)} %`;
 }
 
 /** Rounds a positive value up to 1, 2 or 5 times a power of ten. */

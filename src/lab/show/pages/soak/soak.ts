@@ -3,7 +3,7 @@
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
 import { countByName } from '../../../ground/collections.ts';
-import { grouped, plural } from '../../../ground/counts.ts';
+import { formatThousands, plural } from '../../../ground/counts.ts';
 import { formatTime } from '../report/words.ts';
 
 export interface SoakInput {
@@ -38,10 +38,10 @@ export interface SoakFailure {
 
 const maxRows = 500;
 
-const words = { valid: 'every rule held', invalid: 'invalid', unknown: 'unknown' } as const;
+const verdictLabels = { valid: 'every rule held', invalid: 'invalid', unknown: 'unknown' } as const;
 
 /** Descriptive labels for the counters in the summary of `raftwright simulate`. */
-const countWords: { readonly [what: string]: string } = {
+const counterLabels: { readonly [what: string]: string } = {
   elections: 'elections won',
   committed: 'entries committed',
   ok: 'successful operations',
@@ -55,19 +55,19 @@ export function renderSoak(input: SoakInput): string {
   const planned = to - from + 1;
   const short =
     seeds < planned
-      ? `<p class="warning">Only ${grouped(seeds)} of ${plural(planned, 'seed')} ran: the failure limit was reached, or the run was interrupted.</p>`
+      ? `<p class="warning">Only ${formatThousands(seeds)} of ${plural(planned, 'seed')} ran: the failure limit was reached, or the run was interrupted.</p>`
       : '';
   return renderPage({
     title: `Simulations: ${verdict}`,
     style,
-    body: `<h1>Simulations: seeds ${from} to ${to} <span class="verdict ${verdict}">${words[verdict]}</span></h1>
+    body: `<h1>Simulations: seeds ${from} to ${to} <span class="verdict ${verdict}">${verdictLabels[verdict]}</span></h1>
 ${short}
 ${tiles(input)}
 ${failureTables(input)}
 ${undecided(input)}
 <h2>Totals</h2>
 <table><tbody>
-${input.counts.map(([what, count]) => row(countWords[what] ?? what, grouped(count))).join('\n')}
+${input.counts.map(([what, count]) => row(counterLabels[what] ?? what, formatThousands(count))).join('\n')}
 </tbody></table>
 <h2>Run details</h2>
 <table class="facts"><tbody>
@@ -85,10 +85,13 @@ function row(name: string, html: string): string {
 function tiles({ seeds, failures, simulatedSeconds, seconds, cpuSeconds }: SoakInput): string {
   const speed = cpuSeconds > 0 ? simulatedSeconds / cpuSeconds : 0;
   const shown: (readonly [string, string])[] = [
-    [grouped(seeds), seeds === 1 ? 'seed ran' : 'seeds ran'],
-    [grouped(failures.length), failures.length === 1 ? 'violated a rule' : 'violated rules'],
+    [formatThousands(seeds), seeds === 1 ? 'seed ran' : 'seeds ran'],
+    [
+      formatThousands(failures.length),
+      failures.length === 1 ? 'violated a rule' : 'violated rules',
+    ],
     [duration(simulatedSeconds), 'simulated'],
-    [grouped(Math.round(speed)), 'simulated seconds per CPU second'],
+    [formatThousands(Math.round(speed)), 'simulated seconds per CPU second'],
     [seconds > 0 ? (seeds / seconds).toFixed(1) : '', 'seeds per second'],
   ];
   const items = shown.map(([figure, what]) => `<div><strong>${figure}</strong>${what}</div>`);
@@ -115,7 +118,7 @@ function failureTables({ failures }: SoakInput): string {
     return `<tr><th scope="row">${seed}</th><td class="text">${pages.join(' ')}</td><td class="text wrap"><strong>${escapeHtml(net)}: ${escapeHtml(rule)}</strong><br>${escapeHtml(detail)}</td><td class="text">${escapeHtml(node ?? '')}</td><td>${formatTime(timeMs)}</td></tr>`;
   });
   const more = failures.length - rows.length;
-  const rest = more > 0 ? `<p class="soft">and ${grouped(more)} more</p>` : '';
+  const rest = more > 0 ? `<p class="soft">and ${formatThousands(more)} more</p>` : '';
   const without = failures.some(({ links }) => links.length === 0)
     ? '<p class="soft">For seeds without pages, run <code>raftwright simulate --seed N</code> with the other flags unchanged.</p>'
     : '';

@@ -8,7 +8,7 @@ import type { World } from '../world.ts';
 
 /** Registers a request under the name given by `as NAME`, or under a generated name. */
 function takeRequest(world: World, words: Words, kind: string) {
-  const name = words.skip('as') ? words.next('NAME') : world.requests.freeName(kind);
+  const name = words.skip('as') ? words.next('NAME') : world.requests.unusedName(kind);
   return world.requests.add(name).id;
 }
 
@@ -18,7 +18,7 @@ function takeUntil(words: Words, ends: readonly string[]): readonly string[] {
   return taken;
 }
 
-export const clients: Commands = {
+export const clientCommands: Commands = {
   propose: {
     usage: 'propose NODE COMMAND... [bytes=N]',
     description: 'Proposes these commands to the node, in order.',

@@ -21,7 +21,7 @@ function takeMessages(world: World, words: Words): readonly Message<Command>[] {
 }
 
 /** Both directions of every link between the two groups. */
-function between(
+function linksBetween(
   world: World,
   left: readonly string[],
   right: readonly string[],
@@ -45,7 +45,7 @@ function takeLinks(world: World, words: Words): [string, string][] {
   const from = takeNode(world, words).id;
   if (isOneWay) ensure(words.skip('to'), 'expected "from NODE to NODE..."');
   const others = takeRestAsNodes(world, words).map(({ id }) => id);
-  return isOneWay ? others.map((to) => [from, to]) : between(world, [from], others);
+  return isOneWay ? others.map((to) => [from, to]) : linksBetween(world, [from], others);
 }
 
 const delivery: Commands = {
@@ -157,7 +157,7 @@ const links: Commands = {
     description: 'Cuts all links of these nodes.',
     run({ world }, words) {
       for (const { id } of takeRestAsNodes(world, words)) {
-        for (const [from, to] of between(world, [id], world.ids)) world.network.cut(from, to);
+        for (const [from, to] of linksBetween(world, [id], world.ids)) world.network.cut(from, to);
       }
       return undefined;
     },
@@ -174,7 +174,7 @@ const links: Commands = {
       ensure(groups.length > 1, 'separate the groups with "|"');
       for (const [at, left] of groups.entries()) {
         for (const right of groups.slice(at + 1)) {
-          for (const [from, to] of between(world, left, right)) world.network.cut(from, to);
+          for (const [from, to] of linksBetween(world, left, right)) world.network.cut(from, to);
         }
       }
       return undefined;

@@ -81,7 +81,7 @@ export const disks: Commands = {
         const lost = node.disk.pending.map(({ token }) => token).join(', ');
         node.crash(kept);
         const during = lost === '' ? '' : ` during write ${lost}; parts on disk: ${kept}`;
-        world.journal.note('crash', `${node.id} crashes${during}`);
+        world.journal.recordNote('crash', `${node.id} crashes${during}`);
       }
       return undefined;
     },
@@ -97,7 +97,7 @@ export const disks: Commands = {
         const base = snapshot === null ? '' : `snapshot ${formatSnapshot(snapshot.meta)} `;
         const log = formatEntries(node.disk.entries, ' ') || 'empty';
         const vote = votedFor ?? 'nobody';
-        world.journal.note(
+        world.journal.recordNote(
           'crash',
           `${node.id} restarts as ${role}: term=${currentTerm} vote=${vote} ${base}log ${log}`,
         );

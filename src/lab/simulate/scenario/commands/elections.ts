@@ -14,7 +14,7 @@ import type { Words } from '../words.ts';
 import type { World } from '../world.ts';
 import { tickUntil, timeOut } from './time.ts';
 
-type MessageTest = (message: Message<Command>) => boolean;
+type MessagePredicate = (message: Message<Command>) => boolean;
 
 const preVoteKinds: readonly string[] = ['preVoteRequest', 'preVoteResponse'];
 const voteKinds: readonly string[] = ['voteRequest', 'voteResponse'];
@@ -23,7 +23,7 @@ const votingKinds: readonly string[] = [...preVoteKinds, ...voteKinds];
 interface Campaign {
   readonly node: ScenarioNode;
   readonly voters: readonly ScenarioNode[];
-  readonly isAmongThem: MessageTest;
+  readonly isBetweenParticipants: MessagePredicate;
 }
 
 function takeCampaign(world: World, words: Words): Campaign {
@@ -34,30 +34,34 @@ function takeCampaign(world: World, words: Words): Campaign {
     ? takeRestAsNodes(world, words)
     : world.running.filter((other) => other !== node);
   const ids = [node, ...voters].map(({ id }) => id);
-  return { node, voters, isAmongThem: ({ from, to }) => ids.includes(from) && ids.includes(to) };
+  return {
+    node,
+    voters,
+    isBetweenParticipants: ({ from, to }) => ids.includes(from) && ids.includes(to),
+  };
 }
 
-function forgetLeader(world: World, { node, voters }: Campaign): void {
+function expireLeaderContact(world: World, { node, voters }: Campaign): void {
   for (const voter of voters) {
     tickUntil(
       voter,
-      () => !voter.isUp || (!voter.hearsLeader && !voter.hasPreVotePriority),
+      () => !voter.isUp || (!voter.hasRecentLeaderContact && !voter.hasPreVotePriority),
       'never stops following its leader',
     );
   }
   dropMessages(world, ({ kind, from }) => votingKinds.includes(kind) && from !== node.id);
 }
 
-function dropMessages(world: World, isSelected: MessageTest): void {
+function dropMessages(world: World, isSelected: MessagePredicate): void {
   for (const message of world.network.inFlight.filter(isSelected)) world.network.remove(message);
 }
 
 /** Delivers the candidate's messages of the given kinds to and from the chosen voters. Drops those for other nodes. */
 function deliverKinds(world: World, campaign: Campaign, kinds: readonly string[]): void {
-  const { node, isAmongThem } = campaign;
-  const isSelected: MessageTest = ({ kind, from, to }) =>
+  const { node, isBetweenParticipants } = campaign;
+  const isSelected: MessagePredicate = ({ kind, from, to }) =>
     kinds.includes(kind) && (from === node.id || to === node.id);
-  world.settle((message) => isSelected(message) && isAmongThem(message));
+  world.settle((message) => isSelected(message) && isBetweenParticipants(message));
   dropMessages(world, isSelected);
 }
 
@@ -81,7 +85,7 @@ const maxAttempts = 5;
 function becomeCandidate(world: World, campaign: Campaign): void {
   const { node } = campaign;
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
-    forgetLeader(world, campaign);
+    expireLeaderContact(world, campaign);
     timeOut(node);
     deliverKinds(world, campaign, preVoteKinds);
     finishProbing(world, campaign);
@@ -109,8 +113,8 @@ function broadcastCommit({ network }: World, node: ScenarioNode): void {
   }
 }
 
-function outcome({ world }: ScenarioState, text: string): readonly string[] {
-  world.journal.leaveOut();
+function printOutcomeOnly({ world }: ScenarioState, text: string): readonly string[] {
+  world.journal.omitRecorded();
   return [text];
 }
 
@@ -122,7 +126,7 @@ export const elections: Commands = {
       const campaign = takeCampaign(state.world, words);
       becomeCandidate(state.world, campaign);
       const { id, role, currentTerm } = campaign.node.status;
-      return outcome(state, `${id} is ${role} of term ${currentTerm}`);
+      return printOutcomeOnly(state, `${id} is ${role} of term ${currentTerm}`);
     },
   },
   win: {
@@ -132,7 +136,7 @@ export const elections: Commands = {
       const campaign = takeCampaign(state.world, words);
       becomeLeader(state.world, campaign);
       const { id, currentTerm } = campaign.node.status;
-      return outcome(state, `${id} is leader of term ${currentTerm}`);
+      return printOutcomeOnly(state, `${id} is leader of term ${currentTerm}`);
     },
   },
   elect: {
@@ -143,11 +147,14 @@ export const elections: Commands = {
     run(state, words) {
       const campaign = takeCampaign(state.world, words);
       becomeLeader(state.world, campaign);
-      state.world.settle(campaign.isAmongThem);
+      state.world.settle(campaign.isBetweenParticipants);
       broadcastCommit(state.world, campaign.node);
-      state.world.settle(campaign.isAmongThem);
+      state.world.settle(campaign.isBetweenParticipants);
       const { id, currentTerm, commitIndex } = campaign.node.status;
-      return outcome(state, `${id} is leader of term ${currentTerm}, commit ${commitIndex}`);
+      return printOutcomeOnly(
+        state,
+        `${id} is leader of term ${currentTerm}, commit ${commitIndex}`,
+      );
     },
   },
 };

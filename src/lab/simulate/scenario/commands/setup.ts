@@ -75,7 +75,8 @@ export const setup: Commands = {
       const nodes = takeNodes(world, words);
       const changes = words.rest();
       ensure(changes.length > 0, 'SETTING=VALUE is missing');
-      for (const node of nodes) node.prepare({ settings: parseSettings(changes, node.settings) });
+      for (const node of nodes)
+        node.setInitialState({ settings: parseSettings(changes, node.settings) });
       return undefined;
     },
   },
@@ -93,7 +94,7 @@ export const setup: Commands = {
       const firstIndex = options.count('first');
       options.end('log accepts snapshot=INDEX first=INDEX');
       const entries = all.filter((word) => !word.includes('='));
-      node.prepare({
+      node.setInitialState({
         log: entries.length === 0 ? [] : parseEntries(entries.join(','), 0),
         ...(snapshotIndex === null ? {} : { snapshotIndex }),
         ...(firstIndex === null ? {} : { firstIndex }),
@@ -108,7 +109,7 @@ export const setup: Commands = {
       const nodes = takeNodes(world, words);
       const term = words.count('TERM');
       const vote = words.skip('vote') ? takeNode(world, words).id : null;
-      for (const node of nodes) node.prepare({ term, vote });
+      for (const node of nodes) node.setInitialState({ term, vote });
       return undefined;
     },
   },

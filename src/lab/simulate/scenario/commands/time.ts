@@ -10,7 +10,7 @@ function repeat(world: World, count: number, act: () => void): void {
   checkCountLimit(count, 'COUNT');
   if (count === 1) return act();
   for (let number = 1; number <= count; number++) {
-    world.journal.enclose({ kind: 'tick', number }, act);
+    world.journal.recordNested({ kind: 'tick', number }, act);
   }
 }
 
@@ -27,9 +27,9 @@ export function timeOut(node: ScenarioNode): void {
 }
 
 /** Ticks the node until `holds` returns true. If that never happens, throws an error with the text `problem`. */
-export function tickUntil(node: ScenarioNode, holds: () => boolean, fault: string): void {
+export function tickUntil(node: ScenarioNode, holds: () => boolean, problem: string): void {
   for (let ticks = 0; !holds(); ticks++) {
-    ensure(ticks < maxLoopIterations, `${node.id} ${fault}`);
+    ensure(ticks < maxLoopIterations, `${node.id} ${problem}`);
     node.step({ kind: 'tick' });
   }
 }

@@ -3,19 +3,19 @@
 import type { RecordedMessage } from '../../../check/wire/journal.ts';
 import { type LogPosition, requestOf } from '../../../check/wire/lines.ts';
 
-export class CatchUp {
+export class ReplicationTracker {
   /** The last log position of each delivered AppendEntries, keyed by link and `msg_id`. */
   readonly #requests = new Map<string, LogPosition>();
   /** The highest index that each node has accepted, or sent as leader, in each term. */
-  readonly #reached = new Map<string, Map<number, number>>();
+  readonly #highestIndexes = new Map<string, Map<number, number>>();
 
   sent(line: RecordedMessage): void {
     const { src, dest, body } = line.message;
-    if (body.type === 'AppendEntries') this.#reach(src, endOf(line));
+    if (body.type === 'AppendEntries') this.#recordIndex(src, endOf(line));
     if (body.type !== 'AppendEntriesResult' || body['success'] !== true) return;
     const link = `${dest} ${src}`;
     const end = this.#requests.get(`${link} ${body['in_reply_to']}`) ?? this.#requests.get(link);
-    if (end !== undefined) this.#reach(src, end);
+    if (end !== undefined) this.#recordIndex(src, end);
   }
 
   arrived(line: RecordedMessage): void {
@@ -31,13 +31,13 @@ export class CatchUp {
    * so it suffices that the node matched one of those leaders up to the entry's index.
    */
   has(node: string, entry: LogPosition): boolean {
-    const reached = [...(this.#reached.get(node) ?? [])];
+    const reached = [...(this.#highestIndexes.get(node) ?? [])];
     return reached.some(([term, index]) => term >= entry.term && index >= entry.index);
   }
 
-  #reach(node: string, { term, index }: LogPosition): void {
-    const reached = this.#reached.get(node) ?? new Map<number, number>();
-    this.#reached.set(node, reached.set(term, Math.max(index, reached.get(term) ?? 0)));
+  #recordIndex(node: string, { term, index }: LogPosition): void {
+    const reached = this.#highestIndexes.get(node) ?? new Map<number, number>();
+    this.#highestIndexes.set(node, reached.set(term, Math.max(index, reached.get(term) ?? 0)));
   }
 }
 

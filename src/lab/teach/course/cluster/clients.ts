@@ -30,7 +30,7 @@ export interface Call {
   readonly client: number;
   readonly command: Command;
   readonly request: RecordedMessage;
-  answer: RecordedMessage | null;
+  response: RecordedMessage | null;
 }
 
 type Event = Pick<HistoryEvent, 'type'> & Partial<HistoryEvent>;
@@ -48,15 +48,15 @@ export class Clients {
     return this.#calls.size;
   }
 
-  ask(nowMs: number, node: string, command: Command): Call {
+  createRequest(nowMs: number, node: string, command: Command): Call {
     const client = this.#calls.size + 1;
     // As in Maelstrom, `msg_id` is numbered per client, so each client's only request has ID 1.
     const message = { src: `c${client}`, dest: node, body: { ...command, msg_id: 1 } };
     const call: Call = {
       client,
       command,
-      request: this.#journal.line(nowMs, message),
-      answer: null,
+      request: this.#journal.recordMessage(nowMs, message),
+      response: null,
     };
     this.#calls.set(message.src, call);
     this.#record(call, { type: 'invoke' });
@@ -64,7 +64,7 @@ export class Clients {
   }
 
   /** @throws ViolationWithEvidence if the message is not a valid response to the client's request */
-  answer(line: RecordedMessage): void {
+  recordResponse(line: RecordedMessage): void {
     const { src, dest, body } = line.message;
     const call = this.#calls.get(dest);
     line.arrivesMs = line.atMs;
@@ -76,7 +76,7 @@ export class Clients {
       );
     }
     // A client reads only the first answer.
-    if (call.answer !== null) return;
+    if (call.response !== null) return;
     const type = `${call.command.type}_ok`;
     if (body['in_reply_to'] !== 1 || ![type, 'error'].includes(body.type)) {
       const expected = `${type} or error for ${dest}, with in_reply_to 1`;
@@ -86,21 +86,21 @@ export class Clients {
         line,
       ]);
     }
-    call.answer = line;
+    call.response = line;
     this.#record(call, completionOf(body));
   }
 
   /** @throws ViolationWithEvidence when the answers so far are not linearizable */
   checkLinearizability(): void {
     if (this.count === 0) return;
-    const strictly = { strict: true };
+    const strictOptions = { strict: true };
     const pairing = new Pairing();
     for (const event of this.#events) pairing.add(event);
-    const { keys } = checkHistory(pairing.finish(), strictly);
+    const { keys } = checkHistory(pairing.finish(), strictOptions);
     const key = keys.find((it) => it.verdict === 'invalid');
     if (key === undefined) return;
     const { operation, possible, refused } = key.counterexample;
-    const { history } = minimize(key.history, key.counterexample, strictly);
+    const { history } = minimize(key.history, key.counterexample, strictOptions);
     const expected = `answers for key ${history.key} that a single copy of the store could have given`;
     const actual = `the answer to the ${operation.f} of c${operation.process} is inconsistent with every order of the requests. ${whyNot(operation, possible)}`;
     const callsOf = (operations: readonly Operation[]): Call[] =>
@@ -110,11 +110,11 @@ export class Clients {
     const named = [...callsOf([operation]), ...this.#writersOf([...seen, ...held], history.key)];
     const involved = [...named, ...callsOf([...refused, ...history.operations.toReversed()])];
     const evidence = [
-      ...callsOf([operation]).flatMap(({ answer }) => answer ?? []),
+      ...callsOf([operation]).flatMap(({ response: recordResponse }) => recordResponse ?? []),
       ...named.map(({ request }) => request),
       ...involved.flatMap((call) => this.#messagesOf(call)),
       ...this.#journal
-        .lines((it) => isOfType(it, 'InstallSnapshot') && it.arrivesMs !== null)
+        .messages((it) => isOfType(it, 'InstallSnapshot') && it.arrivesMs !== null)
         .slice(-1),
     ];
     throw new ViolationWithEvidence(
@@ -152,27 +152,28 @@ export class Clients {
    * Returns the messages involved in a client operation: the request, the first AppendEntries that replicates its
    * command (except for reads), and the reply.
    */
-  #messagesOf({ command, request, answer }: Call): RecordedMessage[] {
+  #messagesOf({ command, request, response: recordResponse }: Call): RecordedMessage[] {
     const text = formatCommand(command);
     const carries = (line: RecordedMessage): boolean =>
       isOfType(line, 'AppendEntries') &&
       requestOf(line).entries.some((it) => formatCommand(it.command) === text);
-    const spread = command.type === 'read' ? [] : this.#journal.lines(carries).slice(0, 1);
-    return [request, ...spread, ...(answer === null ? [] : [answer])];
+    const replication = command.type === 'read' ? [] : this.#journal.messages(carries).slice(0, 1);
+    return [request, ...replication, ...(recordResponse === null ? [] : [recordResponse])];
   }
 }
 
 /** Encodes a value as text, so that null differs from a missing value. */
-const plain = (value: Json): EventValue => ({ value: textOf(value), pair: undefined });
+const toEventValue = (value: Json): EventValue => ({ value: textOf(value), pair: undefined });
 
 function valueIn(command: Command): EventValue | undefined {
-  if (command.type !== 'cas') return command.type === 'write' ? plain(command.value) : undefined;
+  if (command.type !== 'cas')
+    return command.type === 'write' ? toEventValue(command.value) : undefined;
   const { from, to } = command;
   return { value: textOf([from, to]), pair: [textOf(from), textOf(to)] };
 }
 
 function completionOf(body: Message['body']): Event {
-  if (body.type === 'read_ok') return { type: 'ok', value: plain(body['value'] as Json) };
+  if (body.type === 'read_ok') return { type: 'ok', value: toEventValue(body['value'] as Json) };
   if (body.type !== 'error') return { type: 'ok' };
   const code = Number(body['code']);
   return { type: isDefiniteCode(code) ? 'fail' : 'info', observation: observationOf(code) };

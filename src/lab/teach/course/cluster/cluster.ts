@@ -18,13 +18,13 @@ import { answerSync, flushOutput, noFlood } from '../../../check/wire/wire-rules
 import { describeGrudge } from '../../../ground/faults/nemesis.ts';
 import type { Latency } from '../../../ground/network/latency.ts';
 import {
-  type Disturbance,
   type Grudge,
   MaelstromNetwork,
+  type NetworkFaults,
 } from '../../../ground/network/maelstrom-network.ts';
 import { VirtualClock } from '../../../ground/time/virtual-clock.ts';
 import type { Program } from '../program.ts';
-import { CatchUp } from './catch-up.ts';
+import { ReplicationTracker } from './catch-up.ts';
 import { type Call, Clients } from './clients.ts';
 import { Member, tickMs } from './member.ts';
 import type { Command, NetworkMode } from './plan.ts';
@@ -40,18 +40,28 @@ interface Packet {
  * Baseline network faults. The duplication rate must not exceed the loss rate: otherwise traffic would grow without
  * bound for a program that sends a new request on every response.
  */
-const mixed = { loss: 0.1, duplication: 0.1, isReordering: true, spikeChance: 0, spikeMs: 0 };
+const baselineFaults = {
+  loss: 0.1,
+  duplication: 0.1,
+  isReordering: true,
+  spikeChance: 0,
+  spikeMs: 0,
+};
 
 const networkModes: Readonly<
-  Record<NetworkMode, [text: string, meanMs: number, Disturbance | null]>
+  Record<NetworkMode, [text: string, meanMs: number, NetworkFaults | null]>
 > = {
   calm: ['is reliable again', 5, null],
-  lossy: ['loses, duplicates and reorders messages', 20, { ...mixed, loss: 0.2, duplication: 0.2 }],
-  slow: ['is slow, and loses, duplicates and reorders messages', 70, mixed],
+  lossy: [
+    'loses, duplicates and reorders messages',
+    20,
+    { ...baselineFaults, loss: 0.2, duplication: 0.2 },
+  ],
+  slow: ['is slow, and loses, duplicates and reorders messages', 70, baselineFaults],
   late: [
     'delays some messages by 700 ms, and loses, duplicates and reorders others',
     10,
-    { ...mixed, spikeChance: 0.25, spikeMs: 700 },
+    { ...baselineFaults, spikeChance: 0.25, spikeMs: 700 },
   ],
 };
 
@@ -69,9 +79,9 @@ export class Cluster {
   readonly names: readonly string[];
   readonly journal: Journal = new Journal();
   readonly clients: Clients = new Clients(this.journal);
-  readonly watch: SafetyChecker;
+  readonly safety: SafetyChecker;
   readonly recording: Recording;
-  readonly catchUp: CatchUp = new CatchUp();
+  readonly replication: ReplicationTracker = new ReplicationTracker();
   /** The time of the first message between nodes, which approximates the program's election timeout. */
   firstMessageMs: number | null = null;
   /** The number of InstallSnapshot messages so far. */
@@ -95,7 +105,7 @@ export class Cluster {
     this.#members = this.names.map(
       (name) => new Member(name, this.names, program, nextInteger(seeds, 0, 2 ** 31)),
     );
-    this.watch = new SafetyChecker(nodeCount, this.journal, (violation) => {
+    this.safety = new SafetyChecker(nodeCount, this.journal, (violation) => {
       throw violation;
     });
     this.recording = new Recording(this.names);
@@ -128,8 +138,8 @@ export class Cluster {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs && !isDone(); ) await this.#step();
   }
 
-  ask(node: string, command: Command): Call {
-    const call = this.clients.ask(this.nowMs, node, command);
+  sendRequest(node: string, command: Command): Call {
+    const call = this.clients.createRequest(this.nowMs, node, command);
     this.#arrive(call.request);
     return call;
   }
@@ -137,37 +147,37 @@ export class Cluster {
   partition(grudge: Grudge): void {
     this.#network.partition(grudge);
     this.recording.fault(this.nowMs, { f: 'start-partition', shape: 'grader', grudge });
-    this.remark(`partition: ${describeGrudge(grudge, this.names)}`);
+    this.annotate(`partition: ${describeGrudge(grudge, this.names)}`);
   }
 
   heal(): void {
-    if (this.#network.isPartitioned) this.remark('the partition ends');
+    if (this.#network.isPartitioned) this.annotate('the partition ends');
     this.#network.heal();
     this.recording.fault(this.nowMs, { f: 'stop-partition' });
   }
 
-  setNetworkMode(weather: NetworkMode, seed: number): void {
-    const [text, , disturbance] = networkModes[weather];
-    if (weather !== this.#networkMode) this.remark(`the network ${text}`);
-    this.#recordNetworkMode(weather);
+  setNetworkMode(networkMode: NetworkMode, seed: number): void {
+    const [text, , disturbance] = networkModes[networkMode];
+    if (networkMode !== this.#networkMode) this.annotate(`the network ${text}`);
+    this.#recordNetworkMode(networkMode);
     this.#random.state = seed;
-    this.#network.disturb(latencyOf(weather), disturbance);
+    this.#network.setFaults(latencyOf(networkMode), disturbance);
   }
 
   pause(node: string, ms: number): void {
     const member = this.#member(node);
     if (!member?.isUp) return;
-    member.asleepUntilMs = this.nowMs + ms;
+    member.suspendedUntilMs = this.nowMs + ms;
     this.recording.paused(this.nowMs, node);
-    this.remark(`${node} is paused for ${ms} ms`);
+    this.annotate(`${node} is paused for ${ms} ms`);
   }
 
   async crash(node: string, downMs: number): Promise<void> {
     const member = this.#member(node);
     if (!member?.isUp) return;
-    member.asleepUntilMs = this.nowMs + downMs;
+    member.suspendedUntilMs = this.nowMs + downMs;
     this.journal.event({ kind: 'crash', atMs: this.nowMs, node });
-    this.watch.crashed(node);
+    this.safety.crashed(node);
     this.recording.crashed(this.nowMs, node);
     await member.stop();
   }
@@ -183,24 +193,24 @@ export class Cluster {
   /**
    * Crashes the next node that sends a `messageType` message, right after the send, and keeps it down for `downMs`.
    */
-  crashAfterNext(line: string, downMs: number): void {
-    this.#crashTrigger = { line, downMs };
+  crashAfterNext(messageType: string, downMs: number): void {
+    this.#crashTrigger = { line: messageType, downMs };
   }
 
   endFaults(): void {
-    const isCalm = this.#networkMode === 'calm' && !this.#network.isPartitioned;
-    const isAwake = this.#members.every((member) => member.asleepUntilMs <= this.nowMs);
-    if (!isCalm || !isAwake) this.remark('all faults end');
+    const isNetworkHealthy = this.#networkMode === 'calm' && !this.#network.isPartitioned;
+    const isAwake = this.#members.every((member) => member.suspendedUntilMs <= this.nowMs);
+    if (!isNetworkHealthy || !isAwake) this.annotate('all faults end');
     this.#recordNetworkMode('calm');
     // Use a constant latency to prevent reordering, because some followers accept snapshot chunks only in order.
-    this.#network.disturb({ ...latencyOf('calm'), distribution: 'constant' }, null);
+    this.#network.setFaults({ ...latencyOf('calm'), distribution: 'constant' }, null);
     this.#network.heal();
     this.recording.fault(this.nowMs, { f: 'stop-partition' });
     this.#crashTrigger = null;
-    for (const member of this.#members) member.asleepUntilMs = 0;
+    for (const member of this.#members) member.suspendedUntilMs = 0;
   }
 
-  remark(text: string): void {
+  annotate(text: string): void {
     this.journal.event({ kind: 'remark', atMs: this.nowMs, text });
   }
 
@@ -215,12 +225,12 @@ export class Cluster {
     await Promise.all(this.#members.map((member) => member.stop()));
   }
 
-  #recordNetworkMode(weather: NetworkMode): void {
-    if (weather === this.#networkMode) return;
-    this.#networkMode = weather;
-    this.recording.say({
+  #recordNetworkMode(networkMode: NetworkMode): void {
+    if (networkMode === this.#networkMode) return;
+    this.#networkMode = networkMode;
+    this.recording.narrate({
       atMs: this.nowMs,
-      text: `The network ${networkModes[weather][0]}.`,
+      text: `The network ${networkModes[networkMode][0]}.`,
       lesson: 'timeouts',
     });
   }
@@ -229,15 +239,15 @@ export class Cluster {
     const untilMs = this.nowMs + tickMs;
     this.#linesInTick = 0;
     while (this.#clock.runNext(untilMs));
-    const awake = this.#members.filter((member) => member.asleepUntilMs <= untilMs);
-    const turns = await Promise.allSettled(awake.map((member) => this.#turn(member)));
+    const awake = this.#members.filter((member) => member.suspendedUntilMs <= untilMs);
+    const turns = await Promise.allSettled(awake.map((member) => this.#runMember(member)));
     for (const turn of turns) {
       if (turn.status === 'rejected') throw turn.reason;
       const { member, output } = turn.value;
       for (const message of output) {
         this.#handle(member, message);
         if (this.#crashTrigger?.line !== message.body.type) continue;
-        this.remark(`${member.name} is stopped right after sending ${this.#crashTrigger.line}`);
+        this.annotate(`${member.name} is stopped right after sending ${this.#crashTrigger.line}`);
         await this.crash(member.name, this.#crashTrigger.downMs);
         this.#crashTrigger = null;
         break;
@@ -245,7 +255,7 @@ export class Cluster {
     }
   }
 
-  async #turn(member: Member): Promise<{ member: Member; output: Message[] }> {
+  async #runMember(member: Member): Promise<{ member: Member; output: Message[] }> {
     const { name } = member;
     if (!member.isUp) {
       this.work += workPerStart;
@@ -257,8 +267,8 @@ export class Cluster {
     this.recording.running(this.nowMs, name);
     for (const line of member.inbox) this.journal.arrive(line, this.nowMs);
     try {
-      const { output, read } = await member.turn(this.nowMs);
-      this.work += read;
+      const { output, inputCount } = await member.step(this.nowMs);
+      this.work += inputCount;
       return { member, output };
     } catch (error) {
       if (!(error instanceof RuleViolation)) throw error;
@@ -266,36 +276,38 @@ export class Cluster {
       // rerun this failure to minimize it.
       if ([answerSync, flushOutput, noFlood].includes(error.rule))
         this.work = Number.POSITIVE_INFINITY;
-      this.remark(`${name} fails`);
-      const got = this.journal.arrivals(name);
-      const quoted = got.filter((it) => error.actual.includes(excerpt(JSON.stringify(it.message))));
-      throw new ViolationWithEvidence(error, [...quoted.slice(-1), ...got.slice(-5)]);
+      this.annotate(`${name} fails`);
+      const arrivals = this.journal.arrivals(name);
+      const quoted = arrivals.filter((it) =>
+        error.actual.includes(excerpt(JSON.stringify(it.message))),
+      );
+      throw new ViolationWithEvidence(error, [...quoted.slice(-1), ...arrivals.slice(-5)]);
     }
   }
 
   #handle(member: Member, message: Message): void {
     const { dest, body } = message;
-    this.#count(message);
+    this.#checkOutputLimits(message);
     if (dest === 'disk') return member.save(body['state'] as object);
     if (body.type === 'init_ok') return;
-    const line = this.journal.line(this.nowMs, message);
-    if (!this.names.includes(dest)) return this.clients.answer(line);
+    const line = this.journal.recordMessage(this.nowMs, message);
+    if (!this.names.includes(dest)) return this.clients.recordResponse(line);
     this.firstMessageMs ??= this.nowMs;
     if (body.type === 'InstallSnapshot') this.snapshotsSent += 1;
     this.#network.send({ src: member.name, dest, body: { type: body.type, line } });
-    this.catchUp.sent(line);
+    this.replication.sent(line);
     this.recording.sent(line);
-    this.watch.sent(line);
+    this.safety.sent(line);
   }
 
-  #count(message: Message): void {
+  #checkOutputLimits(message: Message): void {
     this.#lines += 1;
     this.#characters += JSON.stringify(message).length;
-    const isCalm = ++this.#linesInTick <= maxLinesPerTick;
-    if (isCalm && this.#lines <= maxLines && this.#characters <= maxCharacters) return;
+    const isWithinTickLimit = ++this.#linesInTick <= maxLinesPerTick;
+    if (isWithinTickLimit && this.#lines <= maxLines && this.#characters <= maxCharacters) return;
     const expected = 'a few messages for each heartbeat and each request';
     const actual = `the nodes wrote ${this.#lines} lines with ${this.#characters} characters in ${this.nowMs} ms, ${this.#linesInTick} of them in the last tick`;
-    const evidence = this.journal.lines(() => true).slice(-10);
+    const evidence = this.journal.messages(() => true).slice(-10);
     throw new ViolationWithEvidence(new RuleViolation(rules.storm, expected, actual), evidence);
   }
 
@@ -303,9 +315,9 @@ export class Cluster {
     const member = this.#member(line.message.dest);
     if (!member?.isUp) return;
     member.inbox.push(line);
-    this.catchUp.arrived(line);
+    this.replication.arrived(line);
     this.recording.arrived(this.nowMs, line);
-    this.watch.arrived(line);
+    this.safety.arrived(line);
   }
 
   #member(name: string): Member | undefined {
@@ -313,6 +325,6 @@ export class Cluster {
   }
 }
 
-function latencyOf(weather: NetworkMode): Latency {
-  return { meanMs: networkModes[weather][1], distribution: 'uniform' };
+function latencyOf(networkMode: NetworkMode): Latency {
+  return { meanMs: networkModes[networkMode][1], distribution: 'uniform' };
 }

@@ -10,7 +10,7 @@ export const tickMs = 10;
 export class Member {
   readonly name: string;
   /** The node does nothing before this time, because it is down or paused. */
-  asleepUntilMs = 0;
+  suspendedUntilMs = 0;
   /** Messages that have arrived but have not yet been delivered to the node's process. */
   inbox: RecordedMessage[] = [];
   readonly #names: readonly string[];
@@ -39,7 +39,7 @@ export class Member {
    * @returns the node's output, and the number of input messages
    * @throws RuleViolation as `deliver` does
    */
-  async turn(nowMs: number): Promise<{ readonly output: Message[]; readonly read: number }> {
+  async step(nowMs: number): Promise<{ readonly output: Message[]; readonly inputCount: number }> {
     const input: Message[] = [];
     if (this.#process === null) {
       this.#process = this.#program.start();
@@ -53,7 +53,7 @@ export class Member {
       input.push({ src: 'clock', dest: this.name, body });
     }
     for (const { message } of this.inbox.splice(0)) input.push(message);
-    return { output: (await this.#process.deliver(input)).flat(), read: input.length };
+    return { output: (await this.#process.deliver(input)).flat(), inputCount: input.length };
   }
 
   save(state: object): void {

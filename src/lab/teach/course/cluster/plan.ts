@@ -25,11 +25,11 @@ export type Step =
   | { readonly kind: 'isolate'; readonly targets: readonly Target[] }
   | { readonly kind: 'partition'; readonly shape: AnyPartitionShape; readonly seed: number }
   | { readonly kind: 'heal' }
-  | { readonly kind: 'weather'; readonly weather: NetworkMode; readonly seed: number }
+  | { readonly kind: 'weather'; readonly networkMode: NetworkMode; readonly seed: number }
   | { readonly kind: 'pause'; readonly target: Target; readonly ms: number }
   | { readonly kind: 'crash'; readonly targets: readonly Target[]; readonly downMs: number }
   /** Crashes the next node that sends a message of type `messageType`, right after the send. */
-  | { readonly kind: 'trap'; readonly line: string; readonly downMs: number }
+  | { readonly kind: 'trap'; readonly messageType: string; readonly downMs: number }
   | { readonly kind: 'compact'; readonly targets: readonly Target[] }
   /** Waits briefly for an InstallSnapshot to be sent. */
   | { readonly kind: 'snapshot' }
@@ -56,24 +56,29 @@ const episodesPerPlan = 10;
 export function generatePlan(seed: number, compacts: boolean): Plan {
   const nodeCount = seed % 3 === 0 ? 5 : 3;
   const keys = compacts ? edgeCaseKeys : [1, 2, 3];
-  const draw = new StepGenerator(seed, nodeCount, keys);
-  const steps = compacts ? stepsWithSnapshots(draw) : usualSteps(draw);
+  const generator = new StepGenerator(seed, nodeCount, keys);
+  const steps = compacts ? stepsWithSnapshots(generator) : standardSteps(generator);
   return { seed, nodeCount, keys, steps: [election, ...steps] };
 }
 
-function usualSteps(draw: StepGenerator): Step[] {
-  return Array.from({ length: episodesPerPlan }).flatMap(() => draw.oneOf(episodes)(draw));
+function standardSteps(generator: StepGenerator): Step[] {
+  return Array.from({ length: episodesPerPlan }).flatMap(() =>
+    generator.oneOf(episodes)(generator),
+  );
 }
 
-function stepsWithSnapshots(draw: StepGenerator): Step[] {
-  const faults = episodesOfSnapshots.flatMap((episode) => [
-    ...episode(draw),
-    ...draw
-      .oneOf(episodes)(draw)
-      .flatMap((step) => [...(step.kind === 'request' ? [] : draw.maybe(draw.compact())), step]),
+function stepsWithSnapshots(generator: StepGenerator): Step[] {
+  const faults = snapshotEpisodes.flatMap((episode) => [
+    ...episode(generator),
+    ...generator
+      .oneOf(episodes)(generator)
+      .flatMap((step) => [
+        ...(step.kind === 'request' ? [] : generator.maybe(generator.compact())),
+        step,
+      ]),
   ]);
-  const inspections = draw.all().map((_, position) => inspect(position));
-  return [...faults, inspect(0), ...writeEdgeCaseValues(draw), ...inspections];
+  const inspections = generator.all().map((_, position) => inspect(position));
+  return [...faults, inspect(0), ...writeEdgeCaseValues(generator), ...inspections];
 }
 
 const election: Step = { kind: 'election' };
@@ -86,146 +91,171 @@ const inspect = (position: number): Step => ({ kind: 'inspect', position });
  * Generators for episodes: short sequences of faults and requests that tend to expose bugs. A fault may remain active
  * into the next episode.
  */
-const episodes: readonly ((draw: StepGenerator) => Step[])[] = [
+const episodes: readonly ((generator: StepGenerator) => Step[])[] = [
   // An isolated leader keeps receiving requests while the majority elects a new leader.
-  (draw) => [
-    draw.isolateLeader(),
-    ...draw.requests('leader'),
+  (generator) => [
+    generator.isolateLeader(),
+    ...generator.requests('leader'),
     election,
-    ...draw.requests('leader'),
-    draw.wait(100),
-    ...draw.requests('former'),
-    ...draw.maybe(heal, draw.wait(200)),
+    ...generator.requests('leader'),
+    generator.wait(100),
+    ...generator.requests('former'),
+    ...generator.maybe(heal, generator.wait(200)),
   ],
   // Leaders change before their entries are replicated, as in Figures 7 and 8 of the Raft paper.
-  (draw) =>
+  (generator) =>
     [1, 2, 3].flatMap(() => [
-      ...draw.maybe(draw.wait(80)),
-      draw.isolateLeader(),
-      ...draw.maybe(...draw.requests('leader')),
+      ...generator.maybe(generator.wait(80)),
+      generator.isolateLeader(),
+      ...generator.maybe(...generator.requests('leader')),
       election,
     ]),
   // A follower falls behind, another node may crash, and then the leader is isolated.
-  (draw) => [
-    ...draw.maybe(heal, draw.weather('calm'), draw.wait(200)),
-    { kind: 'isolate', targets: draw.minority(draw.follower()) },
-    ...draw.requests('leader'),
-    ...draw.maybe(
-      { kind: 'trap', line: draw.oneOf(['AppendEntriesResult', 'write_ok']), downMs: 0 },
-      ...draw.requests('leader'),
+  (generator) => [
+    ...generator.maybe(heal, generator.networkMode('calm'), generator.wait(200)),
+    { kind: 'isolate', targets: generator.minority(generator.follower()) },
+    ...generator.requests('leader'),
+    ...generator.maybe(
+      {
+        kind: 'trap',
+        messageType: generator.oneOf(['AppendEntriesResult', 'write_ok']),
+        downMs: 0,
+      },
+      ...generator.requests('leader'),
     ),
-    draw.wait(100),
-    draw.isolateLeader(),
+    generator.wait(100),
+    generator.isolateLeader(),
     election,
-    ...draw.requests('leader'),
+    ...generator.requests('leader'),
   ],
   // Candidates compete, and a voter crashes.
-  (draw) => [
+  (generator) => [
     heal,
-    draw.weather(draw.oneOf(['slow', 'slow', 'late'])),
-    { kind: 'crash', targets: draw.all(), downMs: 0 },
-    { kind: 'trap', line: 'RequestVoteResult', downMs: 0 },
+    generator.networkMode(generator.oneOf(['slow', 'slow', 'late'])),
+    { kind: 'crash', targets: generator.all(), downMs: 0 },
+    { kind: 'trap', messageType: 'RequestVoteResult', downMs: 0 },
     election,
-    draw.weather('calm'),
-    ...draw.requests(),
+    generator.networkMode('calm'),
+    ...generator.requests(),
   ],
-  (draw) => [
-    { kind: 'trap', line: draw.oneOf(lines), downMs: draw.oneOf([0, 0, 100, 600]) },
-    ...draw.requests(),
-    draw.wait(100),
-    ...draw.maybe({ kind: 'crash', targets: ['leader'], downMs: draw.below(800) }, election),
+  (generator) => [
+    {
+      kind: 'trap',
+      messageType: generator.oneOf(crashTriggerTypes),
+      downMs: generator.oneOf([0, 0, 100, 600]),
+    },
+    ...generator.requests(),
+    generator.wait(100),
+    ...generator.maybe(
+      { kind: 'crash', targets: ['leader'], downMs: generator.below(800) },
+      election,
+    ),
   ],
-  (draw) => [
-    { kind: 'partition', shape: draw.oneOf(allPartitionShapes), seed: draw.seed() },
-    ...draw.requests(),
+  (generator) => [
+    { kind: 'partition', shape: generator.oneOf(allPartitionShapes), seed: generator.seed() },
+    ...generator.requests(),
     election,
-    ...draw.requests(),
+    ...generator.requests(),
   ],
-  (draw) => [
-    ...draw.requests('leader'),
-    { kind: 'pause', target: draw.oneOf(['leader', draw.follower()]), ms: draw.below(1200) },
+  (generator) => [
+    ...generator.requests('leader'),
+    {
+      kind: 'pause',
+      target: generator.oneOf(['leader', generator.follower()]),
+      ms: generator.below(1200),
+    },
     election,
-    ...draw.requests(),
-    ...draw.requests('former'),
+    ...generator.requests(),
+    ...generator.requests('former'),
   ],
-  (draw) => [
+  (generator) => [
     heal,
-    draw.weather(draw.oneOf(['lossy', 'late'])),
-    ...draw.requests(),
-    ...draw.requests(),
-    draw.wait(300),
+    generator.networkMode(generator.oneOf(['lossy', 'late'])),
+    ...generator.requests(),
+    ...generator.requests(),
+    generator.wait(300),
   ],
-  (draw) => [heal, draw.weather('calm'), draw.wait(200), ...draw.requests(), draw.wait(100)],
+  (generator) => [
+    heal,
+    generator.networkMode('calm'),
+    generator.wait(200),
+    ...generator.requests(),
+    generator.wait(100),
+  ],
 ];
 
 /**
  * Returns steps that isolate a follower, make the leader compact entries that the follower lacks, and then send more
  * client requests.
  */
-const compactPastFollower = (draw: StepGenerator): Step[] => [
+const compactPastFollower = (generator: StepGenerator): Step[] => [
   heal,
-  draw.weather('calm'),
-  draw.wait(200),
-  { kind: 'isolate', targets: draw.minority(draw.follower()) },
-  ...draw.requests('leader'),
-  draw.wait(100),
-  compact(...draw.oneOf<Target[]>([['leader'], draw.all()])),
-  ...draw.requests('leader'),
+  generator.networkMode('calm'),
+  generator.wait(200),
+  { kind: 'isolate', targets: generator.minority(generator.follower()) },
+  ...generator.requests('leader'),
+  generator.wait(100),
+  compact(...generator.oneOf<Target[]>([['leader'], generator.all()])),
+  ...generator.requests('leader'),
 ];
 
-const episodesOfSnapshots: readonly ((draw: StepGenerator) => Step[])[] = [
+const snapshotEpisodes: readonly ((generator: StepGenerator) => Step[])[] = [
   // A newer snapshot replaces one that is in flight.
-  (draw) => [
-    ...compactPastFollower(draw),
-    draw.weather(draw.oneOf(['lossy', 'slow', 'late'])),
+  (generator) => [
+    ...compactPastFollower(generator),
+    generator.networkMode(generator.oneOf(['lossy', 'slow', 'late'])),
     heal,
     snapshot,
-    compact(...draw.all()),
-    ...draw.requests('leader'),
-    draw.wait(400),
+    compact(...generator.all()),
+    ...generator.requests('leader'),
+    generator.wait(400),
   ],
   // The sender or the receiver of a snapshot crashes.
-  (draw) => [
-    ...compactPastFollower(draw),
-    { kind: 'trap', line: draw.oneOf(['InstallSnapshot', 'InstallSnapshotResult']), downMs: 0 },
+  (generator) => [
+    ...compactPastFollower(generator),
+    {
+      kind: 'trap',
+      messageType: generator.oneOf(['InstallSnapshot', 'InstallSnapshotResult']),
+      downMs: 0,
+    },
     heal,
     snapshot,
-    draw.wait(100),
-    ...draw.maybe(draw.isolateLeader(), election),
+    generator.wait(100),
+    ...generator.maybe(generator.isolateLeader(), election),
   ],
   // A node that is behind campaigns against nodes whose logs are empty except for a snapshot.
-  (draw) => [
-    ...compactPastFollower(draw),
-    draw.wait(200),
-    compact(...draw.all()),
-    draw.isolateLeader(),
+  (generator) => [
+    ...compactPastFollower(generator),
+    generator.wait(200),
+    compact(...generator.all()),
+    generator.isolateLeader(),
     election,
-    ...draw.requests('leader'),
+    ...generator.requests('leader'),
   ],
   // A deposed leader gets a snapshot that conflicts with its log.
-  (draw) => [
-    draw.isolateLeader(),
-    ...draw.requests('leader'),
-    ...draw.requests('leader'),
+  (generator) => [
+    generator.isolateLeader(),
+    ...generator.requests('leader'),
+    ...generator.requests('leader'),
     election,
-    ...draw.requests('leader'),
-    draw.wait(100),
+    ...generator.requests('leader'),
+    generator.wait(100),
     compact('leader'),
-    ...draw.maybe(draw.weather('late')),
+    ...generator.maybe(generator.networkMode('late')),
     heal,
     snapshot,
-    draw.wait(100),
+    generator.wait(100),
   ],
   // A leader crashes while it takes a snapshot, and has an entry in flight.
-  (draw) => [
+  (generator) => [
     heal,
-    draw.weather('calm'),
-    draw.wait(200),
-    ...draw.requests('leader'),
+    generator.networkMode('calm'),
+    generator.wait(200),
+    ...generator.requests('leader'),
     { kind: 'wait', ms: 100 },
-    draw.request('leader'),
+    generator.request('leader'),
     { kind: 'wait', ms: 20 },
-    { kind: 'trap', line: 'save', downMs: 0 },
+    { kind: 'trap', messageType: 'save', downMs: 0 },
     compact('leader'),
     election,
   ],
@@ -235,24 +265,30 @@ const episodesOfSnapshots: readonly ((draw: StepGenerator) => Step[])[] = [
  * Returns steps that write the edge-case values, and then make the nodes take, install or restore a snapshot that
  * contains those values.
  */
-function writeEdgeCaseValues(draw: StepGenerator): Step[] {
-  const shift = draw.below(edgeCaseValues.length);
+function writeEdgeCaseValues(generator: StepGenerator): Step[] {
+  const shift = generator.below(edgeCaseValues.length);
   const writes = edgeCaseKeys.map((key, at): Step => {
     const value = edgeCaseValues[(at + shift) % edgeCaseValues.length] ?? null;
     return { kind: 'request', target: 'leader', command: { type: 'write', key, value } };
   });
   return [
-    { kind: 'isolate', targets: [draw.follower()] },
+    { kind: 'isolate', targets: [generator.follower()] },
     ...writes,
     { kind: 'wait', ms: 300 },
-    compact(...draw.all()),
+    compact(...generator.all()),
     heal,
     { kind: 'wait', ms: 200 },
     { kind: 'crash', targets: ['leader'], downMs: 0 },
   ];
 }
 
-const lines = ['save', 'AppendEntries', 'AppendEntriesResult', 'RequestVote', 'write_ok'];
+const crashTriggerTypes = [
+  'save',
+  'AppendEntries',
+  'AppendEntriesResult',
+  'RequestVote',
+  'write_ok',
+];
 
 class StepGenerator {
   readonly #random: Random;
@@ -288,8 +324,8 @@ class StepGenerator {
     return { kind: 'wait', ms: this.below(maxMs) };
   }
 
-  weather(weather: NetworkMode): Step {
-    return { kind: 'weather', weather, seed: this.seed() };
+  networkMode(networkMode: NetworkMode): Step {
+    return { kind: 'weather', networkMode, seed: this.seed() };
   }
 
   follower(): number {

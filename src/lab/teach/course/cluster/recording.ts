@@ -2,7 +2,7 @@
 
 import { noGraphs } from '../../../../observe/pages/cluster/graphs.ts';
 import { downsample } from '../../../../observe/pages/cluster/history.ts';
-import type { Sentence } from '../../../../observe/pages/cluster/story.ts';
+import type { ClusterEvent } from '../../../../observe/pages/cluster/story.ts';
 import { InferredNode } from '../../../check/wire/inferred-node.ts';
 import type { RecordedMessage, ViolationWithEvidence } from '../../../check/wire/journal.ts';
 import { LogTree } from '../../../check/wire/log-tree.ts';
@@ -13,8 +13,8 @@ import type { Replay } from '../../../show/pages/replay.ts';
 import { conditionsIn, faultsIn, lanesOf } from '../../../show/runs/from-history.ts';
 import {
   inferenceNote,
-  inferredStory,
-  violationSentence,
+  narrateInferredStates,
+  narrateViolation,
 } from '../../../show/runs/inferred-story.ts';
 import { LinkTraffic, withRecordedCuts } from '../../../show/runs/link-traffic.ts';
 
@@ -26,7 +26,7 @@ export class Recording {
   readonly #traffic: LinkTraffic;
   readonly #history = new History();
   readonly #paused = new Set<string>();
-  readonly #story: Sentence[] = [];
+  readonly #narration: ClusterEvent[] = [];
 
   constructor(names: readonly string[]) {
     const tree = new LogTree();
@@ -48,8 +48,8 @@ export class Recording {
     this.#history.fault(atMs, event);
   }
 
-  say(sentence: Sentence): void {
-    this.#story.push(sentence);
+  narrate(sentence: ClusterEvent): void {
+    this.#narration.push(sentence);
   }
 
   paused(atMs: number, node: string): void {
@@ -66,7 +66,7 @@ export class Recording {
     this.#nodes.get(node)?.crashed(atMs);
     this.fault(atMs, { f: 'start', nodes: [node] });
     this.fault(atMs, { f: 'restarted', node, tookMs: 0 });
-    this.say({ atMs, text: `${node} restarted with its saved state.`, lesson: 'durability' });
+    this.narrate({ atMs, text: `${node} restarted with its saved state.`, lesson: 'durability' });
   }
 
   /** Records that the node is running at `atMs`, which ends any pause. Called on each of the node's ticks. */
@@ -79,7 +79,7 @@ export class Recording {
   }
 
   /** Ends the recording at the failure, and returns the replay data. */
-  finish(atMs: number, { mistake, evidence }: ViolationWithEvidence): Replay {
+  finish(atMs: number, { violation, evidence }: ViolationWithEvidence): Replay {
     const { events } = this.#history;
     const nodes = [...this.#nodes.keys()];
     // Fault intervals exclude their end time. Add 1 ms, so that ongoing faults still appear active at the failure.
@@ -92,9 +92,9 @@ export class Recording {
       states: downsample([...this.#nodes.values()].map(({ states }) => states)),
       links: withRecordedCuts(nodes, this.#traffic.states, faultPeriodsIn(events, nodes)),
       story: [
-        ...this.#story,
-        ...inferredStory(this.#nodes),
-        violationSentence({ atMs, mistake, evidence }),
+        ...this.#narration,
+        ...narrateInferredStates(this.#nodes),
+        narrateViolation({ atMs, violation, evidence }),
       ],
       graphs: noGraphs,
       note: inferenceNote,

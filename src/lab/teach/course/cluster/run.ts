@@ -5,8 +5,8 @@ import { createRandom } from '../../../../raft/index.ts';
 import { ViolationWithEvidence } from '../../../check/wire/journal.ts';
 import { rules } from '../../../check/wire/rules.ts';
 import { RuleViolation, type TraceEvent } from '../../../check/wire/violation.ts';
-import { drawPartition } from '../../../ground/faults/partitions.ts';
-import { isAnswerOfRegister } from '../../../ground/workload/observation.ts';
+import { randomPartition } from '../../../ground/faults/partitions.ts';
+import { isNegativeReply } from '../../../ground/workload/observation.ts';
 import type { Replay } from '../../../show/pages/replay.ts';
 import type { Program } from '../program.ts';
 import type { Call } from './clients.ts';
@@ -17,8 +17,8 @@ import type { Command, Plan, Step, Target } from './plan.ts';
 export interface FailedRun {
   /** The plan, truncated at the failing step. */
   readonly plan: Plan;
-  readonly mistake: RuleViolation;
-  readonly story: readonly TraceEvent[];
+  readonly violation: RuleViolation;
+  readonly trace: readonly TraceEvent[];
   readonly replay: Replay;
 }
 
@@ -42,14 +42,14 @@ export async function runPlan(program: Program, plan: Plan): Promise<Outcome> {
       if (step.kind === 'election') cluster.clients.checkLinearizability();
     }
     cluster.clients.checkLinearizability();
-    await recover(cluster, plan.keys);
+    await checkRecovery(cluster, plan.keys);
     return { failure: null, work: cluster.work };
   } catch (error) {
     if (!(error instanceof ViolationWithEvidence)) throw error;
     const failure: FailedRun = {
       plan: { ...plan, steps },
-      mistake: error.mistake,
-      story: cluster.failureTrace(error),
+      violation: error.violation,
+      trace: cluster.failureTrace(error),
       replay: cluster.recording.finish(cluster.nowMs, error),
     };
     return { failure, work: cluster.work };
@@ -62,13 +62,13 @@ async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Pro
   const { names } = cluster;
   switch (step.kind) {
     case 'request':
-      return void cluster.ask(nodeOf(cluster, step.target), step.command);
+      return void cluster.sendRequest(nodeOf(cluster, step.target), step.command);
     case 'wait':
       return cluster.advance(step.ms);
     case 'election': {
-      const before = cluster.watch.leaders.length;
+      const before = cluster.safety.leaders.length;
       const timeoutMs = Math.max(200, cluster.firstMessageMs ?? 0);
-      return cluster.advance(3 * timeoutMs, () => cluster.watch.leaders.length > before);
+      return cluster.advance(3 * timeoutMs, () => cluster.safety.leaders.length > before);
     }
     case 'isolate':
       return isolate(
@@ -76,18 +76,18 @@ async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Pro
         step.targets.map((target) => nodeOf(cluster, target)),
       );
     case 'partition':
-      return cluster.partition(drawPartition(step.shape, names, createRandom(step.seed)));
+      return cluster.partition(randomPartition(step.shape, names, createRandom(step.seed)));
     case 'heal':
       return cluster.heal();
     case 'weather':
-      return cluster.setNetworkMode(step.weather, step.seed);
+      return cluster.setNetworkMode(step.networkMode, step.seed);
     case 'pause':
       return cluster.pause(nodeOf(cluster, step.target), step.ms);
     case 'crash':
       for (const target of step.targets) await cluster.crash(nodeOf(cluster, target), step.downMs);
       return;
     case 'trap':
-      return cluster.crashAfterNext(step.line, step.downMs);
+      return cluster.crashAfterNext(step.messageType, step.downMs);
     case 'compact':
       for (const target of step.targets) cluster.compact(nodeOf(cluster, target));
       return cluster.advance(tickMs);
@@ -96,18 +96,18 @@ async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Pro
       return cluster.advance(500, () => cluster.snapshotsSent > before);
     }
     case 'inspect':
-      return inspect(cluster, step.position, keys);
+      return readAllKeysAsLeader(cluster, step.position, keys);
   }
 }
 
 function isolate(cluster: Cluster, nodes: readonly string[]): void {
   const { names } = cluster;
-  const here = new Set(nodes);
-  const there = new Set(names.filter((name) => !here.has(name)));
-  cluster.partition(new Map(names.map((name) => [name, here.has(name) ? there : here])));
+  const isolated = new Set(nodes);
+  const others = new Set(names.filter((name) => !isolated.has(name)));
+  cluster.partition(new Map(names.map((name) => [name, isolated.has(name) ? others : isolated])));
 }
 
-function nodeOf({ names, watch: { leaders } }: Cluster, target: Target): string {
+function nodeOf({ names, safety: { leaders } }: Cluster, target: Target): string {
   const leader = leaders.at(-1) ?? 'n1';
   if (target === 'leader') return leader;
   if (target === 'former') return leaders.at(-2) ?? leader;
@@ -120,7 +120,11 @@ function nodeOf({ names, watch: { leaders } }: Cluster, target: Target): string 
  * election. Half of the other nodes are isolated during a write. They are then reconnected while the other half is
  * isolated, which leaves this node with the only up-to-date log in the connected majority.
  */
-async function inspect(cluster: Cluster, position: number, keys: readonly Json[]): Promise<void> {
+async function readAllKeysAsLeader(
+  cluster: Cluster,
+  position: number,
+  keys: readonly Json[],
+): Promise<void> {
   const node = cluster.names[position];
   if (node === undefined) return;
   cluster.endFaults();
@@ -128,10 +132,10 @@ async function inspect(cluster: Cluster, position: number, keys: readonly Json[]
   if (node !== leader) {
     const others = [leader, ...cluster.names.filter((name) => name !== node && name !== leader)];
     isolate(cluster, others.slice(others.length / 2));
-    await serve(cluster, node, write);
+    await retryUntilServed(cluster, node, write);
     isolate(cluster, others.slice(0, others.length / 2));
   }
-  for (const key of keys) await serve(cluster, node, read(key));
+  for (const key of keys) await retryUntilServed(cluster, node, read(key));
   cluster.heal();
 }
 
@@ -147,19 +151,20 @@ const write: CommandFactory = (client) => ({ type: 'write', key: 0, value: 1000 
  * Heals all faults, and checks that every node serves a request and catches up. Then stops the leader permanently and
  * reads all keys from its successor, to verify the state that this node applied as a follower.
  */
-async function recover(cluster: Cluster, keys: readonly Json[]): Promise<void> {
+async function checkRecovery(cluster: Cluster, keys: readonly Json[]): Promise<void> {
   cluster.endFaults();
   for (const [position, node] of cluster.names.entries()) {
     const key = keys[position];
-    await serve(cluster, node, key === undefined ? write : read(key));
+    await retryUntilServed(cluster, node, key === undefined ? write : read(key));
   }
   await expectReplicated(cluster);
   const survivor = nodeOf(cluster, 0);
-  cluster.remark(
+  cluster.annotate(
     'as in every run, the last leader is stopped, and the others must keep serving clients',
   );
   await cluster.crash(nodeOf(cluster, 'leader'), Number.POSITIVE_INFINITY);
-  for (const ask of [write, ...keys.map(read)]) await serve(cluster, survivor, ask);
+  for (const createCommand of [write, ...keys.map(read)])
+    await retryUntilServed(cluster, survivor, createCommand);
 }
 
 /** The liveness timeout. It allows ten slow elections, plus repairing the log at one entry per heartbeat. */
@@ -168,24 +173,28 @@ function livenessTimeoutMs(cluster: Cluster): number {
 }
 
 /** Sends commands to a node until one of them is executed, and returns that command. Fails on timeout. */
-async function serve(cluster: Cluster, node: string, ask: CommandFactory): Promise<Command> {
+async function retryUntilServed(
+  cluster: Cluster,
+  node: string,
+  createCommand: CommandFactory,
+): Promise<Command> {
   const limitMs = livenessTimeoutMs(cluster);
   const endMs = cluster.nowMs + limitMs;
   const calls: Call[] = [];
   const isServed = (): boolean => calls.some(hasResult);
   // Back off, because each retry may add a log entry.
   for (let waitMs = 100; cluster.nowMs < endMs && !isServed(); waitMs *= 1.5) {
-    calls.push(cluster.ask(node, ask(cluster.clients.count + 1)));
+    calls.push(cluster.sendRequest(node, createCommand(cluster.clients.count + 1)));
     await cluster.advance(Math.min(waitMs, 3000, endMs - cluster.nowMs), isServed);
   }
   cluster.clients.checkLinearizability();
   const served = calls.find(hasResult);
   if (served !== undefined) return served.command;
-  const refused = calls.filter(({ answer }) => answer !== null).length;
+  const refused = calls.filter(({ response }) => response !== null).length;
   const expected = `a result from ${node} within ${Math.floor(limitMs / 1000)} s, while a majority of the nodes is up and the network between them is reliable`;
   const actual = `of ${calls.length} requests, ${refused} got an error and ${calls.length - refused} got no answer. The trace shows the last request, from c${cluster.clients.count}`;
-  const latest = cluster.journal.lines(({ message }) => 'term' in message.body).slice(-8);
-  const evidence = calls.slice(-1).flatMap((it) => [it.request, it.answer ?? it.request]);
+  const latest = cluster.journal.messages(({ message }) => 'term' in message.body).slice(-8);
+  const evidence = calls.slice(-1).flatMap((it) => [it.request, it.response ?? it.request]);
   throw new ViolationWithEvidence(new RuleViolation(rules.progress, expected, actual), [
     ...evidence,
     ...latest,
@@ -197,27 +206,29 @@ async function serve(cluster: Cluster, node: string, ask: CommandFactory): Promi
  * because the other nodes can commit without it.
  */
 async function expectReplicated(cluster: Cluster): Promise<void> {
-  const entry = cluster.watch.entryOf(await serve(cluster, nodeOf(cluster, 'leader'), write));
+  const entry = cluster.safety.entryOf(
+    await retryUntilServed(cluster, nodeOf(cluster, 'leader'), write),
+  );
   if (entry === undefined) return;
-  const behind = (): string | undefined =>
-    cluster.names.find((name) => !cluster.catchUp.has(name, entry));
+  const findLaggingNode = (): string | undefined =>
+    cluster.names.find((name) => !cluster.replication.has(name, entry));
   const limitMs = livenessTimeoutMs(cluster);
-  await cluster.advance(limitMs, () => behind() === undefined);
-  const node = behind();
+  await cluster.advance(limitMs, () => findLaggingNode() === undefined);
+  const node = findLaggingNode();
   if (node === undefined) return;
   const expected = `that ${node} gets the entry of term ${entry.term} at index ${entry.index} within ${Math.floor(limitMs / 1000)} s, while all nodes are up and the network is reliable`;
   const actual = 'the node has accepted no AppendEntries that covers this index';
-  const latest = cluster.journal.lines(
+  const latest = cluster.journal.messages(
     ({ message: { src, dest, body } }) => 'term' in body && [src, dest].includes(node),
   );
   throw new ViolationWithEvidence(new RuleViolation(rules.catchUp, expected, actual), [
-    entry.line,
+    entry.recorded,
     ...latest.slice(-8),
   ]);
 }
 
-function hasResult({ answer }: Call): boolean {
-  if (answer === null) return false;
-  const { body } = answer.message;
-  return body.type !== 'error' || isAnswerOfRegister(body['code']);
+function hasResult({ response }: Call): boolean {
+  if (response === null) return false;
+  const { body } = response.message;
+  return body.type !== 'error' || isNegativeReply(body['code']);
 }

@@ -8,7 +8,7 @@ import type { Plan, Step } from './plan.ts';
 import type { FailedRun, Outcome } from './run.ts';
 
 /** The shrinker first tries to remove all steps of each of these kinds, because many failures do not need them. */
-const kinds: readonly Step['kind'][] = [
+const removableKinds: readonly Step['kind'][] = [
   'inspect',
   'compact',
   'weather',
@@ -34,11 +34,11 @@ export async function shrink(
     if (workLeft <= 0) return false;
     const outcome = await run({ ...best.plan, ...change });
     workLeft -= outcome.work;
-    if (outcome.failure?.mistake.rule !== failure.mistake.rule) return false;
+    if (outcome.failure?.violation.rule !== failure.violation.rule) return false;
     best = outcome.failure;
     return true;
   };
-  const leaveOut = async (kind: Step['kind']): Promise<boolean> => {
+  const removeAll = async (kind: Step['kind']): Promise<boolean> => {
     const steps = best.plan.steps.filter((step) => step.kind !== kind);
     return steps.length < best.plan.steps.length && attempt({ steps });
   };
@@ -46,7 +46,7 @@ export async function shrink(
   for (let before = Number.POSITIVE_INFINITY; best.plan.steps.length < before; ) {
     before = best.plan.steps.length;
     if (best.plan.nodeCount > 3) await attempt({ nodeCount: 3 });
-    for (const kind of kinds) await leaveOut(kind);
+    for (const kind of removableKinds) await removeAll(kind);
     await deltaDebug(
       () => best.plan.steps,
       (steps) => attempt({ steps }),

@@ -8,26 +8,26 @@ import { generatePlan, type Plan } from './plan.ts';
 import { type FailedRun, type Outcome, runPlan } from './run.ts';
 import { shrink } from './shrink.ts';
 
-export interface Seeds {
+export interface SeedRange {
   readonly from: number;
   readonly to: number;
 }
 
-export interface Runs {
+export interface ClusterTestOptions {
   /** The cluster runs once for each seed. */
-  readonly seeds: Seeds;
+  readonly seeds: SeedRange;
   /** Whether the grader asks the nodes to compact their logs during the runs. */
   readonly compacts: boolean;
 }
 
 /** The seeds that stage 12 runs by default. They take about fifteen seconds for a Python program. */
-const defaultSeeds: Seeds = { from: 1, to: 12 };
+const defaultSeeds: SeedRange = { from: 1, to: 12 };
 
 /**
  * The seeds for the cluster test that ends an optional stage. They take about five seconds, and do not overlap with the
  * seeds of stage 12.
  */
-export const seedsOfExtras: Seeds = { from: 17, to: 20 };
+export const optionalStageSeeds: SeedRange = { from: 17, to: 20 };
 
 /**
  * Limits the effort spent on minimizing a failure to slightly more than a passing stage 12 costs. It is measured in
@@ -36,61 +36,67 @@ export const seedsOfExtras: Seeds = { from: 17, to: 20 };
 const maxShrinkingWork = 100_000;
 
 /** Creates stage 12, which runs the cluster once per seed. */
-export function wholeCluster(seeds: Seeds = defaultSeeds): Stage {
+export function wholeCluster(seeds: SeedRange = defaultSeeds): Stage {
   return {
     number: 12,
     title: 'A whole cluster',
     page: '12-a-whole-cluster.md',
-    isExtra: false,
+    isOptional: false,
     async check(program) {
-      const repeats = (seed: number): string => `--seed ${seed} reproduces this run.`;
-      return firstFailure(program, { seeds, compacts: false }, repeats);
+      const reproductionHint = (seed: number): string => `--seed ${seed} reproduces this run.`;
+      return firstFailure(program, { seeds, compacts: false }, reproductionHint);
     },
   };
 }
 
 /** Runs the cluster test of stage 12 with fixed seeds, for use by other stages. */
-export function checkCluster(program: Program, runs: Runs): Promise<Failure | null> {
+export function checkCluster(program: Program, runs: ClusterTestOptions): Promise<Failure | null> {
   return firstFailure(program, runs, () => 'Rerunning this stage reproduces this run.');
 }
 
 async function firstFailure(
   program: Program,
-  { seeds, compacts }: Runs,
-  repeats: (seed: number) => string,
+  { seeds, compacts }: ClusterTestOptions,
+  reproductionHint: (seed: number) => string,
 ): Promise<Failure | null> {
   for (let seed = seeds.from; seed <= seeds.to; seed++) {
     const plan = generatePlan(seed, compacts);
     const { failure, work } = await runPlan(program, plan);
     if (failure === null) continue;
-    if (Number.isFinite(work)) return explain(program, plan, failure, repeats(seed));
+    if (Number.isFinite(work))
+      return shrinkAndDescribe(program, plan, failure, reproductionHint(seed));
     const situation = `${plan.nodeCount} of your nodes form a cluster, with faults generated from seed ${seed}.`;
-    return { situation, mistake: failure.mistake, story: failure.story, replay: failure.replay };
+    return {
+      situation,
+      violation: failure.violation,
+      trace: failure.trace,
+      replay: failure.replay,
+    };
   }
   return null;
 }
 
-async function explain(
+async function shrinkAndDescribe(
   program: Program,
-  planned: Plan,
+  originalPlan: Plan,
   found: FailedRun,
-  repeats: string,
+  reproductionHint: string,
 ): Promise<Failure> {
   const run = (plan: Plan): Promise<Outcome> => runPlan(program, plan);
-  const { plan, mistake, story, replay } = await shrink(found, run, maxShrinkingWork);
-  const again = await run(plan);
+  const { plan, violation, trace, replay } = await shrink(found, run, maxShrinkingWork);
+  const rerun = await run(plan);
   const situation = [
     `${plan.nodeCount} of your nodes form a cluster.`,
-    `Seed ${plan.seed} has ${sizeOf(planned)}; the smallest failing run that was found has ${sizeOf(plan)}.`,
-    isDeepStrictEqual(again.failure?.story, story)
-      ? repeats
+    `Seed ${plan.seed} has ${sizeOf(originalPlan)}; the smallest failing run that was found has ${sizeOf(plan)}.`,
+    isDeepStrictEqual(rerun.failure?.trace, trace)
+      ? reproductionHint
       : 'This failure is not reproducible: your program depends on something besides its input, such as randomness that ignores `seed`.',
   ];
   const compacts = plan.steps.some(({ kind }) => kind === 'compact');
   return {
     situation: situation.join(' '),
-    mistake: compacts ? withSnapshotHint(mistake) : mistake,
-    story,
+    violation: compacts ? withSnapshotHint(violation) : violation,
+    trace,
     replay,
   };
 }
@@ -107,7 +113,7 @@ function sizeOf({ steps }: Plan): string {
   const faults = steps.filter(
     (step) =>
       !['request', 'wait', 'election', 'heal', 'snapshot'].includes(step.kind) &&
-      !(step.kind === 'weather' && step.weather === 'calm'),
+      !(step.kind === 'weather' && step.networkMode === 'calm'),
   ).length;
   const count = (number: number, noun: string): string =>
     `${number} ${noun}${number === 1 ? '' : 's'}`;

@@ -4,10 +4,10 @@ import type { Stage } from '../stage.ts';
 import * as rules from './rules/index.ts';
 import { expectResult, expectResults } from './scene/followers.ts';
 import type { Body } from './scene/messages.ts';
-import type { Scene } from './scene/scene.ts';
+import type { Fixture } from './scene/scene.ts';
 import { stageOf } from './scene/stage-of.ts';
-import { cas, read, resultOf, show, write } from './scene/store.ts';
-import { longestTimeoutMs } from './scene/timing.ts';
+import { cas, formatBody, read, resultOf, write } from './scene/store.ts';
+import { maxElectionWaitMs } from './scene/timing.ts';
 
 const commands = [
   [read(1), cas(1, 0, 2), read(1)],
@@ -37,18 +37,18 @@ const commands = [
 
 /** Sends the commands sequentially, checks each result, and appends each command to `done`. */
 async function expectAnswers(
-  scene: Scene,
+  fixture: Fixture,
   next: readonly Body[],
   done: { command: Body }[],
 ): Promise<void> {
   for (const command of next) {
     const client = `c${1 + (done.length % 2)}`;
-    const answer = show(await expectResult(scene, command, rules.answerClients, client));
-    const result = show(resultOf(command, done));
+    const answer = formatBody(await expectResult(fixture, command, rules.answerClients, client));
+    const result = formatBody(resultOf(command, done));
     if (answer !== result) {
-      scene.checker.fail(
+      fixture.checker.fail(
         rules.keyValueStore,
-        `${result} for ${show(command)}`,
+        `${result} for ${formatBody(command)}`,
         `${client} got ${answer}`,
       );
     }
@@ -56,20 +56,20 @@ async function expectAnswers(
   }
 }
 
-async function servesClients(scene: Scene): Promise<void> {
-  scene.situation('n1 is the only node. Clients send it requests one at a time.');
-  await scene.advance(longestTimeoutMs);
+async function servesClients(fixture: Fixture): Promise<void> {
+  fixture.beginCase('n1 is the only node. Clients send it requests one at a time.');
+  await fixture.advance(maxElectionWaitMs);
   const done: { command: Body }[] = [];
-  await expectAnswers(scene, commands.flat(), done);
+  await expectAnswers(fixture, commands.flat(), done);
   for (const id of [0, 2 ** 40 + 1]) {
-    await expectResults(scene, [await scene.call(read(1), 'c3', id)], rules.answerClients);
+    await expectResults(fixture, [await fixture.call(read(1), 'c3', id)], rules.answerClients);
   }
-  scene.note('A minute passes.');
-  await scene.passLongWait();
-  await expectAnswers(scene, [read(1), read('name')], done);
+  fixture.annotate('A minute passes.');
+  await fixture.passLongWait();
+  await expectAnswers(fixture, [read(1), read('name')], done);
 }
 
 export const singleNode: Stage = stageOf(
-  { number: 1, title: 'A single node', page: '01-a-single-node.md', isExtra: false },
+  { number: 1, title: 'A single node', page: '01-a-single-node.md', isOptional: false },
   [{ nodes: 1, cases: [servesClients] }],
 );

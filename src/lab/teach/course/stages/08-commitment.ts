@@ -43,7 +43,7 @@ export const commitmentChecks: readonly Check[] = [
 ];
 
 export const commitment: Stage = stageOf(
-  { number: 8, title: 'Commitment', page: '08-commitment.md', isExtra: false },
+  { number: 8, title: 'Commitment', page: '08-commitment.md', isOptional: false },
   [
     { nodes: 3, cases: [commitsWithMajority] },
     ...commitmentChecks.slice(0, 1),

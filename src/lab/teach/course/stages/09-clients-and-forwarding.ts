@@ -21,12 +21,12 @@ import {
 import {
   appendsEqualCommands,
   commitsAfterLongWait,
-  entryComesBack,
   leadsAgain,
   losesItsEntry,
   losesToIdenticalCommand,
   losesToOlderEntry,
   servesFollowers,
+  truncatedEntryIsCommittedLater,
 } from './clients/leading.ts';
 import { type Check, stageOf } from './scene/stage-of.ts';
 
@@ -45,7 +45,7 @@ export const clientChecks: readonly Check[] = [
       servesFollowers,
     ],
   },
-  { nodes: 5, cases: [losesItsEntry, entryComesBack] },
+  { nodes: 5, cases: [losesItsEntry, truncatedEntryIsCommittedLater] },
   { nodes: 3, cases: [leadsAgain, losesToIdenticalCommand] },
   { nodes: 3, cases: [knowsItsLeader, forgetsItsLeader, keepsTimerForClients] },
 ];
@@ -55,7 +55,7 @@ export const clientsAndForwarding: Stage = stageOf(
     number: 9,
     title: 'Clients and forwarding',
     page: '09-clients-and-forwarding.md',
-    isExtra: false,
+    isOptional: false,
   },
   [
     ...clientChecks,

@@ -1,6 +1,6 @@
 /** Optional stage 13: tests snapshots, and then repeats earlier checks and the cluster test with log compaction. */
 
-import { checkCluster, seedsOfExtras } from '../cluster/stage.ts';
+import { checkCluster, optionalStageSeeds } from '../cluster/stage.ts';
 import type { Stage } from '../stage.ts';
 import { appendingChecks, storingCheck } from './05-appending.ts';
 import { deletingCheck, repairingChecks } from './06-repairing-logs.ts';
@@ -11,8 +11,8 @@ import { readChecks } from './10-reads.ts';
 import { checksAfterRestart, crashChecks } from './11-crashes.ts';
 import * as rules from './rules/index.ts';
 import { lateResultChecks } from './scene/late-results.ts';
-import type { Scene } from './scene/scene.ts';
-import { blaming, compactions, longLog, restarted, withSetups } from './scene/setups.ts';
+import type { Fixture } from './scene/scene.ts';
+import { blaming, compactOnCommit, longLog, restartOnce, withSetups } from './scene/setups.ts';
 import { type Check, runChecks } from './scene/stage-of.ts';
 import { rulesBefore } from './scene/symptoms.ts';
 import { checkChunks } from './snapshots/chunks.ts';
@@ -30,7 +30,7 @@ const blameSnapshots = blaming(
 );
 
 function withCompaction(checks: readonly Check[]): Check[] {
-  return withSetups([blameSnapshots, longLog, compactions], checks);
+  return withSetups([blameSnapshots, longLog, compactOnCommit], checks);
 }
 
 /**
@@ -38,24 +38,27 @@ function withCompaction(checks: readonly Check[]): Check[] {
  */
 function allChecks(): Check[] {
   const snapshot: Snapshot = { chunks: [], log: [] };
-  const alone = (play: (scene: Scene, snapshot: Snapshot) => Promise<void>, nodes = 3): Check => ({
+  const singleCaseCheck = (
+    testCase: (fixture: Fixture, snapshot: Snapshot) => Promise<void>,
+    nodes = 3,
+  ): Check => ({
     nodes,
-    cases: [(scene) => play(scene, snapshot)],
+    cases: [(fixture) => testCase(fixture, snapshot)],
   });
   return [
-    alone(taking.compactsAgainAndAgain),
-    alone(taking.savesSnapshotWithLog),
-    alone(taking.sendsSnapshot),
+    singleCaseCheck(taking.compactsRepeatedly),
+    singleCaseCheck(taking.savesSnapshotWithLog),
+    singleCaseCheck(taking.sendsSnapshot),
     ...withCompaction([storingCheck, deletingCheck]),
-    ...installCases.map((play) => alone(play)),
+    ...installCases.map((testCase) => singleCaseCheck(testCase)),
     ...copyingChecks(),
-    alone(taking.repairsAcrossSnapshot, 5),
-    alone(taking.learnsTermFromResult),
-    alone(taking.ignoresOldResult),
-    ...withSetups([longLog, compactions], lateResultChecks('InstallSnapshot')),
-    alone(taking.confirmsNoReadLate),
-    alone(taking.singleNodeCompacts, 1),
-    alone(taking.waitsForCompact),
+    singleCaseCheck(taking.repairsAcrossSnapshot, 5),
+    singleCaseCheck(taking.learnsTermFromResult),
+    singleCaseCheck(taking.ignoresOldResult),
+    ...withSetups([longLog, compactOnCommit], lateResultChecks('InstallSnapshot')),
+    singleCaseCheck(taking.staleSnapshotResultConfirmsNoRead),
+    singleCaseCheck(taking.singleNodeCompacts, 1),
+    singleCaseCheck(taking.waitsForCompact),
     ...withCompaction([
       ...appendingChecks.filter((check) => check !== storingCheck),
       ...repairingChecks,
@@ -65,7 +68,7 @@ function allChecks(): Check[] {
       ...readChecks,
       ...crashChecks,
     ]),
-    ...withCompaction(withSetups([restarted], checksAfterRestart)),
+    ...withCompaction(withSetups([restartOnce], checksAfterRestart)),
   ];
 }
 
@@ -73,9 +76,9 @@ export const snapshots: Stage = {
   number,
   title: 'Snapshots',
   page: '13-snapshots.md',
-  isExtra: true,
+  isOptional: true,
   check: async (program) =>
     (await runChecks(program, number, allChecks())) ??
     (await checkChunks(program)) ??
-    checkCluster(program, { seeds: seedsOfExtras, compacts: true }),
+    checkCluster(program, { seeds: optionalStageSeeds, compacts: true }),
 };

@@ -9,29 +9,29 @@ import { electionChecks } from './03-elections.ts';
 import { heartbeatChecks } from './04-heartbeats.ts';
 import { clientChecks } from './09-clients-and-forwarding.ts';
 import { readChecks } from './10-reads.ts';
-import { answersPreVotes, comparesLogs, hearsSnapshot } from './pre-votes/answering.ts';
+import { answersPreVotes, comparesLogs, snapshotCancelsPreVote } from './pre-votes/answering.ts';
 import {
-  asksFirst,
+  abandonsPreVoteInNewTerm,
   keepsVotesApart,
   learnsTheNextTerm,
   needsMajority,
   refusesClients,
-  stopsAskingInNewTerm,
+  sendsPreVoteBeforeElection,
 } from './pre-votes/asking.ts';
 import * as rules from './rules/index.ts';
 import { lateResultChecks } from './scene/late-results.ts';
-import type { Scene } from './scene/scene.ts';
+import type { Fixture } from './scene/scene.ts';
 import {
   blaming,
-  compactions,
+  compactOnCommit,
   edgeCaseLog,
+  injectPreVotes,
   longLog,
-  preVotes,
   withSetups,
 } from './scene/setups.ts';
 import { type Check, runChecks } from './scene/stage-of.ts';
 import { rulesBefore } from './scene/symptoms.ts';
-import { longestTimeoutMs } from './scene/timing.ts';
+import { maxElectionWaitMs } from './scene/timing.ts';
 import { snapshotOf } from './snapshots/transfer.ts';
 
 const number = 14;
@@ -42,20 +42,20 @@ const number = 14;
  */
 const clusterSeeds = { from: 13, to: 14 };
 
-const comparing: Check = { nodes: 3, cases: [comparesLogs] };
+const logComparisonCheck: Check = { nodes: 3, cases: [comparesLogs] };
 
-const ownChecks: readonly Check[] = [
-  { nodes: 5, cases: [asksFirst] },
+const preVoteChecks: readonly Check[] = [
+  { nodes: 5, cases: [sendsPreVoteBeforeElection] },
   { nodes: 3, cases: [answersPreVotes] },
-  comparing,
+  logComparisonCheck,
   { nodes: 3, cases: [refusesClients] },
-  { nodes: 5, cases: [keepsVotesApart, stopsAskingInNewTerm, needsMajority] },
+  { nodes: 5, cases: [keepsVotesApart, abandonsPreVoteInNewTerm, needsMajority] },
   { nodes: 4, cases: [needsMajority, learnsTheNextTerm] },
   ...lateResultChecks('PreVote'),
 ];
 
 const earlierChecks = withSetups(
-  [blaming([rules.preVoteChangesNothing, ...rulesBefore(number)]), preVotes],
+  [blaming([rules.preVoteChangesNothing, ...rulesBefore(number)]), injectPreVotes],
   [...electionChecks, ...heartbeatChecks, ...clientChecks.slice(0, 1), ...readChecks.slice(0, 1)],
 );
 
@@ -68,10 +68,10 @@ async function checkWithSnapshots(program: Program): Promise<Failure | null> {
   const compacts = 'chunks' in snapshot;
   const checks: Check[] = compacts
     ? [
-        ...withSetups([longLog, compactions], [comparing]),
-        { nodes: 3, cases: [(scene) => hearsSnapshot(scene, snapshot)] },
+        ...withSetups([longLog, compactOnCommit], [logComparisonCheck]),
+        { nodes: 3, cases: [(fixture) => snapshotCancelsPreVote(fixture, snapshot)] },
       ]
-    : withSetups([longLog], [comparing]);
+    : withSetups([longLog], [logComparisonCheck]);
   const failure = await runChecks(program, number, checks);
   return failure ?? checkCluster(program, { seeds: clusterSeeds, compacts });
 }
@@ -79,21 +79,24 @@ async function checkWithSnapshots(program: Program): Promise<Failure | null> {
 /**
  * Runs the pre-vote checks and returns the first failure. Returns null if the program passes or never sends PreVote.
  */
-export async function failureOfPreVotes(program: Program): Promise<Failure | null> {
-  let asks = false;
-  const waits = async (scene: Scene): Promise<void> => {
-    asks = await scene.until(() => scene.peer(2).last.has('PreVote'), longestTimeoutMs);
+export async function checkPreVoteIfUsed(program: Program): Promise<Failure | null> {
+  let sendsPreVote = false;
+  const waits = async (fixture: Fixture): Promise<void> => {
+    sendsPreVote = await fixture.until(
+      () => fixture.peer(2).lastByType.has('PreVote'),
+      maxElectionWaitMs,
+    );
   };
   await runChecks(program, number, [{ nodes: 3, cases: [waits] }]);
-  return asks ? runChecks(program, number, ownChecks) : null;
+  return sendsPreVote ? runChecks(program, number, preVoteChecks) : null;
 }
 
 export const preVote: Stage = {
   number,
   title: 'Pre-vote',
   page: '14-pre-vote.md',
-  isExtra: true,
+  isOptional: true,
   check: async (program) =>
-    (await runChecks(program, number, [...ownChecks, ...earlierChecks])) ??
+    (await runChecks(program, number, [...preVoteChecks, ...earlierChecks])) ??
     checkWithSnapshots(program),
 };

@@ -2,9 +2,9 @@
 
 import { parseSample } from '../../../samples/parse-sample.ts';
 import type { NodeSample, SamplesByNode } from '../../../samples/sample.ts';
-import type { ClusterHead } from '../../cluster/answer.ts';
+import type { ClusterResponseHeader } from '../../cluster/answer.ts';
 
-export const keptMs = 300_000;
+export const retentionMs = 300_000;
 
 /** The request timeout. A node responds within a second unless it is paused. */
 const timeoutMs = 2500;
@@ -12,17 +12,17 @@ const timeoutMs = 2500;
 /** The maximum number of nodes to try in one refresh. */
 const attemptsMax = 3;
 
-export class Feed {
-  #head: ClusterHead | null = null;
+export class SampleFeed {
+  #head: ClusterResponseHeader | null = null;
   #samples = new Map<string, NodeSample[]>();
   #zeroMs: number | null = null;
   /** The name of the node that served this page. */
-  #home = '';
+  #servingNode = '';
   /** The number of failed requests. Each failure moves polling to the next node, starting from this page's server. */
   #failures = 0;
 
   /** The header of the last response. */
-  get head(): ClusterHead | null {
+  get head(): ClusterResponseHeader | null {
     return this.#head;
   }
 
@@ -37,7 +37,7 @@ export class Feed {
 
   /** The address of a node's own page, or null. */
   pageOf(node: string): string | null {
-    if (node === this.#home) return 'node';
+    if (node === this.#servingNode) return 'node';
     const port = this.#head?.members.find((member) => member.node === node)?.port ?? null;
     return port === null ? null : `http://${location.hostname}:${Number(port)}/node`;
   }
@@ -48,7 +48,7 @@ export class Feed {
    */
   async refresh(): Promise<boolean> {
     const others = (this.#head?.members ?? [])
-      .filter(({ node, port }) => node !== this.#home && port !== null)
+      .filter(({ node, port }) => node !== this.#servingNode && port !== null)
       .map(({ port }) => `http://127.0.0.1:${Number(port)}/`);
     const bases = ['', ...others];
     for (let attempt = 0; attempt < Math.min(attemptsMax, bases.length); attempt++) {
@@ -63,36 +63,36 @@ export class Feed {
   }
 
   async #fetchSamples(base: string): Promise<void> {
-    const after = [...this.#samples.values()].map((own) => own.at(-1)?.atMs ?? 0);
+    const after = [...this.#samples.values()].map((nodeSamples) => nodeSamples.at(-1)?.atMs ?? 0);
     // The first request gets a longer timeout: its response is large, and no other node is known to fail over to.
     const signal = AbortSignal.timeout(this.#head === null ? 10 * timeoutMs : timeoutMs);
     const response = await fetch(`${base}cluster?after=${after}`, { signal, cache: 'no-store' });
     const [first = '', ...lines] = (await response.text()).split('\n');
-    const head = JSON.parse(first) as ClusterHead;
+    const head = JSON.parse(first) as ClusterResponseHeader;
     if (identityOf(head) !== (this.#head && identityOf(this.#head))) {
       if (base !== '') throw new Error('the port now belongs to another cluster');
       this.#samples = new Map(head.members.map(({ node }) => [node, []]));
       this.#zeroMs = null;
-      this.#home = head.servedBy;
+      this.#servingNode = head.servedBy;
     }
     this.#head = head;
     this.#add(lines.flatMap((line) => (line === '' ? [] : (parseSample(line) ?? []))));
-    this.#forget(head.nowMs - keptMs);
+    this.#prune(head.nowMs - retentionMs);
   }
 
   #add(samples: readonly NodeSample[]): void {
     if (samples.length > 0) this.#zeroMs ??= startOf(samples);
     for (const sample of samples) {
-      const own = this.#samples.get(sample.node);
-      if (sample.atMs > (own?.at(-1)?.atMs ?? 0)) own?.push(sample);
+      const nodeSamples = this.#samples.get(sample.node);
+      if (sample.atMs > (nodeSamples?.at(-1)?.atMs ?? 0)) nodeSamples?.push(sample);
     }
   }
 
   /** Drops old samples, but keeps the last sample of each process, which holds that process's final counter values. */
-  #forget(beforeMs: number): void {
-    for (const [node, own] of this.#samples) {
-      const kept = own.filter(
-        (it, at) => it.atMs >= beforeMs || it.startedMs !== own[at + 1]?.startedMs,
+  #prune(beforeMs: number): void {
+    for (const [node, nodeSamples] of this.#samples) {
+      const kept = nodeSamples.filter(
+        (it, at) => it.atMs >= beforeMs || it.startedMs !== nodeSamples[at + 1]?.startedMs,
       );
       this.#samples.set(node, kept);
     }
@@ -106,6 +106,6 @@ function startOf(samples: readonly NodeSample[]): number {
 }
 
 /** Identifies a cluster by its run name and member names. Throws if the response is not from a raftwright node. */
-function identityOf({ run, members }: ClusterHead): string {
+function identityOf({ run, members }: ClusterResponseHeader): string {
   return JSON.stringify([run, ...members.map(({ node }) => node)]);
 }

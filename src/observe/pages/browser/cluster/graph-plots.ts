@@ -1,8 +1,8 @@
 /** Creates the canvas plots of the cluster's metrics. */
 
 import type { Graph } from '../../cluster/graphs.ts';
-import { type Fault, faultClass, faultWord, type Span } from '../../timeline.ts';
-import { amount } from '../../words.ts';
+import { type Fault, faultClass, faultLabel, type Span } from '../../timeline.ts';
+import { formatAmount } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, legendKey, shape } from '../parts/shapes.ts';
 import { BinsPlot } from '../plots/bins-plot.ts';
@@ -13,11 +13,11 @@ const heightPx = 130;
 /** Puts a heading, a legend and a canvas for each graph into `#graphs`. Returns the plots by `data-plot`. */
 export function graphPlots(
   graphs: readonly Graph[],
-  stretches: readonly Span[],
+  intervals: readonly Span[],
   faults: readonly Fault[],
 ): { readonly [title: string]: Plot } {
   const faultKeys = [...new Set(faults.map(({ kind }) => kind))].map((kind) =>
-    legendKey({ class: `swatch ${faultClass(kind)}` }, faultWord(kind)),
+    legendKey({ class: `swatch ${faultClass(kind)}` }, faultLabel(kind)),
   );
   const shapes = graphs.flatMap(({ title, curves }) => {
     const keys = curves.map(({ name, colour }) =>
@@ -39,8 +39,8 @@ export function graphPlots(
   draw(element('#graphs'), shapes);
   return Object.fromEntries(
     graphs.map(({ title, unit, curves }) => {
-      const label = (value: number): string => amount(value, unit);
-      return [title, new BinsPlot({ heightPx, stretches, faults, curves, label })];
+      const label = (value: number): string => formatAmount(value, unit);
+      return [title, new BinsPlot({ heightPx, intervals, faults, curves, label })];
     }),
   );
 }

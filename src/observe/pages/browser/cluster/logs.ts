@@ -5,7 +5,7 @@ import type { ShownState } from '../../cluster/history.ts';
 import { type Column, logColumns, sizeOf } from '../../cluster/log-columns.ts';
 import { type EntryId, type NodeAtMoment, termAt } from '../../cluster/moment.ts';
 import { seriesColour } from '../../timeline.ts';
-import { count, shortened } from '../../words.ts';
+import { formatCount, truncate } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
 const left = 52;
@@ -13,7 +13,7 @@ const top = 20;
 const rowHeight = 27;
 const cellHeight = 19;
 /** The approximate width of one character of a label. */
-const letterPx = 6.5;
+const charWidthPx = 6.5;
 
 export function logsHeight(nodes: number): number {
   return top + nodes * rowHeight;
@@ -30,7 +30,7 @@ export function logsShapes(
     shape('g', { transform: `translate(${left} 12)` }, indexShapes(columns, width - left)),
     ...nodes.map(({ node, state, replaced }, row) =>
       shape('g', { transform: `translate(${left} ${top + row * rowHeight})`, 'data-node': node }, [
-        shape('text', { class: 'start', x: -left, y: 14 }, shortened(node, 7)),
+        shape('text', { class: 'start', x: -left, y: 14 }, truncate(node, 7)),
         ...(state === null || state.isLogUnknown
           ? [shape('text', { class: 'soft start', y: 14 }, 'unknown')]
           : logShapes(state, columns)),
@@ -46,8 +46,8 @@ function indexShapes(columns: readonly Column[], width: number): Shape[] {
   const shapes = [shape('text', { class: 'soft start', x: -left }, 'index')];
   let freeX = 0;
   for (const { firstIndex, x } of columns) {
-    const text = count(firstIndex);
-    const endX = x + letterPx * text.length + 6;
+    const text = formatCount(firstIndex);
+    const endX = x + charWidthPx * text.length + 6;
     if (x < freeX || endX > width) continue;
     shapes.push(shape('text', { class: 'soft start small', x: x + 1 }, text));
     freeX = endX;
@@ -66,7 +66,7 @@ function logShapes(state: ShownState, columns: readonly Column[]): Shape[] {
       width: 3,
       height: cellHeight + 6,
       fill: 'var(--ink)',
-      'data-tip': `commit index ${count(commitIndex)}`,
+      'data-tip': `commit index ${formatCount(commitIndex)}`,
     }),
   ];
 }
@@ -82,17 +82,20 @@ function cellShape(state: ShownState, column: Column): Shape {
   }
   const colour = `var(--${seriesColour(term)})`;
   const isCommitted = lastIndex <= state.commitIndex;
-  const open = {
+  const uncommittedStyle = {
     'fill-opacity': 0.2,
     stroke: colour,
     'stroke-width': 1.5,
     'stroke-dasharray': '3 2',
   };
-  const texts = [...(sizeOf(column) > 1 ? [`${term} × ${count(sizeOf(column))}`] : []), `${term}`];
-  const text = texts.find(({ length }) => letterPx * length + 2 < width) ?? '';
+  const texts = [
+    ...(sizeOf(column) > 1 ? [`${term} × ${formatCount(sizeOf(column))}`] : []),
+    `${term}`,
+  ];
+  const text = texts.find(({ length }) => charWidthPx * length + 2 < width) ?? '';
   const tip = `${indices}: term ${term}, ${isCommitted ? '' : 'not known to be '}committed`;
   return shape('g', { class: isCommitted ? 'committed' : 'uncommitted', 'data-tip': tip }, [
-    shape('rect', { ...box, fill: colour, ...(isCommitted ? {} : open) }),
+    shape('rect', { ...box, fill: colour, ...(isCommitted ? {} : uncommittedStyle) }),
     shape('text', { class: isCommitted ? 'on' : '', x: x + width / 2, y: 14 }, text),
   ]);
 }
@@ -130,5 +133,7 @@ function replacedShapes([term, first, last]: TermRun, columns: readonly Column[]
 }
 
 function indicesText(first: number, last: number): string {
-  return first === last ? `entry ${count(first)}` : `entries ${count(first)} to ${count(last)}`;
+  return first === last
+    ? `entry ${formatCount(first)}`
+    : `entries ${formatCount(first)} to ${formatCount(last)}`;
 }

@@ -1,7 +1,7 @@
 /** Shows the cluster at one moment (cluster/section.ts), and lets the reader choose the moment. */
 
 import type { EntryId, NodeAtMoment } from '../../cluster/moment.ts';
-import { lessons, type Sentence } from '../../cluster/story.ts';
+import { type ClusterEvent, guideAnchors } from '../../cluster/story.ts';
 import type { Span } from '../../timeline.ts';
 import { element } from '../parts/data.ts';
 import { draw, drawSvg, type Shape, shape } from '../parts/shapes.ts';
@@ -9,14 +9,14 @@ import { logsHeight, logsShapes } from './logs.ts';
 import { pictureHeight, pictureShapes } from './picture.ts';
 
 /** The event list shows this many events before the selected time, and as many after it. */
-const sentencesAround = 100;
+const eventsAround = 100;
 
 export interface Moment {
   readonly atMs: number;
   /** The time range that the slider covers. */
   readonly range: Span;
   readonly nodes: readonly NodeAtMoment[];
-  readonly story: readonly Sentence[];
+  readonly events: readonly ClusterEvent[];
   readonly guideUrl: string;
   /** See `ClusterHistory.note`. */
   readonly note?: string | undefined;
@@ -26,26 +26,26 @@ export interface Moment {
 
 export class MomentView {
   readonly #slider = element<HTMLInputElement>('#scrub input');
-  readonly #story = element('#story');
+  readonly #eventList = element('#story');
   readonly #pageOf: (node: string) => string | null;
   /** The time and offset of the highlighted event at the last redraw. The list scrolls only when these change. */
-  #place = '';
+  #highlightKey = '';
 
   /** @param pageOf returns the address of a node's own page, or null */
-  constructor(onChosen: (atMs: number) => void, pageOf: (node: string) => string | null) {
+  constructor(onSelect: (atMs: number) => void, pageOf: (node: string) => string | null) {
     this.#pageOf = pageOf;
     this.#slider.step = '50';
     this.#slider.addEventListener('input', () => {
       // Snap to the maximum when within one step of it. The slider alone can reach only multiples of its step.
       const { valueAsNumber: atMs, step, max } = this.#slider;
-      onChosen(atMs + Number(step) > Number(max) ? Number(max) : atMs);
+      onSelect(atMs + Number(step) > Number(max) ? Number(max) : atMs);
     });
-    this.#story.addEventListener('click', ({ target }) => {
-      if (target instanceof HTMLButtonElement) onChosen(Number(target.value));
+    this.#eventList.addEventListener('click', ({ target }) => {
+      if (target instanceof HTMLButtonElement) onSelect(Number(target.value));
     });
   }
 
-  show({ atMs, range, nodes, story, guideUrl, note = '', marked = null }: Moment): void {
+  show({ atMs, range, nodes, events, guideUrl, note = '', marked = null }: Moment): void {
     const source = element('#source');
     source.hidden = note === '';
     if (source.textContent !== note) source.textContent = note;
@@ -59,35 +59,35 @@ export class MomentView {
     drawSvg(element('#logs'), logsHeight(nodes.length), (width) =>
       logsShapes(nodes, width, marked),
     );
-    this.#showStory(story, atMs, guideUrl);
+    this.#showEvents(events, atMs, guideUrl);
   }
 
-  #showStory(story: readonly Sentence[], atMs: number, guideUrl: string): void {
-    const list = this.#story;
-    const position = story.findLastIndex((sentence) => sentence.atMs <= atMs);
-    const current = story[position];
-    const near = story.slice(Math.max(0, position - sentencesAround), position + sentencesAround);
-    const items = near.map((sentence) => sentenceShape(sentence, sentence === current, guideUrl));
+  #showEvents(events: readonly ClusterEvent[], atMs: number, guideUrl: string): void {
+    const list = this.#eventList;
+    const position = events.findLastIndex((event) => event.atMs <= atMs);
+    const current = events[position];
+    const near = events.slice(Math.max(0, position - eventsAround), position + eventsAround);
+    const items = near.map((event) => eventShape(event, event === current, guideUrl));
     draw(
       list,
       items.length > 0 ? items : [shape('li', { class: 'soft' }, 'No election or fault.')],
     );
     const item = list.querySelector<HTMLElement>('[aria-current]');
-    const place = `${current?.atMs} ${item?.offsetTop}`;
-    if (item === null || place === this.#place) return;
-    this.#place = place;
+    const highlightKey = `${current?.atMs} ${item?.offsetTop}`;
+    if (item === null || highlightKey === this.#highlightKey) return;
+    this.#highlightKey = highlightKey;
     const y = item.offsetTop - list.scrollTop;
     const isHidden = y < 0 || y + item.offsetHeight > list.clientHeight;
     if (isHidden) list.scrollTop = item.offsetTop - list.clientHeight / 2;
   }
 }
 
-function sentenceShape(
-  { atMs, text, lesson, evidence }: Sentence,
+function eventShape(
+  { atMs, text, lesson, evidence }: ClusterEvent,
   isCurrent: boolean,
   guideUrl: string,
 ): Shape {
-  const link = { href: `${guideUrl}#${lessons[lesson]}`, target: '_blank' };
+  const link = { href: `${guideUrl}#${guideAnchors[lesson]}`, target: '_blank' };
   const proof = evidence?.length ? [shape('pre', { tabindex: 0 }, evidence.join('\n'))] : [];
   const attributes = {
     ...(isCurrent && { 'aria-current': 'time' }),

@@ -2,7 +2,7 @@
 
 import { carrying, cut } from '../../cluster/links.ts';
 import type { NodeAtMoment } from '../../cluster/moment.ts';
-import { roleWords, shortened } from '../../words.ts';
+import { roleLabels, truncate } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
 /** With more nodes than this, the circles are small, and only leaders and nodes that are down or paused get labels. */
@@ -11,7 +11,7 @@ const labelledMax = 9;
 /** Matches the pale follower colour of the role timeline. */
 const followerFill = 'color-mix(in srgb, var(--follower) 45%, var(--panel))';
 
-export interface Place {
+export interface NodePosition {
   readonly x: number;
   readonly y: number;
   /** The node's angle as seen from the centre of the ring, in radians. */
@@ -32,7 +32,7 @@ export function pictureShapes(
   const isLarge = nodes.length > labelledMax;
   const placed = nodes.map((node, position) => ({
     node,
-    ...placeOf(position, nodes.length, width),
+    ...positionOf(position, nodes.length, width),
   }));
   const links = (mark: string): Shape[] =>
     placed.flatMap((from) =>
@@ -48,7 +48,7 @@ export function pictureShapes(
   ];
 }
 
-export function placeOf(position: number, nodes: number, width: number): Place {
+export function positionOf(position: number, nodes: number, width: number): NodePosition {
   const height = pictureHeight(nodes);
   const angle = (2 * Math.PI * position) / nodes - Math.PI / 2;
   const radius = nodes > labelledMax ? Math.min(20, (1.1 * Math.min(width, height)) / nodes) : 28;
@@ -64,8 +64,8 @@ export function placeOf(position: number, nodes: number, width: number): Place {
 /** Draws one direction of a link, offset to its right. A cut link ends in a cross before the midpoint. */
 function linkShape(
   [sender, receiver]: readonly [string, string],
-  from: Place,
-  to: Place,
+  from: NodePosition,
+  to: NodePosition,
   isCut: boolean,
   isThin: boolean,
 ): Shape {
@@ -111,7 +111,7 @@ function hatching(colour: string): Shape {
 
 function nodeShape(
   shown: NodeAtMoment,
-  place: Place,
+  place: NodePosition,
   href: string | null,
   isSmall: boolean,
 ): Shape {
@@ -119,10 +119,10 @@ function nodeShape(
   const { x, y, angle, radius } = place;
   const kind = state?.role ?? 'unknown';
   const isRunning = kind !== 'stopped' && (absence ?? 'paused') === 'paused';
-  const role = isRunning && kind !== 'unknown' ? roleWords[kind] : null;
+  const role = isRunning && kind !== 'unknown' ? roleLabels[kind] : null;
   const words = [isDeposed ? 'deposed leader' : role, absence].filter((word) => word !== null);
-  const says = words.join(', ') || (isRunning ? 'role unknown' : 'stopped');
-  const ink =
+  const statusText = words.join(', ') || (isRunning ? 'role unknown' : 'stopped');
+  const textClass =
     role === null || role === 'follower' ? '' : role.endsWith('candidate') ? 'on-bright' : 'on';
   const term =
     state === null || (kind === 'unknown' && state.term === 0) ? '' : `term ${state.term}`;
@@ -151,8 +151,12 @@ function nodeShape(
     );
   }
   parts.push(
-    shape('text', { class: `strong ${ink}`, y: -2 }, shortened(node, 7)),
-    shape('text', { class: `small ${ink}`, y: 10 }, radius < 20 ? String(state?.term ?? '') : term),
+    shape('text', { class: `strong ${textClass}`, y: -2 }, truncate(node, 7)),
+    shape(
+      'text',
+      { class: `small ${textClass}`, y: 10 },
+      radius < 20 ? String(state?.term ?? '') : term,
+    ),
   );
   if (!isSmall || role === 'leader' || !isRunning || absence !== null) {
     const label = {
@@ -164,9 +168,11 @@ function nodeShape(
       'stroke-width': 4,
       'paint-order': 'stroke',
     };
-    parts.push(shape('text', label, says));
+    parts.push(shape('text', label, statusText));
   }
-  const tip = [`${node}: ${says}`, term, isCutOff ? 'cut off' : ''].filter(Boolean).join(', ');
+  const tip = [`${node}: ${statusText}`, term, isCutOff ? 'cut off' : '']
+    .filter(Boolean)
+    .join(', ');
   const attributes = { transform: `translate(${x} ${y})`, 'data-node': node, 'data-tip': tip };
   return shape('a', href === null ? attributes : { href, ...attributes }, parts);
 }

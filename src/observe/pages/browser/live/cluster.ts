@@ -1,7 +1,7 @@
 /** Draws the cluster's members, and this node's link to each of them. */
 
 import type { LiveMember, LivePeer, LiveStatus } from '../../live-status.ts';
-import { count, duration, roleWords, shortened } from '../../words.ts';
+import { formatCount, formatDuration, roleLabels, truncate } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
 export const clusterHeight = 240;
@@ -9,7 +9,7 @@ export const clusterHeight = 240;
 /** An outline that keeps text readable where a line crosses it. */
 const halo = { stroke: 'var(--paper)', 'stroke-width': 5, 'paint-order': 'stroke' };
 
-interface Place {
+interface MemberPosition {
   readonly member: LiveMember;
   readonly x: number;
   readonly y: number;
@@ -19,34 +19,34 @@ export function clusterShapes(status: LiveStatus, width: number): Shape[] {
   const { members } = status;
   const memberCount = members.length;
   const radius = memberCount > 12 ? 14 : memberCount > 7 ? 18 : 24;
-  const reachX = Math.min(width / 2 - radius - 30, 190);
+  const radiusX = Math.min(width / 2 - radius - 30, 190);
   const angles = members.map((_, position) => (2 * Math.PI * position) / memberCount - Math.PI / 2);
   const lowest = Math.max(...angles.map(Math.sin));
   const [top, bottom] = [radius + 8, clusterHeight - radius - 30];
-  const places = members.map((member, position): Place => {
+  const places = members.map((member, position): MemberPosition => {
     const angle = angles[position] ?? 0;
     if (memberCount === 1) return { member, x: width / 2, y: (top + bottom) / 2 };
     // Scale the ring vertically to fill the drawing.
     const y = top + ((Math.sin(angle) + 1) / (lowest + 1)) * (bottom - top);
-    return { member, x: width / 2 + reachX * Math.cos(angle), y };
+    return { member, x: width / 2 + radiusX * Math.cos(angle), y };
   });
-  const here = places.find(({ member }) => member.node === status.node);
-  const others = places.filter((place) => place !== here);
+  const from = places.find(({ member }) => member.node === status.node);
+  const others = places.filter((place) => place !== from);
   return [
-    ...(here === undefined ? [] : others.flatMap((there) => linkShapes(status, here, there))),
+    ...(from === undefined ? [] : others.flatMap((to) => linkShapes(status, from, to))),
     ...places.map((place) => memberShape(status, place, radius)),
   ];
 }
 
 /** Draws the link from this node to another. A link between two followers is shown as unknown. */
-function linkShapes(status: LiveStatus, here: Place, there: Place): Shape[] {
-  const { node } = there.member;
+function linkShapes(status: LiveStatus, from: MemberPosition, to: MemberPosition): Shape[] {
+  const { node } = to.member;
   const peer = status.peers.find((each) => each.node === node);
   if (peer === undefined && status.leader !== node) {
-    return [line(here, there, { stroke: 'var(--line)', 'stroke-dasharray': '2 5' })];
+    return [line(from, to, { stroke: 'var(--line)', 'stroke-dasharray': '2 5' })];
   }
   const isSilent = peer !== undefined && peer.silentMs >= status.electionTimeoutMs;
-  const link = line(here, there, {
+  const link = line(from, to, {
     stroke: `var(--${isSilent ? 'down' : linkColour(peer)})`,
     'stroke-width': 2.5,
     ...(isSilent || peer?.mode === 'probe' ? { 'stroke-dasharray': '7 5' } : {}),
@@ -55,12 +55,12 @@ function linkShapes(status: LiveStatus, here: Place, there: Place): Shape[] {
   if (peer === undefined) return [link];
   const behind = status.marks.lastIndex - peer.matchIndex;
   const label = isSilent
-    ? `unreachable for ${duration(peer.silentMs)}`
+    ? `unreachable for ${formatDuration(peer.silentMs)}`
     : behind > 0
-      ? `−${count(behind)}`
+      ? `−${formatCount(behind)}`
       : '';
   if (label === '') return [link];
-  const [x, y] = [(here.x + there.x) / 2, (here.y + there.y) / 2];
+  const [x, y] = [(from.x + to.x) / 2, (from.y + to.y) / 2];
   return [link, shape('text', { x, y: y + 4, 'text-anchor': 'middle', ...halo }, label)];
 }
 
@@ -72,43 +72,43 @@ function linkColour(peer: LivePeer | undefined): string {
 export function peerTip({ marks }: LiveStatus, peer: LivePeer): string {
   const { node, mode, matchIndex, nextIndex, inflightAppends, silentMs } = peer;
   return [
-    `${node}: ${modeWords[mode]}`,
-    `match index ${count(matchIndex)} of ${count(marks.lastIndex)}, next index ${count(nextIndex)}`,
-    `${inflightAppends} ${inflightAppends === 1 ? 'append' : 'appends'} in flight; last contact ${duration(silentMs)} ago`,
+    `${node}: ${modeLabels[mode]}`,
+    `match index ${formatCount(matchIndex)} of ${formatCount(marks.lastIndex)}, next index ${formatCount(nextIndex)}`,
+    `${inflightAppends} ${inflightAppends === 1 ? 'append' : 'appends'} in flight; last contact ${formatDuration(silentMs)} ago`,
   ].join('\n');
 }
 
-export const modeWords: { readonly [M in LivePeer['mode']]: string } = {
+export const modeLabels: { readonly [M in LivePeer['mode']]: string } = {
   probe: 'probing for the last matching entry',
   replicate: 'replicating entries',
   snapshot: 'receiving a snapshot',
 };
 
-function line(a: Place, b: Place, attributes: Shape['attributes']): Shape {
+function line(a: MemberPosition, b: MemberPosition, attributes: Shape['attributes']): Shape {
   return shape('line', { x1: a.x, y1: a.y, x2: b.x, y2: b.y, ...attributes });
 }
 
-function memberShape(status: LiveStatus, { member, x, y }: Place, radius: number): Shape {
+function memberShape(status: LiveStatus, { member, x, y }: MemberPosition, radius: number): Shape {
   const { node, part } = member;
-  const isHere = node === status.node;
+  const isSelf = node === status.node;
   const isLeader = node === status.leader;
   const role = colourOf(status, member);
   const colour = `var(--${role})`;
-  const isFilled = isHere || isLeader;
-  const label = isHere
-    ? `${roleWords[status.role]}, this node`
+  const isFilled = isSelf || isLeader;
+  const label = isSelf
+    ? `${roleLabels[status.role]}, this node`
     : isLeader
       ? 'leader'
       : part === 'none'
         ? ''
         : part;
-  const name = shortened(node, 7);
+  const name = truncate(node, 7);
   return shape('g', { transform: `translate(${x} ${y})`, 'data-tip': memberTip(status, member) }, [
     // The diagram shows this node's own view, and marks the node with a second ring.
     shape('circle', {
       r: radius + 4,
       fill: 'var(--paper)',
-      stroke: isHere ? colour : 'none',
+      stroke: isSelf ? colour : 'none',
       'stroke-width': 1.5,
     }),
     shape('circle', {
@@ -140,7 +140,7 @@ export function roleColour({ node, role, members, haltReason }: LiveStatus): str
 function memberTip(status: LiveStatus, { node, part }: LiveMember): string {
   const lines = [`${node}: ${part === 'none' ? 'not a member' : part}`];
   if (node === status.node)
-    lines.push(`this node: ${roleWords[status.role]} in term ${status.term}`);
+    lines.push(`this node: ${roleLabels[status.role]} in term ${status.term}`);
   else if (node === status.leader) lines.push(`leads term ${status.term}`);
   const peer = status.peers.find((each) => each.node === node);
   return peer === undefined ? lines.join('\n') : [...lines, peerTip(status, peer)].join('\n');

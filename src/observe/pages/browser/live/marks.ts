@@ -1,9 +1,9 @@
 /** Draws each log's last, durable, commit and applied index as nested bars on one scale. */
 
 import type { LiveMarks, LiveStatus } from '../../live-status.ts';
-import { count, duration, shortened } from '../../words.ts';
+import { formatCount, formatDuration, truncate } from '../../words.ts';
 import { legendKey, row, type Shape, shape } from '../parts/shapes.ts';
-import { modeWords, peerTip } from './cluster.ts';
+import { modeLabels, peerTip } from './cluster.ts';
 import { scaleOf } from './scale.ts';
 
 const rowHeight = 34;
@@ -40,7 +40,7 @@ export function marksHeight(status: LiveStatus): number {
 /** The rows to draw. A leader shows every node's log; a follower shows its own log and the leader's commit index. */
 function rowsOf(status: LiveStatus): Row[] {
   const { node, leader, marks, peers } = status;
-  const own: Row = {
+  const selfRow: Row = {
     node,
     tip: ownTip(marks),
     first: marks.firstIndex,
@@ -60,16 +60,16 @@ function rowsOf(status: LiveStatus): Row[] {
       next: peer.nextIndex,
     }),
   );
-  if (leader === null || leader === node) return [own, ...others];
-  const tip = `${leader} reported commit index ${count(marks.leaderCommit)}`;
-  return [own, { node: leader, tip, first: null, marks: { commit: marks.leaderCommit } }];
+  if (leader === null || leader === node) return [selfRow, ...others];
+  const tip = `${leader} reported commit index ${formatCount(marks.leaderCommit)}`;
+  return [selfRow, { node: leader, tip, first: null, marks: { commit: marks.leaderCommit } }];
 }
 
 function ownTip({ firstIndex, lastIndex, lastTerm, ...marks }: LiveMarks): string {
   return [
-    `log from ${count(firstIndex)} to ${count(lastIndex)}, of term ${lastTerm}`,
-    `durable to ${count(marks.durableIndex)}, committed to ${count(marks.commitIndex)}`,
-    `applied to ${count(marks.appliedIndex)}, snapshot to ${count(marks.snapshotIndex)}`,
+    `log from ${formatCount(firstIndex)} to ${formatCount(lastIndex)}, of term ${lastTerm}`,
+    `durable to ${formatCount(marks.durableIndex)}, committed to ${formatCount(marks.commitIndex)}`,
+    `applied to ${formatCount(marks.appliedIndex)}, snapshot to ${formatCount(marks.snapshotIndex)}`,
   ].join('\n');
 }
 
@@ -90,14 +90,14 @@ export function marksShapes(status: LiveStatus, width: number): Shape[] {
         shape(
           'text',
           { class: 'soft', x: x(index), y: bottom + 16, 'text-anchor': anchor },
-          count(index),
+          formatCount(index),
         ),
       ]);
     }),
     ...rows.map((row, position) =>
       shape('g', { transform: `translate(0 ${position * rowHeight})`, 'data-tip': row.tip }, [
         shape('rect', { x: 0, y: 0, width, height: rowHeight, fill: 'transparent' }),
-        shape('text', { x: 0, y: rowHeight / 2 + 4 }, shortened(row.node, 9)),
+        shape('text', { x: 0, y: rowHeight / 2 + 4 }, truncate(row.node, 9)),
         ...barShapes(row, x),
       ]),
     ),
@@ -129,29 +129,29 @@ function barShapes({ first, marks, next }: Row, x: (index: number) => number): S
 
 export function kindsLegend(): Shape[] {
   return [
-    ...kinds.map(({ says, colour }) => legendKey({ style: `background:${colour}` }, says)),
+    ...kinds.map(({ says: label, colour }) => legendKey({ style: `background:${colour}` }, label)),
     legendKey({ style: 'border:1px dashed var(--follower)' }, 'sent, not yet acknowledged'),
   ];
 }
 
 export function indexTableShapes(status: LiveStatus): Shape[] {
   const { marks, node, peers } = status;
-  const own = [
+  const selfCells = [
     node,
-    ...[marks.firstIndex, marks.lastIndex, marks.durableIndex].map(count),
-    ...[marks.commitIndex, marks.appliedIndex, marks.snapshotIndex].map(count),
+    ...[marks.firstIndex, marks.lastIndex, marks.durableIndex].map(formatCount),
+    ...[marks.commitIndex, marks.appliedIndex, marks.snapshotIndex].map(formatCount),
   ];
   const table = [
     row('th', ['log', 'first', 'last', 'durable', 'committed', 'applied', 'snapshot']),
-    row('td', own),
+    row('td', selfCells),
   ];
   if (peers.length === 0) return table;
   const head = ['follower', 'match', 'next', 'appends in flight', 'last contact', 'state'];
   const rows = peers.map((peer) => [
     peer.node,
-    ...[peer.matchIndex, peer.nextIndex, peer.inflightAppends].map(count),
-    `${duration(peer.silentMs)} ago`,
-    modeWords[peer.mode],
+    ...[peer.matchIndex, peer.nextIndex, peer.inflightAppends].map(formatCount),
+    `${formatDuration(peer.silentMs)} ago`,
+    modeLabels[peer.mode],
   ]);
   return [...table, row('th', head), ...rows.map((cells) => row('td', cells))];
 }

@@ -1,7 +1,7 @@
 /** The plots of the node page. List each metric family in `plottedFamilies` too, so that the node keeps its history. */
 
-import { outcomeOfAnswer, outcomeStyles } from '../../outcomes.ts';
-import { latency, type PlotSpec, rate, second, value } from './plots.ts';
+import { outcomeOfReply, outcomeStyles } from '../../outcomes.ts';
+import { latency, type PlotSpec, rate, secondaryColour, value } from './plots.ts';
 
 export const nodePlots: readonly PlotSpec[] = [
   {
@@ -12,7 +12,7 @@ export const nodePlots: readonly PlotSpec[] = [
         name,
         'kv_requests_total',
         colour,
-        ({ op = '', code = '' }) => outcomeOfAnswer(op, code) === outcome,
+        ({ op = '', code = '' }) => outcomeOfReply(op, code) === outcome,
       ),
     ),
   },
@@ -33,7 +33,7 @@ export const nodePlots: readonly PlotSpec[] = [
     unit: 'perSecond',
     lines: [
       rate('sent', 'raft_messages_sent_total'),
-      rate('received', 'raft_messages_received_total', second),
+      rate('received', 'raft_messages_received_total', secondaryColour),
     ],
   },
   {
@@ -41,7 +41,7 @@ export const nodePlots: readonly PlotSpec[] = [
     unit: 'bytesPerSecond',
     lines: [
       rate('sent', 'raft_peer_sent_bytes_total'),
-      rate('received', 'raft_peer_received_bytes_total', second),
+      rate('received', 'raft_peer_received_bytes_total', secondaryColour),
     ],
   },
   {
@@ -54,7 +54,7 @@ export const nodePlots: readonly PlotSpec[] = [
     unit: 'count',
     lines: [
       value('requests', 'kv_requests_inflight'),
-      value('proposals', 'raft_proposals_pending', second),
+      value('proposals', 'raft_proposals_pending', secondaryColour),
     ],
   },
   {
@@ -67,7 +67,7 @@ export const nodePlots: readonly PlotSpec[] = [
     unit: 'bytes',
     lines: [
       value('resident', 'process_resident_memory_bytes'),
-      value('heap', 'nodejs_heap_size_used_bytes', second),
+      value('heap', 'nodejs_heap_size_used_bytes', secondaryColour),
     ],
   },
 ];

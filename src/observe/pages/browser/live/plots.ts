@@ -1,6 +1,6 @@
 /** Small plots of the rates and latencies of the last minutes. A missing metric has no plot. */
 
-import { amount, duration, type Unit } from '../../words.ts';
+import { formatAmount, formatDuration, type Unit } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, type Shape, shape } from '../parts/shapes.ts';
 import { Tip } from '../parts/tip.ts';
@@ -24,17 +24,17 @@ export interface PlotSpec {
 }
 
 /** The theme colours of a plot's first and second lines. */
-export const first = 'accent';
-export const second = 'candidate';
+export const primaryColour = 'accent';
+export const secondaryColour = 'candidate';
 
 export const rate = (
   name: string,
   family: string,
-  colour: string = first,
+  colour: string = primaryColour,
   where: (labels: Sample['labels']) => boolean = () => true,
 ): LineSpec => ({ name, source: { kind: 'rate', family, where }, colour });
 
-export const value = (name: string, family: string, colour: string = first): LineSpec => ({
+export const value = (name: string, family: string, colour: string = primaryColour): LineSpec => ({
   name,
   source: { kind: 'value', family },
   colour,
@@ -44,8 +44,8 @@ export const latency = (title: string, family: string): PlotSpec => ({
   title,
   unit: 'seconds',
   lines: [
-    { name: 'median', source: { kind: 'quantile', family, quantile: 0.5 }, colour: first },
-    { name: 'p99', source: { kind: 'quantile', family, quantile: 0.99 }, colour: second },
+    { name: 'median', source: { kind: 'quantile', family, quantile: 0.5 }, colour: primaryColour },
+    { name: 'p99', source: { kind: 'quantile', family, quantile: 0.99 }, colour: secondaryColour },
   ],
 });
 
@@ -91,7 +91,7 @@ export class Plots {
     const times = lines[0]?.line.points.map(({ atMs }) => atMs - nowMs) ?? [];
     const plot = new BinsPlot({
       heightPx,
-      stretches: times.map((toMs, position) => ({ fromMs: times[position - 1] ?? toMs, toMs })),
+      intervals: times.map((toMs, position) => ({ fromMs: times[position - 1] ?? toMs, toMs })),
       faults: [],
       curves: lines.map(({ name, colour, line }) => ({
         name,
@@ -103,7 +103,7 @@ export class Plots {
     const shownMs = Math.min(maxShownMs, Math.max(minShownMs, -(times[0] ?? 0)));
     const brush = new Brush(canvas, heightPx, { fromMs: -shownMs, toMs: 0 });
     plot.draw(brush);
-    canvas.ariaLabel += `, in the last ${duration(shownMs)}`;
+    canvas.ariaLabel += `, in the last ${formatDuration(shownMs)}`;
     canvas.onpointerleave = () => this.#tip.hide();
     canvas.onpointermove = ({ offsetX, clientX, clientY }) => {
       const text = plot.describe(brush.timeAt(offsetX));
@@ -129,5 +129,5 @@ function cardShape({ title, unit, lines }: Card): Shape {
 }
 
 function formatValue(value: number | null, unit: Unit): string {
-  return value === null ? '–' : amount(unit === 'percent' ? 100 * value : value, unit);
+  return value === null ? '–' : formatAmount(unit === 'percent' ? 100 * value : value, unit);
 }

@@ -8,17 +8,17 @@ export interface Sample {
 /** Samples by metric name. A histogram appears as NAME_bucket, NAME_sum and NAME_count. */
 export type Scrape = ReadonlyMap<string, readonly Sample[]>;
 
-const line = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? +(\S+)(?: +-?\d+)?$/;
-const label = /([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)",?/g;
+const samplePattern = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? +(\S+)(?: +-?\d+)?$/;
+const labelPattern = /([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)",?/g;
 
 /** Parses metrics in the Prometheus text format. Skips comments and malformed lines. */
 export function parseMetrics(text: string): Scrape {
   const samples = new Map<string, Sample[]>();
   for (const each of text.split('\n')) {
     if (each === '' || each.startsWith('#')) continue;
-    const [, name, inBraces = '', number = ''] = line.exec(each) ?? [];
+    const [, name, labelText = '', number = ''] = samplePattern.exec(each) ?? [];
     if (name === undefined) continue;
-    const sample = { labels: parseLabels(inBraces), value: parseNumber(number) };
+    const sample = { labels: parseLabels(labelText), value: parseNumber(number) };
     const others = samples.get(name);
     if (others === undefined) samples.set(name, [sample]);
     else others.push(sample);
@@ -28,7 +28,7 @@ export function parseMetrics(text: string): Scrape {
 
 function parseLabels(text: string): { readonly [name: string]: string } {
   const labels: { [name: string]: string } = Object.create(null);
-  for (const [, name = '', value = ''] of text.matchAll(label)) {
+  for (const [, name = '', value = ''] of text.matchAll(labelPattern)) {
     labels[name] = value.replace(/\\(.)/g, (_, char: string) => (char === 'n' ? '\n' : char));
   }
   return labels;

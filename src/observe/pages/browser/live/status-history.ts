@@ -8,7 +8,7 @@ import type { LiveRoleChange, LiveStatus } from '../../live-status.ts';
 const changesMax = 512;
 const silencesMax = 64;
 
-export interface Silence {
+export interface UnresponsivePeriod {
   readonly fromMs: number;
   /** When the node responded again, or null if it is still unresponsive. */
   readonly toMs: number | null;
@@ -17,20 +17,20 @@ export interface Silence {
 export class StatusHistory {
   #status: LiveStatus | null = null;
   /** The role changes of earlier incarnations, oldest first. */
-  #earlier: readonly LiveRoleChange[] = [];
-  #silences: readonly Silence[] = [];
+  #earlierChanges: readonly LiveRoleChange[] = [];
+  #silences: readonly UnresponsivePeriod[] = [];
   /** The node's clock minus the page's. */
-  #aheadMs = 0;
+  #clockOffsetMs = 0;
 
   get status(): LiveStatus | null {
     return this.#status;
   }
 
   get changes(): readonly LiveRoleChange[] {
-    return [...this.#earlier, ...(this.#status?.roleChanges ?? [])].slice(-changesMax);
+    return [...this.#earlierChanges, ...(this.#status?.roleChanges ?? [])].slice(-changesMax);
   }
 
-  get silences(): readonly Silence[] {
+  get silences(): readonly UnresponsivePeriod[] {
     return this.#silences;
   }
 
@@ -42,32 +42,32 @@ export class StatusHistory {
 
   /** Converts a time on the browser's clock to the estimated time on the node's clock. */
   nodeMs(pageMs: number): number {
-    return pageMs + this.#aheadMs;
+    return pageMs + this.#clockOffsetMs;
   }
 
-  noteAnswer(status: LiveStatus, pageMs: number): void {
+  recordResponse(status: LiveStatus, pageMs: number): void {
     const before = this.#status;
     if (before !== null && before.node !== status.node)
-      this.#forget(); // a different node now uses this port
+      this.#reset(); // a different node now uses this port
     else if (before !== null && before.startedMs !== status.startedMs) {
-      this.#earlier = this.changes;
+      this.#earlierChanges = this.changes;
     }
     this.#status = status;
-    this.#aheadMs = status.nowMs - pageMs;
+    this.#clockOffsetMs = status.nowMs - pageMs;
     const last = this.#silences.at(-1);
     if (last?.toMs === null) {
       this.#silences = [...this.#silences.slice(0, -1), { ...last, toMs: status.nowMs }];
     }
   }
 
-  noteSilence(): void {
+  recordNoResponse(): void {
     if (this.#status === null || this.silentSinceMs !== null) return;
-    const silence: Silence = { fromMs: this.#status.nowMs, toMs: null };
+    const silence: UnresponsivePeriod = { fromMs: this.#status.nowMs, toMs: null };
     this.#silences = [...this.#silences, silence].slice(-silencesMax);
   }
 
-  #forget(): void {
-    this.#earlier = [];
+  #reset(): void {
+    this.#earlierChanges = [];
     this.#silences = [];
   }
 }

@@ -7,7 +7,7 @@ import { type Buckets, quantileOf } from '../../quantile.ts';
 import type { Sample, Scrape } from './prometheus-text.ts';
 
 /** Five minutes of points, at one scrape per second. */
-export const keptMax = 300;
+export const maxPoints = 300;
 
 /** The number of latest scrapes from which quantiles are computed. */
 const windowScrapes = 10;
@@ -35,7 +35,7 @@ export interface Point {
 export class Line {
   readonly #source: Source;
   readonly #points: Point[] = [];
-  #before: { readonly atMs: number; readonly total: number } | null = null;
+  #previous: { readonly atMs: number; readonly total: number } | null = null;
   readonly #buckets: Buckets[] = [];
 
   constructor(source: Source) {
@@ -48,7 +48,7 @@ export class Line {
 
   add(scrape: Scrape, atMs: number): void {
     this.#points.push({ atMs, value: this.#read(scrape, atMs) });
-    if (this.#points.length > keptMax) this.#points.shift();
+    if (this.#points.length > maxPoints) this.#points.shift();
   }
 
   #read(scrape: Scrape, atMs: number): number | null {
@@ -64,8 +64,8 @@ export class Line {
   }
 
   #rate(total: number | null, atMs: number): number | null {
-    const before = this.#before;
-    this.#before = total === null ? null : { atMs, total };
+    const before = this.#previous;
+    this.#previous = total === null ? null : { atMs, total };
     if (total === null || before === null || total < before.total) return null;
     return atMs > before.atMs ? ((total - before.total) * 1000) / (atMs - before.atMs) : null;
   }

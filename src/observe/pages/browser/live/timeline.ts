@@ -2,9 +2,9 @@
 
 import type { LiveRoleChange } from '../../live-status.ts';
 import type { Span } from '../../timeline.ts';
-import { clock, duration, reasonWords, roleWords } from '../../words.ts';
+import { formatDuration, formatTime, reasonLabels, roleLabels } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
-import type { Silence } from './status-history.ts';
+import type { UnresponsivePeriod } from './status-history.ts';
 
 export const timelineHeight = 112;
 
@@ -21,13 +21,13 @@ const laneHeight = 24;
  */
 export function timelineShapes(
   changes: readonly LiveRoleChange[],
-  silences: readonly Silence[],
+  silences: readonly UnresponsivePeriod[],
   shown: Span,
   width: number,
 ): Shape[] {
   const scale = (width - left) / (shown.toMs - shown.fromMs);
   const x = (ms: number): number => left + (Math.max(ms, shown.fromMs) - shown.fromMs) * scale;
-  const stretches = changes
+  const spans = changes
     .map((change, position): ChangeSpan => {
       const next = changes[position + 1];
       return { change, fromMs: change.atMs, toMs: endOf(change, next, silences) ?? shown.toMs };
@@ -37,9 +37,9 @@ export function timelineShapes(
     shape('text', { class: 'soft', x: 0, y: 20 }, 'role'),
     shape('text', { class: 'soft', x: 0, y: 20 + laneHeight + 4 }, 'leader'),
     shape('text', { class: 'soft', x: 0, y: 20 + 2 * (laneHeight + 4) }, 'term'),
-    shape('g', {}, laneShapes(stretches, 4, x, roleLane)),
-    shape('g', {}, laneShapes(joined(stretches, sameLeader), 8 + laneHeight, x, leaderLane)),
-    shape('g', {}, laneShapes(joined(stretches, sameTerm), 12 + 2 * laneHeight, x, termLane)),
+    shape('g', {}, laneShapes(spans, 4, x, roleLane)),
+    shape('g', {}, laneShapes(mergeAdjacent(spans, sameLeader), 8 + laneHeight, x, leaderLane)),
+    shape('g', {}, laneShapes(mergeAdjacent(spans, sameTerm), 12 + 2 * laneHeight, x, termLane)),
     shape('g', {}, silenceShapes(silences, shown, x)),
     shape('g', {}, axisShapes(shown, x, width)),
   ];
@@ -49,7 +49,7 @@ export function timelineShapes(
 function endOf(
   { atMs }: LiveRoleChange,
   next: LiveRoleChange | undefined,
-  silences: readonly Silence[],
+  silences: readonly UnresponsivePeriod[],
 ): number | undefined {
   if (next?.reason !== 'started') return next?.atMs;
   const last = silences.find(({ fromMs }) => fromMs >= atMs && fromMs <= next.atMs);
@@ -64,7 +64,7 @@ interface LaneStyle {
 
 function roleLane({ role }: LiveRoleChange): LaneStyle {
   const colour = role === 'preCandidate' ? 'pre-candidate' : role;
-  return { colour, text: roleWords[role], isFilled: true };
+  return { colour, text: roleLabels[role], isFilled: true };
 }
 
 function leaderLane({ leader }: LiveRoleChange): LaneStyle {
@@ -80,28 +80,28 @@ const sameLeader = (a: LiveRoleChange, b: LiveRoleChange): boolean => a.leader =
 const sameTerm = (a: LiveRoleChange, b: LiveRoleChange): boolean => a.term === b.term;
 
 /** Merges adjacent spans that look the same. */
-function joined(
-  stretches: readonly ChangeSpan[],
+function mergeAdjacent(
+  spans: readonly ChangeSpan[],
   areSame: (a: LiveRoleChange, b: LiveRoleChange) => boolean,
 ): ChangeSpan[] {
   const result: ChangeSpan[] = [];
-  for (const stretch of stretches) {
+  for (const span of spans) {
     const last = result.at(-1);
-    const isSameIncarnation = stretch.change.reason !== 'started';
-    if (last !== undefined && isSameIncarnation && areSame(last.change, stretch.change)) {
-      result[result.length - 1] = { ...last, toMs: stretch.toMs };
-    } else result.push(stretch);
+    const isSameIncarnation = span.change.reason !== 'started';
+    if (last !== undefined && isSameIncarnation && areSame(last.change, span.change)) {
+      result[result.length - 1] = { ...last, toMs: span.toMs };
+    } else result.push(span);
   }
   return result;
 }
 
 function laneShapes(
-  stretches: readonly ChangeSpan[],
+  spans: readonly ChangeSpan[],
   y: number,
   x: (ms: number) => number,
   styleOf: (change: LiveRoleChange) => LaneStyle,
 ): Shape[] {
-  return stretches.map(({ change, fromMs, toMs }) => {
+  return spans.map(({ change, fromMs, toMs }) => {
     const { colour, text, isFilled } = styleOf(change);
     const begin = x(fromMs);
     const width = Math.max(1, x(toMs) - begin - 1);
@@ -133,11 +133,11 @@ function laneShapes(
 
 function changeTip({ atMs, role, term, leader, reason }: LiveRoleChange, lastedMs: number): string {
   const who = leader === null ? 'no leader' : `leader ${leader}`;
-  return `${clock(atMs)}: ${roleWords[role]} in term ${term}, ${who}\nfor ${duration(lastedMs)}; ${reasonWords[reason]}`;
+  return `${formatTime(atMs)}: ${roleLabels[role]} in term ${term}, ${who}\nfor ${formatDuration(lastedMs)}; ${reasonLabels[reason]}`;
 }
 
 function silenceShapes(
-  silences: readonly Silence[],
+  silences: readonly UnresponsivePeriod[],
   shown: Span,
   x: (ms: number) => number,
 ): Shape[] {
@@ -155,7 +155,7 @@ function silenceShapes(
         'fill-opacity': 0.55,
         stroke: 'var(--down)',
         'stroke-dasharray': '3 3',
-        'data-tip': `no answer from ${clock(fromMs)}, for ${duration(toMs - fromMs)}`,
+        'data-tip': `no answer from ${formatTime(fromMs)}, for ${formatDuration(toMs - fromMs)}`,
       }),
     );
 }
@@ -167,6 +167,6 @@ function axisShapes({ fromMs, toMs }: Span, x: (ms: number) => number, width: nu
   return Array.from({ length: ticks + 1 }, (_, tick) => {
     const atMs = fromMs + tick * step;
     const anchor = tick === 0 ? 'start' : tick === ticks ? 'end' : 'middle';
-    return shape('text', { class: 'soft', x: x(atMs), y, 'text-anchor': anchor }, clock(atMs));
+    return shape('text', { class: 'soft', x: x(atMs), y, 'text-anchor': anchor }, formatTime(atMs));
   });
 }

@@ -11,10 +11,10 @@ export interface Shape {
 export function shape(
   tag: string,
   attributes: Shape['attributes'] = {},
-  inside: string | readonly Shape[] = [],
+  content: string | readonly Shape[] = [],
 ): Shape {
-  if (typeof inside === 'string') return { tag, attributes, text: inside };
-  return { tag, attributes, children: inside };
+  if (typeof content === 'string') return { tag, attributes, text: content };
+  return { tag, attributes, children: content };
 }
 
 /** A row of a table. */
@@ -32,17 +32,17 @@ const svg = 'http://www.w3.org/2000/svg';
 
 /** Updates the children of `parent` to match `shapes`, leaving unchanged elements untouched. */
 export function draw(parent: Element, shapes: readonly Shape[]): void {
-  for (const [position, wanted] of shapes.entries()) {
+  for (const [position, target] of shapes.entries()) {
     const existing = parent.children[position];
-    if (existing?.localName === wanted.tag) {
-      update(existing, wanted);
+    if (existing?.localName === target.tag) {
+      update(existing, target);
       continue;
     }
-    const isSvg = wanted.tag === 'svg' || parent.namespaceURI === svg;
+    const isSvg = target.tag === 'svg' || parent.namespaceURI === svg;
     const created = isSvg
-      ? document.createElementNS(svg, wanted.tag)
-      : document.createElement(wanted.tag);
-    update(created, wanted);
+      ? document.createElementNS(svg, target.tag)
+      : document.createElement(target.tag);
+    update(created, target);
     if (existing === undefined) parent.append(created);
     else existing.replaceWith(created);
   }

@@ -13,15 +13,15 @@ export interface Area {
 
 export interface BinsPlotOptions {
   readonly heightPx: number;
-  readonly stretches: readonly Span[];
+  readonly intervals: readonly Span[];
   readonly faults: readonly Fault[];
   readonly curves: readonly Curve[];
   readonly areas?: readonly Area[];
   /** The top of the scale. Default: the largest value, rounded up. */
-  readonly most?: number;
+  readonly max?: number;
   readonly label: (value: number) => string;
   /** Returns extra tooltip lines for the time interval with the given index. */
-  readonly more?: (at: number) => readonly string[];
+  readonly extraTooltipLines?: (at: number) => readonly string[];
 }
 
 export class BinsPlot implements Plot {
@@ -33,19 +33,19 @@ export class BinsPlot implements Plot {
     this.heightPx = options.heightPx;
     this.#options = options;
     const values = options.curves.flatMap((curve) => curve.values.map((value) => value ?? 0));
-    this.#max = options.most ?? roundUp(values.reduce((most, value) => Math.max(most, value), 0));
+    this.#max = options.max ?? roundUp(values.reduce((max, value) => Math.max(max, value), 0));
   }
 
   draw(brush: Brush): void {
     const { faults, curves, areas = [], label } = this.#options;
     // Do not shade the background during faults if the plot has filled areas, because the colours would blend.
-    brush.inside(() => brush.faults(faults, areas.length > 0 ? 0 : undefined));
-    for (const share of [0, 0.5, 1]) brush.level(share, label(share * this.#max));
-    brush.inside(() => {
+    brush.clipped(() => brush.faults(faults, areas.length > 0 ? 0 : undefined));
+    for (const fraction of [0, 0.5, 1]) brush.gridLine(fraction, label(fraction * this.#max));
+    brush.clipped(() => {
       for (const area of areas) this.#area(brush, area);
       for (const curve of curves) this.#curve(brush, curve);
     });
-    brush.time();
+    brush.timeAxis();
   }
 
   /** Draws a series as a step line, because each value applies to a whole time interval. */
@@ -63,7 +63,7 @@ export class BinsPlot implements Plot {
         continue;
       }
       const y = brush.y(value / this.#max);
-      const { from, to } = this.#stretch(brush, at);
+      const { from, to } = this.#intervalPx(brush, at);
       if (isPenDown) context.lineTo(from, y);
       else context.moveTo(from, y);
       context.lineTo(to, y);
@@ -80,7 +80,7 @@ export class BinsPlot implements Plot {
     for (const [at, value] of high.entries()) {
       const bottom = low[at] ?? null;
       if (value === null || bottom === null) continue;
-      const { from, to } = this.#stretch(brush, at);
+      const { from, to } = this.#intervalPx(brush, at);
       const y = brush.y(value / this.#max);
       context.fillRect(from, y, to - from, brush.y(bottom / this.#max) - y);
     }
@@ -88,22 +88,22 @@ export class BinsPlot implements Plot {
   }
 
   /** Where an interval begins and ends, in pixels. */
-  #stretch(brush: Brush, at: number): { readonly from: number; readonly to: number } {
-    const { fromMs = 0, toMs = 0 } = this.#options.stretches[at] ?? {};
+  #intervalPx(brush: Brush, at: number): { readonly from: number; readonly to: number } {
+    const { fromMs = 0, toMs = 0 } = this.#options.intervals[at] ?? {};
     return { from: brush.x(fromMs), to: brush.x(toMs) };
   }
 
   describe(timeMs: number): string {
-    const { stretches, curves, label, more } = this.#options;
-    const at = stretches.findLastIndex(({ fromMs }) => fromMs <= timeMs);
+    const { intervals, curves, label, extraTooltipLines } = this.#options;
+    const at = intervals.findLastIndex(({ fromMs }) => fromMs <= timeMs);
     const known = curves.filter((curve) => (curve.values[at] ?? null) !== null);
     if (known.length === 0) return '';
     const seconds = (ms: number): string => String(Number((ms / 1000).toFixed(3)));
-    const { fromMs = 0, toMs = 0 } = stretches[at] ?? {};
+    const { fromMs = 0, toMs = 0 } = intervals[at] ?? {};
     return [
       `${seconds(fromMs)} to ${seconds(toMs)} s`,
       ...known.map(({ name, values }) => `${name}: ${label(values[at] ?? 0)}`),
-      ...(more?.(at) ?? []),
+      ...(extraTooltipLines?.(at) ?? []),
     ].join('\n');
   }
 }

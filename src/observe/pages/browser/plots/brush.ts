@@ -8,7 +8,7 @@ export const right = 8;
 const top = 6;
 const bottom = 20;
 /** The height of the strip that each kind of fault gets at the top of a plot. */
-const strip = 5;
+const stripHeight = 5;
 
 export class Brush {
   readonly context: CanvasRenderingContext2D;
@@ -56,12 +56,12 @@ export class Brush {
   }
 
   /** Converts a fraction of the plot's height (0 at the bottom, 1 at the top) to a y coordinate. */
-  y(share: number): number {
-    return top + this.plotHeight * (1 - share);
+  y(fraction: number): number {
+    return top + this.plotHeight * (1 - fraction);
   }
 
   /** Calls `draw`, clipped to the plot area. */
-  inside(draw: () => void): void {
+  clipped(draw: () => void): void {
     const { context } = this;
     context.save();
     context.beginPath();
@@ -72,9 +72,9 @@ export class Brush {
   }
 
   /** Draws a labelled horizontal grid line at a fraction of the plot's height. */
-  level(share: number, label: string): void {
+  gridLine(fraction: number, label: string): void {
     const { context } = this;
-    const y = Math.round(this.y(share)) + 0.5;
+    const y = Math.round(this.y(fraction)) + 0.5;
     context.strokeStyle = this.colour('line');
     context.lineWidth = 1;
     context.beginPath();
@@ -92,7 +92,7 @@ export class Brush {
     context.fillText(text, left - 7, y, left - 8);
   }
 
-  time(): void {
+  timeAxis(): void {
     const { context } = this;
     const { fromMs, toMs } = this.#view;
     const maxTicks = Math.max(3, Math.floor(this.plotWidth / 90));
@@ -135,7 +135,7 @@ export class Brush {
         context.globalAlpha = tint;
         context.fillRect(x, top, width, this.plotHeight);
         context.globalAlpha = 1;
-        context.fillRect(x, top + strip * lane, width, strip - 1);
+        context.fillRect(x, top + stripHeight * lane, width, stripHeight - 1);
       }
     }
   }
@@ -164,11 +164,11 @@ export class Brush {
 
 /** Merges overlapping fault intervals, so that the background is not shaded twice. */
 function mergeOverlapping(faults: readonly Fault[]): { fromMs: number; toMs: number }[] {
-  const stretches: { fromMs: number; toMs: number }[] = [];
+  const merged: { fromMs: number; toMs: number }[] = [];
   for (const { fromMs, toMs } of faults) {
-    const last = stretches.at(-1);
+    const last = merged.at(-1);
     if (last !== undefined && fromMs <= last.toMs) last.toMs = Math.max(last.toMs, toMs);
-    else stretches.push({ fromMs, toMs });
+    else merged.push({ fromMs, toMs });
   }
-  return stretches;
+  return merged;
 }

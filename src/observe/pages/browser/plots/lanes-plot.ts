@@ -1,6 +1,6 @@
 /** A lane for each node: its role and term, and when it was down, paused or isolated. */
 
-import { type Fault, faultWord, type NodeLane } from '../../timeline.ts';
+import { type Fault, faultLabel, type NodeLane } from '../../timeline.ts';
 import { type Brush, left } from './brush.ts';
 import type { Plot } from './plot.ts';
 
@@ -31,9 +31,9 @@ export class LanesPlot implements Plot {
     for (const [at, lane] of this.#lanes.entries()) {
       const y = brush.top + at * laneHeight + (laneHeight - barHeight) / 2;
       brush.label(lane.node, y + barHeight / 2);
-      brush.inside(() => this.#lane(brush, lane, y));
+      brush.clipped(() => this.#lane(brush, lane, y));
     }
-    brush.time();
+    brush.timeAxis();
   }
 
   #lane(brush: Brush, { roles, conditions }: NodeLane, y: number): void {
@@ -96,7 +96,7 @@ export class LanesPlot implements Plot {
     }
     const others = this.#faults
       .filter(isNow)
-      .map(({ kind, text }) => `${faultWord(kind)}: ${text}`);
+      .map(({ kind, text }) => `${faultLabel(kind)}: ${text}`);
     return [...lines, ...others.slice(0, 4)].join('\n');
   }
 }

@@ -9,7 +9,7 @@ export class GatewayError extends Error {
   }
 
   /** Whether the user must log in first. */
-  get needsUser(): boolean {
+  get needsLogin(): boolean {
     // 16 is the gRPC status UNAUTHENTICATED.
     return this.code === 16 || /user name is empty/.test(this.message);
   }
@@ -23,7 +23,7 @@ interface ErrorBody {
 /** A human-readable reason for a failed call. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof GatewayError)) return 'The member is not responding.';
-  return error.needsUser ? 'Log in to see this.' : error.message;
+  return error.needsLogin ? 'Log in to see this.' : error.message;
 }
 
 export class Gateway {
@@ -35,19 +35,19 @@ export class Gateway {
    *
    * @throws GatewayError for an error response, or another error if the member is unreachable
    */
-  async call<Answer>(
+  async call<Result>(
     method: string,
     body: object = {},
     signal: AbortSignal | null = null,
-  ): Promise<Answer> {
+  ): Promise<Result> {
     const response = await this.#post(method, body, signal);
     const answer: unknown = await response.json();
     if (!response.ok) throw new GatewayError(answer as ErrorBody);
-    return answer as Answer;
+    return answer as Result;
   }
 
   /** Yields the responses of a server-streaming method. Throws like `call`. */
-  async *stream<Answer>(method: string, body: object, signal: AbortSignal): AsyncIterable<Answer> {
+  async *stream<Result>(method: string, body: object, signal: AbortSignal): AsyncIterable<Result> {
     const response = await this.#post(method, body, signal);
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     let rest = '';
@@ -57,7 +57,7 @@ export class Gateway {
       const lines = (rest + (part?.value ?? '\n')).split('\n');
       rest = lines.pop() ?? '';
       for (const line of lines.filter((text) => text !== '')) {
-        const { result, error } = JSON.parse(line) as { result: Answer; error?: ErrorBody };
+        const { result, error } = JSON.parse(line) as { result: Result; error?: ErrorBody };
         if (error !== undefined) throw new GatewayError(error);
         yield result;
       }

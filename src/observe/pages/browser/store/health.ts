@@ -1,12 +1,12 @@
 /** Shows the cluster diagnosis from the Doctor RPC, and the member table. Stale data is never shown as healthy. */
 
-import { amount, clock, count } from '../../words.ts';
+import { formatAmount, formatCount, formatTime } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
 import { type Gateway, GatewayError } from './gateway.ts';
-import type { Diagnosis, Finding, Member, Roster, Verdict } from './responses.ts';
+import type { Diagnosis, Finding, Member, MemberList, Verdict } from './responses.ts';
 import { drawTable } from './table.ts';
-import { idText, visible } from './text.ts';
+import { escapeInvisible, idText } from './text.ts';
 
 /** The banner at the top of the page. */
 interface Banner {
@@ -29,11 +29,11 @@ const timeoutMs = 10_000;
 
 export class Health {
   readonly #gateway: Gateway;
-  #roster: Roster = {};
+  #memberList: MemberList = {};
   /** The health banner to show; null until the Doctor RPC (the cluster diagnosis) has responded. */
   #banner: Banner | null = null;
   /** When the member stopped responding, in Unix milliseconds; null while it is responding. */
-  #silentMs: number | null = null;
+  #silentSinceMs: number | null = null;
   #latestRequestId = 0;
 
   constructor(gateway: Gateway) {
@@ -41,78 +41,78 @@ export class Health {
   }
 
   get isSilent(): boolean {
-    return this.#silentMs !== null;
+    return this.#silentSinceMs !== null;
   }
 
   /** Records whether the member responded to the latest poll. If that has changed, discards the old diagnosis. */
-  noteAnswer(hasAnswered: boolean): void {
-    if (hasAnswered !== this.isSilent) return;
-    this.#silentMs = hasAnswered ? null : Date.now();
+  recordPoll(hasResponded: boolean): void {
+    if (hasResponded !== this.isSilent) return;
+    this.#silentSinceMs = hasResponded ? null : Date.now();
     this.#latestRequestId++;
-    this.#forget();
+    this.#discardStatus();
     this.#draw();
   }
 
   /** Fetches the cluster diagnosis with the Doctor RPC, and displays it. */
   async refresh(): Promise<void> {
     const requestId = ++this.#latestRequestId;
-    const answer = await this.#gateway
+    const diagnosis = await this.#gateway
       .call<Diagnosis>('maintenance/doctor', {}, AbortSignal.timeout(timeoutMs))
       .catch((error: Error) => error);
     if (requestId !== this.#latestRequestId) return;
-    if (answer instanceof GatewayError && answer.needsUser) {
+    if (diagnosis instanceof GatewayError && diagnosis.needsLogin) {
       element('#login').hidden = false;
-      return this.#refreshWithoutUser(requestId);
+      return this.#refreshUnauthenticated(requestId);
     }
-    if (answer instanceof Error) {
-      this.#forget();
+    if (diagnosis instanceof Error) {
+      this.#discardStatus();
       this.#banner = {
         tone: 'attention',
         title: 'No verdict',
-        text: `The request for the cluster diagnosis failed: ${answer.message}`,
+        text: `The request for the cluster diagnosis failed: ${diagnosis.message}`,
       };
     } else {
-      const { verdict = 'attention', summary = '', findings = [], facts = [] } = answer;
+      const { verdict = 'attention', summary = '', findings = [], facts = [] } = diagnosis;
       const more = [
-        shape('p', { class: 'soft' }, visible(facts.join(' '))),
+        shape('p', { class: 'soft' }, escapeInvisible(facts.join(' '))),
         shape('ul', {}, findings.map(findingShape)),
       ];
       element('#login').hidden = true;
-      this.#roster = answer;
+      this.#memberList = diagnosis;
       this.#banner = { tone: verdict, title: titles[verdict], text: summary, more };
     }
     this.#draw();
   }
 
   /** Shows the result of `/health` when no user is logged in. Unlike the Doctor RPC, it needs no authentication. */
-  async #refreshWithoutUser(requestId: number): Promise<void> {
+  async #refreshUnauthenticated(requestId: number): Promise<void> {
     const advice = 'Log in to see the cluster diagnosis.';
     const unknown: Banner = { tone: 'unknown', title: 'No verdict', text: advice };
-    this.#forget(this.#banner?.title === unhealthy ? this.#banner : unknown);
+    this.#discardStatus(this.#banner?.title === unhealthy ? this.#banner : unknown);
     this.#draw();
     const signal = AbortSignal.timeout(timeoutMs);
-    const fault = await fetch('health', { signal, cache: 'no-store' })
+    const reason = await fetch('health', { signal, cache: 'no-store' })
       .then(async (response) => ((await response.json()) as { reason: string }).reason)
       .catch(() => 'no answer');
     if (requestId !== this.#latestRequestId) return;
-    const text = `Its health check says: ${fault}. ${advice}`;
-    this.#banner = fault === '' ? unknown : { tone: 'broken', title: unhealthy, text };
+    const text = `Its health check says: ${reason}. ${advice}`;
+    this.#banner = reason === '' ? unknown : { tone: 'broken', title: unhealthy, text };
     this.#draw();
   }
 
   /** Discards the members' status, which may be stale, but keeps their IDs, names and URLs. */
-  #forget(banner: Banner | null = null): void {
-    const members = this.#roster.members?.map(({ ID = '0', name = '', clientURLs = [] }) => ({
+  #discardStatus(banner: Banner | null = null): void {
+    const members = this.#memberList.members?.map(({ ID = '0', name = '', clientURLs = [] }) => ({
       ID,
       name,
       clientURLs,
     }));
-    this.#roster = { ...this.#roster, members: members ?? [], links: [] };
+    this.#memberList = { ...this.#memberList, members: members ?? [], links: [] };
     this.#banner = banner;
   }
 
   #draw(): void {
-    const { header, members = [] } = this.#roster;
+    const { header, members = [] } = this.#memberList;
     const isSelf = ({ ID }: Member): boolean => ID === header?.member_id;
     const others = members.filter((member) => !isSelf(member));
     const waiting: Banner = {
@@ -121,7 +121,9 @@ export class Health {
       text: 'Waiting for the cluster diagnosis.',
     };
     drawBanner(
-      this.#silentMs === null ? (this.#banner ?? waiting) : silence(this.#silentMs, others),
+      this.#silentSinceMs === null
+        ? (this.#banner ?? waiting)
+        : unreachableBanner(this.#silentSinceMs, others),
     );
     document.body.classList.toggle('stale', this.isSilent);
     const head = [
@@ -142,15 +144,17 @@ export class Health {
       ),
     );
     drawTable('#members', head, rows);
-    drawRoundTrips(this.#roster);
+    drawRoundTrips(this.#memberList);
   }
 }
 
 /** Draws the matrix of round-trip times between members: rows are senders, and columns are receivers. */
-function drawRoundTrips({ members = [], links = [] }: Roster): void {
+function drawRoundTrips({ members = [], links = [] }: MemberList): void {
   const cellOf = (from: Member, to: Member): string => {
     const link = links.find((one) => one.from === from.name && one.to === to.name);
-    return link === undefined ? '–' : amount(Number(link.roundTripMicros ?? 0) / 1e6, 'seconds');
+    return link === undefined
+      ? '–'
+      : formatAmount(Number(link.roundTripMicros ?? 0) / 1e6, 'seconds');
   };
   const rows = members.map((from) =>
     row('td', [shape('strong', {}, nameOf(from)), ...members.map((to) => cellOf(from, to))]),
@@ -159,7 +163,7 @@ function drawRoundTrips({ members = [], links = [] }: Roster): void {
   drawTable('#round-trips', head, links.length === 0 ? [] : rows);
 }
 
-function silence(sinceMs: number, others: readonly Member[]): Banner {
+function unreachableBanner(sinceMs: number, others: readonly Member[]): Banner {
   const links = others
     .filter(({ clientURLs = [] }) => clientURLs.length > 0)
     .map((other) => linkTo(other, nameOf(other)));
@@ -167,7 +171,7 @@ function silence(sinceMs: number, others: readonly Member[]): Banner {
     tone: 'broken',
     title: '✗ This member is not responding',
     text:
-      `No response since ${clock(sinceMs)}: the member is stopped or paused, or this browser cannot reach it. ` +
+      `No response since ${formatTime(sinceMs)}: the member is stopped or paused, or this browser cannot reach it. ` +
       'The state of the cluster is unknown, and the metrics below are stale. The page keeps retrying.',
     more:
       links.length === 0
@@ -179,26 +183,36 @@ function silence(sinceMs: number, others: readonly Member[]): Banner {
 function drawBanner({ tone, title, text, more = [] }: Banner): void {
   document.title = `${title} · raftwright store`;
   element('#verdict').className = tone;
-  draw(element('#verdict'), [shape('h2', {}, title), shape('p', {}, visible(text)), ...more]);
+  draw(element('#verdict'), [
+    shape('h2', {}, title),
+    shape('p', {}, escapeInvisible(text)),
+    ...more,
+  ]);
 }
 
 function findingShape({ severity = 'note', what = '', cause, remedy }: Finding): Shape {
   // A diagnosed problem can have several causes and suggested fixes. Show each in its own paragraph.
   const lines = (label: string, text?: string): Shape[] =>
     (text?.split('\n') ?? []).map((line) =>
-      shape('p', {}, [shape('span', { class: 'soft' }, label), shape('span', {}, visible(line))]),
+      shape('p', {}, [
+        shape('span', { class: 'soft' }, label),
+        shape('span', {}, escapeInvisible(line)),
+      ]),
     );
   return shape('li', { class: severity }, [
-    shape('strong', {}, visible(what)),
+    shape('strong', {}, escapeInvisible(what)),
     ...lines('Cause: ', cause),
     ...lines('Remedy: ', remedy),
   ]);
 }
 
-const nameOf = ({ name, ID }: Member): string => visible(name || idText(ID));
+const nameOf = ({ name, ID }: Member): string => escapeInvisible(name || idText(ID));
 
 /** Links only to HTTP and HTTPS URLs, because a member can advertise any URL. */
-function linkTo({ clientURLs: [url = ''] = [] }: Member, text: string = visible(url)): Shape {
+function linkTo(
+  { clientURLs: [url = ''] = [] }: Member,
+  text: string = escapeInvisible(url),
+): Shape {
   return /^https?:\/\//.test(url) ? shape('a', { href: url }, text) : shape('span', {}, text);
 }
 
@@ -219,15 +233,15 @@ function memberRow(member: Member, isSelf: boolean): Shape {
     stateBytes,
   } = member;
   const isUp = state === 'up';
-  const entries = lag === '1' ? '1 entry' : `${count(Number(lag))} entries`;
+  const entries = lag === '1' ? '1 entry' : `${formatCount(Number(lag))} entries`;
   return row('td', [
     shape('strong', { class: 'name' }, `${nameOf(member)}${isSelf ? ' (this one)' : ''}`),
     shape('span', { class: `state ${stateTones[state]}` }, state),
     shape('span', role === 'leader' ? { class: role } : {}, role),
     lag === '-1' || (!isUp && lag === '0') ? '–' : entries,
-    visible(version),
-    syncMicros === undefined ? '–' : amount(Number(syncMicros) / 1e6, 'seconds'),
-    stateBytes === undefined ? '–' : amount(Number(stateBytes), 'bytes'),
+    escapeInvisible(version),
+    syncMicros === undefined ? '–' : formatAmount(Number(syncMicros) / 1e6, 'seconds'),
+    stateBytes === undefined ? '–' : formatAmount(Number(stateBytes), 'bytes'),
     linkTo(member),
     idText(member.ID),
   ]);

@@ -11,13 +11,15 @@ export interface KeySelection {
   readonly key: string;
 }
 
-export function addressOf(place: Partial<KeySelection>): string {
-  const given = Object.entries(place).filter(([name, bytes]) => bytes !== '' || name === 'prefix');
-  return `#${new URLSearchParams(given)}`;
+export function fragmentOf(selection: Partial<KeySelection>): string {
+  const entries = Object.entries(selection).filter(
+    ([name, bytes]) => bytes !== '' || name === 'prefix',
+  );
+  return `#${new URLSearchParams(entries)}`;
 }
 
-export function parseSelection(address: string): KeySelection {
-  const parameters = new URLSearchParams(address.slice(1));
+export function parseSelection(fragment: string): KeySelection {
+  const parameters = new URLSearchParams(fragment.slice(1));
   // A typed URL may contain characters above U+00FF. Encode them as UTF-8.
   const read = (name: string): string | undefined =>
     parameters.get(name)?.replace(/[\u0100-\u{10ffff}]/gu, utf8Of);

@@ -3,11 +3,11 @@
  * each history, takes one request.
  */
 
-import { amount, count } from '../../words.ts';
+import { formatAmount, formatCount } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
 import { type Gateway, reasonOf } from './gateway.ts';
-import { addressOf, type KeySelection, parseSelection } from './key-selection.ts';
+import { fragmentOf, type KeySelection, parseSelection } from './key-selection.ts';
 import type { Excerpt, HistoryResponse, ListResponse, ListRow } from './responses.ts';
 import { drawTable } from './table.ts';
 import { idText, keyOf, keyText, shortKeyText, valueText } from './text.ts';
@@ -15,16 +15,16 @@ import { idText, keyOf, keyText, shortKeyText, valueText } from './text.ts';
 export class Keys {
   readonly #gateway: Gateway;
   /** Maps the URL fragment of each page of keys to that of the previous page. */
-  readonly #before = new Map<string, string>();
+  readonly #previousPages = new Map<string, string>();
   #latestRequestId = 0;
 
   constructor(gateway: Gateway) {
     this.#gateway = gateway;
     element('#search').addEventListener('submit', (event) => {
       event.preventDefault();
-      const address = addressOf({ prefix: keyOf(element<HTMLInputElement>('#prefix').value) });
-      if (location.hash === address) void this.show();
-      else location.hash = address;
+      const fragment = fragmentOf({ prefix: keyOf(element<HTMLInputElement>('#prefix').value) });
+      if (location.hash === fragment) void this.show();
+      else location.hash = fragment;
     });
     addEventListener('hashchange', async () => {
       await this.show();
@@ -35,8 +35,8 @@ export class Keys {
   /** Shows the keys that the URL fragment selects. */
   async show(): Promise<void> {
     const requestId = ++this.#latestRequestId;
-    const place = parseSelection(location.hash);
-    const { prefix, from, key } = place;
+    const selection = parseSelection(location.hash);
+    const { prefix, from, key } = selection;
     element('#browser').ariaBusy = 'true';
     const [list, history] = await Promise.allSettled([
       this.#gateway.call<ListResponse>('browse/list', {
@@ -56,25 +56,25 @@ export class Keys {
     drawTable(
       '#keys',
       head,
-      rows.map((found) => keyRow(found, place)),
+      rows.map((found) => keyRow(found, selection)),
     );
     const none =
       rows.length === 0 && failed === undefined
         ? [shape('span', { class: 'soft' }, 'No keys.')]
         : [];
-    const links = this.#pageLinks(place, atob(next));
+    const links = this.#pageLinks(selection, atob(next));
     draw(element('#pages'), [...links, ...none]);
     draw(element('#pages-below'), links);
   }
 
   #pageLinks({ prefix, from }: KeySelection, next: string): Shape[] {
-    const here = addressOf({ prefix, from });
-    const after = addressOf({ prefix, from: next });
-    if (next !== '') this.#before.set(after, here);
+    const here = fragmentOf({ prefix, from });
+    const after = fragmentOf({ prefix, from: next });
+    if (next !== '') this.#previousPages.set(after, here);
     if (from === '' && next === '') return [];
     const links = [
-      ['first', from === '' ? undefined : addressOf({ prefix })],
-      ['previous', this.#before.get(here)],
+      ['first', from === '' ? undefined : fragmentOf({ prefix })],
+      ['previous', this.#previousPages.get(here)],
       ['next', next === '' ? undefined : after],
     ] as const;
     return links.map(([rel, href]) =>
@@ -87,24 +87,34 @@ function drawPath(prefix: string): void {
   const folders = [...prefix.matchAll(/\/*[^/]*\//g)].map(({ index, 0: folder }) =>
     shape(
       'a',
-      { href: addressOf({ prefix: prefix.slice(0, index) + folder }) },
+      { href: fragmentOf({ prefix: prefix.slice(0, index) + folder }) },
       shortKeyText(folder),
     ),
   );
-  draw(element('#path'), [shape('a', { href: addressOf({ prefix: '' }) }, 'all keys'), ...folders]);
+  draw(element('#path'), [
+    shape('a', { href: fragmentOf({ prefix: '' }) }, 'all keys'),
+    ...folders,
+  ]);
   element<HTMLInputElement>('#prefix').value = keyText(prefix);
 }
 
-function keyRow({ name: encoded = '', newest, keys }: ListRow, place: KeySelection): Shape {
+function keyRow({ name: encoded = '', newest, keys }: ListRow, selection: KeySelection): Shape {
   const name = atob(encoded);
-  const text = shortKeyText(name.slice(place.prefix.lastIndexOf('/') + 1)) || '(the folder itself)';
-  const href = addressOf(newest === undefined ? { prefix: name } : { ...place, key: name });
+  const text =
+    shortKeyText(name.slice(selection.prefix.lastIndexOf('/') + 1)) || '(the folder itself)';
+  const href = fragmentOf(newest === undefined ? { prefix: name } : { ...selection, key: name });
   const link = shape('a', { class: 'name', href }, text);
   if (newest === undefined) {
-    return row('td', [link, keys === '1' ? '1 key' : `${count(Number(keys))} keys`, '', '', '']);
+    return row('td', [
+      link,
+      keys === '1' ? '1 key' : `${formatCount(Number(keys))} keys`,
+      '',
+      '',
+      '',
+    ]);
   }
   const { version = '', mod_revision = '' } = newest;
-  return row('td', [link, startOf(newest), sizeOf(newest), version, mod_revision]);
+  return row('td', [link, valuePreviewOf(newest), sizeOf(newest), version, mod_revision]);
 }
 
 function drawHistory(key: string, history: HistoryResponse | null): void {
@@ -114,7 +124,7 @@ function drawHistory(key: string, history: HistoryResponse | null): void {
   const rows = versions.map((found) => {
     const { mod_revision = '', version, lease } = found;
     if (version === undefined) return row('td', [mod_revision, 'deleted', '', '', '']);
-    const value = shape('pre', {}, startOf(found));
+    const value = shape('pre', {}, valuePreviewOf(found));
     return row('td', [
       mod_revision,
       version,
@@ -130,7 +140,8 @@ function drawHistory(key: string, history: HistoryResponse | null): void {
       : 'Compacted versions are not shown.';
 }
 
-const startOf = ({ value_start = '', value_bytes = '0' }: Excerpt): string =>
+const valuePreviewOf = ({ value_start = '', value_bytes = '0' }: Excerpt): string =>
   valueText(atob(value_start), Number(value_bytes));
 
-const sizeOf = ({ value_bytes = '0' }: Excerpt): string => amount(Number(value_bytes), 'bytes');
+const sizeOf = ({ value_bytes = '0' }: Excerpt): string =>
+  formatAmount(Number(value_bytes), 'bytes');

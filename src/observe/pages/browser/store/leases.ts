@@ -1,6 +1,6 @@
 /** Shows the first leases, with their TTLs and keys. */
 
-import { count } from '../../words.ts';
+import { formatCount } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { row, shape } from '../parts/shapes.ts';
 import { type Gateway, reasonOf } from './gateway.ts';
@@ -23,11 +23,11 @@ interface Lease {
 /**
  * Fetches and shows the first few leases.
  *
- * @param all the total number of leases on the member
+ * @param total the total number of leases on the member
  */
-export async function showLeases(gateway: Gateway, all: number): Promise<void> {
-  if (all === 0) return drawLeases([], 'No leases.');
-  if (all > maxLeases) return drawLeases([], `Too many leases to list (${count(all)}).`);
+export async function showLeases(gateway: Gateway, total: number): Promise<void> {
+  if (total === 0) return drawLeases([], 'No leases.');
+  if (total > maxLeases) return drawLeases([], `Too many leases to list (${formatCount(total)}).`);
   try {
     const { leases = [] } = await gateway.call<{ leases?: readonly Lease[] }>('lease/leases');
     const first = await Promise.all(
@@ -36,19 +36,19 @@ export async function showLeases(gateway: Gateway, all: number): Promise<void> {
         .map(({ ID }) => gateway.call<Lease>('lease/timetolive', { ID, keys: true })),
     );
     const rest = leases.length - first.length;
-    drawLeases(first, rest > 0 ? `and ${count(rest)} more` : '');
+    drawLeases(first, rest > 0 ? `and ${formatCount(rest)} more` : '');
   } catch (error) {
     drawLeases([], reasonOf(error));
   }
 }
 
-function drawLeases(leases: readonly Lease[], remark: string): void {
+function drawLeases(leases: readonly Lease[], footnote: string): void {
   const rows = leases.map(({ ID, TTL = '0', grantedTTL, keys = [] }) => {
     const names = keys.slice(0, shownKeys).map((key) => shortKeyText(atob(key)));
-    if (keys.length > shownKeys) names.push(`and ${count(keys.length - shownKeys)} more`);
+    if (keys.length > shownKeys) names.push(`and ${formatCount(keys.length - shownKeys)} more`);
     const time = grantedTTL === undefined ? 'ended' : `${TTL} s of ${grantedTTL}`;
     return row('td', [idText(ID), time, shape('span', { class: 'name' }, names.join('\n'))]);
   });
   drawTable('#leases', ['lease', 'time left', 'keys'], rows);
-  element('#more-leases').textContent = remark;
+  element('#more-leases').textContent = footnote;
 }

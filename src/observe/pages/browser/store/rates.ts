@@ -1,8 +1,8 @@
 /** Shows the member's current metrics, and plots the recent history that the member keeps. */
 
-import type { HistogramName, Moment, Recent, ValueName } from '../../store-recent.ts';
-import { amount, count } from '../../words.ts';
-import { latency, type PlotSpec, Plots, rate, second, value } from '../live/plots.ts';
+import type { HistogramName, MetricsSample, Recent, ValueName } from '../../store-recent.ts';
+import { formatAmount, formatCount } from '../../words.ts';
+import { latency, type PlotSpec, Plots, rate, secondaryColour, value } from '../live/plots.ts';
 import type { Sample, Scrape } from '../live/prometheus-text.ts';
 import { element } from '../parts/data.ts';
 import { draw, shape } from '../parts/shapes.ts';
@@ -13,7 +13,7 @@ const plots: readonly PlotSpec[] = [
     unit: 'perSecond',
     lines: [
       rate('reads', 'reads'),
-      rate('writes', 'writes', second),
+      rate('writes', 'writes', secondaryColour),
       rate('failed', 'failures', 'down'),
     ],
   },
@@ -37,14 +37,14 @@ const gapMs = 5000;
 export class Rates {
   readonly #plots = new Plots(plots.map((plot) => ({ isAlwaysShown: true, ...plot })));
   #incarnation = '';
-  #latest: Moment | null = null;
+  #latest: MetricsSample | null = null;
   /** The page's clock minus the member's. */
-  #aheadMs = 0;
+  #clockOffsetMs = 0;
   /** The time of the last plotted point, by the browser's clock; null if the plots currently end in a gap. */
   #drawnMs: number | null = null;
 
   /** The member's latest metrics. */
-  get values(): Moment['values'] {
+  get values(): MetricsSample['values'] {
     return this.#latest?.values ?? {};
   }
 
@@ -70,17 +70,17 @@ export class Rates {
   }
 
   #add({ life, nowMs, bounds, moments }: Recent): void {
-    const aheadMs = Date.now() - nowMs;
+    const clockOffsetMs = Date.now() - nowMs;
     // Leave a gap in the plots if the member restarted, or if the clock offset jumped because the browser's or the
     // member's host was suspended or had its clock set.
-    if (life !== this.#incarnation || Math.abs(aheadMs - this.#aheadMs) > gapMs) {
+    if (life !== this.#incarnation || Math.abs(clockOffsetMs - this.#clockOffsetMs) > gapMs) {
       this.#breakLines();
-      this.#aheadMs = aheadMs;
+      this.#clockOffsetMs = clockOffsetMs;
     }
     if (life !== this.#incarnation) this.#latest = null;
     this.#incarnation = life;
     for (const moment of moments) {
-      const atMs = moment.atMs + this.#aheadMs;
+      const atMs = moment.atMs + this.#clockOffsetMs;
       if (atMs - (this.#drawnMs ?? atMs) > gapMs) this.#breakLines();
       this.#plots.add(scrapeOf(moment, bounds), atMs);
       this.#drawnMs = atMs;
@@ -94,7 +94,7 @@ export class Rates {
   }
 }
 
-function scrapeOf({ values, histograms }: Moment, bounds: Recent['bounds']): Scrape {
+function scrapeOf({ values, histograms }: MetricsSample, bounds: Recent['bounds']): Scrape {
   const scrape = new Map<string, readonly Sample[]>();
   for (const [name, value] of Object.entries(values)) scrape.set(name, [{ labels: {}, value }]);
   for (const [name, counts] of Object.entries(histograms)) {
@@ -107,15 +107,15 @@ function scrapeOf({ values, histograms }: Moment, bounds: Recent['bounds']): Scr
   return scrape;
 }
 
-function drawTiles(values: Moment['values']): void {
-  const size = (bytes: number): string => amount(bytes, 'bytes');
+function drawTiles(values: MetricsSample['values']): void {
+  const size = (bytes: number): string => formatAmount(bytes, 'bytes');
   const quota = values.quotaBytes ? ` (quota ${size(values.quotaBytes)})` : '';
   const tiles: readonly (readonly [ValueName, (value: number) => string, what: string])[] = [
-    ['keys', count, 'keys'],
-    ['revision', count, 'revision'],
+    ['keys', formatCount, 'keys'],
+    ['revision', formatCount, 'revision'],
     ['stateBytes', size, `state${quota}`],
-    ['watches', count, 'watches'],
-    ['leases', count, 'leases'],
+    ['watches', formatCount, 'watches'],
+    ['leases', formatCount, 'leases'],
   ];
   const shapes = tiles.flatMap(([name, text, what]) => {
     const known = values[name];

@@ -20,12 +20,12 @@ export type Member = Fields<
 
 export type Link = Fields<'from' | 'to' | 'roundTripMicros'>;
 
-export type Roster = Fields<
+export type MemberList = Fields<
   never,
   { header: Header; members: readonly Member[]; links: readonly Link[] }
 >;
 
-export type Diagnosis = Roster &
+export type Diagnosis = MemberList &
   Fields<'summary', { verdict: Verdict; findings: readonly Finding[]; facts: readonly string[] }>;
 
 export type Excerpt = Fields<'value_start' | 'value_bytes' | 'version' | 'mod_revision' | 'lease'>;

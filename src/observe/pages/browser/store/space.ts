@@ -1,15 +1,15 @@
 /** Shows the space used by each prefix. The member measures it, and reports its progress. */
 
-import { amount, count } from '../../words.ts';
+import { formatAmount, formatCount } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { row, type Shape, shape } from '../parts/shapes.ts';
 import { type Gateway, reasonOf } from './gateway.ts';
-import { addressOf } from './key-selection.ts';
+import { fragmentOf } from './key-selection.ts';
 import type { SpaceResponse, Usage } from './responses.ts';
 import { drawTable } from './table.ts';
 import { shortKeyText } from './text.ts';
 
-const size = (bytes = '0'): string => amount(Number(bytes), 'bytes');
+const size = (bytes = '0'): string => formatAmount(Number(bytes), 'bytes');
 
 export class Space {
   readonly #gateway: Gateway;
@@ -29,14 +29,14 @@ export class Space {
     measured.textContent = 'Measuring …';
     element('#space-refusal').textContent = '';
     try {
-      const answers = this.#gateway.stream<SpaceResponse>('browse/space', { fresh }, signal);
-      for await (const { header, read_bytes, total, largest = [] } of answers) {
+      const responses = this.#gateway.stream<SpaceResponse>('browse/space', { fresh }, signal);
+      for await (const { header, read_bytes, total, largest = [] } of responses) {
         if (total === undefined) {
           measured.textContent = `Measuring: ${size(read_bytes)} so far …`;
           continue;
         }
         measured.textContent =
-          `At revision ${count(Number(header?.revision))}, the keys that you can read use ` +
+          `At revision ${formatCount(Number(header?.revision))}, the keys that you can read use ` +
           `${size(total.bytes)} of the quota, ${size(total.history_bytes)} of it as history.`;
         drawUsages(total, largest);
       }
@@ -50,22 +50,22 @@ export class Space {
 }
 
 /** A node of the space usage tree: a key, or a prefix with the largest prefixes and keys under it. */
-interface Branch {
+interface UsageNode {
   readonly name: string;
   readonly usage: Usage;
-  readonly within: Branch[];
+  readonly children: UsageNode[];
 }
 
 /** Arranges the largest prefixes and keys in a tree. `largest` must be sorted by name. */
-function treeOf(total: Usage, largest: readonly Usage[]): Branch {
-  const root: Branch = { name: '', usage: total, within: [] };
+function treeOf(total: Usage, largest: readonly Usage[]): UsageNode {
+  const root: UsageNode = { name: '', usage: total, children: [] };
   const branches = [root];
   for (const usage of largest) {
-    const branch = { name: atob(usage.name ?? ''), usage, within: [] };
-    const outer = branches.findLast(
+    const branch = { name: atob(usage.name ?? ''), usage, children: [] };
+    const parent = branches.findLast(
       (one) => one.usage.is_key !== true && branch.name.startsWith(one.name),
     );
-    outer?.within.push(branch);
+    parent?.children.push(branch);
     branches.push(branch);
   }
   return root;
@@ -73,12 +73,12 @@ function treeOf(total: Usage, largest: readonly Usage[]): Branch {
 
 function drawUsages(total: Usage, largest: readonly Usage[]): void {
   const percent = (bytes: number): number => (100 * bytes) / Number(total.bytes);
-  const rowsOf = ({ name, usage, within }: Branch, depth: number): Shape[] => {
+  const rowsOf = ({ name, usage, children }: UsageNode, depth: number): Shape[] => {
     const [bytes, history] = [Number(usage.bytes), Number(usage.history_bytes ?? 0)];
-    const href = addressOf(usage.is_key === true ? { key: name } : { prefix: name });
+    const href = fragmentOf(usage.is_key === true ? { key: name } : { prefix: name });
     const style = `margin-left:${Math.min(depth, 6) * 0.7}em`;
     const text = shortKeyText(name) + (usage.is_key === true || name.endsWith('/') ? '' : '…');
-    const own = row('td', [
+    const parentRow = row('td', [
       shape('a', { class: 'name', href, style }, name === '' ? 'all keys' : text),
       shape('div', { class: 'bar' }, [
         shape('i', { class: 'present', style: `width:${percent(bytes - history)}%` }),
@@ -87,10 +87,10 @@ function drawUsages(total: Usage, largest: readonly Usage[]): void {
       size(usage.bytes),
       `${percent(bytes).toFixed(1)} %`,
       size(usage.history_bytes),
-      count(Number(usage.keys ?? 0)),
+      formatCount(Number(usage.keys ?? 0)),
     ]);
-    const bySize = within.toSorted((a, b) => Number(b.usage.bytes) - Number(a.usage.bytes));
-    return [own, ...bySize.flatMap((branch) => rowsOf(branch, depth + 1))];
+    const bySize = children.toSorted((a, b) => Number(b.usage.bytes) - Number(a.usage.bytes));
+    return [parentRow, ...bySize.flatMap((branch) => rowsOf(branch, depth + 1))];
   };
   const rows = total.bytes === undefined ? [] : rowsOf(treeOf(total, largest), 0);
   drawTable('#space', ['prefix', '', 'size', 'share', 'history', 'keys'], rows);

@@ -7,23 +7,26 @@ const character =
 /** Characters that cannot be seen, or that change the direction of the text around them. */
 const hidden = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-const escaped = (bytes: string): string =>
+const escapeBytes = (bytes: string): string =>
   Array.from(bytes, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`).join('');
 
 export const utf8Of = (text: string): string =>
   Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join('');
 
-const decoded = (bytes: string): string =>
+const decodeUtf8 = (bytes: string): string =>
   bytes.replace(character, (all, valid?: string) =>
-    valid === undefined ? escaped(all) : decodeURIComponent(escaped(all).replaceAll('\\x', '%')),
+    valid === undefined
+      ? escapeBytes(all)
+      : decodeURIComponent(escapeBytes(all).replaceAll('\\x', '%')),
   );
 
 /** Replaces invisible characters with byte escapes such as `\x1b`. */
-export const visible = (text: string): string =>
-  text.replace(hidden, (one) => escaped(utf8Of(one)));
+export const escapeInvisible = (text: string): string =>
+  text.replace(hidden, (one) => escapeBytes(utf8Of(one)));
 
 /** Formats a key for display. `keyOf` is the inverse. */
-export const keyText = (key: string): string => visible(decoded(key.replaceAll('\\', '\\\\')));
+export const keyText = (key: string): string =>
+  escapeInvisible(decodeUtf8(key.replaceAll('\\', '\\\\')));
 
 /** Converts typed text to a key. */
 export const keyOf = (text: string): string =>
@@ -36,10 +39,10 @@ export const shortKeyText = (key: string): string =>
   key.length <= 300 ? keyText(key) : `${keyText(key.slice(0, 200))}…${keyText(key.slice(-60))}`;
 
 /** Formats the first bytes of a value for display, preserving newlines and tabs. */
-export function valueText(start: string, wholeBytes: number): string {
-  const isCut = start.length < wholeBytes;
-  const whole = isCut ? start.replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '') : start;
-  return decoded(whole).replace(/[^\n\t]+/g, visible) + (isCut ? '…' : '');
+export function valueText(start: string, totalBytes: number): string {
+  const isTruncated = start.length < totalBytes;
+  const whole = isTruncated ? start.replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '') : start;
+  return decodeUtf8(whole).replace(/[^\n\t]+/g, escapeInvisible) + (isTruncated ? '…' : '');
 }
 
 /** The id of a member or a lease, as etcdctl prints it. */

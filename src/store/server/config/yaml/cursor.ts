@@ -1,7 +1,7 @@
 /** A position in a YAML text. */
 
 /** Invalid or unsupported YAML. The message does not name the file or the line. */
-export class YamlFault extends Error {
+export class YamlError extends Error {
   override readonly name: string = 'YamlError';
   readonly line: number;
 
@@ -28,7 +28,7 @@ export class Cursor {
   }
 
   /** The current line, up to the cursor. */
-  get before(): string {
+  get linePrefix(): string {
     return this.#text.slice(this.#lineStart, this.#at);
   }
 
@@ -63,22 +63,22 @@ export class Cursor {
     while (this.take(/[ \t\n]+|(?<![^ \t\n])#.*/y) !== null);
   }
 
-  /** @throws YamlFault unless the rest of the line is blank or a comment */
+  /** @throws YamlError unless the rest of the line is blank or a comment */
   endLine(): void {
     if (this.take(/(?:[ \t]+(?:#.*)?)?\n/y) !== null) return;
     throw this.matches(/[ \t]*:[ \t\n]/y)
-      ? this.fault(
+      ? this.error(
           'a setting name cannot begin here: check the indentation, or put the value in quotes',
         )
       : this.unexpected();
   }
 
-  fault(message: string): YamlFault {
-    return new YamlFault(this.line, message);
+  error(message: string): YamlError {
+    return new YamlError(this.line, message);
   }
 
-  unexpected(): YamlFault {
+  unexpected(): YamlError {
     const rest = this.peek(/[ \t]*(.{0,20})/y)?.[1] ?? '';
-    return this.fault(`unexpected ${JSON.stringify(rest)}. If it is a string, put it in quotes`);
+    return this.error(`unexpected ${JSON.stringify(rest)}. If it is a string, put it in quotes`);
   }
 }

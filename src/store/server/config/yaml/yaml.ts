@@ -3,8 +3,8 @@
  * documents. Scalars are returned as strings, which each setting then parses.
  */
 
-import { Cursor, YamlFault } from './cursor.ts';
-import { blockKey, readBlockText, readPlain, readQuoted } from './scalars.ts';
+import { Cursor, YamlError } from './cursor.ts';
+import { blockKey, readBlockScalar, readPlain, readQuoted } from './scalars.ts';
 
 export type YamlNode = Scalar | List | Mapping;
 
@@ -32,7 +32,7 @@ export interface Entry {
   readonly value: YamlNode;
 }
 
-const nothing: Scalar = { kind: 'scalar', text: '', isPlain: true };
+const emptyScalar: Scalar = { kind: 'scalar', text: '', isPlain: true };
 const maxDepth = 32;
 const dash = /-(?=[ \t\n])/y;
 
@@ -41,14 +41,14 @@ const forbidden = /(?![\t\n])[\p{Cc}\u2028\u2029\ufeff]/u;
 
 /**
  * @param text with lines that end in \n
- * @throws YamlFault
+ * @throws YamlError
  */
 export function readYaml(text: string): Mapping {
   const found = forbidden.exec(text);
   if (found === null) return new Reader(text).document();
   const code = found[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
   const line = text.slice(0, found.index).split('\n').length;
-  throw new YamlFault(line, `delete the invisible character U+${code}`);
+  throw new YamlError(line, `delete the invisible character U+${code}`);
 }
 
 /** The YAML parser. In its methods, `indent` is the column of the value's key or dash, or null inside brackets. */
@@ -70,30 +70,30 @@ class Reader {
     const root = this.#value(-1, 'other');
     do cursor.skipBlank();
     while (cursor.take(/^(?:---|\.\.\.)(?=[ \t\n])/my) !== null);
-    if (root.kind !== 'mapping' && root !== nothing) {
-      throw new YamlFault(line, 'expected lines such as "name: n1", with a space after the colon');
+    if (root.kind !== 'mapping' && root !== emptyScalar) {
+      throw new YamlError(line, 'expected lines such as "name: n1", with a space after the colon');
     }
-    if (!cursor.isAtEnd) throw cursor.fault('this line does not belong to the settings above it');
+    if (!cursor.isAtEnd) throw cursor.error('this line does not belong to the settings above it');
     return root.kind === 'mapping' ? root : { kind: 'mapping', entries: [] };
   }
 
   #value(indent: number, after: 'key' | 'dash' | 'other'): YamlNode {
     const cursor = this.#cursor;
-    if (!this.#next()) return nothing;
+    if (!this.#next()) return emptyScalar;
     const { column } = cursor;
-    const isFirst = /^ *$/.test(cursor.before);
+    const isFirstOnLine = /^ *$/.test(cursor.linePrefix);
     // The dashes of a list may be in the same column as their key.
     const isListBelow = after === 'key' && column === indent && cursor.matches(dash);
-    if (isFirst && column <= indent && !isListBelow) return nothing;
+    if (isFirstOnLine && column <= indent && !isListBelow) return emptyScalar;
     if (cursor.matches(/&/y)) {
       return this.#anchored(() => this.#value(indent, after === 'key' ? after : 'other'));
     }
-    if (isFirst || (after === 'dash' && !cursor.before.includes('\t'))) {
+    if (isFirstOnLine || (after === 'dash' && !cursor.linePrefix.includes('\t'))) {
       if (cursor.matches(dash)) return this.#nested(() => this.#list(column));
       if (cursor.matches(blockKey)) return this.#nested(() => this.#mapping(column));
     }
     if (cursor.matches(/[|>]/y)) {
-      return { kind: 'scalar', text: readBlockText(cursor, indent), isPlain: false };
+      return { kind: 'scalar', text: readBlockScalar(cursor, indent), isPlain: false };
     }
     const node = this.#inline(indent);
     cursor.endLine();
@@ -104,7 +104,8 @@ class Reader {
   #next(): boolean {
     const cursor = this.#cursor;
     cursor.skipBlank();
-    if (/^ *\t[ \t]*$/.test(cursor.before)) throw cursor.fault('indent with spaces, not with tabs');
+    if (/^ *\t[ \t]*$/.test(cursor.linePrefix))
+      throw cursor.error('indent with spaces, not with tabs');
     return !cursor.isAtEnd;
   }
 
@@ -112,7 +113,7 @@ class Reader {
   #continues(column: number): boolean {
     if (!this.#next() || this.#cursor.column < column) return false;
     if (this.#cursor.column === column) return true;
-    throw this.#cursor.fault('the indentation matches none of the lines above');
+    throw this.#cursor.error('the indentation matches none of the lines above');
   }
 
   #list(column: number): List {
@@ -129,7 +130,7 @@ class Reader {
     const entries: Entry[] = [];
     do {
       const { line } = cursor;
-      if (!cursor.matches(blockKey)) throw cursor.fault('expected a name, a colon and a space');
+      if (!cursor.matches(blockKey)) throw cursor.error('expected a name, a colon and a space');
       const key = this.#scalar(column).text;
       cursor.take(/[ \t]*:/y);
       entries.push({ key, line, value: this.#value(column, 'key') });
@@ -140,16 +141,16 @@ class Reader {
   #inline(indent: number | null): YamlNode {
     const cursor = this.#cursor;
     if (cursor.matches(/\[/y)) {
-      return { kind: 'list', items: this.#inBrackets(/]/y, () => this.#item()) };
+      return { kind: 'list', items: this.#flowCollection(/]/y, () => this.#item()) };
     }
     if (cursor.matches(/\{/y)) {
-      return { kind: 'mapping', entries: this.#inBrackets(/}/y, () => this.#entry()) };
+      return { kind: 'mapping', entries: this.#flowCollection(/}/y, () => this.#entry()) };
     }
     const alias = cursor.take(/\*[\w-]+(?=[ \t\n,\]}])/y);
     if (alias === null) return this.#scalar(indent);
     const node = this.#anchors.get(alias.slice(1));
     if (node === undefined)
-      throw cursor.fault(`anchor &${alias.slice(1)} is not defined before ${alias}`);
+      throw cursor.error(`anchor &${alias.slice(1)} is not defined before ${alias}`);
     return node;
   }
 
@@ -159,7 +160,7 @@ class Reader {
     return { kind: 'scalar', text, isPlain };
   }
 
-  #inBrackets<Item>(closing: RegExp, read: () => Item): Item[] {
+  #flowCollection<Item>(closing: RegExp, read: () => Item): Item[] {
     const cursor = this.#cursor;
     const { line } = cursor;
     const items: Item[] = [];
@@ -167,9 +168,9 @@ class Reader {
     for (let hasComma = true; ; hasComma = cursor.take(/,/y) !== null) {
       cursor.skipBlank();
       if (cursor.take(closing) !== null) return items;
-      if (cursor.isAtEnd) throw new YamlFault(line, 'the bracket that opens here is not closed');
+      if (cursor.isAtEnd) throw new YamlError(line, 'the bracket that opens here is not closed');
       if (!hasComma)
-        throw cursor.fault(
+        throw cursor.error(
           `expected a comma, or a closing bracket for the one opened on line ${line}`,
         );
       items.push(this.#nested(read));
@@ -181,8 +182,8 @@ class Reader {
     const cursor = this.#cursor;
     const read = (): YamlNode => {
       cursor.skipBlank();
-      if (cursor.isAtEnd) throw cursor.fault('a value is missing');
-      return cursor.matches(/[,\]}]/y) ? nothing : this.#inline(null);
+      if (cursor.isAtEnd) throw cursor.error('a value is missing');
+      return cursor.matches(/[,\]}]/y) ? emptyScalar : this.#inline(null);
     };
     if (cursor.matches(/[,\]}]/y)) throw cursor.unexpected();
     return cursor.matches(/&/y) ? this.#anchored(read) : read();
@@ -194,10 +195,10 @@ class Reader {
     const { text: key, isPlain } = this.#scalar(null);
     const colon = cursor.take(isPlain ? /[ \t]*:(?=[ \t\n])/y : /[ \t]*:/y);
     if (colon === null || cursor.line !== line) {
-      throw new YamlFault(line, 'expected a name, a colon and a space');
+      throw new YamlError(line, 'expected a name, a colon and a space');
     }
     cursor.skipBlank();
-    return { key, line, value: cursor.matches(/[,}]/y) ? nothing : this.#item() };
+    return { key, line, value: cursor.matches(/[,}]/y) ? emptyScalar : this.#item() };
   }
 
   #anchored(read: () => YamlNode): YamlNode {
@@ -211,7 +212,7 @@ class Reader {
   }
 
   #nested<Result>(read: () => Result): Result {
-    if (++this.#depth > maxDepth) throw this.#cursor.fault('values are nested too deeply');
+    if (++this.#depth > maxDepth) throw this.#cursor.error('values are nested too deeply');
     const result = read();
     this.#depth--;
     return result;

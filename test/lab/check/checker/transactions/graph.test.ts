@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { checkListAppend } from '../../../../../src/lab/check/checker/transactions/check.ts';
 import {
   componentsOf,
-  largestComponent,
+  largestComponentSize,
 } from '../../../../../src/lab/check/checker/transactions/components.ts';
-import { cyclesWith } from '../../../../../src/lab/check/checker/transactions/cycle-classes.ts';
+import { cycleClassesWith } from '../../../../../src/lab/check/checker/transactions/cycle-classes.ts';
 import { CycleSearch } from '../../../../../src/lab/check/checker/transactions/cycle-search.ts';
 import { GraphBuilder, label } from '../../../../../src/lab/check/checker/transactions/graph.ts';
 import {
@@ -16,7 +16,7 @@ import {
   type ModelName,
   modelNamed,
   modelNames,
-  modelsWithout,
+  modelsForbidding,
   ruledOutBy,
 } from '../../../../../src/lab/check/checker/transactions/models.ts';
 import { linkRealTime } from '../../../../../src/lab/check/checker/transactions/real-time.ts';
@@ -29,8 +29,8 @@ test('the cycle search finds a cycle through all transactions of a long history 
   const builder = new GraphBuilder<string>(count);
   for (let node = 0; node < count; node++) builder.add(node, (node + 1) % count, label.ww);
   const graph = builder.build();
-  assert.equal(largestComponent(componentsOf(graph, () => true)), count);
-  assert.equal(largestComponent(componentsOf(graph, (it) => it !== label.ww)), 0);
+  assert.equal(largestComponentSize(componentsOf(graph, () => true)), count);
+  assert.equal(largestComponentSize(componentsOf(graph, (it) => it !== label.ww)), 0);
 });
 
 test('componentsOf agrees with mutual reachability in random graphs', () => {
@@ -101,7 +101,7 @@ test('CycleSearch finds the shortest cycle of each class among longer ones', () 
   cycle([6, label.rw], [7, label.rw]);
   cycle([7, label.rw], [8, label.onlyRealTime]);
   const search = new CycleSearch(builder.build(), () => false);
-  const found = [...cyclesWith('none'), ...cyclesWith('realtime')].map((it) => {
+  const found = [...cycleClassesWith('none'), ...cycleClassesWith('realtime')].map((it) => {
     const { cycle: shortest } = search.shortest(it);
     return [it.name, shortest === undefined ? undefined : [...shortest.nodes].sort()];
   });
@@ -123,7 +123,7 @@ test('CycleSearch counts consecutive real-time edges as one', () => {
   const builder = new GraphBuilder<string>(5);
   for (let node = 0; node < 4; node++) builder.add(node, node + 1, label.onlyRealTime);
   builder.add(4, 0, label.rw);
-  const [, , single] = cyclesWith('realtime');
+  const [, , single] = cycleClassesWith('realtime');
   assert.ok(single !== undefined);
   const { cycle } = new CycleSearch(builder.build(), () => false).shortest(single);
   assert.deepEqual(cycle?.nodes, [4, 0]);
@@ -149,7 +149,7 @@ test('a stronger consistency model forbids every anomaly that a weaker one forbi
     for (const anomaly of weak) assert.ok(ruledOutBy(model).has(anomaly), `${model} ${anomaly}`);
   }
   for (const anomaly of anomalyNames) {
-    assert.ok(modelsWithout(anomaly).includes('strict-serializable'), anomaly);
+    assert.ok(modelsForbidding(anomaly).includes('strict-serializable'), anomaly);
   }
   assert.ok(!ruledOutBy('snapshot-isolation').has('G2-item'));
   assert.ok(ruledOutBy('snapshot-isolation').has('G-single'));

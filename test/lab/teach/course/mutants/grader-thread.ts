@@ -15,7 +15,7 @@ async function grade(source: string): Promise<Verdict> {
   host.load(source);
   for (const stage of solution.stages) {
     const failure = await host.check(stage);
-    if (failure !== null) return { stage: stage.number, why: failure.mistake.message };
+    if (failure !== null) return { stage: stage.number, why: failure.violation.message };
   }
   return null;
 }

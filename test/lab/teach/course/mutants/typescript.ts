@@ -30,7 +30,7 @@ const spelling: Spelling = {
 
 export const typescript: Solution = {
   file: 'raft.ts',
-  stages: stages.filter(({ isExtra }) => !isExtra),
+  stages: stages.filter(({ isOptional }) => !isOptional),
   mutants: (source) => mutantsOf(source, sitesIn(source), spelling),
   host,
 };

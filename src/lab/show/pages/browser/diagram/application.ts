@@ -5,16 +5,16 @@ import { Tip } from '../../../../../observe/pages/browser/parts/tip.ts';
 import { firstAbove } from '../../../../ground/collections.ts';
 import { Canvases } from './canvases.ts';
 import { chainOf, coneOf } from './causes.ts';
-import { Controls, makeJumps } from './controls.ts';
-import { Detail } from './detail.ts';
+import { Controls, fillJumpMenu } from './controls.ts';
+import { DetailPanel } from './detail.ts';
 import { EventsTable } from './events-table.ts';
 import { type FragmentTarget, readFragment, writeFragment } from './fragment.ts';
 import { listenToCanvas, listenToOverview } from './gestures.ts';
 import { hitAt } from './hit.ts';
-import { type Jump, jumpsOf, nextStop } from './jumps.ts';
+import { type JumpCategory, jumpsOf, nextJumpTarget } from './jumps.ts';
 import { listenToKeys } from './keys.ts';
 import type { Model } from './model.ts';
-import { msAt, type Related, type Scene, type Selection } from './scene.ts';
+import { type CausalHighlight, msAt, type Scene, type Selection } from './scene.ts';
 import { formatRange, formatTimestamp } from './times.ts';
 
 /** The maximum visible time span after jumping to an event, in milliseconds. */
@@ -24,10 +24,10 @@ export class Application {
   readonly canvases: Canvases;
   readonly #scene: Scene;
   readonly #controls: Controls;
-  readonly #detail: Detail;
+  readonly #detail: DetailPanel;
   readonly #table: EventsTable;
   readonly #tip = new Tip();
-  readonly #jumps: readonly Jump[];
+  readonly #jumps: readonly JumpCategory[];
   #debounceTimer = 0;
   /** The URL fragment that this page last wrote or navigated to. */
   #fragment = location.hash;
@@ -37,10 +37,10 @@ export class Application {
     this.#scene = this.canvases.scene;
     this.#controls = new Controls(model, (filter) => this.canvases.filter(filter));
     const show = (selection: Selection): void => this.show(selection);
-    this.#detail = new Detail(element('#detail'), this.#scene, show);
+    this.#detail = new DetailPanel(element('#detail'), this.#scene, show);
     this.#table = new EventsTable(element('#events'), this.#scene, show);
     this.#jumps = jumpsOf(model);
-    makeJumps(this.#jumps);
+    fillJumpMenu(this.#jumps);
     collapseToolsOnSmallScreens();
     this.#listen();
     this.#detail.show(null);
@@ -58,13 +58,13 @@ export class Application {
     const heading = element('#detail').querySelector('h2')?.textContent ?? 'nothing selected';
     element('#status').textContent = heading;
     this.#writeFragment();
-    this.canvases.change();
+    this.canvases.scheduleDraw();
   }
 
   /** Selects an item, centres the view on it, and zooms in far enough to see it. */
   show(selection: Selection, spanMs: number | null = null): void {
     if (selection.kind === 'message' && !this.#passesFilter(selection.message))
-      this.#controls.reveal();
+      this.#controls.clearFilters();
     this.select(selection);
     const { view } = this.#scene;
     const atMs = startTimeOf(selection, this.#scene);
@@ -82,7 +82,7 @@ export class Application {
     return members[firstAbove(members.length, (at) => (members[at] ?? 0) >= message)] === message;
   }
 
-  #relatedTo(selection: Selection | null): Related | null {
+  #relatedTo(selection: Selection | null): CausalHighlight | null {
     const { model } = this.#scene;
     if (selection === null) return null;
     if (selection.kind === 'message') {
@@ -137,11 +137,11 @@ export class Application {
     const cone = element<HTMLInputElement>('#cone');
     cone.addEventListener('change', () => {
       this.#scene.isConeShown = cone.checked;
-      this.canvases.change();
+      this.canvases.scheduleDraw();
     });
     element('#go').addEventListener('submit', (event) => {
       event.preventDefault();
-      this.#go();
+      this.#goToInput();
     });
     addEventListener('hashchange', () => {
       if (location.hash === this.#fragment) return;
@@ -167,7 +167,7 @@ export class Application {
     const { selection, view } = this.#scene;
     const nowMs =
       (selection === null ? null : startTimeOf(selection, this.#scene)) ?? view.centreMs;
-    const stop = by === 'first' ? (jump.stops[0] ?? null) : nextStop(jump, nowMs, by);
+    const stop = by === 'first' ? (jump.targets[0] ?? null) : nextJumpTarget(jump, nowMs, by);
     if (stop === null) {
       const where = by === 1 ? 'after' : 'before';
       this.#showStatus(`no ${jump.label} ${where} ${formatTimestamp(nowMs)}`);
@@ -176,7 +176,7 @@ export class Application {
     this.show(stop.selection);
   }
 
-  #go(): void {
+  #goToInput(): void {
     const input = element<HTMLInputElement>('#go-value');
     const kind = element<HTMLSelectElement>('#go-kind').value;
     const value = Number(input.value.replace(',', '.'));
@@ -214,19 +214,19 @@ export class Application {
   }
 
   /** Sets the initial view from the URL fragment. If the URL has no fragment, zooms in on the first election. */
-  #open(place: FragmentTarget): void {
+  #open(target: FragmentTarget): void {
     const { model, view } = this.#scene;
     const election = firstElection(model);
-    const isChosen = Object.values(place).some((part) => part !== null);
-    if (isChosen || election === null) return this.#navigateTo(place);
+    const isChosen = Object.values(target).some((part) => part !== null);
+    if (isChosen || election === null) return this.#navigateTo(target);
     const { fromMs, toMs } = election;
     view.centre((fromMs + toMs) / 2, Math.max(jumpSpanMs, 1.4 * (toMs - fromMs)));
   }
 
   /** Navigates to the target of a URL fragment. */
-  #navigateTo(place: FragmentTarget): void {
+  #navigateTo(target: FragmentTarget): void {
     const { model, view } = this.#scene;
-    const { ms, operation, message, index, node, span } = place;
+    const { ms, operation, message, index, node, span } = target;
     if (message !== null && message < model.messages.count) {
       this.show({ kind: 'message', message }, span);
     } else if (operation !== null) {
@@ -253,15 +253,15 @@ export class Application {
 
   #writeFragment(): void {
     const { selection, view, model } = this.#scene;
-    const place: { -readonly [Field in keyof FragmentTarget]?: FragmentTarget[Field] } = {};
-    if (selection !== null) place.ms = startTimeOf(selection, this.#scene) ?? view.centreMs;
-    if (selection?.kind === 'message') place.message = selection.message;
-    if (selection?.kind === 'operation') place.operation = selection.operation.id;
-    if (selection?.kind === 'index') place.index = selection.index;
+    const target: { -readonly [Field in keyof FragmentTarget]?: FragmentTarget[Field] } = {};
+    if (selection !== null) target.ms = startTimeOf(selection, this.#scene) ?? view.centreMs;
+    if (selection?.kind === 'message') target.message = selection.message;
+    if (selection?.kind === 'operation') target.operation = selection.operation.id;
+    if (selection?.kind === 'index') target.index = selection.index;
     const node = selection === null ? null : nodeOf(selection);
-    if (node !== null && node >= 0) place.node = model.nameOf(node);
-    if (selection !== null) place.span = view.goalSpanMs;
-    const fragment = selection === null ? '' : writeFragment(place);
+    if (node !== null && node >= 0) target.node = model.nameOf(node);
+    if (selection !== null) target.span = view.goalSpanMs;
+    const fragment = selection === null ? '' : writeFragment(target);
     // Do not overwrite a URL that the user has just edited: its `hashchange` event has not been handled yet.
     if (location.hash !== this.#fragment || fragment === this.#fragment) return;
     history.replaceState(

@@ -1,7 +1,7 @@
 /** Computes the positions of arrows on the canvas. */
 
 import type { Layout } from './layout.ts';
-import { type Drawn, type Scene, xOf } from './scene.ts';
+import { type DrawnArrows, type Scene, xOf } from './scene.ts';
 
 /** The start and end points of an arrow, in CSS pixels. */
 export type Line = readonly [x1: number, y1: number, x2: number, y2: number];
@@ -31,14 +31,14 @@ export function lineOf(scene: Scene, message: number): Line {
       return [x1, y1, x1 + stubWidth, y1 + down * stubHeight];
     case 'lost': {
       if (x2 - x1 < 3) return [x1, y1, x1 + 9, y1 + down * 14];
-      const part = Math.max(0.55, 1 - 14 / Math.hypot(x2 - x1, y2 - y1));
-      return clip(layout, [x1, y1, x1 + (x2 - x1) * part, y1 + (y2 - y1) * part]);
+      const fraction = Math.max(0.55, 1 - 14 / Math.hypot(x2 - x1, y2 - y1));
+      return clip(layout, [x1, y1, x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction]);
     }
   }
 }
 
 /** The line of the drawn arrow with index `at`. */
-export function lineAt({ lines }: Drawn, at: number): Line {
+export function lineAt({ lines }: DrawnArrows, at: number): Line {
   const first = at * 4;
   return [lines[first] ?? 0, lines[first + 1] ?? 0, lines[first + 2] ?? 0, lines[first + 3] ?? 0];
 }

@@ -1,7 +1,7 @@
 /** Sizes and redraws the diagram's two canvases: the main plot, and the overview strip above it. */
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
-import { chooseArrows, drawArrows, emptyDrawn } from './draw-arrows.ts';
+import { chooseArrows, drawArrows, emptyDrawnArrows } from './draw-arrows.ts';
 import { drawDensity, drawOmittedRanges } from './draw-density.ts';
 import { drawAxis, drawFaults, drawLanes, drawNames } from './draw-lanes.ts';
 import { drawCone, drawIndex, drawMarks, drawMoment } from './draw-marks.ts';
@@ -30,7 +30,7 @@ export class Canvases {
   constructor(model: Model) {
     this.scene = {
       model,
-      view: new View(model.startMs, model.endMs, () => this.change()),
+      view: new View(model.startMs, model.endMs, () => this.scheduleDraw()),
       palette: new Palette(),
       operations: operationLanes(model),
       faultRows: rowsOf(model.faults, maxFaultRows),
@@ -39,23 +39,23 @@ export class Canvases {
       selection: null,
       related: null,
       isConeShown: true,
-      drawn: emptyDrawn(),
+      drawn: emptyDrawnArrows(),
     };
     this.overview = new Overview(element('#overview'), this.scene);
     new ResizeObserver(() => this.resize()).observe(this.canvas);
     addEventListener('resize', () => this.resize());
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => {
-      this.scene.palette.renew();
-      this.overview.renew();
-      this.change();
+      this.scene.palette.reload();
+      this.overview.redrawBackground();
+      this.scheduleDraw();
     });
     this.resize();
   }
 
   filter(filter: Filter): void {
     this.scene.shown = applyFilter(this.scene.model, filter);
-    this.overview.renew();
-    this.change();
+    this.overview.redrawBackground();
+    this.scheduleDraw();
   }
 
   /** Fits the canvas to the available space, at the screen's pixel density. */
@@ -78,12 +78,12 @@ export class Canvases {
     this.scene.layout = layout;
     if (isSame) return;
     sizeCanvas(this.canvas, width, layout.height);
-    this.overview.renew();
+    this.overview.redrawBackground();
     this.#draw();
   }
 
   /** Schedules a redraw for the next animation frame. */
-  change(): void {
+  scheduleDraw(): void {
     if (this.#isFrameDue) return;
     this.#isFrameDue = true;
     requestAnimationFrame(() => {

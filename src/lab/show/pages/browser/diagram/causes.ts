@@ -27,14 +27,17 @@ const responseTypes: {
 };
 
 const requestTypes = new Map(
-  Object.entries(responseTypes).map(([type, { type: answer, echo }]) => [answer, { type, echo }]),
+  Object.entries(responseTypes).map(([type, { type: response, echo }]) => [
+    response,
+    { type, echo },
+  ]),
 );
 
 /** The first response to `message`; null if `message` was not delivered or not answered. */
 export function responseOf(model: Model, message: number): number | null {
   const { messages } = model;
-  const answer = responseTypes[model.typeOf(message)];
-  if (answer === undefined || !model.wasReceived(message)) return null;
+  const response = responseTypes[model.typeOf(message)];
+  if (response === undefined || !model.wasReceived(message)) return null;
   const receivedMs = messages.endMs[message] ?? 0;
   const begin = firstAbove(messages.count, (at) => (messages.sentMs[at] ?? 0) >= receivedMs);
   const end = Math.min(messages.count, begin + maxScanned);
@@ -42,8 +45,8 @@ export function responseOf(model: Model, message: number): number | null {
     const isReverse =
       messages.from[later] === messages.to[message] &&
       messages.to[later] === messages.from[message] &&
-      model.typeOf(later) === answer.type;
-    if (isReverse && echoes(model, later, message, answer.echo)) return later;
+      model.typeOf(later) === response.type;
+    if (isReverse && echoes(model, later, message, response.echo)) return later;
   }
   return null;
 }
@@ -67,8 +70,8 @@ export function requestOf(model: Model, message: number): number | null {
   return null;
 }
 
-function echoes(model: Model, answer: number, request: number, echo: readonly string[]): boolean {
-  return echo.every((field) => model.field(answer, field) === model.field(request, field));
+function echoes(model: Model, response: number, request: number, echo: readonly string[]): boolean {
+  return echo.every((field) => model.field(response, field) === model.field(request, field));
 }
 
 /**
@@ -105,8 +108,8 @@ export function chainOf(model: Model, message: number): ReadonlySet<number> {
     chain.add(cause);
     cause = causeOf(model, cause);
   }
-  const answer = responseOf(model, message);
-  if (answer !== null) chain.add(answer);
+  const response = responseOf(model, message);
+  if (response !== null) chain.add(response);
   const { packet } = model.messages;
   for (const step of [-1, 1]) {
     for (let near = message + step; packet[near] === packet[message]; near += step) chain.add(near);

@@ -3,7 +3,7 @@
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
 import { defaultFilter, type Filter, noFilter } from './filter.ts';
 import { type Group, groups } from './groups.ts';
-import type { Jump } from './jumps.ts';
+import type { JumpCategory } from './jumps.ts';
 import type { Model } from './model.ts';
 import { Search } from './search.ts';
 
@@ -27,7 +27,7 @@ export class Controls {
   }
 
   /** Clears all filters, so that every message is visible. */
-  reveal(): void {
+  clearFilters(): void {
     for (const box of document.querySelectorAll<HTMLInputElement>('.kinds input'))
       box.checked = true;
     element<HTMLInputElement>('#lost').checked = false;
@@ -58,7 +58,7 @@ export class Controls {
       });
       label.title = group.help;
       const input = label.querySelector('input');
-      if (input !== null) input.checked = group.isHiddenAtFirst !== true;
+      if (input !== null) input.checked = group.isHiddenByDefault !== true;
       input?.after(sampleOf(group));
       label.dataset['kind'] = group.name;
       const number = document.createElement('b');
@@ -121,14 +121,14 @@ export class Controls {
 }
 
 /** Fills the "Go to" menu with the event kinds and their counts. Kinds without events are disabled. */
-export function makeJumps(jumps: readonly Jump[]): void {
+export function fillJumpMenu(jumps: readonly JumpCategory[]): void {
   const select = element<HTMLSelectElement>('#jump');
-  for (const { name, label, stops } of jumps) {
-    const option = new Option(`${label} (${stops.length.toLocaleString('en')})`, name);
-    option.disabled = stops.length === 0;
+  for (const { name, label, targets } of jumps) {
+    const option = new Option(`${label} (${targets.length.toLocaleString('en')})`, name);
+    option.disabled = targets.length === 0;
     select.append(option);
   }
-  select.value = jumps.find(({ stops }) => stops.length > 0)?.name ?? '';
+  select.value = jumps.find(({ targets }) => targets.length > 0)?.name ?? '';
 }
 
 const svg = 'http://www.w3.org/2000/svg';

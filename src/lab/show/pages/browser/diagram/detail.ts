@@ -3,7 +3,7 @@
 import { firstAbove } from '../../../../ground/collections.ts';
 import { causeOf, requestOf, responseOf } from './causes.ts';
 import { describeFault } from './draw-lanes.ts';
-import { indexMoments } from './draw-marks.ts';
+import { entryMilestonesOf } from './draw-marks.ts';
 import { describeDelivery, describeProgress } from './hit.ts';
 import {
   describeMessage,
@@ -19,7 +19,7 @@ import { formatDuration, formatTimestamp } from './times.ts';
 /** Trace times are whole microseconds, so this offset selects the state just before or just after an event. */
 const halfMicrosecondMs = 0.0005;
 
-export class Detail {
+export class DetailPanel {
   readonly #box: HTMLElement;
   readonly #scene: Scene;
   readonly #select: (selection: Selection) => void;
@@ -51,7 +51,7 @@ export class Detail {
         const { mark } = selection;
         const where = mark.node < 0 ? '' : `${this.#scene.model.nameOf(mark.node)}: `;
         this.#text('h2', `${where}${mark.kind}`);
-        this.#facts([
+        this.#addFields([
           ['when', formatTimestamp(mark.atMs)],
           ['what', mark.text],
         ]);
@@ -61,7 +61,7 @@ export class Detail {
         const { fault } = selection;
         const length = fault.toMs - fault.fromMs;
         this.#text('h2', describeFault(fault));
-        this.#facts([
+        this.#addFields([
           ['from', formatTimestamp(fault.fromMs)],
           ['for', length > 0 ? formatDuration(length) : 'an instant'],
           ['affects', fault.nodes.map((node) => this.#scene.model.nameOf(node)).join(' ')],
@@ -82,7 +82,7 @@ export class Detail {
     this.#text('h2', `${model.typeOf(message)}: ${describeMessage(model, message)}`);
     const by = origin[message] ?? sender;
     const relayed = by === sender ? '' : `, relaying for ${model.nameOf(by)}`;
-    this.#facts([
+    this.#addFields([
       ['from', `${model.nameOf(sender)}${relayed}`],
       ['to', model.nameOf(receiver)],
       ['sent', formatTimestamp(sentMs[message] ?? 0)],
@@ -98,11 +98,11 @@ export class Detail {
         'The sender received no message just before this one, so a timer, a client or a disk write triggered it.',
         'soft',
       );
-    const answer = responseOf(model, message);
-    this.#messageLink('answered by', answer);
-    if (answer !== null && model.wasReceived(answer)) {
-      const trip = (endMs[answer] ?? 0) - (sentMs[message] ?? 0);
-      this.#facts([['round trip', formatDuration(trip)]]);
+    const response = responseOf(model, message);
+    this.#messageLink('answered by', response);
+    if (response !== null && model.wasReceived(response)) {
+      const trip = (endMs[response] ?? 0) - (sentMs[message] ?? 0);
+      this.#addFields([['round trip', formatDuration(trip)]]);
     }
     for (const step of [-1, 1]) {
       for (let near = message + step; packet[near] === packet[message]; near += step) {
@@ -121,22 +121,26 @@ export class Detail {
     const before = model.spanAt(receiver, atMs - halfMicrosecondMs);
     const after = model.spanAt(receiver, atMs + halfMicrosecondMs);
     const name = model.nameOf(receiver);
-    const facts: [string, string][] = [];
-    if (after !== null && after !== before) facts.push([`then ${name} is`, describeSpan(after)]);
-    else if (after !== null) facts.push([`${name} was`, describeSpan(after)]);
-    const [was, is] = [
+    const fields: [string, string][] = [];
+    if (after !== null && after !== before) fields.push([`then ${name} is`, describeSpan(after)]);
+    else if (after !== null) fields.push([`${name} was`, describeSpan(after)]);
+    const [progressBefore, progressAfter] = [
       describeProgress(this.#scene, receiver, atMs - halfMicrosecondMs),
       describeProgress(this.#scene, receiver, atMs + halfMicrosecondMs),
     ];
-    if (is !== '') facts.push([was === is ? 'log (unchanged)' : 'log afterwards', is]);
-    this.#facts(facts);
+    if (progressAfter !== '')
+      fields.push([
+        progressBefore === progressAfter ? 'log (unchanged)' : 'log afterwards',
+        progressAfter,
+      ]);
+    this.#addFields(fields);
   }
 
   #operation(operation: Operation): void {
     const { id, invokedMs, completedMs, outcome, node, result, error } = operation;
     const { model } = this.#scene;
     this.#text('h2', `operation ${id}: ${describeOperation(operation)}`);
-    this.#facts([
+    this.#addFields([
       ['sent to', model.nameOf(node)],
       ['invoked', formatTimestamp(invokedMs)],
       [outcome === 'open' ? 'waited' : 'took', formatDuration(completedMs - invokedMs)],
@@ -145,13 +149,13 @@ export class Detail {
       ...(error === null ? [] : [['error', formatValue(error)] as const]),
     ]);
     const span = model.spanAt(node, invokedMs);
-    if (span !== null) this.#facts([[`${model.nameOf(node)} was`, describeSpan(span)]]);
+    if (span !== null) this.#addFields([[`${model.nameOf(node)} was`, describeSpan(span)]]);
   }
 
   #span(span: Span): void {
     const { model } = this.#scene;
     this.#text('h2', `${model.nameOf(span.node)}: ${describeSpan(span)}`);
-    this.#facts([
+    this.#addFields([
       ['from', formatTimestamp(span.fromMs)],
       ['for', formatDuration(span.toMs - span.fromMs)],
       ['log at the start', describeProgress(this.#scene, span.node, span.fromMs)],
@@ -172,7 +176,7 @@ export class Detail {
   #index(index: number): void {
     const { model } = this.#scene;
     this.#text('h2', `log entry ${index}`);
-    const lanes = indexMoments(this.#scene, index);
+    const lanes = entryMilestonesOf(this.#scene, index);
     if (lanes.every((milestones) => milestones.every(({ atMs }) => atMs === null))) {
       this.#text(
         'p',
@@ -184,7 +188,7 @@ export class Detail {
     lanes.forEach((milestones, node) => {
       this.#text('h3', model.nameOf(node));
       for (const { name, atMs } of milestones) {
-        if (atMs === null) this.#facts([[name, 'never']]);
+        if (atMs === null) this.#addFields([[name, 'never']]);
         else this.#link(name, formatTimestamp(atMs), { kind: 'moment', atMs, node });
       }
     });
@@ -226,8 +230,8 @@ export class Detail {
     this.#box.append(row);
   }
 
-  #facts(facts: readonly (readonly [string, string])[]): void {
-    for (const [name, text] of facts) {
+  #addFields(fields: readonly (readonly [string, string])[]): void {
+    for (const [name, text] of fields) {
       if (text === '') continue;
       const row = document.createElement('p');
       row.className = 'fact';

@@ -4,7 +4,7 @@ import { lineAt, lineOf } from './arrow-lines.ts';
 import { inFlightFate, lostFate } from './filter.ts';
 import { type Group, groups } from './groups.ts';
 import { describeMessage } from './labels.ts';
-import type { Drawn, Scene } from './scene.ts';
+import type { DrawnArrows, Scene } from './scene.ts';
 
 /** The maximum number of arrows per frame. */
 export const maxArrows = 2600;
@@ -25,7 +25,7 @@ const labelPriority = ['vote', 'order', 'snapshot', 'append', 'preVote'];
 const maxDashed = 400;
 const maxLabelled = 400;
 
-export function emptyDrawn(): Drawn {
+export function emptyDrawnArrows(): DrawnArrows {
   return {
     messages: new Int32Array(maxArrows),
     lines: new Float32Array(maxArrows * 4),
@@ -46,20 +46,20 @@ export function chooseArrows(scene: Scene): void {
     group,
     seen: index.countSent(view.fromMs, view.toMs),
   }));
-  const weigh = (group: number, seen: number) =>
-    seen * (groups[group]?.isRoutine === true ? routineWeight : 1);
+  const weigh = (group: number, visibleCount: number) =>
+    visibleCount * (groups[group]?.isRoutine === true ? routineWeight : 1);
   counts.sort((a, b) => weigh(a.group, a.seen) - weigh(b.group, b.seen));
   const readable = Math.min(maxArrows, (layout.width - layout.left) * arrowsPerPixel);
   const dense: number[] = [];
   const chosen: number[] = [];
   let denseCount = 0;
   let weight = 0;
-  for (const { group, seen } of counts) {
+  for (const { group, seen: visibleCount } of counts) {
     const limit = wasDense.has(group) ? readable * 0.8 : readable;
-    weight += weigh(group, seen);
+    weight += weigh(group, visibleCount);
     if (weight > limit) {
       dense.push(group);
-      denseCount += seen;
+      denseCount += visibleCount;
     } else {
       shown[group]?.collect(view.fromMs, view.toMs, chosen, maxArrows);
     }
@@ -80,7 +80,7 @@ export function chooseArrows(scene: Scene): void {
 
 export function drawArrows(context: CanvasRenderingContext2D, scene: Scene): void {
   const { drawn, model, related, layout } = scene;
-  const { group, isAnswer } = model.messages;
+  const { group, isResponse } = model.messages;
   const isFaint = related !== null && related.chain.size > 0;
   context.save();
   context.beginPath();
@@ -91,7 +91,7 @@ export function drawArrows(context: CanvasRenderingContext2D, scene: Scene): voi
       const arrowIndexes: number[] = [];
       for (let at = 0; at < drawn.count; at++) {
         const message = drawn.messages[at] ?? 0;
-        if (group[message] === position && isAnswer[message] === answers) arrowIndexes.push(at);
+        if (group[message] === position && isResponse[message] === answers) arrowIndexes.push(at);
       }
       if (arrowIndexes.length === 0) continue;
       context.globalAlpha = isFaint ? 0.16 : drawn.count > maxDashed ? 0.7 : 0.95;
@@ -110,7 +110,7 @@ function drawBatch(
   scene: Scene,
   style: Group,
   arrowIndexes: readonly number[],
-  isAnswer: boolean,
+  isResponse: boolean,
 ): void {
   const { drawn, model, palette } = scene;
   const colour = palette.of(style.colour);
@@ -129,7 +129,7 @@ function drawBatch(
   context.stroke();
   context.setLineDash([]);
   drawOpenEnds(context, scene, arrowIndexes);
-  drawHeads(context, scene, style, arrowIndexes, isAnswer);
+  drawHeads(context, scene, style, arrowIndexes, isResponse);
   if (crosses.length > 0) drawCrosses(context, scene, crosses);
 }
 
@@ -210,7 +210,7 @@ function drawCrosses(
 /** Highlights the selected message, its causes and its effects. */
 function drawRelated(context: CanvasRenderingContext2D, scene: Scene): void {
   const { drawn, related, model, palette, selection } = scene;
-  const { group, isAnswer } = model.messages;
+  const { group, isResponse } = model.messages;
   for (let at = 0; at < drawn.count; at++) {
     const message = drawn.messages[at] ?? 0;
     if (related?.chain.has(message) !== true) continue;
@@ -227,7 +227,7 @@ function drawRelated(context: CanvasRenderingContext2D, scene: Scene): void {
       context.stroke();
     }
     const thick = { ...style, width: isSelected ? style.width + 1.5 : style.width + 0.5 };
-    drawBatch(context, scene, thick, [at], isAnswer[message] === 1);
+    drawBatch(context, scene, thick, [at], isResponse[message] === 1);
   }
 }
 

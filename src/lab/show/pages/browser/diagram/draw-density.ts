@@ -11,7 +11,7 @@ import { type Scene, xOf } from './scene.ts';
 const columnWidth = 3;
 
 /** One category per message group, plus one for lost messages of any group. */
-const kinds = groups.length + 1;
+const categoryCount = groups.length + 1;
 const lostKind = groups.length;
 
 export interface Density {
@@ -28,7 +28,7 @@ let buffer = new Uint32Array();
 export function countDensity(scene: Scene): Density {
   const { layout, view, model, shown, drawn } = scene;
   const columns = Math.max(1, Math.ceil((layout.width - layout.left) / columnWidth));
-  const size = columns * model.nodes.length * kinds;
+  const size = columns * model.nodes.length * categoryCount;
   if (buffer.length < size) buffer = new Uint32Array(size);
   const counts = buffer.subarray(0, size).fill(0);
   const { sentMs, from, fate } = model.messages;
@@ -42,42 +42,42 @@ export function countDensity(scene: Scene): Density {
       const message = members[at] ?? 0;
       const column = Math.floor(((sentMs[message] ?? 0) - view.fromMs) * scale);
       const kind = fate[message] === lostFate ? lostKind : group;
-      const place = ((from[message] ?? 0) * columns + column) * kinds + kind;
-      counts[place] = (counts[place] ?? 0) + 1;
+      const offset = ((from[message] ?? 0) * columns + column) * categoryCount + kind;
+      counts[offset] = (counts[offset] ?? 0) + 1;
     }
   }
-  let most = 0;
-  for (let place = 0; place < size; place += kinds) {
+  let maxCount = 0;
+  for (let offset = 0; offset < size; offset += categoryCount) {
     let sum = 0;
-    for (let kind = 0; kind < kinds; kind++) sum += counts[place + kind] ?? 0;
-    if (sum > most) most = sum;
+    for (let kind = 0; kind < categoryCount; kind++) sum += counts[offset + kind] ?? 0;
+    if (sum > maxCount) maxCount = sum;
   }
-  return { columns, counts, maxCount: most };
+  return { columns, counts, maxCount };
 }
 
 export function drawDensity(context: CanvasRenderingContext2D, scene: Scene): void {
   if (scene.drawn.dense.length === 0) return;
   const { layout, palette } = scene;
-  const { columns, counts, maxCount: most } = countDensity(scene);
-  if (most === 0) return;
+  const { columns, counts, maxCount } = countDensity(scene);
+  if (maxCount === 0) return;
   const height = Math.min(layout.gap - 10, 90);
   // A square-root scale keeps the followers' bars visible beside a busy leader's.
-  const scale = height / Math.sqrt(most);
+  const scale = height / Math.sqrt(maxCount);
   context.save();
   context.globalAlpha = scene.related === null ? 0.8 : 0.35;
   layout.lanes.forEach(({ bottom }, node) => {
     const tops = new Float32Array(columns);
     const sums = new Uint32Array(columns);
     for (let column = 0; column < columns; column++) {
-      const base = (node * columns + column) * kinds;
+      const base = (node * columns + column) * categoryCount;
       let sum = 0;
-      for (let kind = 0; kind < kinds; kind++) sum += counts[base + kind] ?? 0;
+      for (let kind = 0; kind < categoryCount; kind++) sum += counts[base + kind] ?? 0;
       sums[column] = sum;
     }
-    for (let kind = 0; kind < kinds; kind++) {
+    for (let kind = 0; kind < categoryCount; kind++) {
       context.fillStyle = palette.of(groups[kind]?.colour ?? '--down');
       for (let column = 0; column < columns; column++) {
-        const base = (node * columns + column) * kinds;
+        const base = (node * columns + column) * categoryCount;
         const count = counts[base + kind] ?? 0;
         if (count === 0) continue;
         const sum = sums[column] ?? 1;
@@ -101,10 +101,10 @@ export function densityAt(scene: Scene, x: number, node: number): string | null 
   if (column < 0 || column >= columns) return null;
   const lines: string[] = [];
   // Include the adjacent columns, because a single one is too narrow to point at.
-  for (let kind = 0; kind < kinds; kind++) {
+  for (let kind = 0; kind < categoryCount; kind++) {
     let count = 0;
     for (let near = Math.max(0, column - 1); near <= Math.min(columns - 1, column + 1); near++) {
-      count += counts[(node * columns + near) * kinds + kind] ?? 0;
+      count += counts[(node * columns + near) * categoryCount + kind] ?? 0;
     }
     if (count > 0) lines.push(`${count} ${groups[kind]?.label ?? 'lost'}`);
   }

@@ -144,17 +144,17 @@ function visibleSpans(scene: Scene, node: number): readonly Span[] {
   const { model, view } = scene;
   const spans = model.spans[node] ?? [];
   const begin = firstAbove(spans.length, (at) => (spans[at]?.toMs ?? 0) >= view.fromMs);
-  const seen: Span[] = [];
+  const visible: Span[] = [];
   const lastX = new Map<string, number>();
   for (let at = begin; at < spans.length; at++) {
     const span = spans[at];
     if (span === undefined || span.fromMs > view.toMs) break;
     const end = xOf(scene, span.toMs);
     if (end - (lastX.get(span.role) ?? Number.NEGATIVE_INFINITY) < 1) continue;
-    seen.push(span);
+    visible.push(span);
     lastX.set(span.role, end);
   }
-  return seen;
+  return visible;
 }
 
 const isPale = (role: string): boolean => ['follower', 'unknown', 'down'].includes(role);
@@ -238,16 +238,16 @@ function drawPauses(
   node: number,
 ): readonly PixelRange[] {
   const { model, layout, palette } = scene;
-  const seen: PixelRange[] = [];
+  const visible: PixelRange[] = [];
   for (const { fromMs, toMs } of model.pausesOf(node)) {
     const x = Math.max(layout.left, xOf(scene, fromMs));
     const endX = Math.min(layout.width, xOf(scene, toMs));
     if (endX <= x) continue;
     context.fillStyle = hatch(context, palette.fault('pause'), null);
     context.fillRect(x, lane.top, endX - x, lane.bandBottom - lane.top);
-    seen.push({ x, endX });
+    visible.push({ x, endX });
   }
-  return seen;
+  return visible;
 }
 
 /** Draws the node names in the fixed left margin, on top of everything else. */

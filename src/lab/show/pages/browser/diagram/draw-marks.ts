@@ -6,7 +6,7 @@ import type { PixelRange } from './draw-lanes.ts';
 import { type Scene, xOf } from './scene.ts';
 
 /** Commit index changes and snapshots are marked only while the view contains at most this many events. */
-const maxSteps = 160;
+const maxMarkedEvents = 160;
 
 /**
  * Draws markers for elections won, commit index changes and point events such as crashes.
@@ -59,7 +59,7 @@ function drawPointEvents(context: CanvasRenderingContext2D, scene: Scene): void 
   const { marks } = model;
   const begin = firstAbove(marks.length, (at) => (marks[at]?.atMs ?? 0) >= view.fromMs);
   const end = firstAbove(marks.length, (at) => (marks[at]?.atMs ?? 0) > view.toMs);
-  const hasSnapshots = end - begin < maxSteps;
+  const hasSnapshots = end - begin < maxMarkedEvents;
   const lastX = new Map<number, number>();
   for (let at = begin; at < end; at++) {
     const mark = marks[at];
@@ -120,7 +120,7 @@ function drawCommitMarks(
   const { atMs, commitIndex } = progress;
   const begin = firstAbove(atMs.length, (at) => (atMs[at] ?? 0) >= view.fromMs);
   const end = firstAbove(atMs.length, (at) => (atMs[at] ?? 0) > view.toMs);
-  if (end - begin > maxSteps) return;
+  if (end - begin > maxMarkedEvents) return;
   context.fillStyle = palette.of('--accent');
   context.font = '10px system-ui, sans-serif';
   let freeFrom = Number.NEGATIVE_INFINITY;
@@ -159,7 +159,7 @@ function drawOutlinedText(
 /** Marks when each node appended, persisted, committed and applied a log entry. */
 export function drawIndex(context: CanvasRenderingContext2D, scene: Scene, index: number): void {
   const { layout, palette } = scene;
-  const moments = indexMoments(scene, index);
+  const moments = entryMilestonesOf(scene, index);
   context.font = '600 10px system-ui, sans-serif';
   context.textAlign = 'left';
   moments.forEach((milestones, node) => {
@@ -208,15 +208,15 @@ export function drawMoment(context: CanvasRenderingContext2D, scene: Scene): voi
   context.setLineDash([]);
 }
 
-export interface IndexMoment {
+export interface EntryMilestone {
   readonly name: 'appended' | 'durable' | 'committed' | 'applied';
   readonly atMs: number | null;
 }
 
-export function indexMoments(
+export function entryMilestonesOf(
   { model }: Pick<Scene, 'model'>,
   index: number,
-): readonly (readonly IndexMoment[])[] {
+): readonly (readonly EntryMilestone[])[] {
   return model.progress.map(({ atMs, lastIndex, durableIndex, commitIndex, appliedIndex }) => {
     const first = (marks: Float64Array): number | null => {
       const at = marks.findIndex((mark) => mark >= index);

@@ -6,13 +6,13 @@ import type { Operation } from './model.ts';
 import { type Scene, xOf } from './scene.ts';
 
 /** The maximum number of a lane's visible operations that are drawn one by one. */
-const maxSingle = 300;
+const maxIndividualBars = 300;
 
 /**
  * When operations are too many to draw individually, a lane is divided into cells of this width in pixels. Each cell
  * shows only its highest-priority outcome.
  */
-const cell = 2;
+const cellWidth = 2;
 
 /** Outcomes in ascending priority: later ones are drawn over earlier ones. */
 const outcomesByPriority = ['ok', 'no', 'fail', 'open', 'info'];
@@ -30,10 +30,10 @@ export function drawOperations(
   const { operations, rows, latestEndMs } = operationLane;
   const begin = firstAbove(operations.length, (at) => (latestEndMs[at] ?? 0) >= view.fromMs);
   const end = firstAbove(operations.length, (at) => (operations[at]?.invokedMs ?? 0) > view.toMs);
-  const isSingle = end - begin <= maxSingle;
-  const columns = Math.ceil(layout.width / cell) + 1;
+  const drawsIndividually = end - begin <= maxIndividualBars;
+  const columns = Math.ceil(layout.width / cellWidth) + 1;
   /** The highest-priority outcome in each cell, as its index in `outcomesByPriority` plus 1. */
-  const painted = new Uint8Array(isSingle ? 0 : columns * maxOperationRows);
+  const painted = new Uint8Array(drawsIndividually ? 0 : columns * maxOperationRows);
   const bar = (outcome: string, row: number, x: number, endX: number): void => {
     context.fillStyle = palette.outcome(outcome);
     context.globalAlpha = outcome === 'info' || outcome === 'open' ? 0.95 : 0.5;
@@ -47,20 +47,24 @@ export function drawOperations(
     const x = Math.max(layout.left, xOf(scene, operation.invokedMs));
     const endX = Math.min(layout.width, xOf(scene, operation.completedMs));
     if (endX < layout.left) continue;
-    if (isSingle) {
+    if (drawsIndividually) {
       bar(operation.outcome, row, x, Math.max(x + 1, endX - 0.5));
     } else {
       const weight = outcomesByPriority.indexOf(operation.outcome) + 1;
-      const last = row * columns + Math.floor(endX / cell);
-      for (let place = row * columns + Math.floor(x / cell); place <= last; place++) {
-        if ((painted[place] ?? 0) < weight) painted[place] = weight;
+      const last = row * columns + Math.floor(endX / cellWidth);
+      for (
+        let cellIndex = row * columns + Math.floor(x / cellWidth);
+        cellIndex <= last;
+        cellIndex++
+      ) {
+        if ((painted[cellIndex] ?? 0) < weight) painted[cellIndex] = weight;
       }
     }
   }
-  if (!isSingle) {
+  if (!drawsIndividually) {
     for (let row = 0; row < maxOperationRows; row++) {
       drawRuns(painted.subarray(row * columns, (row + 1) * columns), (weight, x, endX) =>
-        bar(outcomesByPriority[weight - 1] ?? 'ok', row, x * cell, endX * cell),
+        bar(outcomesByPriority[weight - 1] ?? 'ok', row, x * cellWidth, endX * cellWidth),
       );
     }
   }

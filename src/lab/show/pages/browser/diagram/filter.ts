@@ -21,7 +21,7 @@ export const inFlightFate: number = fates.indexOf('inFlight');
 export const defaultFilter = (): Filter => ({
   ...noFilter,
   hiddenGroups: new Set(
-    groups.flatMap(({ isHiddenAtFirst }, group) => (isHiddenAtFirst === true ? [group] : [])),
+    groups.flatMap(({ isHiddenByDefault }, group) => (isHiddenByDefault === true ? [group] : [])),
   ),
 });
 

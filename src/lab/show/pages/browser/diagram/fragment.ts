@@ -33,9 +33,9 @@ export function readFragment(fragment: string): FragmentTarget {
   };
 }
 
-export function writeFragment(place: Partial<FragmentTarget>): string {
+export function writeFragment(target: Partial<FragmentTarget>): string {
   const parts: string[] = [];
-  const { ms, operation, message, index, node, span } = place;
+  const { ms, operation, message, index, node, span } = target;
   if (ms !== null && ms !== undefined) parts.push(`ms=${rounded(ms)}`);
   if (operation !== null && operation !== undefined) parts.push(`operation=${operation}`);
   if (message !== null && message !== undefined) parts.push(`message=${message}`);

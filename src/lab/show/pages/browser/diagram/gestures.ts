@@ -20,19 +20,19 @@ export function listenToCanvas(
 ): void {
   const pointers = new Map<number, { x: number; y: number }>();
   let moved = 0;
-  const place = (event: PointerEvent | WheelEvent) => {
+  const positionOf = (event: PointerEvent | WheelEvent) => {
     const { left, top } = canvas.getBoundingClientRect();
     return { x: event.clientX - left, y: event.clientY - top };
   };
   canvas.addEventListener('pointerdown', (event) => {
     if (event.button !== 0) return;
-    pointers.set(event.pointerId, place(event));
+    pointers.set(event.pointerId, positionOf(event));
     canvas.setPointerCapture(event.pointerId);
     if (pointers.size === 1) moved = 0;
     onHover(null);
   });
   canvas.addEventListener('pointermove', (event) => {
-    const now = place(event);
+    const now = positionOf(event);
     const before = pointers.get(event.pointerId);
     if (before === undefined) {
       if (event.pointerType === 'mouse') onHover(now);
@@ -53,7 +53,7 @@ export function listenToCanvas(
   const lift = (event: PointerEvent): void => {
     const wasDown = pointers.delete(event.pointerId);
     if (!wasDown || pointers.size > 0 || event.type === 'pointercancel') return;
-    const { x, y } = place(event);
+    const { x, y } = positionOf(event);
     if (moved < clickTolerancePx) onClick(x, y);
   };
   canvas.addEventListener('pointerup', lift);
@@ -62,15 +62,15 @@ export function listenToCanvas(
   canvas.addEventListener('dblclick', (event) => {
     scene.view.zoom(0.5, msAt(scene, event.clientX - canvas.getBoundingClientRect().left));
   });
-  canvas.addEventListener('wheel', (event) => wheel(event, scene, place(event).x), {
+  canvas.addEventListener('wheel', (event) => wheel(event, scene, positionOf(event).x), {
     passive: false,
   });
 }
 
 /** Zooms so that the time under each finger stays under it. */
-function pinch(scene: Scene, was: readonly number[], is: readonly number[]): void {
-  const [was1 = 0, was2 = 1] = was;
-  const [is1 = 0, is2 = 1] = is;
+function pinch(scene: Scene, previousXs: readonly number[], currentXs: readonly number[]): void {
+  const [was1 = 0, was2 = 1] = previousXs;
+  const [is1 = 0, is2 = 1] = currentXs;
   const middle = (is1 + is2) / 2;
   const factor = Math.abs(was1 - was2) / Math.max(8, Math.abs(is1 - is2));
   scene.view.zoom(Math.min(2, Math.max(0.5, factor)), msAt(scene, middle));

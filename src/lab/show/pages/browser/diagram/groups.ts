@@ -14,7 +14,7 @@ export interface Group {
   /** Whether this is steady background traffic, which is aggregated into bars sooner. */
   readonly isRoutine: boolean;
   /** Whether the group's messages are hidden until the user enables them in the legend. */
-  readonly isHiddenAtFirst?: boolean;
+  readonly isHiddenByDefault?: boolean;
 }
 
 export const groups: readonly Group[] = [
@@ -107,7 +107,7 @@ export const groups: readonly Group[] = [
     head: 'barb',
     help: 'probes that find working links, so that messages can be relayed around broken ones',
     isRoutine: true,
-    isHiddenAtFirst: true,
+    isHiddenByDefault: true,
   },
   {
     name: 'other',
@@ -141,6 +141,6 @@ export function groupOf(type: string): number {
   return groups.findIndex((group) => group.name === name);
 }
 
-export function isAnswer(type: string): boolean {
+export function isResponse(type: string): boolean {
   return /(response|reply|result|_res|_ok|ack)$/i.test(type);
 }

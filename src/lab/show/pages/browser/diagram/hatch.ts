@@ -10,28 +10,28 @@ const patterns = new Map<string, CanvasPattern | null>();
 export function hatch(
   context: CanvasRenderingContext2D,
   colour: string,
-  paper: string | null,
+  background: string | null,
 ): CanvasPattern | string {
-  const key = `${colour} ${paper}`;
+  const key = `${colour} ${background}`;
   let pattern = patterns.get(key);
   if (pattern === undefined) {
     const tile = document.createElement('canvas');
     tile.width = 8;
     tile.height = 8;
-    const pen = tile.getContext('2d');
-    if (pen === null) return colour;
-    if (paper !== null) {
-      pen.fillStyle = paper;
-      pen.fillRect(0, 0, 8, 8);
+    const tileContext = tile.getContext('2d');
+    if (tileContext === null) return colour;
+    if (background !== null) {
+      tileContext.fillStyle = background;
+      tileContext.fillRect(0, 0, 8, 8);
     }
-    pen.strokeStyle = colour;
-    pen.lineWidth = 2;
-    pen.beginPath();
+    tileContext.strokeStyle = colour;
+    tileContext.lineWidth = 2;
+    tileContext.beginPath();
     for (const offset of [-8, 0, 8]) {
-      pen.moveTo(offset - 2, 10);
-      pen.lineTo(offset + 10, -2);
+      tileContext.moveTo(offset - 2, 10);
+      tileContext.lineTo(offset + 10, -2);
     }
-    pen.stroke();
+    tileContext.stroke();
     pattern = context.createPattern(tile, 'repeat');
     patterns.set(key, pattern);
   }

@@ -50,11 +50,11 @@ function arrowAt(scene: Scene, x: number, y: number): number | null {
   let minDistance = hitRadiusPx;
   for (let at = 0; at < drawn.count; at++) {
     const message = drawn.messages[at] ?? 0;
-    const away = distance(drawn.lines, at * 4, x, y);
+    const distancePx = distance(drawn.lines, at * 4, x, y);
     // Prefer the arrows of the highlighted causal chain.
     const isHighlighted = related?.chain.has(message) === true;
-    const weighed = isHighlighted ? away * 0.5 : away;
-    if (away > hitRadiusPx || weighed > minDistance) continue;
+    const weighed = isHighlighted ? distancePx * 0.5 : distancePx;
+    if (distancePx > hitRadiusPx || weighed > minDistance) continue;
     minDistance = weighed;
     nearest = message;
   }
@@ -158,14 +158,16 @@ export function operationTooltip({ model }: Pick<Scene, 'model'>, operation: Ope
 
 /** Describes whether and when a message was delivered. */
 export function describeDelivery({ model }: Pick<Scene, 'model'>, message: number): string {
-  const took = (model.messages.endMs[message] ?? 0) - (model.messages.sentMs[message] ?? 0);
+  const durationMs = (model.messages.endMs[message] ?? 0) - (model.messages.sentMs[message] ?? 0);
   switch (model.fateOf(message)) {
     case 'received':
-      return `received after ${formatDuration(took)}`;
+      return `received after ${formatDuration(durationMs)}`;
     case 'receivedAgain':
-      return `duplicate received ${formatDuration(took)} after it was sent`;
+      return `duplicate received ${formatDuration(durationMs)} after it was sent`;
     case 'lost':
-      return took === 0 ? 'lost immediately' : `lost, ${formatDuration(took)} after it was sent`;
+      return durationMs === 0
+        ? 'lost immediately'
+        : `lost, ${formatDuration(durationMs)} after it was sent`;
     case 'inFlight':
       return 'the trace records neither its delivery nor its loss';
     case 'sentUnseen':
@@ -185,17 +187,17 @@ export function messageTooltip(scene: Scene, message: number): string {
     describeMessage(model, message),
     `sent ${formatTimestamp(messages.sentMs[message] ?? 0)}, ${describeDelivery(scene, message)}`,
   ];
-  const facts: string[] = [];
-  if ((messages.term[message] ?? -1) >= 0) facts.push(`term ${messages.term[message]}`);
+  const fields: string[] = [];
+  if ((messages.term[message] ?? -1) >= 0) fields.push(`term ${messages.term[message]}`);
   if (field('prevIndex') !== undefined) {
-    facts.push(`prev ${field('prevIndex')}/t${field('prevTerm')}`);
+    fields.push(`prev ${field('prevIndex')}/t${field('prevTerm')}`);
   }
   const entries = field('entries');
-  if (Array.isArray(entries)) facts.push(`${entries.length} entries`);
-  if (field('commitIndex') !== undefined) facts.push(`commit ${field('commitIndex')}`);
+  if (Array.isArray(entries)) fields.push(`${entries.length} entries`);
+  if (field('commitIndex') !== undefined) fields.push(`commit ${field('commitIndex')}`);
   if (field('lastLogIndex') !== undefined) {
-    facts.push(`log ends ${field('lastLogIndex')}/t${field('lastLogTerm')}`);
+    fields.push(`log ends ${field('lastLogIndex')}/t${field('lastLogTerm')}`);
   }
-  if (facts.length > 0) lines.push(facts.join(', '));
+  if (fields.length > 0) lines.push(fields.join(', '));
   return lines.join('\n');
 }

@@ -39,20 +39,20 @@ export function layOut(
   const strip = rows.operations === 0 ? 0 : rows.operations * operationRowHeight + 2;
   const block = bandHeight + strip;
   const count = Math.max(1, model.nodes.length);
-  const wanted = Math.max(360, Math.min(windowHeight * (isNarrow ? 0.6 : 0.66), 760));
+  const targetHeight = Math.max(360, Math.min(windowHeight * (isNarrow ? 0.6 : 0.66), 760));
   // Round to whole pixels: fractional coordinates are blurred, and slower to draw.
-  const room = Math.floor((wanted - lanesTop) / count - block);
-  const gap = Math.min(130, Math.max(isNarrow ? 30 : 38, room));
+  const availableGap = Math.floor((targetHeight - lanesTop) / count - block);
+  const gap = Math.min(130, Math.max(isNarrow ? 30 : 38, availableGap));
   const lanes = Array.from({ length: count }, (_, at) => {
     const top = lanesTop + at * (block + gap);
     return { top, bandBottom: top + bandHeight, bottom: top + block };
   });
-  const longest = model.nodes.reduce((max, name) => Math.max(max, name.length), 2);
+  const maxNameLength = model.nodes.reduce((max, name) => Math.max(max, name.length), 2);
   const height = (lanes.at(-1)?.bottom ?? lanesTop) + gap;
   return {
     width,
     height,
-    left: Math.min(isNarrow ? 64 : 110, 18 + 8 * longest),
+    left: Math.min(isNarrow ? 64 : 110, 18 + 8 * maxNameLength),
     axisBottom,
     lanesTop,
     lanes,
@@ -92,10 +92,10 @@ export function operationLanes(model: Model): readonly OperationLane[] {
       latest = Math.max(latest, completedMs);
       latestEndMs[at] = latest;
     });
-    const stretches = operations.map(({ invokedMs, completedMs }) => ({
+    const intervals = operations.map(({ invokedMs, completedMs }) => ({
       fromMs: invokedMs,
       toMs: completedMs,
     }));
-    return { operations, rows: rowsOf(stretches, maxOperationRows), latestEndMs };
+    return { operations, rows: rowsOf(intervals, maxOperationRows), latestEndMs };
   });
 }

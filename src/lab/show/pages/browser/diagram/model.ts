@@ -7,11 +7,11 @@ import {
   type Fate,
   type FaultBand,
   fates,
-  type LeftOut,
+  type Omissions,
   type Outcome,
   outcomes,
 } from '../../diagram/format.ts';
-import { groupOf, isAnswer } from './groups.ts';
+import { groupOf, isResponse } from './groups.ts';
 
 /** All messages, as parallel arrays sorted by send time. Times are in milliseconds. */
 export interface Messages {
@@ -30,7 +30,7 @@ export interface Messages {
   /** Each message's Raft term, or -1 if the message has none. */
   readonly term: Float64Array;
   readonly group: Uint8Array;
-  readonly isAnswer: Uint8Array;
+  readonly isResponse: Uint8Array;
 }
 
 export interface Span {
@@ -103,7 +103,7 @@ export class Model {
   readonly operations: readonly Operation[];
   readonly progress: readonly Progress[];
   readonly faults: readonly Fault[];
-  readonly leftOut: LeftOut;
+  readonly leftOut: Omissions;
   readonly #shapes: readonly DecodedShape[];
   readonly #values: readonly unknown[];
 
@@ -142,9 +142,9 @@ export class Model {
 
   /** The intervals in which `node` was paused. If the node is killed during a pause, its interval ends at the kill. */
   pausesOf(node: number): readonly { readonly fromMs: number; readonly toMs: number }[] {
-    const own = this.faults.filter(({ nodes }) => nodes.includes(node));
-    const kills = own.filter(({ kind }) => kind === 'kill');
-    return own.flatMap(({ kind, fromMs, toMs }) => {
+    const nodeFaults = this.faults.filter(({ nodes }) => nodes.includes(node));
+    const kills = nodeFaults.filter(({ kind }) => kind === 'kill');
+    return nodeFaults.flatMap(({ kind, fromMs, toMs }) => {
       if (kind !== 'pause') return [];
       const killed = kills.find((it) => it.fromMs >= fromMs && it.fromMs < toMs);
       return [{ fromMs, toMs: killed?.fromMs ?? toMs }];
@@ -165,7 +165,7 @@ export class Model {
       return columns[at];
     });
     const shapeGroups = shapes.map(({ type }) => groupOf(type));
-    const shapeAnswers = shapes.map(({ type }) => Number(isAnswer(type)));
+    const shapeAnswers = shapes.map(({ type }) => Number(isResponse(type)));
     const group = new Uint8Array(count);
     const answers = new Uint8Array(count);
     for (let message = 0; message < count; message++) {
@@ -192,7 +192,7 @@ export class Model {
       ),
       term,
       group,
-      isAnswer: answers,
+      isResponse: answers,
     };
   }
 

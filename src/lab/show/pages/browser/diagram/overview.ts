@@ -41,16 +41,16 @@ export class Overview {
   }
 
   /** Redraws the run after a change of size, colours or filter. */
-  renew(): void {
+  redrawBackground(): void {
     const height = overviewHeight(this.#scene.model.nodes.length);
     sizeCanvas(this.canvas, this.#width, height);
-    const pen = sizeCanvas(this.#background, this.#width, height);
-    if (pen === null) return;
-    pen.clearRect(0, 0, this.#width, height);
-    this.#drawFaults(pen, height);
-    this.#drawMessageRates(pen);
-    this.#drawRoles(pen);
-    this.#drawMoments(pen, height);
+    const context = sizeCanvas(this.#background, this.#width, height);
+    if (context === null) return;
+    context.clearRect(0, 0, this.#width, height);
+    this.#drawFaults(context, height);
+    this.#drawMessageRates(context);
+    this.#drawRoles(context);
+    this.#drawMoments(context, height);
     this.draw();
   }
 
@@ -66,32 +66,32 @@ export class Overview {
     context.setTransform(ratio, 0, 0, ratio, 0, 0);
     const from = Math.max(0, this.xOf(view.fromMs));
     const to = Math.min(this.#width, this.xOf(view.toMs));
-    const high = height / ratio;
+    const heightPx = height / ratio;
     context.fillStyle = palette.of('--paper');
     context.globalAlpha = 0.62;
-    context.fillRect(0, 0, from, high);
-    context.fillRect(to, 0, this.#width - to, high);
+    context.fillRect(0, 0, from, heightPx);
+    context.fillRect(to, 0, this.#width - to, heightPx);
     context.globalAlpha = 1;
     context.strokeStyle = palette.of('--accent');
     context.lineWidth = 2;
-    const wide = Math.max(4, to - from);
-    context.strokeRect(Math.min(from, this.#width - wide) + 1, 1, wide - 2, high - 2);
+    const widthPx = Math.max(4, to - from);
+    context.strokeRect(Math.min(from, this.#width - widthPx) + 1, 1, widthPx - 2, heightPx - 2);
   }
 
-  #drawFaults(pen: CanvasRenderingContext2D, height: number): void {
+  #drawFaults(context: CanvasRenderingContext2D, height: number): void {
     const { model, palette } = this.#scene;
     for (const { kind, fromMs, toMs } of model.faults) {
       // Skip kills and pauses, because the affected node's own lane shows them.
       if (kind === 'kill' || kind === 'pause') continue;
-      pen.fillStyle = palette.fault(kind);
-      pen.globalAlpha = 0.3;
+      context.fillStyle = palette.fault(kind);
+      context.globalAlpha = 0.3;
       const x = this.xOf(fromMs);
-      if (toMs > fromMs) pen.fillRect(x, 0, Math.max(1, this.xOf(toMs) - x), height);
+      if (toMs > fromMs) context.fillRect(x, 0, Math.max(1, this.xOf(toMs) - x), height);
     }
-    pen.globalAlpha = 1;
+    context.globalAlpha = 1;
   }
 
-  #drawMessageRates(pen: CanvasRenderingContext2D): void {
+  #drawMessageRates(context: CanvasRenderingContext2D): void {
     const { shown, model, palette } = this.#scene;
     const columns = Math.max(1, Math.ceil(this.#width));
     const counts = new Uint32Array(columns);
@@ -105,39 +105,39 @@ export class Overview {
       }
     }
     const maxCount = counts.reduce((a, b) => Math.max(a, b), 1);
-    pen.fillStyle = palette.of('--soft');
-    pen.globalAlpha = 0.75;
+    context.fillStyle = palette.of('--soft');
+    context.globalAlpha = 0.75;
     counts.forEach((count, x) => {
-      const high = Math.sqrt(count / maxCount) * (trackHeight - 3);
-      pen.fillRect(x, trackHeight - high, 1, high);
+      const heightPx = Math.sqrt(count / maxCount) * (trackHeight - 3);
+      context.fillRect(x, trackHeight - heightPx, 1, heightPx);
     });
-    pen.globalAlpha = 1;
+    context.globalAlpha = 1;
   }
 
-  #drawRoles(pen: CanvasRenderingContext2D): void {
+  #drawRoles(context: CanvasRenderingContext2D): void {
     const { model, palette } = this.#scene;
     const laneHeight = Math.min(maxLaneHeight, lanesHeight / model.nodes.length);
     model.spans.forEach((spans, node) => {
       const y = trackHeight + 3 + node * laneHeight;
       for (const { role, fromMs, toMs } of spans) {
         const x = this.xOf(fromMs);
-        const wide = this.xOf(toMs) - x;
+        const widthPx = this.xOf(toMs) - x;
         const isQuiet = role === 'follower' || role === 'unknown';
-        pen.fillStyle =
-          role === 'down' ? hatch(pen, palette.of('--down'), null) : palette.role(role);
-        pen.globalAlpha = isQuiet ? 0.3 : 1;
-        pen.fillRect(x, y, Math.max(isQuiet ? 0.2 : 1, wide), laneHeight * 0.75);
+        context.fillStyle =
+          role === 'down' ? hatch(context, palette.of('--down'), null) : palette.role(role);
+        context.globalAlpha = isQuiet ? 0.3 : 1;
+        context.fillRect(x, y, Math.max(isQuiet ? 0.2 : 1, widthPx), laneHeight * 0.75);
       }
     });
-    pen.globalAlpha = 1;
+    context.globalAlpha = 1;
   }
 
-  #drawMoments(pen: CanvasRenderingContext2D, height: number): void {
+  #drawMoments(context: CanvasRenderingContext2D, height: number): void {
     const { model, palette } = this.#scene;
-    pen.fillStyle = palette.of('--down');
+    context.fillStyle = palette.of('--down');
     for (const { atMs, kind, node } of model.marks) {
       if (kind !== 'broken' && kind !== 'halt' && node !== noNode) continue;
-      pen.fillRect(this.xOf(atMs) - 1, 0, 2.5, height);
+      context.fillRect(this.xOf(atMs) - 1, 0, 2.5, height);
     }
   }
 }

@@ -2,20 +2,20 @@
 
 export class Palette {
   #style = getComputedStyle(document.documentElement);
-  readonly #known = new Map<string, string>();
+  readonly #cache = new Map<string, string>();
 
   /** Returns the colour that a CSS variable, such as `--ink`, currently has. */
   of(name: string): string {
-    const known = this.#known.get(name);
+    const known = this.#cache.get(name);
     if (known !== undefined) return known;
     const colour = this.#style.getPropertyValue(name).trim() || '#888888';
-    this.#known.set(name, colour);
+    this.#cache.set(name, colour);
     return colour;
   }
 
   /** Reloads the colours after the colour scheme has changed. */
-  renew(): void {
-    this.#known.clear();
+  reload(): void {
+    this.#cache.clear();
     this.#style = getComputedStyle(document.documentElement);
   }
 

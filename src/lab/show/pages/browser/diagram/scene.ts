@@ -17,7 +17,7 @@ export type Selection =
   | { readonly kind: 'moment'; readonly atMs: number; readonly node: number | null };
 
 /** The messages that are causally related to the selection. */
-export interface Related {
+export interface CausalHighlight {
   /** The selected message, its causes and its effects. */
   readonly chain: ReadonlySet<number>;
   readonly cone: Cone | null;
@@ -33,14 +33,14 @@ export interface Scene {
   /** The messages that pass the filter, by group. */
   shown: readonly TimeIndex[];
   selection: Selection | null;
-  related: Related | null;
+  related: CausalHighlight | null;
   isConeShown: boolean;
   /** The arrows of the last frame, for hit testing. */
-  drawn: Drawn;
+  drawn: DrawnArrows;
 }
 
 /** The message arrows that were drawn in one animation frame, as line segments in CSS pixels. */
-export interface Drawn {
+export interface DrawnArrows {
   readonly messages: Int32Array;
   /** x1, y1, x2, y2 of each arrow. */
   readonly lines: Float32Array;

@@ -132,9 +132,9 @@ export class Experiments {
   show(state: PlayState): void {
     this.#state = state;
     const next = this.#doneCount % this.#steps.length;
-    const obstacle = this.#obstacle(next, state);
+    const whyNotReady = this.#whyNotReady(next, state);
     const items = this.#steps.map(({ label }, position) => {
-      const isReady = position === next && obstacle === '';
+      const isReady = position === next && whyNotReady === '';
       const attributes = {
         type: 'button',
         value: position,
@@ -149,7 +149,7 @@ export class Experiments {
       'Click the steps in order, and watch the logs.';
     draw(element('#explanation'), [
       shape('span', {}, `${explanation} `),
-      shape('strong', {}, obstacle),
+      shape('strong', {}, whyNotReady),
     ]);
   }
 
@@ -176,7 +176,7 @@ export class Experiments {
   }
 
   /** Explains why an experiment step cannot run yet. Returns an empty string if the step is ready. */
-  #obstacle(step: number, { current, requests }: PlayState): string {
+  #whyNotReady(step: number, { current, requests }: PlayState): string {
     if (current.length < 3) return 'The experiments need at least three nodes.';
     if (current.every(({ state }) => state === null))
       return 'The roles are unknown, so use the controls below.';

@@ -1,6 +1,6 @@
 /** Animates the messages in the network as dots over the cluster view. */
 
-import { pictureHeight, placeOf } from '../../../../../observe/pages/browser/cluster/picture.ts';
+import { pictureHeight, positionOf } from '../../../../../observe/pages/browser/cluster/picture.ts';
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
 import { drawSvg, type Shape, shape } from '../../../../../observe/pages/browser/parts/shapes.ts';
 import { cut } from '../../../../../observe/pages/cluster/links.ts';
@@ -11,7 +11,7 @@ const colours = { vote: 'candidate', entries: 'leader', other: 'follower' } as c
 /** On a cut link, a message's dot disappears after this fraction of the distance, at the cross that marks the cut. */
 const cutFraction = 0.43;
 
-export class Flights {
+export class MessageDots {
   readonly #layer = document.createElementNS('http://www.w3.org/2000/svg', 'svg');
   #frame = 0;
 
@@ -43,8 +43,8 @@ function dots({ messages, current }: PlayState, atMs: number, width: number): Sh
     const fraction = (atMs - fromMs) / (toMs - fromMs);
     if (fraction < 0 || fraction > (current[sender]?.links[receiver] === cut ? cutFraction : 1))
       return [];
-    const from = placeOf(sender, current.length, width);
-    const to = placeOf(receiver, current.length, width);
+    const from = positionOf(sender, current.length, width);
+    const to = positionOf(receiver, current.length, width);
     const degrees = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI;
     const length = Math.hypot(to.x - from.x, to.y - from.y) - 2 * from.radius;
     return shape('circle', {

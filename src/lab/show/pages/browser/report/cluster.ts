@@ -17,18 +17,18 @@ export function clusterViewer(
   guideUrl = 'guide.html',
 ): (atMs: number | null) => void {
   const view = new MomentView(onChosen, () => null);
-  const story = withFaults(history.story, faults, durationMs);
+  const events = withFaults(history.story, faults, durationMs);
   const range = { fromMs: 0, toMs: durationMs };
   // To show diverging logs by default, find the last fault before a leader first overwrote conflicting entries.
-  const repairMs = story.find(({ lesson }) => lesson === 'log repair')?.atMs ?? durationMs;
+  const repairMs = events.find(({ lesson }) => lesson === 'log repair')?.atMs ?? durationMs;
   const { fromMs, toMs } = faults.findLast((fault) => fault.fromMs < repairMs) ?? range;
-  const violationMs = story.find(({ evidence }) => evidence !== undefined)?.atMs;
+  const violationMs = events.find(({ evidence }) => evidence !== undefined)?.atMs;
   return (chosenMs) => {
     const atMs = chosenMs ?? violationMs ?? (fromMs + toMs) / 2;
     view.show({
       atMs,
       range,
-      story,
+      events,
       guideUrl,
       note: history.note,
       nodes: clusterAt(history, lanes, atMs),

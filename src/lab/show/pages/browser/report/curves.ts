@@ -14,7 +14,7 @@ export function ratePlot({ bins, faults }: ReportData): BinsPlot {
     });
   return new BinsPlot({
     heightPx: 170,
-    stretches: binRanges(bins),
+    intervals: binRanges(bins),
     faults,
     curves: [
       { name: 'info', colour: 'info', values: perSecond(bins.info) },
@@ -37,18 +37,26 @@ export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
       : [
           // The first area shows the requests that the faults certainly allowed the cluster to serve. The second area
           // adds the uncertain cases.
-          { colour: 'missed', low: shares(zeros(bins), bins), high: shares(attainable, bins) },
-          { colour: 'missed', low: shares(zeros(bins), bins), high: shares(conceivable, bins) },
+          {
+            colour: 'missed',
+            low: perInvocation(zeros(bins), bins),
+            high: perInvocation(attainable, bins),
+          },
+          {
+            colour: 'missed',
+            low: perInvocation(zeros(bins), bins),
+            high: perInvocation(conceivable, bins),
+          },
         ];
   return new BinsPlot({
     heightPx: 170,
-    stretches: binRanges(bins),
+    intervals: binRanges(bins),
     faults,
-    curves: [{ name: 'served', colour: 'accent', values: shares(bins.answered, bins) }],
+    curves: [{ name: 'served', colour: 'accent', values: perInvocation(bins.answered, bins) }],
     areas,
-    most: 1,
+    max: 1,
     label: (value) => `${Number((100 * value).toFixed(1))} %`,
-    more: (at) => {
+    extraTooltipLines: (at) => {
       const lines = [`of ${invoked[at] ?? 0} invoked`];
       if (attainable !== null && conceivable !== null) {
         const [sure, perhaps] = [attainable[at] ?? 0, conceivable[at] ?? 0];
@@ -64,16 +72,18 @@ export function messagesPlot({ bins, faults }: ReportData): BinsPlot {
   const sent = bins.sent ?? [];
   return new BinsPlot({
     heightPx: 150,
-    stretches: binRanges(bins),
+    intervals: binRanges(bins),
     faults,
-    curves: [{ name: 'messages per operation', colour: 'accent', values: shares(sent, bins) }],
+    curves: [
+      { name: 'messages per operation', colour: 'accent', values: perInvocation(sent, bins) },
+    ],
     label: (value) => String(Number(value.toPrecision(3))),
-    more: (at) => [`${sent[at] ?? 0} messages, ${bins.invoked[at] ?? 0} operations`],
+    extraTooltipLines: (at) => [`${sent[at] ?? 0} messages, ${bins.invoked[at] ?? 0} operations`],
   });
 }
 
 /** Divides counts by the number of invoked operations; null where that is 0. */
-function shares(counts: readonly number[], { invoked }: Bins): (number | null)[] {
+function perInvocation(counts: readonly number[], { invoked }: Bins): (number | null)[] {
   return counts.map((count, at) => {
     const all = invoked[at] ?? 0;
     return all === 0 ? null : count / all;

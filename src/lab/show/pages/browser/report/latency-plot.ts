@@ -42,7 +42,7 @@ export class LatencyPlot implements Plot {
   readonly #low: number;
   readonly #high: number;
   /** The vertical position of each operation, as a fraction of the plot's height. */
-  readonly #shares: Float64Array;
+  readonly #yFractions: Float64Array;
   /** Operation indexes by outcome, in invocation order. `#missed` lists the servable requests that went unserved. */
   readonly #byOutcome: readonly (readonly [Outcome, Int32Array])[];
   readonly #missed: Int32Array;
@@ -60,7 +60,7 @@ export class LatencyPlot implements Plot {
     // Pad the range so that no dot is clipped, and make it span at least a factor of ten.
     this.#low = Math.max(-2, Math.min(Math.log10(minMs), Math.log10(maxMs) - 0.8) - 0.1);
     this.#high = Math.log10(maxMs) + 0.12;
-    this.#shares = operations.durationMs.map((ms) => this.#share(ms));
+    this.#yFractions = operations.durationMs.map((ms) => this.#yFractionOf(ms));
     const where = (is: (at: number) => boolean): Int32Array =>
       Int32Array.from(operations.startMs.keys()).filter(is);
     this.#byOutcome = outcomes.map((outcome) => [
@@ -72,19 +72,20 @@ export class LatencyPlot implements Plot {
 
   draw(brush: Brush): void {
     this.#brush = brush;
-    brush.inside(() => brush.faults(this.#faults));
-    for (const ms of this.#levels()) brush.level(this.#share(ms), nameOf(ms));
-    brush.inside(() => {
-      this.#dots(brush);
-      this.#rings(brush);
+    brush.clipped(() => brush.faults(this.#faults));
+    for (const ms of this.#gridLatencies())
+      brush.gridLine(this.#yFractionOf(ms), formatLatency(ms));
+    brush.clipped(() => {
+      this.#drawDots(brush);
+      this.#drawRings(brush);
     });
-    brush.time();
+    brush.timeAxis();
   }
 
   /**
    * Writes the dots directly into an `ImageData`. For 100,000 dots, that is ten times faster than drawing rectangles.
    */
-  #dots(brush: Brush): void {
+  #drawDots(brush: Brush): void {
     const { context, plotWidth, plotHeight } = brush;
     const scale = devicePixelRatio;
     const image = new ImageData(Math.ceil(plotWidth * scale), Math.ceil(plotHeight * scale));
@@ -92,11 +93,11 @@ export class LatencyPlot implements Plot {
     // Failures are drawn on top.
     for (const [outcome, indexes] of this.#byOutcome) {
       const colour = pixelOf(brush.colour(marks[outcome].colour));
-      const { size, inked } = stampOf(marks[outcome], scale);
-      this.#places(brush, indexes, (x, y) => {
+      const { size, inked: filledPixels } = rasterizeMark(marks[outcome], scale);
+      this.#forEachPixel(brush, indexes, (x, y) => {
         const fromX = Math.round((x - left) * scale - size / 2);
         const fromY = Math.round((y - brush.top) * scale - size / 2);
-        for (const [column, row] of inked) {
+        for (const [column, row] of filledPixels) {
           const [toX, toY] = [fromX + column, fromY + row];
           const isInside = toX >= 0 && toX < image.width && toY >= 0 && toY < image.height;
           if (isInside) pixels[toY * image.width + toX] = colour;
@@ -110,11 +111,11 @@ export class LatencyPlot implements Plot {
     context.drawImage(layer, left, brush.top, image.width / scale, image.height / scale);
   }
 
-  #rings(brush: Brush): void {
+  #drawRings(brush: Brush): void {
     const { context } = brush;
     context.strokeStyle = brush.colour('missed');
     context.lineWidth = 1.5;
-    this.#places(brush, this.#missed, (x, y) => {
+    this.#forEachPixel(brush, this.#missed, (x, y) => {
       context.beginPath();
       context.arc(x, y, 5, 0, 2 * Math.PI);
       context.stroke();
@@ -122,7 +123,7 @@ export class LatencyPlot implements Plot {
   }
 
   /** Calls `visit` once for each pixel that holds at least one of the given operations. */
-  #places(brush: Brush, indexes: Int32Array, put: (x: number, y: number) => void): void {
+  #forEachPixel(brush: Brush, indexes: Int32Array, visit: (x: number, y: number) => void): void {
     const { startMs } = this.#operations;
     const columns = Math.ceil(brush.width) + 1;
     const taken = new Uint8Array(columns * (Math.ceil(brush.height) + 1));
@@ -135,20 +136,20 @@ export class LatencyPlot implements Plot {
       const timeMs = startMs[at] ?? 0;
       if (timeMs > toMs) return;
       const x = Math.round(left + (timeMs - fromMs) * scale);
-      const y = Math.round(top + height * (1 - (this.#shares[at] ?? 0)));
+      const y = Math.round(top + height * (1 - (this.#yFractions[at] ?? 0)));
       const place = y * columns + x;
       if (taken[place] === 1) continue;
       taken[place] = 1;
-      put(x, y);
+      visit(x, y);
     }
   }
 
   #y(brush: Brush, at: number): number {
-    return brush.y(this.#shares[at] ?? 0);
+    return brush.y(this.#yFractions[at] ?? 0);
   }
 
   /** Maps a latency to a fraction of the plot's height. */
-  #share(ms: number): number {
+  #yFractionOf(ms: number): number {
     const power = Math.log10(Math.max(10 ** this.#low, ms));
     return (power - this.#low) / (this.#high - this.#low);
   }
@@ -156,7 +157,7 @@ export class LatencyPlot implements Plot {
   /**
    * The latencies that get a grid line: powers of ten, and also 2 and 5 times each power if the axis range is narrow.
    */
-  #levels(): number[] {
+  #gridLatencies(): number[] {
     const factors = this.#high - this.#low < 2 ? [1, 2, 5] : [1];
     const levels: number[] = [];
     for (let power = Math.floor(this.#low); power <= this.#high; power++) {
@@ -195,16 +196,16 @@ export class LatencyPlot implements Plot {
 }
 
 /** Rasterizes an outcome's marker for a screen with `scale` device pixels per CSS pixel. */
-function stampOf({ size: wanted, covers }: Mark, scale: number) {
-  const size = Math.max(1, Math.round(wanted * scale));
+function rasterizeMark({ size: cssSize, covers }: Mark, scale: number) {
+  const size = Math.max(1, Math.round(cssSize * scale));
   const across = (at: number): number => (2 * at + 1) / size - 1;
-  const inked: (readonly [column: number, row: number])[] = [];
+  const filledPixels: (readonly [column: number, row: number])[] = [];
   for (let row = 0; row < size; row++) {
     for (let column = 0; column < size; column++) {
-      if (covers(across(column), across(row))) inked.push([column, row]);
+      if (covers(across(column), across(row))) filledPixels.push([column, row]);
     }
   }
-  return { size, inked };
+  return { size, inked: filledPixels };
 }
 
 /** Converts a `#rrggbb` colour to an opaque 32-bit pixel in the byte order of `ImageData`. */
@@ -213,6 +214,6 @@ function pixelOf(colour: string): number {
   return (0xff000000 | ((rgb & 0xff) << 16) | (rgb & 0xff00) | (rgb >> 16)) >>> 0;
 }
 
-function nameOf(ms: number): string {
+function formatLatency(ms: number): string {
   return ms >= 1000 ? `${Number((ms / 1000).toPrecision(3))} s` : `${Number(ms.toPrecision(3))} ms`;
 }

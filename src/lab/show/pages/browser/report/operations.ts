@@ -3,7 +3,7 @@
 import { firstAbove } from '../../../../ground/collections.ts';
 import { outcomes, type ReportData } from '../../report/data.ts';
 import type { Outcome } from '../../report/input.ts';
-import { outcomeWords } from '../../report/words.ts';
+import { outcomeLabels } from '../../report/words.ts';
 
 export class Operations {
   readonly count: number;
@@ -38,7 +38,7 @@ export class Operations {
   }
 
   /** The URL of an operation in the diagram; null if there is no diagram. */
-  placeInDiagram(at: number): string | null {
+  diagramUrlOf(at: number): string | null {
     const { diagram, operations } = this.#data;
     if (diagram === null) return null;
     return `${diagram}#ms=${(this.startMs[at] ?? 0).toFixed(1)}&operation=${operations.id[at]}`;
@@ -51,7 +51,7 @@ export class Operations {
     const where = text(node) === '' ? '' : ` via ${text(node)}`;
     const lines = [
       `${text(f)}${text(key) === '' ? '' : ` key ${text(key)}`}: ${text(value)}`,
-      `${outcomeWords[this.outcomeOf(at)]} after ${(this.durationMs[at] ?? 0).toFixed(2)} ms`,
+      `${outcomeLabels[this.outcomeOf(at)]} after ${(this.durationMs[at] ?? 0).toFixed(2)} ms`,
       `process ${text(process)}${where} at ${(startMs / 1000).toFixed(3)} s`,
     ];
     if (text(error) !== '') lines.splice(2, 0, text(error));

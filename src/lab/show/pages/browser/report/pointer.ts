@@ -94,7 +94,7 @@ export class Pointer {
     if (dot === null) return;
     this.#halo.hidden = false;
     this.#halo.style.transform = `translate(${dot.x}px, ${dot.y + canvasTop - top}px)`;
-    const isLink = this.#operations.placeInDiagram(dot.at) !== null;
+    const isLink = this.#operations.diagramUrlOf(dot.at) !== null;
     over.canvas.style.cursor = isLink ? 'pointer' : '';
   }
 
@@ -132,8 +132,8 @@ export class Pointer {
     const canvas = this.#latency?.canvas.getBoundingClientRect();
     if (canvas === undefined || event.clientY < canvas.top || event.clientY > canvas.bottom) return;
     const dot = this.#dotAt(x, event.clientY - canvas.top);
-    const place = dot === null ? null : this.#operations.placeInDiagram(dot.at);
-    if (place !== null) location.assign(place);
+    const url = dot === null ? null : this.#operations.diagramUrlOf(dot.at);
+    if (url !== null) location.assign(url);
   }
 
   #leave(): void {

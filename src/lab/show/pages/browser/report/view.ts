@@ -47,8 +47,8 @@ export class View {
   }
 
   /** Shifts the view by the given fraction of the visible range. A negative fraction moves back in time. */
-  pan(share: number): void {
-    const by = (this.#toMs - this.#fromMs) * share;
+  pan(fraction: number): void {
+    const by = (this.#toMs - this.#fromMs) * fraction;
     this.show(this.#fromMs + by, this.#toMs + by);
   }
 }

@@ -1,10 +1,10 @@
 /** Generates candidate logs that are slightly more or less up to date than the voter's, for vote and pre-vote tests. */
 
 import type { Entry } from './messages.ts';
-import type { Scene } from './scene.ts';
+import type { Fixture } from './scene.ts';
 
-export interface Comparison {
-  readonly own: readonly Entry[];
+export interface LogComparison {
+  readonly nodeLog: readonly Entry[];
   readonly worse: readonly Entry[][];
   /** Logs that are at least as up to date as the node's. */
   readonly better: readonly Entry[][];
@@ -14,21 +14,21 @@ export interface Comparison {
  * Returns logs for the node, each with candidate logs that are less and at least as up to date. The node's logs start
  * with `fixture.initialLog`, which may be fully compacted, and each extends the previous one.
  */
-export function comparisonsOf(scene: Scene): Comparison[] {
-  const { initialLog } = scene;
-  const logsOf = (...logs: number[][]): Entry[][] => logs.map((terms) => scene.logOf(terms));
+export function comparisonsOf(fixture: Fixture): LogComparison[] {
+  const { initialLog } = fixture;
+  const logsOf = (...logs: number[][]): Entry[][] => logs.map((terms) => fixture.logOf(terms));
   const shorter =
     initialLog.length === 0 ? [] : [initialLog.slice(0, -1), initialLog.slice(0, 1), []];
   const long = [1, 1, 3, 3];
   const noOp = { term: 3, command: null };
   return [
-    { own: initialLog, worse: shorter, better: logsOf([], [1]) },
-    { own: scene.logOf([1]), worse: logsOf([]), better: logsOf([1], [2]) },
+    { nodeLog: initialLog, worse: shorter, better: logsOf([], [1]) },
+    { nodeLog: fixture.logOf([1]), worse: logsOf([]), better: logsOf([1], [2]) },
     {
-      own: [...scene.logOf([1, 1]), noOp, noOp],
+      nodeLog: [...fixture.logOf([1, 1]), noOp, noOp],
       worse: [
         ...logsOf([1, 1, 3], [1, 1, 2, 2], [1, 1, 2, 2, 2, 2], [1, 1], []),
-        scene.logOf([1, 1, ...Array(1100).fill(2)]),
+        fixture.logOf([1, 1, ...Array(1100).fill(2)]),
         ...shorter,
       ],
       better: [

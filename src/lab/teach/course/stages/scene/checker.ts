@@ -17,7 +17,7 @@ export class Checker {
    */
   causeOf: (symptom: Rule) => Rule = (symptom) => symptom;
   readonly #stage: number;
-  readonly #suspects = new Map<Rule, Rule>();
+  readonly #blamedCauses = new Map<Rule, Rule>();
 
   constructor(stage: number, id: string, size: number) {
     this.#stage = stage;
@@ -29,7 +29,7 @@ export class Checker {
   /** Fails the check by throwing a violation. */
   fail(rule: Rule, expected: string, actual: string, involvedPeer: string | null = null): never {
     this.involvedPeer = involvedPeer;
-    throw new RuleViolation(this.causeOf(this.#suspects.get(rule) ?? rule), expected, actual);
+    throw new RuleViolation(this.causeOf(this.#blamedCauses.get(rule) ?? rule), expected, actual);
   }
 
   /** Fails the check, unless the rule is introduced only in a later stage. */
@@ -46,11 +46,11 @@ export class Checker {
    * During the current test case, reports a violation of any rule in `symptoms` as a violation of `cause`. Use this
    * when the node has already obeyed those rules in simpler tests.
    */
-  suspect(cause: Rule, ...symptoms: readonly Rule[]): void {
-    for (const symptom of symptoms) this.#suspects.set(symptom, cause);
+  blame(cause: Rule, ...symptoms: readonly Rule[]): void {
+    for (const symptom of symptoms) this.#blamedCauses.set(symptom, cause);
   }
 
-  forgetSuspects(): void {
-    this.#suspects.clear();
+  clearBlame(): void {
+    this.#blamedCauses.clear();
   }
 }

@@ -5,25 +5,25 @@ import * as rules from '../rules/index.ts';
 import type { Checker } from './checker.ts';
 import type { LogWatcher } from './log-watcher.ts';
 import type { Body } from './messages.ts';
-import { indexOf, isCommand, meaningOf, resultOf, show } from './store.ts';
+import { classifyResponse, formatBody, indexOf, isCommand, resultOf } from './store.ts';
 
 /** A client request and its progress. */
 export interface Call {
   readonly request: Message;
   /** The highest log index that any client had seen acknowledged when this request was sent. */
-  readonly after: number;
+  readonly acknowledgedIndexAtStart: number;
   /** The messages in which the node has forwarded this request to peers. */
   readonly forwards: Message[];
   /** How many of the messages in `forwards` a simulated leader has handled. */
-  served: number;
+  servedCount: number;
   /** The simulated leader's response. */
   result: Body | null;
-  answer: Body | null;
+  response: Body | null;
 }
 
 export class ClientWatcher {
   /** The highest log index that any node has acknowledged to a client. */
-  acknowledged = 0;
+  acknowledgedIndex = 0;
   #calls: Call[] = [];
   readonly #checker: Checker;
   readonly #log: LogWatcher;
@@ -34,19 +34,19 @@ export class ClientWatcher {
   }
 
   begin(request: Message): Call {
-    const text = show(request.body);
+    const text = formatBody(request.body);
     // Forget earlier rejections of the same command, because this retry may legitimately be committed.
     this.#calls = this.#calls.filter(
-      (call) => !isRefused(call) || show(call.request.body) !== text,
+      (call) => !isRefused(call) || formatBody(call.request.body) !== text,
     );
     this.#log.commands.set(text, 1);
     const call: Call = {
       request,
-      after: this.acknowledged,
+      acknowledgedIndexAtStart: this.acknowledgedIndex,
       forwards: [],
-      served: 0,
+      servedCount: 0,
       result: null,
-      answer: null,
+      response: null,
     };
     this.#calls.push(call);
     return call;
@@ -55,12 +55,14 @@ export class ClientWatcher {
   sent(message: Message): void {
     const { dest, body } = message;
     if (isCommand(body)) {
-      const calls = this.#calls.filter(({ request }) => show(request.body) === show(body));
+      const calls = this.#calls.filter(
+        ({ request }) => formatBody(request.body) === formatBody(body),
+      );
       if (calls.length === 0) {
         this.#checker.failIfEnforced(
           rules.forwardToLeader,
           'only commands that a client has sent',
-          `the node forwarded ${show(body)}`,
+          `the node forwarded ${formatBody(body)}`,
         );
       }
       calls.at(-1)?.forwards.push(message);
@@ -68,12 +70,12 @@ export class ClientWatcher {
       const call = this.#calls.find(
         ({ request }) => request.src === dest && request.body['msg_id'] === body['in_reply_to'],
       );
-      if (call !== undefined) this.#answered(call, body);
+      if (call !== undefined) this.#checkResponse(call, body);
       else if (dest.startsWith('c')) {
         this.#checker.failIfEnforced(
           rules.answerClients,
           `the msg_id of a request from ${dest} as in_reply_to`,
-          `the node sent ${show(body)} with in_reply_to ${JSON.stringify(body['in_reply_to'])}`,
+          `the node sent ${formatBody(body)} with in_reply_to ${JSON.stringify(body['in_reply_to'])}`,
         );
       }
     }
@@ -81,47 +83,47 @@ export class ClientWatcher {
 
   /** Fails the test if a command was committed although the node rejected it with a definite error. */
   checkRefusedCalls(): void {
-    for (const { request, answer } of this.#calls.filter(isRefused)) {
+    for (const { request, response } of this.#calls.filter(isRefused)) {
       const index = request.body.type === 'read' ? 0 : indexOf(request.body, this.#log.committed);
       if (index === 0) continue;
       this.#checker.failIfEnforced(
         rules.definiteMeansNever,
-        `the result of ${show(request.body)}, error 13, or no answer`,
-        `${request.src} got ${show(answer)}, and the command is committed as entry ${index}`,
+        `the result of ${formatBody(request.body)}, error 13, or no answer`,
+        `${request.src} got ${formatBody(response)}, and the command is committed as entry ${index}`,
       );
     }
   }
 
-  #answered(call: Call, answer: Body): void {
+  #checkResponse(call: Call, answer: Body): void {
     const { src, body: command } = call.request;
-    if (call.answer !== null) {
+    if (call.response !== null) {
       this.#checker.failIfEnforced(
         rules.answerOnce,
-        `one answer to ${show(command)}`,
-        `${src} got ${show(call.answer)}, and then ${show(answer)}`,
+        `one answer to ${formatBody(command)}`,
+        `${src} got ${formatBody(call.response)}, and then ${formatBody(answer)}`,
       );
     }
-    call.answer = answer;
+    call.response = answer;
     // A single-node cluster sends no AppendEntries, so its log is unknown here. The test case checks the result
     // instead.
-    if (meaningOf(answer) !== 'result' || this.#checker.size === 1) return;
+    if (classifyResponse(answer) !== 'result' || this.#checker.size === 1) return;
     const { committed } = this.#log;
-    const actual = `${src} got ${show(answer)}`;
+    const actual = `${src} got ${formatBody(answer)}`;
     const index = command.type === 'read' ? 0 : indexOf(command, committed);
     if (index > 0) {
-      this.acknowledged = Math.max(this.acknowledged, index);
-      const result = show(resultOf(command, committed.slice(0, index - 1)));
-      if (result === show(answer)) return;
+      this.acknowledgedIndex = Math.max(this.acknowledgedIndex, index);
+      const result = formatBody(resultOf(command, committed.slice(0, index - 1)));
+      if (result === formatBody(answer)) return;
       const rule = call.forwards.length > 0 ? rules.relayAnswers : rules.applyInOrder;
       this.#checker.failIfEnforced(
         rule,
-        `${result}, the result of ${show(command)} as entry ${index}`,
+        `${result}, the result of ${formatBody(command)} as entry ${index}`,
         actual,
       );
     } else if (command.type === 'read' || answer.type === 'error') {
-      this.#observed(call, answer, actual);
+      this.#checkReadResult(call, answer, actual);
     } else {
-      const expected = `no ${answer.type} for ${show(command)} before ${this.#checker.majority} of the ${this.#checker.size} nodes are known to have it`;
+      const expected = `no ${answer.type} for ${formatBody(command)} before ${this.#checker.majority} of the ${this.#checker.size} nodes are known to have it`;
       this.#checker.failIfEnforced(rules.answerAfterCommit, expected, actual);
     }
   }
@@ -129,19 +131,23 @@ export class ClientWatcher {
   /**
    * Checks a read or a failed cas. It needs no log entry, but its result must be valid at some point during the call.
    */
-  #observed({ request: { body: command }, after }: Call, answer: Body, actual: string): void {
+  #checkReadResult(
+    { request: { body: command }, acknowledgedIndexAtStart }: Call,
+    answer: Body,
+    actual: string,
+  ): void {
     const { committed } = this.#log;
     const results = Array.from({ length: committed.length + 1 }, (_, count) =>
-      show(resultOf(command, committed.slice(0, count))),
+      formatBody(resultOf(command, committed.slice(0, count))),
     );
-    const count = results.indexOf(show(answer), after);
+    const count = results.indexOf(formatBody(answer), acknowledgedIndexAtStart);
     if (count >= 0) {
-      this.acknowledged = Math.max(this.acknowledged, count);
+      this.acknowledgedIndex = Math.max(this.acknowledgedIndex, count);
       return;
     }
-    const allowed = [...new Set(results.slice(after))].join(' or ');
-    const expected = `${allowed} for ${show(command)}, or no result`;
-    const isStale = results.includes(show(answer));
+    const allowed = [...new Set(results.slice(acknowledgedIndexAtStart))].join(' or ');
+    const expected = `${allowed} for ${formatBody(command)}, or no result`;
+    const isStale = results.includes(formatBody(answer));
     const readRule = isStale ? rules.confirmLeadership : rules.readCommittedOnly;
     this.#checker.failIfEnforced(
       command.type === 'read' ? readRule : rules.answerAfterCommit,
@@ -151,6 +157,6 @@ export class ClientWatcher {
   }
 }
 
-export function isRefused({ answer }: Call): boolean {
-  return answer !== null && meaningOf(answer) === 'refusal';
+export function isRefused({ response }: Call): boolean {
+  return response !== null && classifyResponse(response) === 'refusal';
 }

@@ -24,14 +24,15 @@ export class Peer {
   /** The peer automatically grants votes in terms above this value. It leaves other RequestVotes unanswered. */
   votesAfterTerm: number = Number.POSITIVE_INFINITY;
   /** If true, the peer's responses are queued in `heldResponses` until the test delivers them. */
-  isSlow = false;
+  holdsResponses = false;
   /** How many copies of each response the network delivers from this peer. */
   copies = 1;
-  readonly held: Message[] = [];
+  readonly heldResponses: Message[] = [];
   /** The last message of each type that the node sent to this peer, including messages that were dropped. */
-  readonly last: Map<string, { readonly message: Message; readonly atMs: number }> = new Map();
+  readonly lastByType: Map<string, { readonly message: Message; readonly atMs: number }> =
+    new Map();
   /** Returns the peer's response to a request, or null for no response. Tests may replace this function. */
-  answer: (request: Body) => Body | null = (request) => this.defaultResponse(request);
+  respond: (request: Body) => Body | null = (request) => this.defaultResponse(request);
   readonly #committed: () => readonly Entry[];
 
   /** @param committed returns the cluster's committed log, which the peer copies when it installs a snapshot */
@@ -40,7 +41,7 @@ export class Peer {
     this.#committed = committed;
   }
 
-  hears(message: Message): boolean {
+  canReceive(message: Message): boolean {
     if (this.link === 'only votes') return !isLeaderRequest(message.body);
     return this.link === 'up' || (this.link === 'only heartbeats' && !hasEntries(message));
   }

@@ -21,9 +21,9 @@ const maxMessagesPerTick = 24;
 const maxChunksPerTick = 1000;
 
 /** Failure traces include `save` messages from this stage on. */
-const stageOfDisk = 11;
+const persistenceStage = 11;
 
-export interface SceneOptions {
+export interface FixtureOptions {
   /** The current stage. Rules of later stages are not enforced. */
   readonly stage: number;
   /** The size of the cluster. The peers are n2, n3 and so on. */
@@ -32,7 +32,7 @@ export interface SceneOptions {
   readonly id?: string;
 }
 
-export class Scene {
+export class Fixture {
   readonly checker: Checker;
   readonly terms: TermWatcher;
   readonly log: LogWatcher;
@@ -53,8 +53,8 @@ export class Scene {
   /** The committed entries with which every log in this fixture begins. */
   initialLog: readonly Entry[] = [];
   /** Sentences that describe the test setup, which are included in every failure report. */
-  circumstances: readonly string[] = [];
-  readonly #setting: SceneOptions;
+  setupNotes: readonly string[] = [];
+  readonly #options: FixtureOptions;
   #situation = 'The node has just started.';
   #process: NodeProcess | null = null;
   #incarnations = 0;
@@ -64,17 +64,20 @@ export class Scene {
   /** Messages to deliver before the next tick. */
   readonly #inFlight: Message[] = [];
   readonly #sentInTick = new Map<string, number>();
-  readonly #asked = new Map<unknown, ReceivedRequest & { readonly src: string; answer?: Body }>();
+  readonly #receivedRequests = new Map<
+    unknown,
+    ReceivedRequest & { readonly src: string; answer?: Body }
+  >();
 
-  constructor(program: Program, setting: SceneOptions) {
+  constructor(program: Program, options: FixtureOptions) {
     this.program = program;
-    this.#setting = setting;
-    this.checker = new Checker(setting.stage, setting.id ?? 'n1', setting.nodes);
+    this.#options = options;
+    this.checker = new Checker(options.stage, options.id ?? 'n1', options.nodes);
     this.terms = new TermWatcher(this.checker);
     this.log = new LogWatcher(this.checker, this.terms);
     this.clients = new ClientWatcher(this.checker, this.log);
     this.peers = Array.from(
-      { length: setting.nodes - 1 },
+      { length: options.nodes - 1 },
       (_, at) => new Peer(`n${at + 2}`, () => this.log.committed),
     );
   }
@@ -106,42 +109,38 @@ export class Scene {
   }
 
   /** Starts the node and runs a check. Returns the failure, or null if it passes. */
-  async play(check: (scene: Scene) => Promise<void>): Promise<Failure | null> {
+  async run(check: (fixture: Fixture) => Promise<void>): Promise<Failure | null> {
     try {
       await this.#start();
       await check(this);
       return null;
-    } catch (mistake) {
-      if (!(mistake instanceof RuleViolation)) throw mistake;
+    } catch (violation) {
+      if (!(violation instanceof RuleViolation)) throw violation;
       const { involvedPeer: about } = this.checker;
       const others = this.peers.map(({ name }) => name).filter((name) => name !== (about ?? name));
-      const situation = [
-        `Your node is ${this.checker.id}.`,
-        ...this.circumstances,
-        this.#situation,
-      ];
-      const trace = this.trace.summarize(others, `${mistake.expected} ${mistake.actual}`);
-      return { situation: situation.join(' '), mistake, story: trace };
+      const beginCase = [`Your node is ${this.checker.id}.`, ...this.setupNotes, this.#situation];
+      const trace = this.trace.summarize(others, `${violation.expected} ${violation.actual}`);
+      return { situation: beginCase.join(' '), violation, trace };
     } finally {
       await this.#process?.stop();
     }
   }
 
   /** Starts a test case with this description. Clears the trace and the suspected causes. */
-  situation(text: string): void {
+  beginCase(text: string): void {
     this.#situation = text;
     this.trace.rewind(0);
-    this.checker.forgetSuspects();
+    this.checker.clearBlame();
   }
 
   /** Adds an explanatory note to the failure trace. */
-  note(text: string): void {
+  annotate(text: string): void {
     this.trace.add({ kind: 'remark', atMs: this.nowMs, text });
   }
 
   /** Advances virtual time until `isDone` returns true, for at most `limitMs`. Returns false on timeout. */
-  async until(holds: () => boolean, limitMs: number): Promise<boolean> {
-    for (const endMs = this.nowMs + limitMs; !holds(); ) {
+  async until(isDone: () => boolean, limitMs: number): Promise<boolean> {
+    for (const endMs = this.nowMs + limitMs; !isDone(); ) {
       if (this.nowMs >= endMs) return false;
       await this.#tick(1);
     }
@@ -183,9 +182,9 @@ export class Scene {
 
   /** Sends a request as a peer, and returns the response, or null on timeout. */
   async ask(peer: Peer, request: Body): Promise<Body | null> {
-    const asked = this.#asked.get(await this.send(peer, request));
-    await this.until(() => asked?.answer !== undefined, maxDelayMs);
-    return asked?.answer ?? null;
+    const receivedRequest = this.#receivedRequests.get(await this.send(peer, request));
+    await this.until(() => receivedRequest?.answer !== undefined, maxDelayMs);
+    return receivedRequest?.answer ?? null;
   }
 
   /** Sends a client's request, and does not wait for the response. */
@@ -217,8 +216,8 @@ export class Scene {
   }
 
   /** Makes the node crash right after it sends a message for which `matches` is true. Later output is discarded. */
-  crashAfter(fits: (message: Message) => boolean): void {
-    this.#crashesAfter = fits;
+  crashAfter(matches: (message: Message) => boolean): void {
+    this.#crashesAfter = matches;
   }
 
   /** Kills the node if it is running, and restarts it with its persisted state. */
@@ -232,7 +231,7 @@ export class Scene {
 
   async #start(): Promise<void> {
     const { id } = this.checker;
-    const { stage, nodes } = this.#setting;
+    const { stage, nodes } = this.#options;
     this.#process = this.program.start();
     this.isUp = true;
     this.#startMs = this.nowMs;
@@ -275,7 +274,7 @@ export class Scene {
   #record(message: Message, arrives: boolean): void {
     const { type } = message.body;
     const isShown =
-      type === 'save' ? this.#setting.stage >= stageOfDisk : !/^(tick|init)/.test(type);
+      type === 'save' ? this.#options.stage >= persistenceStage : !/^(tick|init)/.test(type);
     const atMs = this.nowMs;
     if (isShown)
       this.trace.add({ kind: 'message', atMs, message, arrivesMs: arrives ? atMs : null });
@@ -287,7 +286,12 @@ export class Scene {
     if (!this.isUp || src === 'clock' || src === this.checker.id) return;
     this.#record(message, true);
     if (body['msg_id'] !== undefined && !src.startsWith('c')) {
-      this.#asked.set(body['msg_id'], { src, body, atMs: this.nowMs, term: this.terms.maxSent });
+      this.#receivedRequests.set(body['msg_id'], {
+        src,
+        body,
+        atMs: this.nowMs,
+        term: this.terms.maxSent,
+      });
     }
     this.terms.received(message);
     this.log.received(message);
@@ -304,39 +308,39 @@ export class Scene {
     const count = (this.#sentInTick.get(dest) ?? 0) + 1;
     this.#sentInTick.set(dest, count);
     const peer = this.peers.find(({ name }) => name === dest);
-    const hasRoom =
+    const isWithinLimit =
       count <= (body.type === 'InstallSnapshot' ? maxChunksPerTick : maxMessagesPerTick);
-    const arrives = peer === undefined || (hasRoom && peer.hears(message));
+    const arrives = peer === undefined || (isWithinLimit && peer.canReceive(message));
     this.#record(message, arrives);
-    if (dest !== this.checker.id) this.#watch(message);
-    else if (hasRoom) this.#inFlight.push(message);
-    peer?.last.set(body.type, { message, atMs: this.nowMs });
-    if (peer !== undefined && arrives) this.#answer(peer, message);
+    if (dest !== this.checker.id) this.#runWatchers(message);
+    else if (isWithinLimit) this.#inFlight.push(message);
+    peer?.lastByType.set(body.type, { message, atMs: this.nowMs });
+    if (peer !== undefined && arrives) this.#respond(peer, message);
     this.onSent(message);
     if (this.#crashesAfter?.(message)) this.#crash();
   }
 
-  #watch(message: Message): void {
+  #runWatchers(message: Message): void {
     const { dest, body } = message;
-    const request = this.#asked.get(body['in_reply_to']);
+    const request = this.#receivedRequests.get(body['in_reply_to']);
     const isAnswer = request?.src === dest && body.type === `${request.body.type}Result`;
-    const asked = isAnswer ? request : undefined;
-    if (asked !== undefined) asked.answer = body;
-    this.terms.sent(message, asked);
-    this.log.sent(message, asked);
+    const receivedRequest = isAnswer ? request : undefined;
+    if (receivedRequest !== undefined) receivedRequest.answer = body;
+    this.terms.sent(message, receivedRequest);
+    this.log.sent(message, receivedRequest);
     this.clients.sent(message);
   }
 
-  #answer(peer: Peer, request: Message): void {
-    const body = peer.answer(request.body);
+  #respond(peer: Peer, request: Message): void {
+    const body = peer.respond(request.body);
     if (body === null) return;
-    const answer = answerTo(request, body);
-    if (peer.isSlow) peer.held.push(answer);
+    const answer = replyTo(request, body);
+    if (peer.holdsResponses) peer.heldResponses.push(answer);
     else for (let copy = 0; copy < peer.copies; copy++) this.#inFlight.push(answer);
   }
 }
 
-export function answerTo({ src, dest, body }: Message, answer: Body): Message {
+export function replyTo({ src, dest, body }: Message, answer: Body): Message {
   const id = body['msg_id'] ?? null;
   return { src: dest, dest: src, body: id === null ? answer : { ...answer, in_reply_to: id } };
 }

@@ -5,9 +5,9 @@
 
 import type { Rule } from '../../../../check/wire/violation.ts';
 import { voteRequest } from './elections.ts';
-import { letApply, replicateLog } from './leaders.ts';
+import { commitAndAwaitApply, replicateLog } from './leaders.ts';
 import { type Entry, formatLog } from './messages.ts';
-import type { Scene } from './scene.ts';
+import type { Fixture } from './scene.ts';
 import type { Case, Check } from './stage-of.ts';
 import { cas, write } from './store.ts';
 import { heartbeatMs } from './timing.ts';
@@ -32,46 +32,46 @@ export const edgeCaseLog: readonly Entry[] = [
   cas('name', 'Ada', 'Bob'),
 ].map((command) => ({ term: 1, command }));
 
-function describeSetup(scene: Scene, circumstance: string): void {
-  scene.circumstances = [...scene.circumstances, circumstance];
+function describeSetup(fixture: Fixture, description: string): void {
+  fixture.setupNotes = [...fixture.setupNotes, description];
 }
 
 /**
  * Setup that starts every log with eight committed entries. The following tests then cross from index 9 to 10, which
  * exposes indexes that are compared as strings.
  */
-export async function longLog(scene: Scene): Promise<void> {
-  scene.situation('n2 is the leader, and sends n1 its first log entries.');
-  await letApply(scene, await replicateLog(scene, scene.peer(2), edgeCaseLog));
-  scene.initialLog = edgeCaseLog;
-  for (const peer of scene.peers) {
+export async function longLog(fixture: Fixture): Promise<void> {
+  fixture.beginCase('n2 is the leader, and sends n1 its first log entries.');
+  await commitAndAwaitApply(fixture, await replicateLog(fixture, fixture.peer(2), edgeCaseLog));
+  fixture.initialLog = edgeCaseLog;
+  for (const peer of fixture.peers) {
     peer.log = [...edgeCaseLog];
     peer.term = 1;
   }
-  describeSetup(scene, `Its log begins with ${edgeCaseLog.length} committed entries of term 1.`);
+  describeSetup(fixture, `Its log begins with ${edgeCaseLog.length} committed entries of term 1.`);
 }
 
 /** Runs the cases in a cluster where some node IDs share a prefix or suffix. */
 export function withSimilarIds(...cases: Case[]): Check {
-  const tellNames: Case = async (scene) =>
+  const describeIds: Case = async (fixture) =>
     describeSetup(
-      scene,
+      fixture,
       'The nodes are n1 to n21, so some names are alike: n1 and n10, or n2 and n20.',
     );
-  return { nodes: 21, cases: [tellNames, ...cases] };
+  return { nodes: 21, cases: [describeIds, ...cases] };
 }
 
 /** Restarts the node, so that later cases run on state that was loaded from disk. */
-export async function restarted(scene: Scene): Promise<void> {
-  await scene.restart();
-  describeSetup(scene, 'The node was then restarted.');
+export async function restartOnce(fixture: Fixture): Promise<void> {
+  await fixture.restart();
+  describeSetup(fixture, 'The node was then restarted.');
 }
 
 /** Registers `act` to run before each message delivery at which `state()` has a new value. */
-function whenever(scene: Scene, state: () => string, act: () => Promise<unknown>): void {
-  const earlier = scene.beforeDelivery;
+function onChange(fixture: Fixture, state: () => string, act: () => Promise<unknown>): void {
+  const earlier = fixture.beforeDelivery;
   let last = state();
-  scene.beforeDelivery = async () => {
+  fixture.beforeDelivery = async () => {
     await earlier();
     if (state() === last) return;
     last = state();
@@ -80,45 +80,48 @@ function whenever(scene: Scene, state: () => string, act: () => Promise<unknown>
 }
 
 /** Setup that restarts the node after each change to its log. Suitable only for tests in which it stays a follower. */
-export async function restarts(scene: Scene): Promise<void> {
-  const { entries } = scene.log;
-  whenever(
-    scene,
+export async function restartOnLogChange(fixture: Fixture): Promise<void> {
+  const { entries } = fixture.log;
+  onChange(
+    fixture,
     () => `${formatLog(entries)} ${entries.at(-1)?.term}`,
-    () => scene.restart(),
+    () => fixture.restart(),
   );
-  describeSetup(scene, 'The node is restarted after each change to its log.');
+  describeSetup(fixture, 'The node is restarted after each change to its log.');
 }
 
-export async function compact(scene: Scene): Promise<void> {
-  await scene.deliver({ src: 'disk', dest: scene.checker.id, body: { type: 'compact' } });
+export async function compact(fixture: Fixture): Promise<void> {
+  await fixture.deliver({ src: 'disk', dest: fixture.checker.id, body: { type: 'compact' } });
 }
 
 /** Setup that asks the node to compact its log now, and again whenever it may have applied more entries. */
-export async function compactions(scene: Scene): Promise<void> {
-  const { log, terms } = scene;
-  await compact(scene);
-  whenever(
-    scene,
+export async function compactOnCommit(fixture: Fixture): Promise<void> {
+  const { log, terms } = fixture;
+  await compact(fixture);
+  onChange(
+    fixture,
     () => `${log.announcedCommitIndex} ${log.committed.length} ${terms.maxSent}`,
-    () => compact(scene),
+    () => compact(fixture),
   );
-  describeSetup(scene, 'The node is told to compact its log after each commit, and in each term.');
+  describeSetup(
+    fixture,
+    'The node is told to compact its log after each commit, and in each term.',
+  );
 }
 
 /** Setup in which the last peer sends a PreVote every 50 ms, claiming a log that is more up to date than any other. */
-export async function preVotes(scene: Scene): Promise<void> {
-  const peer = scene.peer(scene.checker.size);
-  whenever(
-    scene,
-    () => `${Math.floor(scene.nowMs / heartbeatMs)} ${scene.terms.maxSent}`,
+export async function injectPreVotes(fixture: Fixture): Promise<void> {
+  const peer = fixture.peer(fixture.checker.size);
+  onChange(
+    fixture,
+    () => `${Math.floor(fixture.nowMs / heartbeatMs)} ${fixture.terms.maxSent}`,
     () => {
-      const request = voteRequest('PreVote', peer, scene.term + 10);
-      return scene.send(peer, { ...request, lastLogIndex: 1000, lastLogTerm: scene.term + 9 });
+      const request = voteRequest('PreVote', peer, fixture.term + 10);
+      return fixture.send(peer, { ...request, lastLogIndex: 1000, lastLogTerm: fixture.term + 9 });
     },
   );
   describeSetup(
-    scene,
+    fixture,
     `Throughout this test, ${peer.name} asks for pre-votes, and never campaigns.`,
   );
 }

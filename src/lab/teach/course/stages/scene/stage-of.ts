@@ -2,11 +2,11 @@
 
 import type { Program } from '../../program.ts';
 import type { Failure, Stage } from '../../stage.ts';
-import { Scene, type SceneOptions } from './scene.ts';
+import { Fixture, type FixtureOptions } from './scene.ts';
 
-export type Case = (scene: Scene) => Promise<void>;
+export type Case = (fixture: Fixture) => Promise<void>;
 
-export interface Check extends Omit<SceneOptions, 'stage'> {
+export interface Check extends Omit<FixtureOptions, 'stage'> {
   /** Test cases that run in order against the same node process. Each starts by calling `fixture.beginCase`. */
   readonly cases: readonly Case[];
 }
@@ -17,9 +17,9 @@ export async function runChecks(
   stage: number,
   checks: readonly Check[],
 ): Promise<Failure | null> {
-  for (const { cases, ...setting } of checks) {
-    const failure = await new Scene(program, { ...setting, stage }).play(async (scene) => {
-      for (const play of cases) await play(scene);
+  for (const { cases, ...options } of checks) {
+    const failure = await new Fixture(program, { ...options, stage }).run(async (fixture) => {
+      for (const testCase of cases) await testCase(fixture);
     });
     if (failure !== null) return failure;
   }

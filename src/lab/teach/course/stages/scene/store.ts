@@ -18,7 +18,7 @@ export function isCommand({ type }: Body): boolean {
 }
 
 /** Formats a command or response without its extra fields, so that the strings can be compared. */
-export function show(body: Command): string {
+export function formatBody(body: Command): string {
   if (body === null) return 'no-op';
   const key = json(body['key']);
   switch (body.type) {
@@ -38,7 +38,7 @@ export function show(body: Command): string {
 }
 
 /** Classifies a response as a result, a definite error (`refusal`), or an indefinite error (`unknown`). */
-export function meaningOf(answer: Body): 'result' | 'refusal' | 'unknown' {
+export function classifyResponse(answer: Body): 'result' | 'refusal' | 'unknown' {
   const code = Number(answer['code']);
   // Maelstrom's error codes: 20 is key-does-not-exist, 22 is precondition-failed, 0 is timeout and 13 is crash. Codes
   // from 1000 on are user-defined, and count as indefinite.
@@ -63,8 +63,10 @@ export function resultOf(command: Body, before: readonly Pick<Entry, 'command'>[
 
 /** Returns the log index of a command, or 0 if it is absent. Assumes that a test uses each write or cas only once. */
 export function indexOf(command: Body, log: readonly { readonly command?: Command }[]): number {
-  const text = show(command);
-  return 1 + log.findIndex((entry) => entry.command !== undefined && show(entry.command) === text);
+  const text = formatBody(command);
+  return (
+    1 + log.findIndex((entry) => entry.command !== undefined && formatBody(entry.command) === text)
+  );
 }
 
 /** Returns the distinct keys that the commands in a log access. */

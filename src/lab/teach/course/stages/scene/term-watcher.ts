@@ -5,7 +5,7 @@ import * as rules from '../rules/index.ts';
 import type { StageRule } from '../rules/rule.ts';
 import type { Checker } from './checker.ts';
 import { type Body, type BodyOf, is, isLeaderRequest, termOf } from './messages.ts';
-import { longestTimeoutMs, maxDelayMs, shortestTimeoutMs } from './timing.ts';
+import { maxDelayMs, maxElectionWaitMs, minElectionTimeoutMs } from './timing.ts';
 
 /** A request that the node has received. */
 export interface ReceivedRequest {
@@ -36,12 +36,12 @@ export class TermWatcher {
   maxReceived = 0;
   readonly campaigns: Campaign[] = [];
   /** When the node last heard from a leader or started, unless it has voted since. */
-  #heardLeaderMs: number | null = 0;
+  #lastLeaderContactMs: number | null = 0;
   readonly #votes = new Map<number, string>();
   /** The last event that required the node to reset its election timer, and the rule to report if it did not. */
   #timerReset: { atMs: number; term: number; rule: StageRule; cause: string } | null = null;
   /** The term of the node's last PreVote. */
-  #proposed = 0;
+  #preVoteTerm = 0;
   readonly #checker: Checker;
 
   constructor(checker: Checker) {
@@ -49,7 +49,7 @@ export class TermWatcher {
   }
 
   /** The term in which the node is currently the leader, or null if it is not the leader. */
-  get leading(): number | null {
+  get leaderTerm(): number | null {
     const last = this.campaigns.at(-1);
     const leads = last?.term === this.maxSent && last.ledMs !== null && last.endedMs === null;
     return leads ? this.maxSent : null;
@@ -57,8 +57,8 @@ export class TermWatcher {
 
   /** Whether the node may still reject all candidates because it recently started or heard from a leader. */
   get mayBeSticky(): boolean {
-    const heardMs = this.#heardLeaderMs;
-    return heardMs !== null && this.#checker.nowMs < heardMs + longestTimeoutMs;
+    const heardMs = this.#lastLeaderContactMs;
+    return heardMs !== null && this.#checker.nowMs < heardMs + maxElectionWaitMs;
   }
 
   hasLed(term: number): boolean {
@@ -69,7 +69,7 @@ export class TermWatcher {
     const { nowMs } = this.#checker;
     const rule = rules.restartAsFollower;
     this.#timerReset = { atMs: nowMs, term: this.maxSent, rule, cause: 'its restart' };
-    this.#heardLeaderMs = nowMs;
+    this.#lastLeaderContactMs = nowMs;
     const last = this.campaigns.at(-1);
     if (last !== undefined) last.endedMs ??= nowMs;
   }
@@ -79,7 +79,7 @@ export class TermWatcher {
     const term = termOf(body);
     if (term === null) return;
     this.maxReceived = Math.max(this.maxReceived, term);
-    if (isLeaderRequest(body) && term >= this.maxSent) this.#heardLeaderMs = nowMs;
+    if (isLeaderRequest(body) && term >= this.maxSent) this.#lastLeaderContactMs = nowMs;
     const last = this.campaigns.at(-1);
     // RequestVote does not end the node's candidacy or leadership, because a node may ignore it while it believes that
     // a leader exists (Raft dissertation, §4.2.3).
@@ -91,11 +91,11 @@ export class TermWatcher {
     }
   }
 
-  sent({ dest, body }: Message, asked: ReceivedRequest | undefined): void {
-    if (is(body, 'PreVote')) this.#proposed = body.term;
+  sent({ dest, body }: Message, receivedRequest: ReceivedRequest | undefined): void {
+    if (is(body, 'PreVote')) this.#preVoteTerm = body.term;
     const term = termOf(body);
     if (term === null) return;
-    if (asked !== undefined) this.#answered(dest, body, term, asked);
+    if (receivedRequest !== undefined) this.#checkResponse(dest, body, term, receivedRequest);
     if (term < this.maxSent) {
       this.#checker.failIfEnforced(
         rules.termsNeverDecrease,
@@ -103,49 +103,51 @@ export class TermWatcher {
         `it sent ${body.type} with term ${term}`,
       );
     }
-    if (is(body, 'RequestVote')) this.#campaigned(body);
-    if (isLeaderRequest(body)) this.#led(body);
+    if (is(body, 'RequestVote')) this.#recordCampaign(body);
+    if (isLeaderRequest(body)) this.#checkLeaderRequest(body);
     this.maxSent = Math.max(this.maxSent, term);
   }
 
-  #answered(peer: string, result: Body, term: number, asked: ReceivedRequest): void {
+  #checkResponse(peer: string, result: Body, term: number, receivedRequest: ReceivedRequest): void {
     const checker = this.#checker;
-    const askedTerm = termOf(asked.body);
-    if (askedTerm === null) return;
+    const requestTerm = termOf(receivedRequest.body);
+    if (requestTerm === null) return;
     const isVote = is(result, 'RequestVoteResult') && result.voteGranted;
-    const agrees = isVote || (is(result, 'AppendEntriesResult') && result.success);
-    const request = `${asked.body.type} of term ${askedTerm}`;
-    if (agrees && askedTerm < asked.term) {
+    const isAccepted = isVote || (is(result, 'AppendEntriesResult') && result.success);
+    const request = `${receivedRequest.body.type} of term ${requestTerm}`;
+    if (isAccepted && requestTerm < receivedRequest.term) {
       checker.failIfEnforced(
         isVote ? rules.refuseStaleTerm : rules.refuseStaleLeader,
-        `a refusal, because ${checker.id} has been in term ${asked.term}`,
+        `a refusal, because ${checker.id} has been in term ${receivedRequest.term}`,
         `it accepted ${request}`,
       );
     }
-    const isFromLeader = isLeaderRequest(asked.body);
-    if ((agrees && term !== askedTerm) || (isFromLeader && term < askedTerm)) {
+    const isFromLeader = isLeaderRequest(receivedRequest.body);
+    if ((isAccepted && term !== requestTerm) || (isFromLeader && term < requestTerm)) {
       checker.failIfEnforced(
         rules.adoptHigherTerm,
-        `term ${askedTerm} in the response to ${request}`,
+        `term ${requestTerm} in the response to ${request}`,
         `the response has term ${term}`,
       );
     }
-    if (isVote) this.#voted(term, peer);
+    if (isVote) this.#recordVote(term, peer);
     // Do not require this vote to reset the election timer if the node has already timed out and started a pre-vote for
     // a later term.
-    if (isVote && this.#proposed > term) this.#timerReset = null;
-    else if (isVote || (isFromLeader && term === askedTerm)) {
+    if (isVote && this.#preVoteTerm > term) this.#timerReset = null;
+    else if (isVote || (isFromLeader && term === requestTerm)) {
       const rule = isVote ? rules.voteRestartsTimer : rules.heartbeatRestartsTimer;
-      const cause = isVote ? `its vote for ${peer}` : `${asked.body.type} from the leader ${peer}`;
-      this.#timerReset = { atMs: asked.atMs, term, rule, cause };
+      const cause = isVote
+        ? `its vote for ${peer}`
+        : `${receivedRequest.body.type} from the leader ${peer}`;
+      this.#timerReset = { atMs: receivedRequest.atMs, term, rule, cause };
     }
   }
 
-  #voted(term: number, candidate: string): void {
+  #recordVote(term: number, candidate: string): void {
     const { id } = this.#checker;
     const first = this.#votes.get(term) ?? candidate;
     this.#votes.set(term, first);
-    this.#heardLeaderMs = null;
+    this.#lastLeaderContactMs = null;
     if (first === candidate) return;
     this.#checker.failIfEnforced(
       first === id ? rules.voteForYourself : rules.oneVotePerTerm,
@@ -154,7 +156,7 @@ export class TermWatcher {
     );
   }
 
-  #campaigned({ term, candidateId }: BodyOf<'RequestVote'>): void {
+  #recordCampaign({ term, candidateId }: BodyOf<'RequestVote'>): void {
     const checker = this.#checker;
     if (candidateId !== checker.id) {
       checker.failIfEnforced(
@@ -171,19 +173,19 @@ export class TermWatcher {
         `${checker.id} asked for votes in term ${term}`,
       );
     }
-    const restart = this.#timerReset;
+    const timerReset = this.#timerReset;
     if (
-      restart !== null &&
-      term > restart.term &&
-      checker.nowMs - restart.atMs < shortestTimeoutMs
+      timerReset !== null &&
+      term > timerReset.term &&
+      checker.nowMs - timerReset.atMs < minElectionTimeoutMs
     ) {
       checker.failIfEnforced(
-        restart.rule,
-        `no election for at least 150 ms after ${restart.cause}`,
-        `${checker.id} began an election after ${checker.nowMs - restart.atMs} ms`,
+        timerReset.rule,
+        `no election for at least 150 ms after ${timerReset.cause}`,
+        `${checker.id} began an election after ${checker.nowMs - timerReset.atMs} ms`,
       );
     }
-    this.#voted(term, checker.id);
+    this.#recordVote(term, checker.id);
     const voters = new Set([checker.id]);
     this.campaigns.push({
       term,
@@ -195,7 +197,11 @@ export class TermWatcher {
     });
   }
 
-  #led({ type, term, leaderId }: BodyOf<'AppendEntries'> | BodyOf<'InstallSnapshot'>): void {
+  #checkLeaderRequest({
+    type,
+    term,
+    leaderId,
+  }: BodyOf<'AppendEntries'> | BodyOf<'InstallSnapshot'>): void {
     const checker = this.#checker;
     const { id, nowMs } = checker;
     const actual = `${id} sent ${type} in term ${term}`;

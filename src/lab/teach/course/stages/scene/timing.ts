@@ -6,13 +6,13 @@ export const tickMs = 10;
 export const maxDelayMs = 120;
 
 /** The shortest accepted election timeout: the course's 150 ms minus two ticks of tolerance. */
-export const shortestTimeoutMs = 130;
+export const minElectionTimeoutMs = 130;
 
 /**
  * How long the grader waits for an election: the maximum timeout of 2,000 ms, plus the allowed delays for sending
  * PreVote and RequestVote.
  */
-export const longestTimeoutMs = 2250;
+export const maxElectionWaitMs = 2250;
 
 /** The longest time that a leader may wait for a follower's response before it retransmits. */
 export const retryMs = 1000;
@@ -25,7 +25,7 @@ export const maxLeaseMs = 150;
  * heartbeats.
  */
 export function timeoutForSteps(steps: number): number {
-  return longestTimeoutMs + 2 * maxDelayMs * steps;
+  return maxElectionWaitMs + 2 * maxDelayMs * steps;
 }
 
 /** A wait that outlasts any request timeout in a student's program, assuming that those are at most a minute. */

@@ -1,25 +1,25 @@
 /** Records the events of a check, and selects the few that explain a violation. */
 
 import type { Message, TraceEvent } from '../../../../check/wire/violation.ts';
-import { isCommand, show } from './store.ts';
+import { formatBody, isCommand } from './store.ts';
 
 /** The number of messages that a long trace keeps at its beginning and at its end. */
 const firstMessages = 4;
 const lastMessages = 10;
 const maxLines = 4000;
 /** When an error message names a command such as `read(1)`, the trace retains up to this many matching requests. */
-const maxAlike = 3;
+const maxMatchingRequests = 3;
 
 interface Line {
-  readonly happening: TraceEvent;
+  readonly event: TraceEvent;
   /** Whether this event merely repeats the previous request or response between the same two nodes. */
-  readonly isRoutine: boolean;
+  readonly isRepeat: boolean;
 }
 
 export class Trace {
   readonly #lines: Line[] = [];
   /** All client requests and their forwarded copies, including those already removed from the trace. */
-  readonly #requests: { readonly happening: TraceEvent; readonly text: string }[] = [];
+  readonly #requests: { readonly event: TraceEvent; readonly text: string }[] = [];
   readonly #lastOnLink = new Map<string, { readonly text: string; readonly isRepeated: boolean }>();
 
   /** The current position, for use with `rewind`. */
@@ -33,14 +33,14 @@ export class Trace {
     this.#lastOnLink.clear();
   }
 
-  add(happening: TraceEvent): void {
-    const isRoutine = happening.kind === 'message' && this.#repeats(happening.message);
-    this.#lines.push({ happening, isRoutine });
-    if (happening.kind === 'message' && isCommand(happening.message.body)) {
-      this.#requests.push({ happening, text: show(happening.message.body) });
+  add(event: TraceEvent): void {
+    const isRepeat = event.kind === 'message' && this.#repeats(event.message);
+    this.#lines.push({ event, isRepeat });
+    if (event.kind === 'message' && isCommand(event.message.body)) {
+      this.#requests.push({ event, text: formatBody(event.message.body) });
     }
     // After a note, crash or restart, show the next message on each link even if it is a repeat.
-    if (happening.kind !== 'message') this.#lastOnLink.clear();
+    if (event.kind !== 'message') this.#lastOnLink.clear();
     if (this.#lines.length > maxLines) this.#lines.splice(maxLines / 4, maxLines / 2);
   }
 
@@ -62,19 +62,19 @@ export class Trace {
    * @param omittedPeers peers whose messages are omitted
    * @param errorText the error message; client requests that it mentions are always included
    */
-  summarize(others: readonly string[], verdict: string): TraceEvent[] {
-    const matters = ({ src, dest }: Message): boolean =>
-      !others.includes(src) && !others.includes(dest);
+  summarize(omittedPeers: readonly string[], errorText: string): TraceEvent[] {
+    const isRelevant = ({ src, dest }: Message): boolean =>
+      !omittedPeers.includes(src) && !omittedPeers.includes(dest);
     // Always keep the final request and its response, even if they are repeats.
-    const beforeLast = this.#lines.at(-2)?.happening;
+    const beforeLast = this.#lines.at(-2)?.event;
     const isResult =
       beforeLast?.kind === 'message' && beforeLast.message.body.type.endsWith('Result');
     const end = this.#lines.length - (isResult ? 1 : 2);
     const relevant = this.#lines
-      .filter(({ isRoutine }, at) => !isRoutine || at >= end)
-      .map(({ happening }) => happening)
-      .filter((happening) => happening.kind !== 'message' || matters(happening.message));
-    const named = this.#requestsNamedIn(verdict);
+      .filter(({ isRepeat }, at) => !isRepeat || at >= end)
+      .map(({ event }) => event)
+      .filter((event) => event.kind !== 'message' || isRelevant(event.message));
+    const named = this.#requestsNamedIn(errorText);
     const kept = [...relevant];
     for (const request of named.filter((it) => !relevant.includes(it))) {
       const later = kept.findIndex(({ atMs }) => atMs >= request.atMs);
@@ -86,29 +86,27 @@ export class Trace {
         ? messages.slice(firstMessages, -lastMessages)
         : [];
     let atMs = 0;
-    return kept.flatMap((happening): TraceEvent[] => {
-      const startMs = Math.max(atMs, happening.atMs);
-      if (happening === cut[0]) {
+    return kept.flatMap((event): TraceEvent[] => {
+      const startMs = Math.max(atMs, event.atMs);
+      if (event === cut[0]) {
         return [{ kind: 'remark', atMs: startMs, text: `${cut.length} messages omitted.` }];
       }
-      if (cut.includes(happening)) return [];
+      if (cut.includes(event)) return [];
       atMs = startMs;
-      if (happening.kind !== 'message') return [{ ...happening, atMs }];
+      if (event.kind !== 'message') return [{ ...event, atMs }];
       atMs += 1;
-      return [
-        { ...happening, atMs: startMs, arrivesMs: happening.arrivesMs === null ? null : atMs },
-      ];
+      return [{ ...event, atMs: startMs, arrivesMs: event.arrivesMs === null ? null : atMs }];
     });
   }
 
   /** Returns the client requests that an error message mentions, latest first, preferring the current test case's. */
-  #requestsNamedIn(verdict: string): TraceEvent[] {
-    const present = new Set(this.#lines.map(({ happening }) => happening));
-    const named = this.#requests.filter(({ text }) => verdict.includes(text)).reverse();
+  #requestsNamedIn(errorText: string): TraceEvent[] {
+    const present = new Set(this.#lines.map(({ event }) => event));
+    const named = this.#requests.filter(({ text }) => errorText.includes(text)).reverse();
     return [...new Set(named.map(({ text }) => text))].flatMap((text) => {
-      const alike = named.filter((it) => it.text === text).map(({ happening }) => happening);
-      const recent = alike.filter((it) => present.has(it));
-      return (recent.length > 0 ? recent : alike).slice(0, maxAlike);
+      const matching = named.filter((it) => it.text === text).map(({ event }) => event);
+      const recent = matching.filter((it) => present.has(it));
+      return (recent.length > 0 ? recent : matching).slice(0, maxMatchingRequests);
     });
   }
 }

@@ -6,9 +6,9 @@ import type { Failure } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
 import { elect } from '../scene/elections.ts';
 import { cut, expectReplicated, expectResult, heal } from '../scene/followers.ts';
-import { commit, letApply, makeLeader, replicateLog } from '../scene/leaders.ts';
+import { commit, commitAndAwaitApply, makeLeader, replicateLog } from '../scene/leaders.ts';
 import { type Body, is } from '../scene/messages.ts';
-import { Scene } from '../scene/scene.ts';
+import { Fixture } from '../scene/scene.ts';
 import { compact } from '../scene/setups.ts';
 import { runChecks } from '../scene/stage-of.ts';
 import { read, write } from '../scene/store.ts';
@@ -23,7 +23,7 @@ const keyCounts = [8, 32, 128];
  * Two successive snapshots from one leader. Their values have equal lengths, so a follower that mixes their chunks gets
  * a well-formed but wrong snapshot.
  */
-interface Pair {
+interface SnapshotPair {
   readonly first: Snapshot;
   readonly second: Snapshot;
   /** The keys whose values differ between the two snapshots, spread evenly over the key range. */
@@ -33,42 +33,46 @@ interface Pair {
 }
 
 /** Elects the node, and captures two successive snapshots from it. Returns null if it does not use chunks. */
-async function takePair(scene: Scene, keyCount: number): Promise<Pair | null> {
-  scene.situation(
+async function takePair(fixture: Fixture, keyCount: number): Promise<SnapshotPair | null> {
+  fixture.beginCase(
     `n1 is the leader, and sends a snapshot of ${keyCount} keys to n5 and n6. Before the transfer to n6 completes, n1 compacts its log again.`,
   );
-  const [n5, n6, n7] = [scene.peer(5), scene.peer(6), scene.peer(7)];
-  const voters = scene.peers.slice(0, 3);
+  const [n5, n6, n7] = [fixture.peer(5), fixture.peer(6), fixture.peer(7)];
+  const voters = fixture.peers.slice(0, 3);
   const allKeys = Array.from({ length: keyCount }, (_, at) => 100 + at);
   const fill = (key: number, letter: string): Body => write(key, letter.repeat(4 * keyCount));
   const log = allKeys.map((key) => ({ term: 1, command: fill(key, 'a') }));
-  await letApply(scene, await replicateLog(scene, scene.peer(2), log));
-  await compact(scene);
+  await commitAndAwaitApply(fixture, await replicateLog(fixture, fixture.peer(2), log));
+  await compact(fixture);
   for (const voter of voters) voter.log = [...log];
-  cut(scene, [n5, n6, n7]);
-  await elect(scene, voters);
-  const first = await fetchSnapshot(scene, n5);
+  cut(fixture, [n5, n6, n7]);
+  await elect(fixture, voters);
+  const first = await fetchSnapshot(fixture, n5);
   if (first.chunks.length < 2) return null;
 
   const interrupted: Body[] = [];
-  n6.answer = (request) => {
-    if (is(request, 'InstallSnapshot') && interrupted.push(request) === 1) cut(scene, [n6]);
+  n6.respond = (request) => {
+    if (is(request, 'InstallSnapshot') && interrupted.push(request) === 1) cut(fixture, [n6]);
     return n6.defaultResponse(request);
   };
-  heal(scene, [n6]);
-  await scene.until(() => interrupted.length > 0, timeoutForSteps(2 * keyCount));
+  heal(fixture, [n6]);
+  await fixture.until(() => interrupted.length > 0, timeoutForSteps(2 * keyCount));
   const keys = allKeys.filter((_, at) => at % (keyCount / 8) === 0);
-  for (const key of keys) await expectResult(scene, fill(key, 'b'), rules.indexesGoOn);
-  await compact(scene);
-  heal(scene, [n6]);
-  const second = await fetchSnapshot(scene, n7);
-  await expectReplicated(scene, write(n7.name, scene.term), rules.sendSnapshot, [n6]);
+  for (const key of keys) await expectResult(fixture, fill(key, 'b'), rules.indexesGoOn);
+  await compact(fixture);
+  heal(fixture, [n6]);
+  const second = await fetchSnapshot(fixture, n7);
+  await expectReplicated(fixture, write(n7.name, fixture.term), rules.sendSnapshot, [n6]);
   const end = interrupted.findIndex(({ done }) => done === true);
   return { first, second, keys, interrupted: interrupted.slice(0, end + 1) };
 }
 
 /** Faulty chunk sequences to deliver before the leader resends the snapshot, each with a description. */
-function arrivalsOf({ first, second, interrupted }: Pair): [string, readonly Body[]][] {
+function faultyChunkSequencesOf({
+  first,
+  second,
+  interrupted,
+}: SnapshotPair): [string, readonly Body[]][] {
   const [old, next] = [first.chunks, second.chunks];
   const half = Math.floor(Math.min(old.length, next.length) / 2);
   const [head, tail] = [next.slice(0, half), next.slice(half)];
@@ -89,43 +93,43 @@ function arrivalsOf({ first, second, interrupted }: Pair): [string, readonly Bod
 }
 
 async function assembles(
-  scene: Scene,
-  pair: Pair,
+  fixture: Fixture,
+  pair: SnapshotPair,
   text: string,
   chunks: readonly Body[],
 ): Promise<void> {
-  scene.situation(
+  fixture.beginCase(
     `n1 gets ${text}. The leader sends the whole snapshot again. Then n1 becomes leader.`,
   );
   const isFirst = chunks.at(-1)?.['lastIncludedIndex'] === pair.first.log.length;
   const snapshot = isFirst ? pair.first : pair.second;
-  const n2 = makeLeader(scene, scene.peer(2), snapshot.log);
-  commit(scene, n2);
-  scene.checker.suspect(rules.keepChunksApart, keepRunning, ...logSymptoms, ...mapSymptoms);
+  const n2 = makeLeader(fixture, fixture.peer(2), snapshot.log);
+  commit(fixture, n2);
+  fixture.checker.blame(rules.keepChunksApart, keepRunning, ...logSymptoms, ...mapSymptoms);
   // Do not wait for responses. InstallSnapshotResult cannot report a missing chunk, so a follower may stay silent to
   // trigger a retransmission.
-  for (const chunk of chunksFrom(n2, { ...snapshot, chunks })) await scene.send(n2, chunk);
-  await install(scene, n2, snapshot);
-  scene.peer(3).log = [...snapshot.log];
-  await elect(scene);
-  for (const key of pair.keys) await expectResult(scene, read(key), rules.keepChunksApart);
+  for (const chunk of chunksFrom(n2, { ...snapshot, chunks })) await fixture.send(n2, chunk);
+  await install(fixture, n2, snapshot);
+  fixture.peer(3).log = [...snapshot.log];
+  await elect(fixture);
+  for (const key of pair.keys) await expectResult(fixture, read(key), rules.keepChunksApart);
 }
 
 /** Tests chunked snapshot transfer, and returns the first failure or null. A program that uses no chunks passes. */
 export async function checkChunks(program: Program): Promise<Failure | null> {
-  const pairs: Pair[] = [];
+  const pairs: SnapshotPair[] = [];
   for (const keyCount of keyCounts) {
-    const failure = await new Scene(program, { stage: 13, nodes: 7 }).play(async (scene) => {
-      const pair = await takePair(scene, keyCount);
+    const failure = await new Fixture(program, { stage: 13, nodes: 7 }).run(async (fixture) => {
+      const pair = await takePair(fixture, keyCount);
       if (pair !== null) pairs.push(pair);
     });
     if (failure !== null) return failure;
     if (pairs.length > 0) break;
   }
   const checks = pairs.flatMap((pair) =>
-    arrivalsOf(pair).map(([text, chunks]) => ({
+    faultyChunkSequencesOf(pair).map(([text, chunks]) => ({
       nodes: 3,
-      cases: [(scene: Scene) => assembles(scene, pair, text, chunks)],
+      cases: [(fixture: Fixture) => assembles(fixture, pair, text, chunks)],
     })),
   );
   return runChecks(program, 13, checks);

@@ -9,10 +9,10 @@ import type { Failure } from '../../stage.ts';
 import * as rules from '../rules/index.ts';
 import { elect, failNoResponse } from '../scene/elections.ts';
 import { cut, expectReplicated, expectResult, heal } from '../scene/followers.ts';
-import { letApply, replicateLog } from '../scene/leaders.ts';
+import { commitAndAwaitApply, replicateLog } from '../scene/leaders.ts';
 import { type Body, type Entry, is } from '../scene/messages.ts';
 import type { Peer } from '../scene/peer.ts';
-import { Scene } from '../scene/scene.ts';
+import { Fixture } from '../scene/scene.ts';
 import { compact, edgeCaseLog } from '../scene/setups.ts';
 import { keysOf, read, write } from '../scene/store.ts';
 import { mapSymptoms } from '../scene/symptoms.ts';
@@ -28,44 +28,49 @@ export interface Snapshot {
  *
  * @param lossMs also drop retransmissions that start within this time after the first transfer
  */
-export function receiveSnapshot(scene: Scene, peer: Peer, snapshot: Snapshot, lossMs = 0): void {
+export function receiveSnapshot(
+  fixture: Fixture,
+  peer: Peer,
+  snapshot: Snapshot,
+  lossMs = 0,
+): void {
   const chunks = new Map<number, Body>();
   let firstMs: number | null = null;
   let isLost = true;
-  peer.answer = (request) => {
+  peer.respond = (request) => {
     if (!is(request, 'InstallSnapshot')) return peer.defaultResponse(request);
     const { offset } = request;
     if (firstMs === null) {
       if (offset !== 0) {
-        scene.checker.fail(
+        fixture.checker.fail(
           rules.sendSnapshot,
           'a first chunk with offset 0',
           `the first chunk has offset ${offset}`,
         );
       }
-      firstMs = scene.nowMs;
-      scene.note(
+      firstMs = fixture.nowMs;
+      fixture.annotate(
         `This snapshot gets lost${lossMs > 0 ? `, and so do all retries for ${lossMs} ms` : ''}.`,
       );
-    } else if (offset === 0 && scene.nowMs >= firstMs + lossMs) isLost = false;
+    } else if (offset === 0 && fixture.nowMs >= firstMs + lossMs) isLost = false;
     if (isLost) return null;
     chunks.set(offset, request);
     if (request.done) {
       snapshot.chunks = [...chunks].sort(([a], [b]) => a - b).map(([, chunk]) => chunk);
-      snapshot.log = scene.log.committed.slice(0, request.lastIncludedIndex);
+      snapshot.log = fixture.log.committed.slice(0, request.lastIncludedIndex);
     }
     return peer.defaultResponse(request);
   };
 }
 
 /** Reconnects a peer with an empty log, and returns the snapshot that the leader sends it (empty if none is sent). */
-export async function fetchSnapshot(scene: Scene, peer: Peer, lossMs = 0): Promise<Snapshot> {
+export async function fetchSnapshot(fixture: Fixture, peer: Peer, lossMs = 0): Promise<Snapshot> {
   const snapshot: Snapshot = { chunks: [], log: [] };
-  const command = write(peer.name, scene.term);
-  await expectResult(scene, command, rules.indexesGoOn);
-  receiveSnapshot(scene, peer, snapshot, lossMs);
-  heal(scene, [peer]);
-  await expectReplicated(scene, command, rules.sendSnapshot, [peer]);
+  const command = write(peer.name, fixture.term);
+  await expectResult(fixture, command, rules.indexesGoOn);
+  receiveSnapshot(fixture, peer, snapshot, lossMs);
+  heal(fixture, [peer]);
+  await expectReplicated(fixture, command, rules.sendSnapshot, [peer]);
   return snapshot;
 }
 
@@ -75,22 +80,27 @@ export async function snapshotOf(
   log: readonly Entry[],
 ): Promise<Snapshot | Failure> {
   let snapshot: Snapshot = { chunks: [], log: [] };
-  const failure = await new Scene(program, { stage: 13, nodes: 3 }).play(async (scene) => {
-    const [n2, n3] = [scene.peer(2), scene.peer(3)];
-    await letApply(scene, await replicateLog(scene, n2, log));
-    await compact(scene);
-    cut(scene, [n3]);
-    await elect(scene, [n2]);
-    snapshot = await fetchSnapshot(scene, n3);
-    expectEnd(scene, snapshot, log.length, rules.takeSnapshot);
+  const failure = await new Fixture(program, { stage: 13, nodes: 3 }).run(async (fixture) => {
+    const [n2, n3] = [fixture.peer(2), fixture.peer(3)];
+    await commitAndAwaitApply(fixture, await replicateLog(fixture, n2, log));
+    await compact(fixture);
+    cut(fixture, [n3]);
+    await elect(fixture, [n2]);
+    snapshot = await fetchSnapshot(fixture, n3);
+    expectSnapshotCovers(fixture, snapshot, log.length, rules.takeSnapshot);
   });
   return failure ?? snapshot;
 }
 
 /** Asserts that the snapshot covers `index`, which the node had applied before its last `compact` request. */
-export function expectEnd(scene: Scene, { log }: Snapshot, index: number, rule: Rule): void {
+export function expectSnapshotCovers(
+  fixture: Fixture,
+  { log }: Snapshot,
+  index: number,
+  rule: Rule,
+): void {
   if (log.length >= index) return;
-  scene.checker.fail(
+  fixture.checker.fail(
     rule,
     `a snapshot up to index ${index}, because n1 had applied that entry before \`compact\``,
     log.length === 0
@@ -104,18 +114,19 @@ export function chunksFrom(leader: Peer, { chunks }: Snapshot): Body[] {
   return chunks.map((chunk) => ({ ...chunk, term: leader.term, leaderId: leader.name }));
 }
 
-export async function install(scene: Scene, leader: Peer, snapshot: Snapshot): Promise<void> {
+export async function install(fixture: Fixture, leader: Peer, snapshot: Snapshot): Promise<void> {
   for (const chunk of chunksFrom(leader, snapshot)) {
-    if ((await scene.ask(leader, chunk)) === null) failNoResponse(scene, leader, 'InstallSnapshot');
+    if ((await fixture.ask(leader, chunk)) === null)
+      failNoResponse(fixture, leader, 'InstallSnapshot');
   }
 }
 
 /** Elects the node, and checks by reads that its map reflects the committed log. */
-export async function expectMap(scene: Scene, rule: Rule): Promise<void> {
-  for (const peer of scene.peers) peer.log = scene.log.known;
-  await elect(scene);
-  scene.checker.suspect(rule, ...mapSymptoms);
-  for (const key of [1, 2, 101, 102, 'name']) await expectResult(scene, read(key), rule);
-  scene.checker.suspect(rules.keepKeysAndValues, ...mapSymptoms);
-  for (const key of keysOf(edgeCaseLog)) await expectResult(scene, read(key), rule);
+export async function expectMap(fixture: Fixture, rule: Rule): Promise<void> {
+  for (const peer of fixture.peers) peer.log = fixture.log.known;
+  await elect(fixture);
+  fixture.checker.blame(rule, ...mapSymptoms);
+  for (const key of [1, 2, 101, 102, 'name']) await expectResult(fixture, read(key), rule);
+  fixture.checker.blame(rules.keepKeysAndValues, ...mapSymptoms);
+  for (const key of keysOf(edgeCaseLog)) await expectResult(fixture, read(key), rule);
 }

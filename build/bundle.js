@@ -46,7 +46,7 @@ const { outputFiles } = await build({
     'maelstrom-presets': 'src/lab/cli/maelstrom-presets/main.ts',
     'member-thread': 'src/store/thread/main.ts',
     'short-raft': 'course/raft.ts',
-    'message-cost-thread': 'src/lab/run/bench/message-cost-thread.ts',
+    'message-cost-thread': 'src/lab/run/harness/message-cost-thread.ts',
     'soak-worker': 'src/lab/simulate/raft/soak-worker.ts',
     'store-soak-worker': 'src/lab/simulate/store/store-soak-worker.ts',
     'member-preload': 'src/lab/run/store/preload.ts',

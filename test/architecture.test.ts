@@ -33,7 +33,7 @@ const imports: Import[] = sources.flatMap(({ file, text }) =>
 
 /** The folders within lab, observe and store have rules of their own. */
 const folderOf = (file: string): string =>
-  /^(?:(?:lab\/(?!cli|ground)\w+|lab|observe|store)\/)?[\w-]+(?=\/)/.exec(file)?.[0] ?? '';
+  /^(?:(?:lab\/(?!cli|model)\w+|lab|observe|store)\/)?[\w-]+(?=\/)/.exec(file)?.[0] ?? '';
 
 interface Rule {
   readonly values: readonly string[];
@@ -141,10 +141,10 @@ const product: { readonly [folder: string]: Rule } = {
 
 /** The allowed imports of restricted lab folders. Other lab folders may import anything except CLI code. */
 const laboratory: { readonly [folder: string]: Rule } = {
-  'lab/check/checker': { values: ['common', 'lab/ground'] },
+  'lab/check/checker': { values: ['common', 'lab/model'] },
   'lab/check/specification': { values: [] },
   'lab/show/pages': {
-    values: ['observe/pages', 'lab/ground', 'lab/check/checker', 'node:'],
+    values: ['observe/pages', 'lab/model', 'lab/check/checker', 'node:'],
     types: ['observe/trace', 'raft'],
   },
 };
@@ -246,7 +246,7 @@ test('the member layer does not import the state module, so writes must pass thr
 });
 
 /** The layers of src/lab, lowest first, and its package entry point. */
-const labLayers = ['ground', 'check', 'show', 'simulate', 'run', 'teach', 'cli', 'simulator.ts'];
+const labLayers = ['model', 'check', 'show', 'simulate', 'run', 'teach', 'cli', 'simulator.ts'];
 
 const withinLab = imports.filter(
   ({ from, to }) => from.startsWith('lab/') && to.startsWith('lab/'),

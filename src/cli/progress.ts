@@ -1,6 +1,6 @@
 /** Progress display and signal cleanup for long-running commands. */
 
-import type { OnProgress } from '../store/server/backup/restoring.ts';
+import type { OnProgress } from '../store/server/backup/restore-types.ts';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 

@@ -12,7 +12,7 @@ import { surviveSystemErrors } from '../store/server/log/failed-tasks.ts';
 import { type LogOutput, openLogOutputs } from '../store/server/log/log-outputs.ts';
 import { createLog } from '../store/server/log/logger.ts';
 import { serve } from '../store/server/serve.ts';
-import { enableEarlyOptimization } from './compile-early.ts';
+import { enableEarlyOptimization } from './early-optimization.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { applyMemoryBudget } from './garbage-collector.ts';
 import { notifySystemd } from './notify-systemd.ts';

@@ -14,7 +14,7 @@ import { StoreRefusal } from '../persistence/refusal.ts';
 import { repairStore } from '../persistence/repair.ts';
 import { planRepair, type RepairPlan } from '../persistence/repair-plan.ts';
 import { contentsOf } from '../persistence/store-reading.ts';
-import { DataError } from '../store/server/directory/data-fault.ts';
+import { DataError } from '../store/server/directory/data-error.ts';
 import { dataDirectoryOf, logStoreDisk } from '../store/server/directory/log-directory.ts';
 import { exitStatus, UsageError } from './exit-status.ts';
 import { integerFlag, parseFlags } from './flags.ts';

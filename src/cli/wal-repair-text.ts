@@ -3,7 +3,7 @@
 import { stateFile } from '../identity/index.ts';
 import type { Examination } from '../persistence/examine.ts';
 import type { Damage } from '../persistence/log-reading.ts';
-import type { StoreRepair } from '../persistence/opening.ts';
+import type { StoreRepair } from '../persistence/open-store.ts';
 import type { FileChange } from '../persistence/planned-disk.ts';
 import type { QuarantinedFile } from '../persistence/repair.ts';
 import type { RepairPlan } from '../persistence/repair-plan.ts';

@@ -5,7 +5,7 @@
  * before it has merged the other side's record.
  *
  * Rejection messages are sent to peers, and released versions classify them by their wording. Do not change the phrases
- * that src/store/server/net/fault-codes.ts matches.
+ * that src/store/server/net/failure-codes.ts matches.
  */
 
 import type { Contents, Handshake } from './handshake.ts';

@@ -6,7 +6,7 @@
 import type { Disk } from '../persistence/disk.ts';
 import { examineIdentity } from '../persistence/examine.ts';
 import type { Identity } from '../persistence/identity.ts';
-import { readErrorOf } from '../persistence/read-failure.ts';
+import { readErrorOf } from '../persistence/read-error.ts';
 import { createRandom } from '../raft/index.ts';
 import type { Clock } from '../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';

@@ -27,8 +27,8 @@ export type {
 } from '../observe/trace/format.ts';
 export type * from '../raft/index.ts';
 export type { Operation } from '../replica/index.ts';
-export type { SimulatedDiskFaults } from './ground/disk/simulated-disk.ts';
-export type { SurvivalChances } from './ground/disk/survival.ts';
+export type { SimulatedDiskFaults } from './model/disk/simulated-disk.ts';
+export type { SurvivalChances } from './model/disk/survival.ts';
 export { type Faults, noFaults } from './simulate/raft/faults.ts';
 export type { FileFaults } from './simulate/raft/node-log-store.ts';
 export { drawPlan, type Plan, type PlanChanges } from './simulate/raft/plan.ts';

@@ -6,7 +6,7 @@ import { asNodeId, createRandom } from '../raft/index.ts';
 import { type Clock, defaultClock } from '../replica/clock.ts';
 import { Backups } from './backups.ts';
 import { Controls } from './controls.ts';
-import { DamageReporter } from './damage-reports.ts';
+import { DamageReporter } from './damage-reporter.ts';
 import { type Formats, withDefaults } from './formats.ts';
 import type { Host } from './host.ts';
 import { InitialState } from './initial-state.ts';

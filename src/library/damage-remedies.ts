@@ -19,12 +19,12 @@ export function remedyOf(repairability: Repairability, directory: string): strin
     case 'alone':
       return (
         'No other voter has a copy, so this node needs a backup or a repair: ' +
-        'see docs/library/damage.md#when-a-node-cannot-heal'
+        'see docs/library/corruption.md#when-a-node-cannot-heal'
       );
     case 'noMajority':
       return (
         'A node heals itself only in a cluster of three or more voters: ' +
-        'see docs/library/damage.md#when-a-node-cannot-heal'
+        'see docs/library/corruption.md#when-a-node-cannot-heal'
       );
     case 'dispensable':
       return (

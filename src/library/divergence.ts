@@ -1,8 +1,8 @@
 /** Compares the nodes' state machines, and describes any divergence between them. */
 
+import { differsFromMajority } from './divergence-verdict.ts';
 import type { StateHash } from './internal-commands.ts';
 import { type Comparison, majorityState } from './machine-registry.ts';
-import { differsFromMajority } from './verdict.ts';
 
 /**
  * Nodes that have applied the same commands have different snapshots or results. Their machines

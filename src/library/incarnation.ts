@@ -13,7 +13,7 @@ import { startReplica } from '../startup/start-replica.ts';
 import type { Connection } from '../transport/index.ts';
 import { CommandVersions } from './command-versions.ts';
 import type { TextReplica } from './current-replica.ts';
-import type { DamageReporter } from './damage-reports.ts';
+import type { DamageReporter } from './damage-reporter.ts';
 import type { Formats } from './formats.ts';
 import type { Host } from './host.ts';
 import type { InitialState } from './initial-state.ts';

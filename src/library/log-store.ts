@@ -10,7 +10,7 @@ import {
   MemoryStore,
   type StoredState,
 } from '../persistence/index.ts';
-import { withLoadMethods } from '../persistence/with-loading.ts';
+import { withLoadMethods } from '../persistence/with-load-methods.ts';
 import type { LogIndex } from '../raft/index.ts';
 import type { Host } from './host.ts';
 import type { Instruments } from './instruments.ts';

@@ -6,12 +6,12 @@
 
 import type { NodeId, RaftStatus } from '../raft/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
+import { differsFromMajority } from './divergence-verdict.ts';
 import { encodeInternalCommand, type InternalCommand } from './internal-commands.ts';
 import type { RegistryMachine } from './registry-machine.ts';
 import type { StateCheck } from './state-check.ts';
 import type { Text } from './text.ts';
 import type { QueryRequest } from './text-machine.ts';
-import { differsFromMajority } from './verdict.ts';
 
 /** How often to check for tasks, in milliseconds. */
 const intervalMs = 1000;

@@ -42,7 +42,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
    * majority must agree, and the previous incarnation must have stopped responding. Requires a directory and
    * `TcpNetwork`. By default, such a node is excluded until it is removed and added again.
    *
-   * It also lets a node with corrupt files heal itself, at startup or later: see docs/library/damage.md.
+   * It also lets a node with corrupt files heal itself, at startup or later: see docs/library/corruption.md.
    */
   readonly rejoinAs?: RejoinRole;
   /**

@@ -3,7 +3,7 @@
 import type { Guard } from '../identity/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
 import type { FileMonitor } from '../startup/file-monitor.ts';
-import type { DamageReporter } from './damage-reports.ts';
+import type { DamageReporter } from './damage-reporter.ts';
 
 /** How often to check whether the node has caught up. */
 const pollMs = 100;

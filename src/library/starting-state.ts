@@ -6,11 +6,11 @@
  * the current term, so such an entry identifies an interrupted restore.
  */
 
-import { awaitCallback } from '../common/finished.ts';
+import { awaitCallback } from '../common/await-callback.ts';
 import { messageOf } from '../common/message-of.ts';
 import { restoreAssembler } from '../machine/snapshot-parts.ts';
 import type { LogStore, SnapshotMeta, StoredLog, StoredState } from '../persistence/index.ts';
-import { withLoadMethods } from '../persistence/with-loading.ts';
+import { withLoadMethods } from '../persistence/with-load-methods.ts';
 import { asLogIndex, asNodeId, asTerm, type HardState, membershipOf } from '../raft/index.ts';
 import { StoreWithFiles } from '../replica/log-store-with-files.ts';
 import { BackupError } from './backup-format.ts';

@@ -2,19 +2,19 @@
  * Evaluates the state comparisons in the log, and decides whether this node's state has diverged.
  *
  * Different snapshot bytes only cause a warning. A node has diverged when its decoded *values* differ from those of a
- * majority: see fingerprint.ts and verdict.ts. A diverged node serves no requests. If `machineVersion` is set, the node
+ * majority: see fingerprint.ts and divergence-verdict.ts. A diverged node serves no requests. If `machineVersion` is set, the node
  * also stops. Otherwise it keeps voting, because it may just be the first node to be updated in a rolling deployment.
  */
 
 import type { Entry } from '../raft/index.ts';
 import { type Divergence, divergenceOf } from './divergence.ts';
+import { differsFromMajority, isCleared } from './divergence-verdict.ts';
 import { plainError } from './errors.ts';
 import type { StateHash } from './internal-commands.ts';
 import { internalCommandIn, type LoggedCommand } from './logged-command.ts';
 import type { Comparison } from './machine-registry.ts';
 import { StateHasher, type StateHasherOptions } from './state-hasher.ts';
 import type { Text } from './text.ts';
-import { differsFromMajority, isCleared } from './verdict.ts';
 
 const remedy =
   "This node's state is wrong, so it serves no requests. Its machine was changed without a new " +

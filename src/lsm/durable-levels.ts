@@ -3,7 +3,7 @@
  * manifest replaces the previous one, and only then do readers see the new levels.
  */
 
-import { closeOnFailure } from '../persistence/closing.ts';
+import { closeOnFailure } from '../persistence/close-on-failure.ts';
 import type { Disk } from '../persistence/disk.ts';
 import {
   damageOf,

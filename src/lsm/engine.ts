@@ -22,7 +22,7 @@ import { type DurableLevels, emptyManifest } from './durable-levels.ts';
 import type { Change, Entries, Loaded, Needs, Receiving, Snapshot, View } from './handles.ts';
 import { bytesOf, sumOf } from './levels.ts';
 import { decodeManifest, type Manifest, type Position, tableRecordBytes } from './manifest.ts';
-import { type OpenedFiles, openFiles } from './opening.ts';
+import { type OpenedFiles, openFiles } from './open-files.ts';
 import { type EngineOptions, withDefaults } from './options.ts';
 import { StoredSnapshot } from './snapshot.ts';
 import { SnapshotReceiver, type TransferHistory } from './snapshot-receiver.ts';

@@ -18,7 +18,7 @@
  * Byte strings are prefixed with their length as a u32. Integers are little-endian.
  */
 
-import { writeAndClose } from '../persistence/closing.ts';
+import { writeAndClose } from '../persistence/close-on-failure.ts';
 import { crc32c } from '../persistence/crc32c.ts';
 import type { Disk } from '../persistence/disk.ts';
 import { readWithRetries } from '../persistence/file-damage.ts';

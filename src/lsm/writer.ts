@@ -13,7 +13,7 @@ import { Flusher } from './flusher.ts';
 import type { Change, Snapshot } from './handles.ts';
 import { type Manifest, minKeysPerTable, type Position } from './manifest.ts';
 import { Memtable } from './memtable.ts';
-import type { OpenedFiles } from './opening.ts';
+import type { OpenedFiles } from './open-files.ts';
 import { type EngineOptions, levelLimitsFor, maxImmutableMemtables } from './options.ts';
 import { SortedChanges } from './sorted-changes.ts';
 import { WriteStall } from './write-stall.ts';

@@ -7,7 +7,7 @@ import { parseSessionCommand } from '../machine/session-wire.ts';
 import type { Disk } from '../persistence/disk.ts';
 import { FileStore } from '../persistence/file-store.ts';
 import type { LogStore } from '../persistence/log-store.ts';
-import type { FileStoreOptions } from '../persistence/opening.ts';
+import type { FileStoreOptions } from '../persistence/open-store.ts';
 import { StoreRefusal } from '../persistence/refusal.ts';
 import { type Clock, realClock } from '../replica/index.ts';
 import type { MaelstromNode } from './node.ts';

@@ -9,11 +9,11 @@
  */
 
 import { type FailingStoreHarness, failingRules } from './conformance/failing.ts';
-import { localSnapshotRules } from './conformance/own-snapshots.ts';
+import { localSnapshotRules } from './conformance/local-snapshots.ts';
 import { randomWalkRules } from './conformance/random-walk.ts';
+import { receivedSnapshotRules } from './conformance/received-snapshots.ts';
 import type { StoreRule } from './conformance/rule.ts';
 import { snapshotPartsRules } from './conformance/snapshot-parts.ts';
-import { receivedSnapshotRules } from './conformance/snapshots.ts';
 import { writingRules } from './conformance/writing.ts';
 
 export type { FailingStoreHarness } from './conformance/failing.ts';

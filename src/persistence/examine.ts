@@ -16,7 +16,7 @@ import {
 import type { Damage, LogReadResult, RecordLocation, SegmentReadResult } from './log-reading.ts';
 import { type LogRecord, readRecord, type SnapshotReference } from './log-record.ts';
 import { type OpaqueCommand, opaqueCommandDecoder } from './opaque-command.ts';
-import type { StoreRepair } from './opening.ts';
+import type { StoreRepair } from './open-store.ts';
 import { headerBytes, isBodyIntact, readHeader, unverifiedHeader } from './record.ts';
 import { readRequiredFile, StoreRefusal } from './refusal.ts';
 import type { Replay } from './replay.ts';

@@ -2,7 +2,7 @@
 
 import { isError } from '../common/realm.ts';
 import { systemCodeOf } from '../common/system-remedy.ts';
-import { isDiskError, ReadError } from './read-failure.ts';
+import { isDiskError, ReadError } from './read-error.ts';
 
 /** File corruption: a file was modified or truncated, or is missing. */
 export interface FileDamage {

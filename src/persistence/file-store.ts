@@ -14,7 +14,7 @@ import type {
   StoredState,
   StoreWrite,
 } from './log-store.ts';
-import { type FileStoreOptions, type OpenedStore, openStore } from './opening.ts';
+import { type FileStoreOptions, type OpenedStore, openStore } from './open-store.ts';
 import { StoreRefusal } from './refusal.ts';
 import type { LogUsage } from './segment-sizes.ts';
 import type { LogWrite, SegmentedLog } from './segmented-log.ts';

@@ -1,6 +1,6 @@
 /** A log store's identity file, which records the format version, the owning node and cluster, and a random ID. */
 
-import { writeAndClose } from './closing.ts';
+import { writeAndClose } from './close-on-failure.ts';
 import { crc32c } from './crc32c.ts';
 import type { Disk, ReadOnlyDisk } from './disk.ts';
 import { readRequiredFile, StoreRefusal } from './refusal.ts';

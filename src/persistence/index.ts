@@ -40,6 +40,6 @@ export type {
 } from './log-store.ts';
 export { MemoryStore } from './memory.ts';
 export { type DiskObserver, type NodeDiskOptions, nodeDisk } from './node-disk.ts';
-export type { FileStoreOptions, StoreRepair } from './opening.ts';
+export type { FileStoreOptions, StoreRepair } from './open-store.ts';
 export { type StoreProblem, StoreRefusal } from './refusal.ts';
 export type { LogUsage } from './segment-sizes.ts';

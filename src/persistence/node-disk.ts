@@ -2,7 +2,7 @@
 
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { awaitCallback } from '../common/finished.ts';
+import { awaitCallback } from '../common/await-callback.ts';
 import { checkOptionTypes } from '../common/options.ts';
 import { DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';

@@ -3,7 +3,7 @@
  * during the repair, the store is either repaired, or still fails to open and can be repaired again.
  */
 
-import { writeAndClose } from './closing.ts';
+import { writeAndClose } from './close-on-failure.ts';
 import type { Disk } from './disk.ts';
 import { examineStore } from './examine.ts';
 import type { FileChange } from './planned-disk.ts';

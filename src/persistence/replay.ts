@@ -2,7 +2,7 @@
 
 import type { Entry, HardState, LogIndex, Term } from '../raft/index.ts';
 import type { LogRecord, SnapshotReference } from './log-record.ts';
-import { SegmentLastIndices } from './segment-marks.ts';
+import { SegmentLastIndices } from './segment-last-indices.ts';
 
 export class Replay<Command> {
   hardState: HardState = { currentTerm: 0 as Term, votedFor: null };

@@ -1,6 +1,6 @@
 /** Names WAL segment files, and preallocates them by filling them with zeros. */
 
-import { closeOnFailure } from './closing.ts';
+import { closeOnFailure } from './close-on-failure.ts';
 import { bytesPerSync, type Disk, type DiskFile, isDiskFull } from './disk.ts';
 
 const suffix = '.wal';

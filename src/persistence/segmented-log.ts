@@ -21,7 +21,7 @@ import type { StoreWrite } from './log-store.ts';
 import { type ChainEnd, overheadBytes, RecordBatch } from './record.ts';
 import { lastIndexAfterTruncation } from './replay.ts';
 import { preallocateSegment, segmentName } from './segment-file.ts';
-import type { SegmentLastIndices } from './segment-marks.ts';
+import type { SegmentLastIndices } from './segment-last-indices.ts';
 import type { LogUsage, SegmentSizes } from './segment-sizes.ts';
 
 /** A write for the log. Queued writes are made durable together. */

@@ -1,6 +1,6 @@
 /** Scrubs a small file by comparing it with the contents held in memory. */
 
-import { writeAndClose } from './closing.ts';
+import { writeAndClose } from './close-on-failure.ts';
 import { type Disk, pathIn, type ReadOnlyDisk } from './disk.ts';
 import { changedText, damageOf, type FileDamage, type ScrubStep } from './file-damage.ts';
 import { readRequiredFile } from './refusal.ts';

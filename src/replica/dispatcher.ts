@@ -15,8 +15,8 @@ import { sequencesPerIncarnation } from '../raft/incarnation.ts';
 import type { CommandEntry, LogIndex, NodeId } from '../raft/index.ts';
 import type { Clock } from './clock.ts';
 import type { OutcomeCallback } from './core-requests.ts';
+import { LocalSession } from './local-session.ts';
 import type { Outcome } from './operation.ts';
-import { LocalSession } from './own-session.ts';
 import {
   type Attempt,
   beginAttempt,

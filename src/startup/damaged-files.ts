@@ -6,7 +6,7 @@
 
 import { basename, dirname, join } from 'node:path';
 import { type RepairApproval, stateFile, writeState } from '../identity/index.ts';
-import { writeAndClose } from '../persistence/closing.ts';
+import { writeAndClose } from '../persistence/close-on-failure.ts';
 import { type Folders, realFolders } from './folders.ts';
 
 /** The name of the subdirectory to which corrupt files are moved, within each of a node's directories. */

@@ -12,12 +12,12 @@
 import type { Guard, RepairApproval } from '../identity/index.ts';
 import { type Disk, isDiskFull } from '../persistence/disk.ts';
 import { damageOf, damageText, type FileDamage } from '../persistence/file-damage.ts';
-import { type ReadError, readErrorOf } from '../persistence/read-failure.ts';
+import { type ReadError, readErrorOf } from '../persistence/read-error.ts';
 import type { Cancel, Replica } from '../replica/index.ts';
 import type { DamagedFiles } from './damaged-files.ts';
 import type { LifeCycleStep } from './life-cycle.ts';
 import { type DamageStatus, type RepairConditions, repairabilityOf } from './repairability.ts';
-import { type FileCheck, Scrubber, type ScrubOptions } from './scrub.ts';
+import { type FileCheck, Scrubber, type ScrubOptions } from './scrubber.ts';
 import { whenReadable } from './when-readable.ts';
 
 export interface FileMonitorOptions

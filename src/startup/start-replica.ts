@@ -10,7 +10,7 @@
 
 import type { Guard } from '../identity/index.ts';
 import type { StoredLog } from '../persistence/log-store.ts';
-import { withLoadMethods } from '../persistence/with-loading.ts';
+import { withLoadMethods } from '../persistence/with-load-methods.ts';
 import { asNodeId, membershipOf } from '../raft/index.ts';
 import {
   joinObservers,

@@ -1,7 +1,7 @@
 /** Encodes peer messages as CBOR. Commands and results use the same encoding as in the log. */
 
 import { isUint8Array } from '../common/realm.ts';
-import { SlabAllocator } from '../common/slabs.ts';
+import { SlabAllocator } from '../common/slab-allocator.ts';
 import type { Entry } from '../raft/index.ts';
 import { check, FieldFault } from '../raft/parsing/fields.ts';
 import {

@@ -3,9 +3,9 @@
  */
 
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
-import { type FaultKind, faultKinds } from '../../src/lab/ground/faults/nemesis.ts';
-import type { Latency } from '../../src/lab/ground/network/latency.ts';
-import type { HarnessResult } from '../../src/lab/run/bench/harness-options.ts';
+import { type FaultKind, faultKinds } from '../../src/lab/model/faults/nemesis.ts';
+import type { Latency } from '../../src/lab/model/network/latency.ts';
+import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
 import { runOnce } from './harness-run.ts';
@@ -82,7 +82,7 @@ export const availability: Benchmark = {
     return `Real processes of \`bin/lin-kv\` get 100 operations per second for ${timeLimitSeconds} s. The first row has two runs. The last has 50
 operations per second, and an exponential latency of 20 ms. The benchmark fails if a history is not linearizable.
 
-A request is [answerable if an ideal protocol could serve it](testing/bench.md#servable-requests). That allows no
+A request is [answerable if an ideal protocol could serve it](testing/harness.md#servable-requests). That allows no
 time for elections, so the share depends on the random fault schedule.
 
 ${excerpt([head, ...rows], shown, print)}`;

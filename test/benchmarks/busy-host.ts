@@ -12,7 +12,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../src/lab/run/harness/free-ports.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { localMembers } from '../../src/store/embedded/local-members.ts';
 import { MemberThread } from '../../src/store/embedded/member-thread.ts';

@@ -8,14 +8,14 @@ import {
   linKvProtocol,
   type Operation,
 } from '../../src/lab/check/workloads/lin-kv.ts';
-import { History } from '../../src/lab/ground/history/history.ts';
-import { MaelstromNetwork } from '../../src/lab/ground/network/maelstrom-network.ts';
-import type { Completion } from '../../src/lab/ground/workload/client-operation.ts';
-import { Load, type Recorder } from '../../src/lab/ground/workload/load.ts';
-import type { Workload } from '../../src/lab/ground/workload/workload.ts';
-import { Cluster } from '../../src/lab/run/bench/cluster.ts';
-import { HarnessTrace } from '../../src/lab/run/bench/harness-trace.ts';
-import { RunDirectory } from '../../src/lab/run/bench/run-directory.ts';
+import { History } from '../../src/lab/model/history/history.ts';
+import { MaelstromNetwork } from '../../src/lab/model/network/maelstrom-network.ts';
+import type { Completion } from '../../src/lab/model/workload/client-operation.ts';
+import { Load, type Recorder } from '../../src/lab/model/workload/load.ts';
+import type { Workload } from '../../src/lab/model/workload/workload.ts';
+import { Cluster } from '../../src/lab/run/harness/cluster.ts';
+import { HarnessTrace } from '../../src/lab/run/harness/harness-trace.ts';
+import { RunDirectory } from '../../src/lab/run/harness/run-directory.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { realClock } from '../../src/replica/index.ts';

@@ -2,7 +2,7 @@
  * Measures how long a cluster is unavailable after losing its leader, and counts spurious elections.
  */
 
-import type { Latency } from '../../src/lab/ground/network/latency.ts';
+import type { Latency } from '../../src/lab/model/network/latency.ts';
 import { type Answer, LiveCluster } from '../maelstrom/live-cluster.ts';
 import { type Benchmark, excerpt, formatNumber, median } from './benchmark.ts';
 

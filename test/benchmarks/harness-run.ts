@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defaultWorkloadOptions } from '../../src/lab/check/workloads/workload-definition.ts';
-import { runHarness } from '../../src/lab/run/bench/harness.ts';
-import type { HarnessOptions, HarnessResult } from '../../src/lab/run/bench/harness-options.ts';
+import { runHarness } from '../../src/lab/run/harness/harness.ts';
+import type { HarnessOptions, HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 
 /** The harness options that vary between benchmarks. `args` receives the nodes' data directory. */
 export type HarnessRun = Pick<

@@ -3,7 +3,7 @@
  * servers.
  */
 
-import type { Envelope, NetworkEvent } from '../../src/lab/ground/network/maelstrom-network.ts';
+import type { Envelope, NetworkEvent } from '../../src/lab/model/network/maelstrom-network.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 import { LiveCluster } from '../maelstrom/live-cluster.ts';

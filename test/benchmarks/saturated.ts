@@ -6,7 +6,7 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
-import type { HarnessResult } from '../../src/lab/run/bench/harness-options.ts';
+import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
 import { runOnce } from './harness-run.ts';
@@ -60,7 +60,7 @@ export const saturated: Benchmark = {
     }
     const byProgram = rows.toSorted((a, b) => (a[0] ?? '').localeCompare(b[0] ?? ''));
     return `The lin-kv workload runs on ${nodes.length} nodes for ${timeLimitSeconds} s, with ${formatNumber(rate)} requests per second from ${clientsPerNode * nodes.length} clients and
-[\`--message-cost ${messageCostMs}\`](testing/bench.md#a-saturated-machine), which fills the ${availableParallelism()} CPUs. The baseline is a
+[\`--message-cost ${messageCostMs}\`](testing/harness.md#a-saturated-machine), which fills the ${availableParallelism()} CPUs. The baseline is a
 program that answers at once. Other work on the machine can halve a turn, so compare the best turn of each program.
 
 ${excerpt([head, ...byProgram], shown, print)}`;

@@ -2,8 +2,8 @@
 
 import { broadcast } from '../../src/lab/check/workloads/broadcast.ts';
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
-import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
-import type { HarnessResult } from '../../src/lab/run/bench/harness-options.ts';
+import type { FaultKind } from '../../src/lab/model/faults/nemesis.ts';
+import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { type Benchmark, excerpt, formatNumber, table } from './benchmark.ts';
 import { type HarnessRun, runOnce } from './harness-run.ts';

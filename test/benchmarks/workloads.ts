@@ -2,8 +2,8 @@
 
 import { workloads as allWorkloads } from '../../src/lab/check/workloads/index.ts';
 import type { WorkloadDefinition } from '../../src/lab/check/workloads/workload-definition.ts';
-import type { FaultKind } from '../../src/lab/ground/faults/nemesis.ts';
-import type { HarnessResult } from '../../src/lab/run/bench/harness-options.ts';
+import type { FaultKind } from '../../src/lab/model/faults/nemesis.ts';
+import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
 import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
 import { runOnce } from './harness-run.ts';

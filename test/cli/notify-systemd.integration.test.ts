@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { notifySystemd } from '../../src/cli/notify-systemd.ts';
-import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../src/lab/run/harness/free-ports.ts';
 import type { Problem } from '../../src/store/server/log/problems.ts';
 import { Child, repositoryFile } from '../support/process.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AuxiliaryVolume } from '../../src/common/auxiliary-volume.ts';
 import { BackgroundIo, dnsLane, newCells, shortTaskLane } from '../../src/common/background-io.ts';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 
 function twoThreads() {
   const [clock, cells] = [new VirtualClock(), newCells()];

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BackgroundIo } from '../../src/common/background-io.ts';
 import { HostResolver } from '../../src/common/host-names.ts';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 
 /** The system's resolver takes five seconds, and knows only `slow`. DNS knows only `near`. */
 function slowServer() {

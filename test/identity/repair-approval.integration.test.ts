@@ -8,7 +8,7 @@ import {
   readSurvivingIdentity,
   type SurvivingIdentity,
 } from '../../src/identity/index.ts';
-import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
+import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
 import type { Machine } from '../../src/lab/simulate/identity/site.ts';
 import { admissionStatusOf, byRole, identityOf, leaderOf, Scenario, wipe } from './scenario.ts';
 

@@ -1,8 +1,8 @@
 /** Clusters with identity guards on virtual time, for step-by-step test scenarios. */
 
 import assert from 'node:assert/strict';
-import { Hosts } from '../../src/lab/ground/network/hosts.ts';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { Hosts } from '../../src/lab/model/network/hosts.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { createSite, Machine, type World } from '../../src/lab/simulate/identity/site.ts';
 import { asNodeId, createRandom } from '../../src/raft/index.ts';
 import type { Operation } from '../../src/replica/index.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import * as checker from '../../src/lab/check/checker/index.ts';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import * as simulator from '../../src/lab/simulator.ts';
 import { LocalNetwork, startNode } from '../../src/library/index.ts';
 import { Engine, nodeDisk } from '../../src/lsm/index.ts';

@@ -1,6 +1,6 @@
 /** Nodes with a user's own state machine on virtual time, in one process. */
 
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import {
   LocalNetwork,
   type NodeOptions,

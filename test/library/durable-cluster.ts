@@ -1,7 +1,7 @@
 /** Nodes on virtual time that keep their logs across restarts. */
 
 import assert from 'node:assert/strict';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { startNodeOn } from '../../src/library/assemble-node.ts';
 import { type Host, realHost } from '../../src/library/host.ts';
 import {

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { LocalNetwork, startNode } from '../../src/library/index.ts';
 import { advanceUntilSettled, Sum, type SumNode, type SumOptions } from './cluster.ts';
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { type Settings, startNode, TcpNetwork } from '../../src/library/index.ts';
 import { eventLoopClock, freeAddresses, until } from '../transport/tcp-helpers.ts';
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { simulate } from '../../src/lab/simulator.ts';
 import { jsonFormat, LocalNetwork, startNode, TcpNetwork } from '../../src/library/index.ts';
 import { MaelstromNode } from '../../src/maelstrom/index.ts';

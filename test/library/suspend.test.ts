@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { LocalNetwork, realClock, startNode } from '../../src/library/index.ts';
 import { stepClock, suspend } from '../support/suspend.ts';
 import { advanceUntilSettled, Sum } from './cluster.ts';

@@ -5,7 +5,7 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import {
   LocalNetwork,
   type LoggedCommand,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Engine, type FileDamage } from '../../src/lsm/index.ts';
-import { readErrorOf } from '../../src/persistence/read-failure.ts';
+import { readErrorOf } from '../../src/persistence/read-error.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
 import { damagesOf, scrubbed, systemError } from '../persistence/scrubbed.ts';
 

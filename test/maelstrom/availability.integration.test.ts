@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { randomPartition } from '../../src/lab/ground/faults/partitions.ts';
-import type { Grudge } from '../../src/lab/ground/network/maelstrom-network.ts';
+import { randomPartition } from '../../src/lab/model/faults/partitions.ts';
+import type { Grudge } from '../../src/lab/model/network/maelstrom-network.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';
 import { type Answer, VirtualCluster } from './virtual-cluster.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Latency } from '../../src/lab/ground/network/latency.ts';
+import type { Latency } from '../../src/lab/model/network/latency.ts';
 import { deepUnless } from '../support/tiers.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { partitionShapes, randomPartition } from '../../src/lab/ground/faults/partitions.ts';
-import type { Latency } from '../../src/lab/ground/network/latency.ts';
+import { partitionShapes, randomPartition } from '../../src/lab/model/faults/partitions.ts';
+import type { Latency } from '../../src/lab/model/network/latency.ts';
 import { broadcast } from '../../src/maelstrom/workloads/sets.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';

@@ -3,13 +3,13 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Latency } from '../../src/lab/ground/network/latency.ts';
+import type { Latency } from '../../src/lab/model/network/latency.ts';
 import {
   type Envelope,
   MaelstromNetwork,
   type NetworkEvent,
-} from '../../src/lab/ground/network/maelstrom-network.ts';
-import { Cluster } from '../../src/lab/run/bench/cluster.ts';
+} from '../../src/lab/model/network/maelstrom-network.ts';
+import { Cluster } from '../../src/lab/run/harness/cluster.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { createRandom, nextFraction, type Random } from '../../src/raft/index.ts';
 import { type Cancel, realClock } from '../../src/replica/index.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { errorCodes, RpcError } from '../../src/maelstrom/errors.ts';
 import type { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { KeyValueService, TimestampService } from '../../src/maelstrom/services.ts';

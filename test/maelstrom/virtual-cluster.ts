@@ -1,10 +1,10 @@
 /** Nodes of a workload, lin-kv or another, on virtual time, with Maelstrom's network between them. */
 
 import { linKvProtocol } from '../../src/lab/check/workloads/lin-kv.ts';
-import type { Latency } from '../../src/lab/ground/network/latency.ts';
-import { type Grudge, MaelstromNetwork } from '../../src/lab/ground/network/maelstrom-network.ts';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
-import { Client } from '../../src/lab/ground/workload/client.ts';
+import type { Latency } from '../../src/lab/model/network/latency.ts';
+import { type Grudge, MaelstromNetwork } from '../../src/lab/model/network/maelstrom-network.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
+import { Client } from '../../src/lab/model/workload/client.ts';
 import type { LinKvOptions } from '../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';

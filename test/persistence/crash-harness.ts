@@ -5,18 +5,18 @@
  */
 
 import assert from 'node:assert/strict';
-import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
+import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
 import {
   SimulatedDisk,
   type SimulatedDiskFaults,
-} from '../../src/lab/ground/disk/simulated-disk.ts';
+} from '../../src/lab/model/disk/simulated-disk.ts';
 import {
   allSurvives,
   nothingSurvives,
   randomSurvival,
   type Survival,
-} from '../../src/lab/ground/disk/survival.ts';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+} from '../../src/lab/model/disk/survival.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { LogStoreModel } from '../../src/lab/simulate/raft/log-store-model.ts';
 import type { Disk } from '../../src/persistence/disk.ts';
 import type { LogStore, StoredState, StoreWrite } from '../../src/persistence/log-store.ts';

@@ -6,10 +6,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
-import { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts';
-import { nothingSurvives } from '../../src/lab/ground/disk/survival.ts';
-import { settled, VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
+import { SimulatedDisk } from '../../src/lab/model/disk/simulated-disk.ts';
+import { nothingSurvives } from '../../src/lab/model/disk/survival.ts';
+import { settled, VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { command, hardState } from '../../src/persistence/conformance/samples.ts';
 import { FileStore } from '../../src/persistence/file-store.ts';
 import { createRandom } from '../../src/raft/index.ts';

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
-import { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
+import { SimulatedDisk } from '../../src/lab/model/disk/simulated-disk.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { command } from '../../src/persistence/conformance/samples.ts';
 import { crc32c } from '../../src/persistence/crc32c.ts';
 import { FileStore } from '../../src/persistence/file-store.ts';
-import type { FileStoreOptions } from '../../src/persistence/opening.ts';
+import type { FileStoreOptions } from '../../src/persistence/open-store.ts';
 import { planRepair } from '../../src/persistence/repair-plan.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { MemoryDisk } from './memory-disk.ts';

@@ -16,7 +16,7 @@ import { type TestContext, test } from 'node:test';
 import { command } from '../../src/persistence/conformance/samples.ts';
 import { FileStore } from '../../src/persistence/file-store.ts';
 import { nodeDisk } from '../../src/persistence/node-disk.ts';
-import type { FileStoreOptions } from '../../src/persistence/opening.ts';
+import type { FileStoreOptions } from '../../src/persistence/open-store.ts';
 import { asLogIndex, asNodeId, asTerm } from '../../src/raft/index.ts';
 import { quotaError } from '../common/quota-error.ts';
 import { persist, textFormat } from './text-commands.ts';

@@ -1,7 +1,7 @@
 /** A disk wrapper that records a crash point before each operation: the disk's contents and the pending operation. */
 
-import { mountDisk } from '../../src/lab/ground/disk/mounted-disk.ts';
-import type { SimulatedDisk } from '../../src/lab/ground/disk/simulated-disk.ts';
+import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
+import type { SimulatedDisk } from '../../src/lab/model/disk/simulated-disk.ts';
 import type { Disk, DiskFile } from '../../src/persistence/disk.ts';
 
 /** What is about to be written. */

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { EncodedSnapshots } from '../../src/machine/encoded-snapshots.ts';
 import { KeyValueMachine } from '../../src/machine/key-value.ts';
 import { keyValueSnapshotFormat } from '../../src/machine/key-value-wire.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { type RaftNode, startNode } from '../../src/library/index.ts';
 import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
 import { deepUnless, integrationTest } from '../support/tiers.ts';

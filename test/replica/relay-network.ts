@@ -1,6 +1,6 @@
 /** A simulated network of `RelayingTransport` nodes, running on virtual time. */
 
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId, type NodeId } from '../../src/raft/index.ts';
 import { type Addressed, type Packet, RelayingTransport } from '../../src/replica/index.ts';
 

@@ -1,8 +1,8 @@
 /** Replicas on virtual time, with a network whose losses the test controls. */
 
 import assert from 'node:assert/strict';
-import { NodeClock } from '../../src/lab/ground/time/node-clock.ts';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { NodeClock } from '../../src/lab/model/time/node-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { SessionCommand } from '../../src/machine/session-command.ts';
 import { type SessionLimits, SessionMachine } from '../../src/machine/sessions.ts';
 import type { LogStore } from '../../src/persistence/log-store.ts';

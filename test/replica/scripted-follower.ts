@@ -1,7 +1,7 @@
 /** A replica without real peers. It follows a leader whose messages the test chooses. */
 
 import assert from 'node:assert/strict';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { SessionCommand, SessionResult } from '../../src/machine/session-command.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId, defaultSettings, membershipOf } from '../../src/raft/index.ts';
 import { Replica } from '../../src/replica/index.ts';
 import {

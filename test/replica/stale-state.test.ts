@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { SessionResult } from '../../src/machine/session-command.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { toJsonChunks } from '../../src/rpc/protobuf/incremental-json.ts';
 import { fromJson, toJson } from '../../src/rpc/protobuf/json.ts';
-import { toJsonChunks } from '../../src/rpc/protobuf/json-text.ts';
 import { ProtobufError } from '../../src/rpc/protobuf/reader.ts';
 import {
   keyValue,

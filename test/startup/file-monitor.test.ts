@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { EngineFault } from '../../src/lsm/index.ts';
 import { FileMonitor, type MonitoredNode } from '../../src/startup/file-monitor.ts';
 import { quotaError } from '../common/quota-error.ts';

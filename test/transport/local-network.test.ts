@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { LocalNetwork } from '../../src/transport/local-network.ts';
 import type { Links } from '../../src/transport/network.ts';

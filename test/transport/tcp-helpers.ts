@@ -1,8 +1,8 @@
 /** Nodes of a TCP network in one process, with real sockets and a clock that waits for them. */
 
 import { createConnection, type Server, type Socket } from 'node:net';
-import { VirtualClock } from '../../src/lab/ground/time/virtual-clock.ts';
-import { freePorts } from '../../src/lab/run/bench/free-ports.ts';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
+import { freePorts } from '../../src/lab/run/harness/free-ports.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { type Clock, realClock } from '../../src/replica/index.ts';
 import type { Links, NetworkPlace } from '../../src/transport/network.ts';

@@ -1,7 +1,7 @@
 /** The `raftwright ctl` commands for cluster membership and maintenance. */
 
+import { formatSize } from '../../common/format-size.ts';
 import { messageOf } from '../../common/message-of.ts';
-import { formatSize } from '../../common/size-text.ts';
 import { compactionRequest } from '../../store/api/kv.ts';
 import {
   alarmRequest,

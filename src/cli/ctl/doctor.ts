@@ -1,7 +1,7 @@
 /** `raftwright ctl doctor`: diagnoses the health of a cluster, and suggests remedies. */
 
 import { escapeControls } from '../../common/escape-controls.ts';
-import { formatSize } from '../../common/size-text.ts';
+import { formatSize } from '../../common/format-size.ts';
 import { after } from '../../common/timers.ts';
 import type { Diagnosis, Finding, MemberHealth } from '../../store/api/doctor.ts';
 import { clusterViewOf } from '../../store/server/doctor/cluster-view.ts';

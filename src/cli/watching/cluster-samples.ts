@@ -5,7 +5,10 @@
 
 import { open } from 'node:fs/promises';
 import { Agent, get, type IncomingMessage } from 'node:http';
-import type { ClusterResponseHeader, Reachability } from '../../observe/pages/cluster/answer.ts';
+import type {
+  ClusterResponseHeader,
+  Reachability,
+} from '../../observe/pages/cluster/response-header.ts';
 import { realClock } from '../../replica/index.ts';
 import type { RecentLines } from './recent-lines.ts';
 import { samplePath } from './sample-file.ts';

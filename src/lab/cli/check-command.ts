@@ -9,7 +9,7 @@ import { readTextFile, TextFileError } from '../../common/text-file.ts';
 import { MalformedHistory } from '../check/checker/index.ts';
 import { linKv } from '../check/workloads/lin-kv.ts';
 import type { WorkloadDefinition } from '../check/workloads/workload-definition.ts';
-import { checkRecordedHistory } from '../run/bench/check-run.ts';
+import { checkRecordedHistory } from '../run/harness/check-run.ts';
 import { detectWorkload } from '../run/recorded/detect-workload.ts';
 import { RunFiles } from '../run/recorded/files.ts';
 import { type HarnessResults, readHarnessResults } from '../run/recorded/harness-results.ts';
@@ -29,7 +29,7 @@ export const checkHelp = `Usage: raftwright check FILE [flags]
 Checks a recorded history against the guarantees of its workload. For lin-kv: are reads, writes and
 compare-and-sets linearizable? FILE is a history.jsonl from raftwright test, or a history.edn,
 history.txt or jepsen.log from Jepsen or Maelstrom. The format is detected from the content.
-docs/testing/bench.md describes the formats and what is checked for each workload.
+docs/testing/harness.md describes the formats and what is checked for each workload.
 
   -w, --workload NAME             the workload of the history; default: the one in results.json in
                                   the same directory, or else detected from the operations

@@ -3,7 +3,7 @@
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import type { FlagValues } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
-import { shellQuote } from '../../common/shell-word.ts';
+import { shellQuote } from '../../common/shell-quote.ts';
 import { canonicalEdn, EdnError, readEdn } from '../check/checker/edn.ts';
 import {
   type CheckResult,
@@ -16,7 +16,7 @@ import {
   showValue,
   type Value,
 } from '../check/checker/index.ts';
-import { noSuccessReason } from '../run/bench/check-run.ts';
+import { noSuccessReason } from '../run/harness/check-run.ts';
 import { describeClients } from './describe-clients.ts';
 
 export const registerFlagDefinitions = {
@@ -131,5 +131,5 @@ function formatHint({ initialValue, ignoreNullReads }: RegisterRules): string {
       : [`every key initially held ${value} (--initial-value ${shellQuote(value)})`]),
     ...(ignoreNullReads === true ? ['reads of nil are ignored (--ignore-nil-reads)'] : []),
   ];
-  return `\nIt is linearizable if ${conditions.join(' and ')}; see docs/testing/bench.md.`;
+  return `\nIt is linearizable if ${conditions.join(' and ')}; see docs/testing/harness.md.`;
 }

@@ -2,7 +2,7 @@
 
 import { UsageError } from '../../cli/exit-status.ts';
 import { integerFlag, parseFlags } from '../../cli/flags.ts';
-import { shellQuote } from '../../common/shell-word.ts';
+import { shellQuote } from '../../common/shell-quote.ts';
 import { wholeCluster } from '../teach/course/cluster/stage.ts';
 import { cliCommand } from '../teach/course/files.ts';
 import type { Stage } from '../teach/course/stage.ts';

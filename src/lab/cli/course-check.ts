@@ -18,11 +18,11 @@ import { failureDiagram } from '../teach/course/failure-diagram.ts';
 import { type DisplayOptions, failureText, wrap } from '../teach/course/failure-text.ts';
 import { cliCommand, pagePath } from '../teach/course/files.ts';
 import { type Launch, launchOf } from '../teach/course/launch.ts';
-import { detectWallClockUse } from '../teach/course/real-time.ts';
 import type { Failure, Stage } from '../teach/course/stage.ts';
 import { checkPreVoteIfUsed, preVote } from '../teach/course/stages/14-pre-vote.ts';
 import { stages } from '../teach/course/stages.ts';
 import { LaunchError } from '../teach/course/tools.ts';
+import { detectWallClockUse } from '../teach/course/wall-clock-detection.ts';
 import { type CheckFlags, readCheckFlags } from './course-check-flags.ts';
 
 /** The stages that introduce timers. */

@@ -6,7 +6,7 @@ import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { messageOf } from '../../common/message-of.ts';
-import { shellQuote } from '../../common/shell-word.ts';
+import { shellQuote } from '../../common/shell-quote.ts';
 import { cliCommand, pagePath } from '../teach/course/files.ts';
 import { compilerInstructionsFor } from '../teach/course/launch.ts';
 import { copySkeleton, type Skeleton, skeletons } from '../teach/course/skeletons.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { exitStatus } from '../../cli/exit-status.ts';
 import { makeDirectories } from '../../persistence/make-directories.ts';
 import { realClock } from '../../replica/index.ts';
-import { plural } from '../ground/counts.ts';
+import { plural } from '../model/counts.ts';
 import type { SoakInput } from '../show/pages/soak/soak.ts';
 import { drawPlan, type PlanChanges } from '../simulate/raft/plan.ts';
 import { describePlan } from '../simulate/raft/plan-changes.ts';

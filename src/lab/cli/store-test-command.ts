@@ -6,7 +6,7 @@ import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { realClock } from '../../replica/index.ts';
-import { diagnoseExecutable } from '../run/bench/start-fault.ts';
+import { diagnoseExecutable } from '../run/harness/diagnose-executable.ts';
 import { raftwrightOnlyFaults, storeFaults } from '../run/store/fault-kinds.ts';
 import { ClusterStartError, runStoreTest, type StoreTestResult } from '../run/store/run.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';

@@ -8,15 +8,15 @@ import { accessSync, constants, realpathSync, statSync } from 'node:fs';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
-import { shellQuote } from '../../common/shell-word.ts';
+import { shellQuote } from '../../common/shell-quote.ts';
 import { FileSink } from '../../observe/trace/index.ts';
 import { workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
-import { type FaultKind, faultKinds } from '../ground/faults/nemesis.ts';
-import { latencyDistributions } from '../ground/network/latency.ts';
-import { ClusterFailure } from '../run/bench/cluster.ts';
-import { runHarness } from '../run/bench/harness.ts';
-import type { HarnessOptions } from '../run/bench/harness-options.ts';
+import { type FaultKind, faultKinds } from '../model/faults/nemesis.ts';
+import { latencyDistributions } from '../model/network/latency.ts';
+import { ClusterFailure } from '../run/harness/cluster.ts';
+import { runHarness } from '../run/harness/harness.ts';
+import type { HarnessOptions } from '../run/harness/harness-options.ts';
 import { maxDrawnNodes } from '../show/runs/traced-cluster.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
@@ -29,7 +29,7 @@ export const testHelp: string = `Usage: raftwright test --bin FILE [flags] [-- A
 
 Runs a cluster of node programs on a simulated network, as Maelstrom does, and checks the replies to
 its clients against the guarantees of the workload; for lin-kv, linearizability. Results go to
-store/<workload>/<time>/, and store/latest links to them. docs/testing/bench.md says what is checked for
+store/<workload>/<time>/, and store/latest links to them. docs/testing/harness.md says what is checked for
 each workload.
 
   -w, --workload NAME         one of these; default lin-kv

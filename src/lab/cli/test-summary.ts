@@ -4,14 +4,14 @@ import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { print } from '../../cli/print.ts';
-import { guideAnchors } from '../../observe/pages/cluster/story.ts';
-import type { AnswersAlone } from '../ground/history/availability-bound.ts';
+import { guideAnchors } from '../../observe/pages/cluster/events.ts';
+import type { AnswersAlone } from '../model/history/availability-bound.ts';
 import {
   type HarnessOptions,
   type HarnessResult,
   verdictLine,
-} from '../run/bench/harness-options.ts';
-import { percent, whyAnsweredAnyway } from '../show/pages/report/words.ts';
+} from '../run/harness/harness-options.ts';
+import { percent, whyAnsweredAnyway } from '../show/pages/report/formatting.ts';
 import type { InvariantResult } from '../show/runs/traced-cluster.ts';
 import { formatStatistics } from './workload-flags.ts';
 

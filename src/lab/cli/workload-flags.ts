@@ -9,7 +9,7 @@ import {
   defaultWorkloadOptions,
   type WorkloadDefinition,
 } from '../check/workloads/workload-definition.ts';
-import type { Availability, HarnessOptions } from '../run/bench/harness-options.ts';
+import type { Availability, HarnessOptions } from '../run/harness/harness-options.ts';
 
 export const workloadFlagDefinitions = {
   workload: { type: 'string', short: 'w', default: 'lin-kv' },

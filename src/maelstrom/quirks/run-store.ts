@@ -16,7 +16,7 @@ import { identityFile } from '../../persistence/identity.ts';
 import type { LogStore } from '../../persistence/log-store.ts';
 import { MemoryStore } from '../../persistence/memory.ts';
 import { unsyncedDisk } from '../../persistence/unsynced-disk.ts';
-import { withLoadMethods } from '../../persistence/with-loading.ts';
+import { withLoadMethods } from '../../persistence/with-load-methods.ts';
 import { errorCodes, RpcError } from '../errors.ts';
 import type { MaelstromNode } from '../node.ts';
 import { type OpenedStore, type StoredWorkload, workloadStore } from '../workload-store.ts';

@@ -1,5 +1,5 @@
 /**
- * The cluster overview page, which every node serves at `/`. Its script polls `/cluster` (cluster/answer.ts). The HTML
+ * The cluster overview page, which every node serves at `/`. Its script polls `/cluster` (cluster/response-header.ts). The HTML
  * embeds no data, so it is identical on all nodes.
  */
 

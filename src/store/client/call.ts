@@ -23,7 +23,7 @@ import {
 } from './errors.ts';
 import type { FailoverConnection } from './failover-connection.ts';
 import type { Login } from './login.ts';
-import { sleepWithJitter } from './pause.ts';
+import { sleepWithJitter } from './sleep-with-jitter.ts';
 
 export interface CallOptions {
   /** Whether the request is safe to execute twice. If not, it is retried only if no server started processing it. */

@@ -23,10 +23,10 @@ import {
 } from './arguments.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { type Entry, toEntry, toStored, withContext } from './entries.ts';
-import type { PlannedOperation, TxnPlan } from './expiry.ts';
 import { type Keys, keysOf } from './keys.ts';
 import { type Lease, type Lifetime, leaseIdOf, lifetimeOf } from './lease.ts';
 import { signatures } from './signatures.ts';
+import type { PlannedOperation, TxnPlan } from './ttl-leases.ts';
 
 /** An exact number, or an exclusive lower or upper bound. */
 export type NumberTest = number | { readonly above: number } | { readonly below: number };

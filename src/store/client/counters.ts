@@ -20,7 +20,7 @@ import type { Channel } from './channel.ts';
 import { fromByteString } from './codecs.ts';
 import { compareTargets, getOperation } from './commit.ts';
 import { StoreError } from './errors.ts';
-import type { TtlLeases } from './expiry.ts';
+import type { TtlLeases } from './ttl-leases.ts';
 
 interface PendingIncrement {
   readonly by: number;

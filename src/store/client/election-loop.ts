@@ -7,7 +7,7 @@ import { isApiError } from '../api/errors.ts';
 import type { HoldOptions } from './acquire.ts';
 import { StoreError } from './errors.ts';
 import type { Hold } from './lease.ts';
-import { sleepWithJitter } from './pause.ts';
+import { sleepWithJitter } from './sleep-with-jitter.ts';
 
 /** The options of `whileLeading`. */
 export interface LeadingOptions<Value> extends HoldOptions {

@@ -47,7 +47,7 @@ export { Hold, Lease, type PutOptions } from './lease.ts';
 export type { Credentials } from './login.ts';
 export type { Health, Member } from './members.ts';
 export type { Range } from './range.ts';
-export type { RangeOptions, ReadOptions } from './reading.ts';
+export type { RangeOptions, ReadOptions } from './read-options.ts';
 export { StoreClient } from './store.ts';
 export { Transaction } from './transaction.ts';
 

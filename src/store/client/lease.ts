@@ -14,7 +14,7 @@ import { type Fields, fieldsOf, numberOf, type Signature, wrongTypeError } from 
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
 import { StoreError } from './errors.ts';
-import { ttlOf } from './expiry.ts';
+import { ttlOf } from './ttl-leases.ts';
 
 const leaseCallOptions: CallOptions = { isRepeatable: true, isUrgent: true };
 

@@ -7,7 +7,7 @@ import type { Channel } from './channel.ts';
 import type { Codec } from './codecs.ts';
 import { type Entry, toEntry } from './entries.ts';
 import type { Span } from './keys.ts';
-import { type ResolvedReadOptions, read } from './reading.ts';
+import { type ResolvedReadOptions, read } from './read-options.ts';
 import { signatures } from './signatures.ts';
 
 /** An async iterator over the entries in a key range. */

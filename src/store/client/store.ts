@@ -48,8 +48,7 @@ import { defaultErrorHandler, type LeadingOptions, whileLeading } from './electi
 import { type Entry, fromStored, toEntry, toStored } from './entries.ts';
 import { StoreError } from './errors.ts';
 import { toEvent, Watch } from './events.ts';
-import { TtlLeases, ttlOf } from './expiry.ts';
-import { follow } from './following.ts';
+import { follow } from './follow.ts';
 import { type Keys, keysOf, prefixSpan, type Span } from './keys.ts';
 import {
   grantLease,
@@ -76,10 +75,11 @@ import {
   type ReadOptions,
   read,
   resolveReadOptions,
-} from './reading.ts';
+} from './read-options.ts';
 import { signatures } from './signatures.ts';
 import { claimTick, tickOf } from './ticks.ts';
 import { type Transaction, transact } from './transaction.ts';
+import { TtlLeases, ttlOf } from './ttl-leases.ts';
 import { WatchMultiplexer } from './watch-multiplexer.ts';
 
 /** A client for a raftwright store or for etcd. All methods throw a TypeError for invalid arguments. */

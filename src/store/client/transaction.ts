@@ -12,17 +12,17 @@ import {
   type Signature,
   usageError,
 } from './arguments.ts';
-import { TransactionAttempt } from './attempt.ts';
 import type { Channel } from './channel.ts';
 import { type Codec, fromByteString } from './codecs.ts';
 import { isCompacted, StoreError } from './errors.ts';
-import type { TtlLeases } from './expiry.ts';
 import { type Keys, keysOf, type Span } from './keys.ts';
 import { type Lease, lifetimeOf, type PutOptions, putOptionsOf } from './lease.ts';
-import { sleepWithJitter } from './pause.ts';
-import { TrackedRead } from './read.ts';
-import { limitOf } from './reading.ts';
+import { limitOf } from './read-options.ts';
 import { signatures } from './signatures.ts';
+import { sleepWithJitter } from './sleep-with-jitter.ts';
+import { TrackedRead } from './tracked-read.ts';
+import { TransactionAttempt } from './transaction-attempt.ts';
+import type { TtlLeases } from './ttl-leases.ts';
 
 /**
  * The operations of a transaction. All reads use one revision, and see the transaction's own writes. The writes are

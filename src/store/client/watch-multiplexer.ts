@@ -13,7 +13,7 @@ import { type Event, watchCreateRequest, watchRequest, watchResponse } from '../
 import { type Channel, closedError } from './channel.ts';
 import { replacedError } from './cluster-identity.ts';
 import { isPermanent, type StoreError, storeErrorOf } from './errors.ts';
-import { sleepWithJitter } from './pause.ts';
+import { sleepWithJitter } from './sleep-with-jitter.ts';
 
 export interface Subscription {
   readonly key: string;

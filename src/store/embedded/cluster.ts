@@ -4,6 +4,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { describeValue } from '../../common/options.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
 import type { StoreClient } from '../client/index.ts';
+import { clientFactory, enableAuth } from './client-factory.ts';
 import { type ClusterMember, ClusterMembers } from './cluster-members.ts';
 import { createTemporaryDirectory, removeTemporaryDirectory } from './directories.ts';
 import { localMembers } from './local-members.ts';
@@ -16,7 +17,6 @@ import {
   embeddingOf,
   sharedFlags,
 } from './options.ts';
-import { clientFactory, enableAuth } from './own-client.ts';
 
 /** A test cluster that runs in this process. With `await using`, it is stopped at the end of the block. */
 export interface Cluster<Value = string> extends AsyncDisposable {

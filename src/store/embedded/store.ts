@@ -4,6 +4,7 @@ import { onAbort } from '../../common/on-abort.ts';
 import { isError } from '../../common/realm.ts';
 import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
+import { clientFactory, enableAuth } from './client-factory.ts';
 import {
   createPrivateDirectory,
   createTemporaryDirectory,
@@ -23,7 +24,6 @@ import {
   sharedFlags,
   storeOptionKinds,
 } from './options.ts';
-import { clientFactory, enableAuth } from './own-client.ts';
 
 /** A member that runs in this process. `await using` stops it at the end of the block. */
 export interface Store<Value = string> extends AsyncDisposable {

@@ -1,12 +1,12 @@
 /** Runs a member of the store in this process. */
 
 import { Registry, registerNodejsFamilies } from '../../observe/metrics/index.ts';
-import { closeOnFailure } from '../../persistence/closing.ts';
+import { closeOnFailure } from '../../persistence/close-on-failure.ts';
 import type { Network } from '../../transport/index.ts';
 import { findBootstrap } from './cluster/bootstrap.ts';
 import { discardStore } from './cluster/discard.ts';
 import { withDiscovered } from './cluster/discovery.ts';
-import { waitForListenHosts } from './cluster/own-names.ts';
+import { waitForListenHosts } from './cluster/listen-hosts.ts';
 import type { MemberFlags } from './config/flags.ts';
 import { realHost as host } from './host.ts';
 import { type Failure, failureOf } from './log/advice.ts';

@@ -1,7 +1,7 @@
 /** Renders an embedded member's messages in terms of `startStore` options and `npx raftwright ctl`. */
 
 import { type Mention, Phrase, type SettingMention, type Text } from '../../common/phrase.ts';
-import { shellQuote } from '../../common/shell-word.ts';
+import { shellQuote } from '../../common/shell-quote.ts';
 import type { Embedding } from '../embedded/messages.ts';
 
 /** Maps each command-line flag to the `startStore` option that normally sets it. */

@@ -39,7 +39,7 @@ export interface VerifyFailure {
     | 'other';
   /**
    * The reason, phrased to follow the words "the certificate". Peers that run released versions parse this text: see
-   * server/net/fault-codes.ts.
+   * server/net/failure-codes.ts.
    */
   readonly text: string;
 }

@@ -2,7 +2,7 @@
 
 import { messageOf } from '../../common/message-of.ts';
 import type { Clock } from '../../replica/index.ts';
-import { dialErrorOf, timeoutErrorOf } from './faults.ts';
+import { dialErrorOf, timeoutErrorOf } from './errors.ts';
 import { FrameReader, frame } from './frames.ts';
 import { type Address, connectTo, helloBody, maxHelloBytes, sanitizeForLog } from './hello.ts';
 import type { TcpNetworkOptions } from './options.ts';

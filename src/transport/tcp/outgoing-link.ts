@@ -13,7 +13,7 @@ import type { Checkpoint, Gate } from '../gate.ts';
 import { HandshakeDeltas } from '../handshake-deltas.ts';
 import type { LinkMeter } from '../link-meter.ts';
 import type { Lane } from '../network.ts';
-import { ConnectionError, dialErrorOf, timeoutErrorOf } from './faults.ts';
+import { ConnectionError, dialErrorOf, timeoutErrorOf } from './errors.ts';
 import { type Frame, FrameReader, headerBytes, parsePong } from './frames.ts';
 import {
   type Address,

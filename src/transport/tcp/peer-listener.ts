@@ -2,7 +2,7 @@
  * Accepts inbound connections, and delivers messages from known peers only.
  *
  * Rejection messages are sent to the dialing node (the "caller"), and released versions classify them by their wording.
- * Do not change the phrases that src/store/server/net/fault-codes.ts matches.
+ * Do not change the phrases that src/store/server/net/failure-codes.ts matches.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -15,7 +15,7 @@ import type { Cancel, Clock } from '../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
 import { HandshakeDeltas } from '../handshake-deltas.ts';
 import { type Pong, ReceivingMeter } from '../lane-meter.ts';
-import { detectOtherProtocol, handshakeErrorOf } from './faults.ts';
+import { detectOtherProtocol, handshakeErrorOf } from './errors.ts';
 import { type Frame, FrameError, FrameReader, frame, headerBytes, pongFrame } from './frames.ts';
 import {
   type Address,

@@ -3,7 +3,7 @@
 import type { Server, TLSSocket } from 'node:tls';
 import { messageOf } from '../../common/message-of.ts';
 import { remoteHostOf } from '../../common/socket-address.ts';
-import { certificateProblemOf } from './faults.ts';
+import { certificateProblemOf } from './errors.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
 type Checks = Pick<NonNullable<TcpNetworkOptions['tls']>, 'checkCaller' | 'verifier'>;

@@ -9,11 +9,11 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 import { ClusterSamples, samplesContentType } from '../../../src/cli/watching/cluster-samples.ts';
 import { RecentLines } from '../../../src/cli/watching/recent-lines.ts';
-import { freePort } from '../../../src/lab/run/bench/free-ports.ts';
+import { freePort } from '../../../src/lab/run/harness/free-ports.ts';
 import type {
   ClusterResponseHeader,
   Reachability,
-} from '../../../src/observe/pages/cluster/answer.ts';
+} from '../../../src/observe/pages/cluster/response-header.ts';
 import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
 import { recordedDirectory, recordedSamples } from '../../observe/samples/recorded.ts';
 

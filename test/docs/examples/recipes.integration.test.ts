@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { Relay } from '../../store/client/relays.ts';
 import { testWithEach } from '../../store/client/stores.ts';

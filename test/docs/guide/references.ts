@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
-import { parseFragment } from '../../../src/lab/teach/theatre/address.ts';
+import { parseFragment } from '../../../src/lab/teach/theatre/url-fragment.ts';
 import { scenarioFile } from '../../scenarios/collection.ts';
 import { isDefined } from '../../scenarios/index/definitions.ts';
 import { repositoryFile } from '../../support/process.ts';

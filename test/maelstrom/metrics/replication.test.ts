@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { VirtualClock } from '../../../src/lab/ground/time/virtual-clock.ts';
+import type { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import {
   add,
   followersOf,

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Sampler } from '../../../src/maelstrom/metrics/sampler.ts';
+import { eventsOf } from '../../../src/observe/pages/cluster/events.ts';
 import { countReplies } from '../../../src/observe/pages/cluster/graphs.ts';
-import { eventsOf } from '../../../src/observe/pages/cluster/story.ts';
 import { parseSample } from '../../../src/observe/samples/parse-sample.ts';
 import type { NodeSample } from '../../../src/observe/samples/sample.ts';
 import { defaultSettings } from '../../../src/raft/index.ts';

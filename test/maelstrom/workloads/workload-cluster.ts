@@ -1,7 +1,7 @@
 /** Clusters of any workload, by its name. */
 
 import assert from 'node:assert/strict';
-import type { VirtualClock } from '../../../src/lab/ground/time/virtual-clock.ts';
+import type { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import type { AnyWorkload } from '../../../src/maelstrom/workload.ts';
 import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { type NodeExtras, VirtualCluster } from '../virtual-cluster.ts';

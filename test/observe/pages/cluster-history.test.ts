@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Reachability } from '../../../src/observe/pages/cluster/answer.ts';
+import { guideAnchors } from '../../../src/observe/pages/cluster/events.ts';
 import { clusterHistory } from '../../../src/observe/pages/cluster/history.ts';
+import { inferTimeline } from '../../../src/observe/pages/cluster/inferred-timeline.ts';
 import { logColumns } from '../../../src/observe/pages/cluster/log-columns.ts';
 import { clusterAt } from '../../../src/observe/pages/cluster/moment.ts';
-import { inferTimeline } from '../../../src/observe/pages/cluster/observed.ts';
-import { guideAnchors } from '../../../src/observe/pages/cluster/story.ts';
+import type { Reachability } from '../../../src/observe/pages/cluster/response-header.ts';
 import { renderGuide } from '../../../src/observe/pages/guide.ts';
 import type { NodeSample, SamplesByNode } from '../../../src/observe/samples/sample.ts';
 import { recordedSamples, recordedZeroMs, someSample } from '../samples/recorded.ts';

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import type { FaultEvent } from '../../../src/lab/ground/faults/nemesis.ts';
-import { HarnessTrace } from '../../../src/lab/run/bench/harness-trace.ts';
-import { RunDirectory } from '../../../src/lab/run/bench/run-directory.ts';
+import type { FaultEvent } from '../../../src/lab/model/faults/nemesis.ts';
+import { HarnessTrace } from '../../../src/lab/run/harness/harness-trace.ts';
+import { RunDirectory } from '../../../src/lab/run/harness/run-directory.ts';
 import {
   eventKinds,
   innerSchema,

@@ -24,7 +24,7 @@ import {
   runHarnessUntil,
   sound,
   store,
-} from '../../lab/run/bench/run-harness.ts';
+} from '../../lab/run/harness/run-harness.ts';
 import { Child, type Ended, longTimeoutFlags, run } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 

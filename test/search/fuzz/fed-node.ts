@@ -1,7 +1,7 @@
 /** A lin-kv node for fuzzing. It runs on a manual clock, takes raw bytes as input, and records everything it does. */
 
 import assert from 'node:assert/strict';
-import { VirtualClock } from '../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import { parseJson } from '../../../src/machine/json.ts';
 import { serveLinKv } from '../../../src/maelstrom/lin-kv.ts';
 import type { ServingReplica } from '../../../src/maelstrom/observer.ts';

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs } from '../../support/process.ts';

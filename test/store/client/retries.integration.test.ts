@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { memberAddRequest } from '../../../src/store/api/maintenance.ts';
 import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';

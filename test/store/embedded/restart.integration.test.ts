@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { readBootstrap } from '../../../src/store/server/cluster/bootstrap.ts';
 import { hangMs } from '../../support/process.ts';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { build } from 'esbuild';
-import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connect, json } from '../../../src/store/client/index.ts';
 import { isStandaloneDirectory } from '../../../src/store/embedded/directories.ts';
 import { type LogLine, type StoreOptions, startStore } from '../../../src/store/embedded/index.ts';

@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { VirtualClock } from '../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
 import {
   campaignRequest,

@@ -1,8 +1,8 @@
 /** A simulated cluster with slow peer links, in virtual time. Clients reach their member without delay. */
 
 import assert from 'node:assert/strict';
-import { Hosts } from '../../../src/lab/ground/network/hosts.ts';
-import { type Link, perfectLink } from '../../../src/lab/ground/network/wire.ts';
+import { Hosts } from '../../../src/lab/model/network/hosts.ts';
+import { type Link, perfectLink } from '../../../src/lab/model/network/wire.ts';
 import { ActiveFaults } from '../../../src/lab/simulate/store/active-faults.ts';
 import { Connection } from '../../../src/lab/simulate/store/connection.ts';
 import { Machine, peerUrlOf } from '../../../src/lab/simulate/store/machine.ts';

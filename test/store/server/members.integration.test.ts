@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { GrpcClient } from '../../../src/rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../../src/rpc/grpc/status.ts';
 import {

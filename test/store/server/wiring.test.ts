@@ -65,7 +65,7 @@ test("only the storage layer, restores and the simulator access the state machin
     [
       'server/backup/load-backup.ts',
       'server/backup/read-directory.ts',
-      'server/backup/restoring.ts',
+      'server/backup/restore-types.ts',
       // Passes the keyspace to the watches, which see only `WatchedKeys`.
       'server/services.ts',
       'server/start/setup.ts',

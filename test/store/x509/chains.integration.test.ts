@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { connect, createServer, type SecureVersion, type TlsOptions } from 'node:tls';
-import { freePorts } from '../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connectSecurely } from '../../../src/store/client/tls-connect.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';

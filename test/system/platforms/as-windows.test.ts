@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { shellQuote } from '../../../src/common/shell-word.ts';
+import { shellQuote } from '../../../src/common/shell-quote.ts';
 import { launchOf } from '../../../src/lab/teach/course/launch.ts';
 import { nodeDisk } from '../../../src/persistence/index.ts';
 import { replaceFile } from '../../../src/store/server/directory/files.ts';

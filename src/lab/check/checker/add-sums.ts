@@ -1,6 +1,6 @@
 /** Prefix sums over a counter's add operations, to get the total at any point in the history without a full scan. */
 
-import { firstAbove } from '../../ground/collections.ts';
+import { firstAbove } from '../../model/collections.ts';
 import { endRank } from './calls.ts';
 import type { CounterAdd } from './counter.ts';
 

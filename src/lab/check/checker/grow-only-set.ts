@@ -16,7 +16,7 @@
  *   certain, because the outcome of its add is unknown.
  */
 
-import { countByName } from '../../ground/collections.ts';
+import { countByName } from '../../model/collections.ts';
 import type { AnsweredCall, Call } from './calls.ts';
 
 /** An add operation. Elements are canonical strings, so equal elements have equal strings. */

@@ -6,7 +6,7 @@
  * operations for each key.
  */
 
-import type { Observation } from '../../ground/workload/observation.ts';
+import type { Observation } from '../../model/workload/observation.ts';
 
 /**
  * A key or a value of the store: `null`, or the canonical text of anything else.

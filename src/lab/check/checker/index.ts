@@ -10,7 +10,7 @@
  * ```
  */
 
-export { type Observation, observationOf } from '../../ground/workload/observation.ts';
+export { type Observation, observationOf } from '../../model/workload/observation.ts';
 export type { AnsweredCall, Call } from './calls.ts';
 export {
   type CheckOptions,
@@ -32,6 +32,7 @@ export {
   type WrongSum,
 } from './counter.ts';
 export { type CounterDisorder, findCounterDisorder } from './counter-order.ts';
+export { type DeadEnd, deadEndsOf } from './dead-ends.ts';
 export { describeResult, showContents, showOperation, showValue, whyNot } from './describe.ts';
 export {
   checkGrowOnlySet,
@@ -78,7 +79,6 @@ export type {
   Send,
 } from './kafka/operation.ts';
 export { type MinimalPart, type MinimizeOptions, minimize } from './minimize.ts';
-export { type DeadEnd, deadEndsOf } from './orders.ts';
 export { type EventValue, type HistoryEvent, Pairing } from './pairing.ts';
 export type { Range } from './reachable-sums.ts';
 export { readHistory } from './read-history.ts';

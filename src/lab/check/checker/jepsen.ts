@@ -1,6 +1,6 @@
 /** Parses `history.edn`, as written by Jepsen, Maelstrom and Knossos. */
 
-import { type Observation, observationOf } from '../../ground/workload/observation.ts';
+import { type Observation, observationOf } from '../../model/workload/observation.ts';
 import { Clients } from './clients.ts';
 import { canonicalEdn, type Edn } from './edn.ts';
 import { type EdnEvent, readEdnEvents } from './edn-events.ts';

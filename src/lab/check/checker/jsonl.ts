@@ -1,6 +1,6 @@
 /** Reads this project's own history format: one JSON event per line. */
 
-import { type Observation, observationOf } from '../../ground/workload/observation.ts';
+import { type Observation, observationOf } from '../../model/workload/observation.ts';
 import { Clients } from './clients.ts';
 import { normalizeName } from './event-fields.ts';
 import { type History, MalformedHistory, type Value } from './history.ts';

@@ -1,6 +1,6 @@
 /** Pairs the events of a history, invocations and completions, into operations. */
 
-import type { Observation } from '../../ground/workload/observation.ts';
+import type { Observation } from '../../model/workload/observation.ts';
 import { EventOrder } from './event-order.ts';
 import {
   type CasOperation,

@@ -3,7 +3,7 @@
  * partial linearization.
  */
 
-import { addToGroup } from '../../ground/collections.ts';
+import { addToGroup } from '../../model/collections.ts';
 import { isPending, type State, type Step } from './register.ts';
 
 /** An operation, and the bit that represents it in the search's bitsets while it is in flight. */

@@ -13,7 +13,7 @@ import type { PeerMessage } from '../../../replica/transport.ts';
 import { CommittedLog } from './committed-log.ts';
 import type { DurableLog } from './durable-log.ts';
 import { durableIndexOf } from './durable-quorum.ts';
-import { type LogEntry, NodeTracker } from './node-watch.ts';
+import { type LogEntry, NodeTracker } from './node-tracker.ts';
 import { isSameValue } from './same-value.ts';
 
 export type OnViolation = (rule: string, node: string, detail: string) => void;

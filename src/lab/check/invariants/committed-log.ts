@@ -1,6 +1,6 @@
 /** Tracks every entry that was ever in a log, and which entries are committed, even if no node knows that yet. */
 
-import type { LogEntry, NodeTracker } from './node-watch.ts';
+import type { LogEntry, NodeTracker } from './node-tracker.ts';
 import { isSameValue } from './same-value.ts';
 
 interface RegisteredEntry {

@@ -1,7 +1,7 @@
 /** Finds how much of a leader's log is on the disks of a quorum. */
 
 import type { DurableLog } from './durable-log.ts';
-import type { NodeTracker } from './node-watch.ts';
+import type { NodeTracker } from './node-tracker.ts';
 
 interface Voters {
   readonly voters: readonly string[];

@@ -1,6 +1,6 @@
 /** The reference model of a store's history: the state after each revision. */
 
-import { addToGroup, firstAbove } from '../../ground/collections.ts';
+import { addToGroup, firstAbove } from '../../model/collections.ts';
 
 export interface Write {
   readonly key: string;

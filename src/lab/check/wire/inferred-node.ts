@@ -3,8 +3,14 @@
 import type { ShownState } from '../../../observe/pages/cluster/history.ts';
 import type { TermRun } from '../../../observe/samples/sample.ts';
 import type { RecordedMessage } from './journal.ts';
-import { type AppendEntries, isOfType, type LogPosition, requestOf, termOf } from './lines.ts';
 import { type LogTree, root } from './log-tree.ts';
+import {
+  type AppendEntries,
+  isOfType,
+  type LogPosition,
+  requestOf,
+  termOf,
+} from './message-accessors.ts';
 
 /** State changes that only extend the log or advance the commit index are merged within intervals of this length. */
 const resolutionMs = 100;

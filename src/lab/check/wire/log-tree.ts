@@ -4,7 +4,7 @@
  */
 
 import type { TermRun } from '../../../observe/samples/sample.ts';
-import type { AppendEntries, LogPosition } from './lines.ts';
+import type { AppendEntries, LogPosition } from './message-accessors.ts';
 
 /** The end of an empty log. */
 export const root: LogPosition = { index: 0, term: 0 };

@@ -4,8 +4,14 @@
  */
 
 import { type Journal, type RecordedMessage, ViolationWithEvidence } from './journal.ts';
-import type { LogPosition } from './lines.ts';
-import { type AppendEntries, formatCommand, isOfType, requestOf, termOf } from './lines.ts';
+import type { LogPosition } from './message-accessors.ts';
+import {
+  type AppendEntries,
+  formatCommand,
+  isOfType,
+  requestOf,
+  termOf,
+} from './message-accessors.ts';
 import { rules, snapshotRule } from './rules.ts';
 import { type Rule, RuleViolation, type TraceEvent } from './violation.ts';
 

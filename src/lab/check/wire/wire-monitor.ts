@@ -10,7 +10,7 @@ import { Journal, type RecordedMessage, type ViolationWithEvidence } from './jou
 import { LogTree } from './log-tree.ts';
 import { SafetyChecker } from './safety-checker.ts';
 import { type Message, type Rule, RuleViolation, type TraceEvent } from './violation.ts';
-import { WireValidator } from './wire.ts';
+import { WireValidator } from './wire-validator.ts';
 
 export interface Violation {
   readonly atMs: number;

@@ -4,7 +4,7 @@
  */
 
 import { nextInteger, type Random } from '../../../raft/index.ts';
-import type { Workload } from '../../ground/workload/workload.ts';
+import type { Workload } from '../../model/workload/workload.ts';
 import type { ClientOperation, WorkloadDefinition } from './workload-definition.ts';
 
 const read: ClientOperation = { f: 'read', key: null, value: null };

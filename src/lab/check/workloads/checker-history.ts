@@ -1,8 +1,8 @@
 /** Converts a history to the checker's form directly, without a file. */
 
 import type { Json } from '../../../machine/json.ts';
-import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts';
-import { observationIn } from '../../ground/workload/observation.ts';
+import type { ClientEvent, HistoryEvent } from '../../model/history/history.ts';
+import { observationIn } from '../../model/workload/observation.ts';
 import { type History as CheckerHistory, MalformedHistory, Pairing } from '../checker/index.ts';
 import { textOf } from './value-text.ts';
 

@@ -1,7 +1,7 @@
 /** Checks the history of a counter: g-counter and pn-counter. */
 
 import { ExactNumber, type Json } from '../../../machine/json.ts';
-import { plural } from '../../ground/counts.ts';
+import { plural } from '../../model/counts.ts';
 import {
   type CounterAdd,
   type CounterDisorder,

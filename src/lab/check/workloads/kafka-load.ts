@@ -7,8 +7,8 @@
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
-import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
-import type { Workload } from '../../ground/workload/workload.ts';
+import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
+import type { Workload } from '../../model/workload/workload.ts';
 import { KeyPool } from './key-pool.ts';
 import type { WorkloadOptions } from './workload-definition.ts';
 

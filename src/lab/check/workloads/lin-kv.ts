@@ -9,8 +9,8 @@
 
 import type { Body } from '../../../maelstrom/message.ts';
 import { nextInteger, type Random } from '../../../raft/index.ts';
-import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
-import type { Protocol, Workload } from '../../ground/workload/workload.ts';
+import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
+import type { Protocol, Workload } from '../../model/workload/workload.ts';
 import { checkHistory, describeResult } from '../checker/index.ts';
 import { asCheckerHistory } from './checker-history.ts';
 import { strictProtocol } from './strict-protocol.ts';

@@ -6,8 +6,8 @@
 import type { Json } from '../../../machine/json.ts';
 import { isDefiniteCode } from '../../../maelstrom/errors.ts';
 import type { Body } from '../../../maelstrom/message.ts';
-import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
-import { MalformedReply, type Protocol } from '../../ground/workload/workload.ts';
+import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
+import { MalformedReply, type Protocol } from '../../model/workload/workload.ts';
 
 /** One kind of request, and its reply. */
 export interface Exchange {

@@ -5,9 +5,9 @@
 
 import { canonicalJson, type Json } from '../../../machine/json.ts';
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
-import type { AnswersAlone } from '../../ground/history/availability-bound.ts';
-import type { ClientOperation } from '../../ground/workload/client-operation.ts';
-import type { Workload } from '../../ground/workload/workload.ts';
+import type { AnswersAlone } from '../../model/history/availability-bound.ts';
+import type { ClientOperation } from '../../model/workload/client-operation.ts';
+import type { Workload } from '../../model/workload/workload.ts';
 import {
   type AnomalyName,
   allModelNames,

@@ -7,15 +7,15 @@
 import type { Json } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import type { Random } from '../../../raft/index.ts';
-import type { AnswersAlone } from '../../ground/history/availability-bound.ts';
-import type { ClientEvent } from '../../ground/history/history.ts';
-import type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
-import type { Protocol, Workload } from '../../ground/workload/workload.ts';
+import type { AnswersAlone } from '../../model/history/availability-bound.ts';
+import type { ClientEvent } from '../../model/history/history.ts';
+import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
+import type { Protocol, Workload } from '../../model/workload/workload.ts';
 import type { CheckResult } from '../checker/index.ts';
 import type { TopologyName } from './topology.ts';
 
-export type { ClientEvent } from '../../ground/history/history.ts';
-export type { ClientOperation, Completion } from '../../ground/workload/client-operation.ts';
+export type { ClientEvent } from '../../model/history/history.ts';
+export type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
 
 /** Flags of Maelstrom that only some workloads use. */
 export interface WorkloadOptions {

@@ -1,6 +1,6 @@
 /** Reads the test harness's `results.json` for the summary table. Missing fields are omitted. */
 
-import { countByName } from '../../ground/collections.ts';
+import { countByName } from '../../model/collections.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';
 import { RunFileError } from '../../run/recorded/run-file-error.ts';
 import { noResults, type Results, type Verdict } from './outcome.ts';

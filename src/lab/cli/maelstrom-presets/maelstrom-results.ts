@@ -3,7 +3,7 @@
 import { canonicalEdn, type Edn, EdnError, readEdn } from '../../check/checker/edn.ts';
 import { checkHistory, MalformedHistory, readJepsenHistory } from '../../check/checker/index.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
-import { countByName } from '../../ground/collections.ts';
+import { countByName } from '../../model/collections.ts';
 import { detectWorkload } from '../../run/recorded/detect-workload.ts';
 import { formAt, isKeyword, numberIn, textIn } from '../../run/recorded/edn-values.ts';
 import type { RunFiles } from '../../run/recorded/files.ts';

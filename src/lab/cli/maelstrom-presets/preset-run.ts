@@ -48,13 +48,11 @@ export async function runPreset(chosen: SelectedPreset, setup: RunSetup): Promis
     goals: preset.goals ?? null,
     needsTotalAvailability: preset.needsTotalAvailability ?? false,
   };
-  const outcomes = runs
-    .listNew()
-    .map((directory) => ({
-      ...base,
-      ...readRun(directory, selection.useHarness),
-      isSkipped: false,
-    }));
+  const outcomes = runs.listNew().map((directory) => ({
+    ...base,
+    ...readRun(directory, selection.useHarness),
+    isSkipped: false,
+  }));
   const last = outcomes.pop() ?? {
     ...base,
     ...noResults,

@@ -2,8 +2,8 @@
 
 import { join, relative } from 'node:path';
 import { table } from '../../../cli/table.ts';
-import { shellQuote } from '../../../common/shell-word.ts';
-import { plural } from '../../ground/counts.ts';
+import { shellQuote } from '../../../common/shell-quote.ts';
+import { plural } from '../../model/counts.ts';
 import { raftwright } from './command.ts';
 import { hasPassed, isExpectedFailure, type Outcome } from './outcome.ts';
 import { totalAvailabilityNote } from './preset.ts';

@@ -1,7 +1,7 @@
 /** Reads the `results.json` written by the test harness. */
 
-import type { MessageCounts } from '../../ground/history/statistics.ts';
-import type { ReportedOptions } from '../bench/harness-facts.ts';
+import type { MessageCounts } from '../../model/history/statistics.ts';
+import type { ReportedOptions } from '../harness/harness-settings.ts';
 import type { RunFiles } from './files.ts';
 import { RunFileError } from './run-file-error.ts';
 

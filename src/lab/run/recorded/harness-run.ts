@@ -9,26 +9,26 @@ import type {
   WorkloadDefinition,
   WorkloadResult,
 } from '../../check/workloads/workload-definition.ts';
-import { plural } from '../../ground/counts.ts';
+import { plural } from '../../model/counts.ts';
 import {
   type AnswersAlone,
   availabilityBound,
   type ClassifiedOperation,
   classifyOperations,
-} from '../../ground/history/availability-bound.ts';
-import type { HistoryEvent } from '../../ground/history/history.ts';
+} from '../../model/history/availability-bound.ts';
+import type { HistoryEvent } from '../../model/history/history.ts';
 import {
   type CompletedOperation,
   completedOperations,
   computeStatistics,
-} from '../../ground/history/statistics.ts';
+} from '../../model/history/statistics.ts';
 import { recordOfHistory, unknownRolesNote } from '../../show/runs/history-record.ts';
 import { openRunTrace } from '../../show/runs/open-trace.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord, RunTrace } from '../../show/runs/run-record.ts';
 import { TraceHistory } from '../../show/runs/trace-history.ts';
-import { checkWorkloadHistory } from '../bench/check-run.ts';
-import { harnessSettings } from '../bench/harness-facts.ts';
+import { checkWorkloadHistory } from '../harness/check-run.ts';
+import { harnessSettings } from '../harness/harness-settings.ts';
 import { compareNatural, type RunFiles } from './files.ts';
 import { type HarnessResults, readHarnessResults } from './harness-results.ts';
 import { type RecordedHistory, readHistoryEvents } from './history-events.ts';

@@ -12,7 +12,7 @@ import { normalizeName } from '../../check/checker/event-fields.ts';
 import { EventOrder } from '../../check/checker/event-order.ts';
 import { eventsIn } from '../../check/checker/event-source.ts';
 import { Clients, MalformedHistory } from '../../check/checker/index.ts';
-import type { ClientEvent, HistoryEvent, NemesisEvent } from '../../ground/history/history.ts';
+import type { ClientEvent, HistoryEvent, NemesisEvent } from '../../model/history/history.ts';
 import { type EventFields, fieldsOfEdn } from './edn-fields.ts';
 import { fromJepsen } from './jepsen-conventions.ts';
 import { assign, ignoredFunctions } from './maelstrom-kafka.ts';

@@ -2,7 +2,7 @@
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
-import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts';
+import type { ClientEvent, HistoryEvent } from '../../model/history/history.ts';
 import { fromMaelstromKafka } from './maelstrom-kafka.ts';
 
 /**

@@ -7,7 +7,7 @@
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
 import { MalformedHistory } from '../../check/checker/index.ts';
-import type { ClientEvent, HistoryEvent } from '../../ground/history/history.ts';
+import type { ClientEvent, HistoryEvent } from '../../model/history/history.ts';
 
 /** The operation that subscribes a Maelstrom client to a set of keys. */
 export const assign = 'assign';

@@ -4,7 +4,7 @@
  */
 
 import type { Edn } from '../../check/checker/edn.ts';
-import type { NemesisEvent } from '../../ground/history/history.ts';
+import type { NemesisEvent } from '../../model/history/history.ts';
 import { formAt, isKeyword, numberIn, stripTags, textIn } from './edn-values.ts';
 import { compareNatural } from './files.ts';
 

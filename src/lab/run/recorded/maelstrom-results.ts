@@ -97,7 +97,7 @@ function mismatchWarning(
     validWord === undefined ? verdict : `${verdict === 'valid' ? '' : 'not '}${validWord}`;
   const why =
     validWord === undefined
-      ? 'Some rules differ on purpose: see docs/testing/bench.md.'
+      ? 'Some rules differ on purpose: see docs/testing/harness.md.'
       : isStrict && ours === 'invalid'
         ? 'Nodes were killed, so raftwright also checks errors 20 and 22, which Maelstrom ignores.'
         : 'One of them is wrong.';

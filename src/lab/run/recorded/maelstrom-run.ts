@@ -9,22 +9,22 @@ import type {
   WorkloadDefinition,
   WorkloadResult,
 } from '../../check/workloads/workload-definition.ts';
-import { plural } from '../../ground/counts.ts';
+import { plural } from '../../model/counts.ts';
 import {
   availabilityBound,
   type ClassifiedOperation,
   classifyOperations,
-} from '../../ground/history/availability-bound.ts';
-import type { HistoryEvent } from '../../ground/history/history.ts';
+} from '../../model/history/availability-bound.ts';
+import type { HistoryEvent } from '../../model/history/history.ts';
 import {
   type CompletedOperation,
   completedOperations,
   computeStatistics,
-} from '../../ground/history/statistics.ts';
+} from '../../model/history/statistics.ts';
 import { recordOfHistory } from '../../show/runs/history-record.ts';
 import { readSamples } from '../../show/runs/read-samples.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
-import { checkRecordedHistory } from '../bench/check-run.ts';
+import { checkRecordedHistory } from '../harness/check-run.ts';
 import { detectWorkload } from './detect-workload.ts';
 import { compareNatural, type RunFiles } from './files.ts';
 import type { RecordedHistory } from './history-events.ts';

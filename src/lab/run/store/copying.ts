@@ -2,10 +2,10 @@
 
 import { cp, rm } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { type Copy, examineCopy, isOutdated } from './copies.ts';
 import type { FaultContext } from './fault-context.ts';
 import type { IsOver } from './fault-locks.ts';
 import { sleep, until } from './sleep.ts';
+import { type Copy, examineCopy, isOutdated } from './stale-copy-detection.ts';
 
 /** The delay before a failed copy is retried, in milliseconds. */
 const retryMs = 1000;

@@ -5,7 +5,7 @@ import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../replica/index.ts';
-import { freePort } from '../bench/free-ports.ts';
+import { freePort } from '../harness/free-ports.ts';
 import { type DiskLimit, limitVariable } from './disk-limit.ts';
 import { hasCluster, isFatalDiskError, isRejection } from './exits.ts';
 import type { DiskReport, DiskState } from './failing-disk.ts';

@@ -1,8 +1,8 @@
 /** Injects faults into a store test. Each kind has its own schedule, so faults overlap in all combinations. */
 
 import { nextInteger } from '../../../raft/index.ts';
-import { allPartitionShapes, randomPartition } from '../../ground/faults/partitions.ts';
-import { randomTarget } from '../../ground/faults/targets.ts';
+import { allPartitionShapes, randomPartition } from '../../model/faults/partitions.ts';
+import { randomTarget } from '../../model/faults/targets.ts';
 import { bootstrapWithFault } from './bootstrap-faults.ts';
 import { clone } from './clones.ts';
 import { corrupt } from './corruption.ts';

@@ -6,7 +6,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import type { Clock } from '../../../replica/index.ts';
-import type { Grudge } from '../../ground/network/maelstrom-network.ts';
+import type { Grudge } from '../../model/network/maelstrom-network.ts';
 import { Bandwidth } from './bandwidth.ts';
 
 /** The size of a frame header (length and kind); see src/transport/tcp/frames.ts. */

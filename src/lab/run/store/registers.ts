@@ -12,7 +12,7 @@ import {
 } from '../../check/checker/index.ts';
 import type { Call } from '../../check/store/checker.ts';
 import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
-import type { ClientEvent } from '../../ground/history/history.ts';
+import type { ClientEvent } from '../../model/history/history.ts';
 
 type Operation = Pick<ClientEvent, 'f' | 'key' | 'value'>;
 

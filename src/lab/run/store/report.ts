@@ -4,12 +4,12 @@ import type { ConditionSpan, Fault } from '../../../observe/pages/timeline.ts';
 import { describeResult } from '../../check/checker/index.ts';
 import { type Call, showWrites } from '../../check/store/checker.ts';
 import type { Write } from '../../check/store/timeline.ts';
-import { plural } from '../../ground/counts.ts';
-import type { ClientEvent } from '../../ground/history/history.ts';
-import { completedOperations, computeStatistics } from '../../ground/history/statistics.ts';
+import { plural } from '../../model/counts.ts';
+import type { ClientEvent } from '../../model/history/history.ts';
+import { completedOperations, computeStatistics } from '../../model/history/statistics.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { writeRunPages } from '../../show/runs/write-run-pages.ts';
-import type { RunDirectory } from '../bench/run-directory.ts';
+import type { RunDirectory } from '../harness/run-directory.ts';
 import type { InjectedFault } from './fault-context.ts';
 import { checkRegisters, minimalCounterexample, registerEvents } from './registers.ts';
 

@@ -15,7 +15,7 @@ import {
   checkWatches,
 } from '../../check/store/checker.ts';
 import { checkRanges } from '../../check/store/ranges.ts';
-import { RunDirectory } from '../bench/run-directory.ts';
+import { RunDirectory } from '../harness/run-directory.ts';
 import { ExpectedWrites } from './expected-writes.ts';
 import type { StoreFault } from './fault-kinds.ts';
 import { isReadyVoter } from './gateway.ts';

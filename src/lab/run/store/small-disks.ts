@@ -6,7 +6,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { nextInteger } from '../../../raft/index.ts';
-import { randomTarget } from '../../ground/faults/targets.ts';
+import { randomTarget } from '../../model/faults/targets.ts';
 import { ballastPrefix } from './ballast.ts';
 import { usedBytes } from './disk-limit.ts';
 import type { FaultContext, FaultTiming } from './fault-context.ts';

@@ -3,7 +3,7 @@
  * write, and then stop too. The affected member restarts first, and forms a majority with those that lack the write.
  */
 
-import { shuffle } from '../../ground/faults/targets.ts';
+import { shuffle } from '../../model/faults/targets.ts';
 import type { FaultContext } from './fault-context.ts';
 
 /** The maximum number of write attempts, which other faults may cause to fail. */

@@ -6,7 +6,7 @@ import {
   downsample,
 } from '../../../observe/pages/cluster/history.ts';
 import { withRelaying } from '../../../observe/pages/cluster/relaying.ts';
-import { faultPeriodsIn } from '../../ground/history/fault-periods.ts';
+import { faultPeriodsIn } from '../../model/history/fault-periods.ts';
 import { withRecordedCuts } from './link-traffic.ts';
 import type { RunRecord } from './run-record.ts';
 

@@ -15,7 +15,7 @@ import {
   showValue,
   whyNot,
 } from '../../check/checker/index.ts';
-import type { HistoryEvent } from '../../ground/history/history.ts';
+import type { HistoryEvent } from '../../model/history/history.ts';
 import type {
   CounterexampleInput,
   NonLinearizableKey,

@@ -1,17 +1,17 @@
 /** Derives from a history the periods in which nodes were down, paused, or separated from every majority. */
 
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
-import { rolesOf } from '../../../observe/pages/cluster/observed.ts';
+import { rolesOf } from '../../../observe/pages/cluster/inferred-timeline.ts';
 import type { ConditionSpan, Fault, NodeLane } from '../../../observe/pages/timeline.ts';
-import { faultBands } from '../../ground/history/fault-bands.ts';
+import { faultBands } from '../../model/history/fault-bands.ts';
 import {
   type FaultPeriod,
   faultPeriodsIn,
   type NodeStatus,
-} from '../../ground/history/fault-periods.ts';
-import type { HistoryEvent } from '../../ground/history/history.ts';
-import type { Grudge } from '../../ground/network/maelstrom-network.ts';
-import { isolatedNodes } from '../../ground/network/reach.ts';
+} from '../../model/history/fault-periods.ts';
+import type { HistoryEvent } from '../../model/history/history.ts';
+import type { Grudge } from '../../model/network/maelstrom-network.ts';
+import { isolatedNodes } from '../../model/network/reachability.ts';
 
 const conditionLabels: { readonly [C in Exclude<NodeStatus, 'up'>]: string } = {
   paused: 'paused',

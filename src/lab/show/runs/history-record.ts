@@ -1,6 +1,6 @@
 /** Builds a `RunRecord` from a history of client operations and faults, written by the test harness or Maelstrom. */
 
-import { type HistoryEvent, silencedIn } from '../../ground/history/history.ts';
+import { type HistoryEvent, silencedIn } from '../../model/history/history.ts';
 import { TraceSummarizer } from '../pages/report/from-trace.ts';
 import { conditionsIn, faultsIn, lanesOf } from './from-history.ts';
 import type { RunRecord } from './run-record.ts';

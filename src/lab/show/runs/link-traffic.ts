@@ -1,7 +1,7 @@
 /** Records which links between nodes delivered or lost messages over time. */
 
 import { carrying, cut, idle, type LinkStates } from '../../../observe/pages/cluster/links.ts';
-import type { FaultPeriod } from '../../ground/history/fault-periods.ts';
+import type { FaultPeriod } from '../../model/history/fault-periods.ts';
 
 export class LinkTraffic {
   readonly #nodes: readonly string[];

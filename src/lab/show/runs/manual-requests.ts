@@ -1,12 +1,12 @@
 /** Tracks the requests that a user sent from the play page, and finds their log entries and outcomes in the trace. */
 
+import type { ClusterEvent } from '../../../observe/pages/cluster/events.ts';
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
 import { type EntryId, termAt } from '../../../observe/pages/cluster/moment.ts';
-import type { ClusterEvent } from '../../../observe/pages/cluster/story.ts';
-import { truncate } from '../../../observe/pages/words.ts';
+import { truncate } from '../../../observe/pages/format.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
-import { isManualClient } from '../../ground/workload/load.ts';
-import { isNegativeReply } from '../../ground/workload/observation.ts';
+import { isManualClient } from '../../model/workload/load.ts';
+import { isNegativeReply } from '../../model/workload/observation.ts';
 import type { RequestRow } from '../pages/play/protocol.ts';
 
 type Invocation = Extract<TraceEvent, { kind: 'invoke' }>;

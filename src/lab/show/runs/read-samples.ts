@@ -10,7 +10,7 @@ import {
   type SamplesByNode,
   samplesFolder,
 } from '../../../observe/samples/sample.ts';
-import { plural } from '../../ground/counts.ts';
+import { plural } from '../../model/counts.ts';
 
 export interface RunSamples {
   /** Each node's metric samples. The map is empty if no node wrote any. */

@@ -8,9 +8,9 @@ import type {
   AnswersAlone,
   AvailabilityBound,
   ClassifiedOperation,
-} from '../../ground/history/availability-bound.ts';
-import type { HistoryEvent } from '../../ground/history/history.ts';
-import type { CompletedOperation, Statistics } from '../../ground/history/statistics.ts';
+} from '../../model/history/availability-bound.ts';
+import type { HistoryEvent } from '../../model/history/history.ts';
+import type { CompletedOperation, Statistics } from '../../model/history/statistics.ts';
 import type { SendTimes } from '../pages/report/input.ts';
 import type { RunSamples } from './read-samples.ts';
 import type { TracedCluster } from './traced-cluster.ts';

@@ -2,7 +2,7 @@
 
 import type { Json } from '../../../machine/json.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
-import type { ClientEvent } from '../../ground/history/history.ts';
+import type { ClientEvent } from '../../model/history/history.ts';
 
 /** Builds a history of client operations from trace events, which must be passed in time order. */
 export class TraceHistory {

@@ -3,14 +3,14 @@
  * nodes need no instrumentation.
  */
 
+import type { ClusterEvent } from '../../../observe/pages/cluster/events.ts';
 import { noGraphs } from '../../../observe/pages/cluster/graphs.ts';
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
-import type { ClusterEvent } from '../../../observe/pages/cluster/story.ts';
 import { sampleIntervalMs } from '../../../observe/samples/sample.ts';
 import type { FaultTraceEvent, TraceEvent } from '../../../observe/trace/format.ts';
 import type { RecordedMessage } from '../../check/wire/journal.ts';
 import { WireMonitor } from '../../check/wire/wire-monitor.ts';
-import { inferenceNote, narrateInferredStates, narrateViolation } from './inferred-story.ts';
+import { inferenceNote, narrateInferredStates, narrateViolation } from './inferred-narration.ts';
 import { LinkTraffic } from './link-traffic.ts';
 import { ManualRequests } from './manual-requests.ts';
 

@@ -14,10 +14,10 @@ import {
 } from '../../../identity/record.ts';
 import { type GuardState, stateFile, writeState } from '../../../identity/state-file.ts';
 import { asNodeId, majority, nextFraction, nextInteger } from '../../../raft/index.ts';
-import { mountDisk } from '../../ground/disk/mounted-disk.ts';
-import type { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
-import { nothingSurvives } from '../../ground/disk/survival.ts';
-import { shuffle } from '../../ground/faults/targets.ts';
+import { mountDisk } from '../../model/disk/mounted-disk.ts';
+import type { SimulatedDisk } from '../../model/disk/simulated-disk.ts';
+import { nothingSurvives } from '../../model/disk/survival.ts';
+import { shuffle } from '../../model/faults/targets.ts';
 import { Machine, type World } from './site.ts';
 
 export const faultKinds = [

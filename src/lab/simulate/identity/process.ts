@@ -8,9 +8,9 @@ import { defaultSettings, nextInteger, type RaftView, type Random } from '../../
 import type { Clock, Replica } from '../../../replica/index.ts';
 import { startReplica } from '../../../startup/start-replica.ts';
 import { type Network, sessionFormat } from '../../../transport/index.ts';
-import { mountDisk } from '../../ground/disk/mounted-disk.ts';
-import type { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
-import { NodeClock } from '../../ground/time/node-clock.ts';
+import { mountDisk } from '../../model/disk/mounted-disk.ts';
+import type { SimulatedDisk } from '../../model/disk/simulated-disk.ts';
+import { NodeClock } from '../../model/time/node-clock.ts';
 
 export interface ProcessOptions {
   readonly node: string;

@@ -12,8 +12,8 @@ import {
   nextInteger,
   type Random,
 } from '../../../raft/index.ts';
-import { Hosts } from '../../ground/network/hosts.ts';
-import { VirtualClock } from '../../ground/time/virtual-clock.ts';
+import { Hosts } from '../../model/network/hosts.ts';
+import { VirtualClock } from '../../model/time/virtual-clock.ts';
 import { FaultInjector, type FaultKind, faultKinds, savedCluster } from './fault-injector.ts';
 import { createSite, type Machine, type World } from './site.ts';
 

@@ -3,8 +3,8 @@
 import type { Standing } from '../../../identity/index.ts';
 import { nextFraction, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
-import type { Hosts } from '../../ground/network/hosts.ts';
+import { SimulatedDisk } from '../../model/disk/simulated-disk.ts';
+import type { Hosts } from '../../model/network/hosts.ts';
 import { Process } from './process.ts';
 
 export interface World {

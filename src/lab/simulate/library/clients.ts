@@ -3,7 +3,7 @@
 import type { Outcome } from '../../../library/index.ts';
 import { checkHistory, describeResult } from '../../check/checker/index.ts';
 import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
-import type { ClientEvent } from '../../ground/history/history.ts';
+import type { ClientEvent } from '../../model/history/history.ts';
 import type { Audit } from './audit.ts';
 import type { Action, Command, Result } from './machine.ts';
 import type { SimulatedNode } from './server.ts';

@@ -1,7 +1,7 @@
 /** A simulated `Host`, which provides the file system, wall clock and random IDs of one process. */
 
 import type { Host } from '../../../library/host.ts';
-import { mountDisk } from '../../ground/disk/mounted-disk.ts';
+import { mountDisk } from '../../model/disk/mounted-disk.ts';
 import type { Volume } from '../store/volume.ts';
 import type { World } from './world.ts';
 

@@ -1,8 +1,8 @@
 /** The shared state of one simulation: time, randomness, the network, the trace and the violations. */
 
 import type { startNodeOn } from '../../../library/assemble-node.ts';
-import { Hosts } from '../../ground/network/hosts.ts';
-import { VirtualClock } from '../../ground/time/virtual-clock.ts';
+import { Hosts } from '../../model/network/hosts.ts';
+import { VirtualClock } from '../../model/time/virtual-clock.ts';
 import type { Rng } from '../store/rng.ts';
 import type { Plan } from './plan.ts';
 

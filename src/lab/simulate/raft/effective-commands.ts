@@ -7,7 +7,7 @@
 
 import type { SessionCommand } from '../../../machine/session-command.ts';
 import type { SessionLimits } from '../../../machine/sessions.ts';
-import type { LogEntry } from '../../check/invariants/node-watch.ts';
+import type { LogEntry } from '../../check/invariants/node-tracker.ts';
 
 export interface EffectiveCommand<Command> {
   readonly index: number;

@@ -2,10 +2,10 @@
 
 import { asNodeId, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
-import { describeGrudge } from '../../ground/faults/nemesis.ts';
-import { allPartitionShapes, randomPartition } from '../../ground/faults/partitions.ts';
-import type { AnyBody, MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
-import { isolatedNodes } from '../../ground/network/reach.ts';
+import { describeGrudge } from '../../model/faults/nemesis.ts';
+import { allPartitionShapes, randomPartition } from '../../model/faults/partitions.ts';
+import type { AnyBody, MaelstromNetwork } from '../../model/network/maelstrom-network.ts';
+import { isolatedNodes } from '../../model/network/reachability.ts';
 import type { Faults } from './faults.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { ReplicaControl } from './system.ts';

@@ -4,7 +4,7 @@
  */
 
 import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
-import type { NetworkFaults } from '../../ground/network/maelstrom-network.ts';
+import type { NetworkFaults } from '../../model/network/maelstrom-network.ts';
 import type { FileFaults } from './node-log-store.ts';
 
 /** The faults to inject. Probabilities are from 0 to 1. Fields that end in `EveryMs` are mean intervals. */

@@ -14,13 +14,13 @@ import {
   type ReplicaMessage,
 } from '../../../replica/index.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
-import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
+import type { AnyBody, NetworkMessage } from '../../model/network/maelstrom-network.ts';
 import type {
   NumberedCommand,
   NumberedOperation,
   OperationCompletion,
-} from '../../ground/workload/numbered-operation.ts';
-import type { Protocol } from '../../ground/workload/workload.ts';
+} from '../../model/workload/numbered-operation.ts';
+import type { Protocol } from '../../model/workload/workload.ts';
 import { ObservedMachine } from './observed-machine.ts';
 import { OperationRecord } from './operation-record.ts';
 import { type Plan, settingsOf } from './plan.ts';

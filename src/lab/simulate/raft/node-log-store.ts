@@ -1,7 +1,7 @@
 /** The store of a simulated node and its disk. Both survive the node's restarts. */
 
 import type { LogStore, StoredState } from '../../../persistence/log-store.ts';
-import type { SimulatedDiskFaults } from '../../ground/disk/simulated-disk.ts';
+import type { SimulatedDiskFaults } from '../../model/disk/simulated-disk.ts';
 
 /** The faults of file stores and of their disks. */
 export interface FileFaults extends SimulatedDiskFaults {

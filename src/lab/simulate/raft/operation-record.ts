@@ -13,14 +13,14 @@
  */
 
 import type { StateMachine } from '../../../machine/machine.ts';
-import type { LogEntry } from '../../check/invariants/node-watch.ts';
+import type { LogEntry } from '../../check/invariants/node-tracker.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
-import type { Recorder } from '../../ground/workload/load.ts';
+import type { Recorder } from '../../model/workload/load.ts';
 import type {
   NumberedCommand,
   NumberedOperation,
   OperationCompletion,
-} from '../../ground/workload/numbered-operation.ts';
+} from '../../model/workload/numbered-operation.ts';
 import {
   type EffectiveCommand,
   effectiveCommands,

@@ -13,7 +13,7 @@ import {
   settingsForSize,
 } from '../../../raft/index.ts';
 import { clusterScale, smallClusterSize } from '../../../raft/settings.ts';
-import type { Latency } from '../../ground/network/latency.ts';
+import type { Latency } from '../../model/network/latency.ts';
 import { type Faults, generateFaults, generateFileFaults, generateOverloads } from './faults.ts';
 
 /**

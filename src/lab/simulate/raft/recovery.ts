@@ -5,9 +5,9 @@
 
 import { asNodeId } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import type { AnyBody, MaelstromNetwork } from '../../ground/network/maelstrom-network.ts';
-import { Client } from '../../ground/workload/client.ts';
-import type { CompletionBase } from '../../ground/workload/workload.ts';
+import type { AnyBody, MaelstromNetwork } from '../../model/network/maelstrom-network.ts';
+import { Client } from '../../model/workload/client.ts';
+import type { CompletionBase } from '../../model/workload/workload.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { Clients } from './system.ts';
 import type { Violation } from './violation.ts';

@@ -6,11 +6,11 @@
 import { isError } from '../../../common/realm.ts';
 import { FileStore } from '../../../persistence/file-store.ts';
 import type { SnapshotPart, StoredState, StoreWrite } from '../../../persistence/log-store.ts';
-import type { FileStoreOptions } from '../../../persistence/opening.ts';
+import type { FileStoreOptions } from '../../../persistence/open-store.ts';
 import { nextFraction, type Random, type SnapshotMeta } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { mountDisk } from '../../ground/disk/mounted-disk.ts';
-import { SimulatedDisk } from '../../ground/disk/simulated-disk.ts';
+import { mountDisk } from '../../model/disk/mounted-disk.ts';
+import { SimulatedDisk } from '../../model/disk/simulated-disk.ts';
 import { LogStoreModel } from './log-store-model.ts';
 import type { FileFaults, NodeLogStore } from './node-log-store.ts';
 import { type DiskObserver, writeFailure } from './simulated-log-store.ts';

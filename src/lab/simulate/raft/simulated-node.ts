@@ -6,8 +6,8 @@
 import type { LogStore } from '../../../persistence/log-store.ts';
 import type { RaftView } from '../../../raft/index.ts';
 import type { Clock, Observer } from '../../../replica/index.ts';
-import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
-import { NodeClock } from '../../ground/time/node-clock.ts';
+import type { AnyBody, NetworkMessage } from '../../model/network/maelstrom-network.ts';
+import { NodeClock } from '../../model/time/node-clock.ts';
 import type { Faults } from './faults.ts';
 import type { FileFaults, NodeLogStore } from './node-log-store.ts';
 import type { Plan } from './plan.ts';

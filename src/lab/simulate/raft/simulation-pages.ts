@@ -4,7 +4,7 @@ import type { TraceEvent } from '../../../observe/trace/format.ts';
 import { checkHistory } from '../../check/checker/index.ts';
 import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
 import { linKv } from '../../check/workloads/lin-kv.ts';
-import { completedOperations, computeStatistics } from '../../ground/history/statistics.ts';
+import { completedOperations, computeStatistics } from '../../model/history/statistics.ts';
 import { TraceSummarizer } from '../../show/pages/report/from-trace.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
 import { TraceHistory } from '../../show/runs/trace-history.ts';

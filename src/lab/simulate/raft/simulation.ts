@@ -12,10 +12,10 @@ import {
   type AnyBody,
   MaelstromNetwork,
   type NetworkMessage,
-} from '../../ground/network/maelstrom-network.ts';
-import { settled, VirtualClock } from '../../ground/time/virtual-clock.ts';
-import { Load } from '../../ground/workload/load.ts';
-import type { CompletionBase } from '../../ground/workload/workload.ts';
+} from '../../model/network/maelstrom-network.ts';
+import { settled, VirtualClock } from '../../model/time/virtual-clock.ts';
+import { Load } from '../../model/workload/load.ts';
+import type { CompletionBase } from '../../model/workload/workload.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { disturbanceOf, noFaults } from './faults.ts';
 import { MachineComparison } from './machine-comparison.ts';
@@ -28,7 +28,7 @@ import { createNodeStore, SimulatedNode } from './simulated-node.ts';
 import type { SimulationCounts, SimulationOptions, SimulationResult } from './simulation-result.ts';
 import { StallCheck } from './stall-check.ts';
 import type { Clients, System } from './system.ts';
-import { TimeoutChecker } from './timeliness.ts';
+import { TimeoutChecker } from './timeout-checker.ts';
 import { RunTrace } from './trace.ts';
 import { hashStep, TraceHash } from './trace-hash.ts';
 import { allDetectors, type Net, type Violation } from './violation.ts';

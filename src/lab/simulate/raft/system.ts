@@ -7,10 +7,10 @@ import type { CommandFormat } from '../../../persistence/log-record.ts';
 import type { LogStore } from '../../../persistence/log-store.ts';
 import type { NodeId } from '../../../raft/index.ts';
 import type { Clock, ControlOutcome, Observer } from '../../../replica/index.ts';
-import type { LogEntry } from '../../check/invariants/node-watch.ts';
-import type { AnyBody, NetworkMessage } from '../../ground/network/maelstrom-network.ts';
-import type { Recorder } from '../../ground/workload/load.ts';
-import type { CompletionBase, Protocol, Workload } from '../../ground/workload/workload.ts';
+import type { LogEntry } from '../../check/invariants/node-tracker.ts';
+import type { AnyBody, NetworkMessage } from '../../model/network/maelstrom-network.ts';
+import type { Recorder } from '../../model/workload/load.ts';
+import type { CompletionBase, Protocol, Workload } from '../../model/workload/workload.ts';
 import type { OnApplied } from './observed-machine.ts';
 import type { Plan } from './plan.ts';
 

@@ -13,9 +13,9 @@ import {
 import { summaryOf } from '../../../observe/trace/summary.ts';
 import type { Input, RaftView } from '../../../raft/index.ts';
 import type { Beginning, Clock } from '../../../replica/index.ts';
-import type { AnyBody, Envelope, NetworkEvent } from '../../ground/network/maelstrom-network.ts';
-import { ClientTrace } from '../../ground/workload/client-trace.ts';
-import type { CompletionBase } from '../../ground/workload/workload.ts';
+import type { AnyBody, Envelope, NetworkEvent } from '../../model/network/maelstrom-network.ts';
+import { ClientTrace } from '../../model/workload/client-trace.ts';
+import type { CompletionBase } from '../../model/workload/workload.ts';
 import type { FaultEvent } from './fault-injector.ts';
 import { nodesOf, type Plan } from './plan.ts';
 import { describePlan } from './plan-changes.ts';

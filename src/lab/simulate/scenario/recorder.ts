@@ -14,7 +14,7 @@ import {
 import { summaryOf } from '../../../observe/trace/summary.ts';
 import type { StoreWrite } from '../../../persistence/log-store.ts';
 import type { Effect, Input, Message, RaftOptions, RaftView } from '../../../raft/index.ts';
-import { isolatedNodes } from '../../ground/network/reach.ts';
+import { isolatedNodes } from '../../model/network/reachability.ts';
 import type { EventData } from './events.ts';
 import type { Command } from './notation.ts';
 

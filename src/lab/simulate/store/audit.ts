@@ -40,7 +40,7 @@ import {
   deleteAllKeys,
   startSpaceOperator,
 } from './space-operator.ts';
-import { checkStalledWatches } from './stranded-watches.ts';
+import { checkStalledWatches } from './stalled-watches.ts';
 import { WatchStream } from './watch-stream.ts';
 import { allKeys as all, type Workload } from './workload.ts';
 import { show } from './world.ts';

@@ -1,8 +1,8 @@
 /** The hosts of a simulated store cluster, and the faults that can be injected into them. */
 
 import { maxSupportedLevel } from '../../../store/server/config/version.ts';
-import { Hosts } from '../../ground/network/hosts.ts';
-import { perfectLink } from '../../ground/network/wire.ts';
+import { Hosts } from '../../model/network/hosts.ts';
+import { perfectLink } from '../../model/network/wire.ts';
 import { ActiveFaults } from './active-faults.ts';
 import { ElectionChecker } from './elections.ts';
 import { Machine } from './machine.ts';

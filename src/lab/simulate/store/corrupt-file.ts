@@ -4,7 +4,7 @@ import { basename, extname, join } from 'node:path';
 import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
 import { tableName } from '../../../lsm/table-format.ts';
 import { stateDirectory } from '../../../store/server/directory/state-directory.ts';
-import type { SimulatedFile } from '../../ground/disk/simulated-file.ts';
+import type { SimulatedFile } from '../../model/disk/simulated-file.ts';
 import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';
 

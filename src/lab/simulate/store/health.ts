@@ -3,7 +3,7 @@
 import type { FileCorruption } from './corrupt-file.ts';
 import { dayMs, type World } from './world.ts';
 
-/** The daily limit of automatic repairs, as documented in docs/store/damage.md. */
+/** The daily limit of automatic repairs, as documented in docs/store/corruption.md. */
 const maxRepairsPerDay = 3;
 
 export class Health {

@@ -2,14 +2,14 @@
 
 import { dirname } from 'node:path';
 import { formatAddress } from '../../../common/socket-address.ts';
-import { ReadError } from '../../../persistence/read-failure.ts';
+import { ReadError } from '../../../persistence/read-error.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Folders } from '../../../startup/folders.ts';
 import { dialAddressOf } from '../../../store/server/config/urls.ts';
 import { damagedFilesOf } from '../../../store/server/directory/damaged-files.ts';
 import type { TextFiles } from '../../../store/server/directory/text-files.ts';
 import type { Host } from '../../../store/server/host.ts';
-import type { Hosts } from '../../ground/network/hosts.ts';
+import type { Hosts } from '../../model/network/hosts.ts';
 import type { ThreadPoolModel } from './background-io-faults.ts';
 import { type Mount, mountFolder, mountTables } from './member-disk.ts';
 import type { Rng } from './rng.ts';

@@ -16,8 +16,8 @@ import { type Incarnations, startIncarnations } from '../../../store/server/star
 import { type Incarnation, startMember } from '../../../store/server/start/running.ts';
 import type { FrontendContext, Setup } from '../../../store/server/start/setup.ts';
 import { defaultThresholds, type Thresholds } from '../../../store/tuning/thresholds.ts';
-import type { Hosts } from '../../ground/network/hosts.ts';
-import { NodeClock } from '../../ground/time/node-clock.ts';
+import type { Hosts } from '../../model/network/hosts.ts';
+import { NodeClock } from '../../model/time/node-clock.ts';
 import type { ActiveFaults } from './active-faults.ts';
 import { type BackgroundIoFault, ThreadPoolModel } from './background-io-faults.ts';
 import { Health } from './health.ts';

@@ -6,7 +6,7 @@
 import type { Disk, DiskFile, ReadableFile } from '../../../persistence/disk.ts';
 import type { DiskObserver } from '../../../persistence/index.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { mountDisk } from '../../ground/disk/mounted-disk.ts';
+import { mountDisk } from '../../model/disk/mounted-disk.ts';
 import type { ThreadPoolModel } from './background-io-faults.ts';
 import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';

@@ -9,7 +9,7 @@ import {
   perfectLink,
   retransmissionMs,
   sendingMs,
-} from '../../ground/network/wire.ts';
+} from '../../model/network/wire.ts';
 import type { Rng } from './rng.ts';
 
 export interface Network {

@@ -3,7 +3,7 @@
 import type { Fields } from '../../../raft/parsing/fields.ts';
 import { largeMessageBytes } from '../../../replica/relaying/failure-detector.ts';
 import { decodePacket } from '../../../transport/packets.ts';
-import type { SentMessage } from '../../ground/network/hosts.ts';
+import type { SentMessage } from '../../model/network/hosts.ts';
 import type { World } from './world.ts';
 
 /** Smaller payloads are ignored, because resending one takes less than 0.1 s on the slowest link. */

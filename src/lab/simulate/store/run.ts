@@ -19,7 +19,7 @@
 
 import { maxSupportedLevel } from '../../../store/server/config/version.ts';
 import { commandKinds } from '../../../store/server/machine/commands.ts';
-import { settled } from '../../ground/time/virtual-clock.ts';
+import { settled } from '../../model/time/virtual-clock.ts';
 import { Audit } from './audit.ts';
 import type { RunContext } from './client.ts';
 import { Cluster } from './cluster.ts';

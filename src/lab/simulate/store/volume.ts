@@ -10,9 +10,9 @@ import {
   reserveDirectory,
   stateDirectory,
 } from '../../../store/server/directory/state-directory.ts';
-import { SimulatedDisk, type SimulatedDiskOptions } from '../../ground/disk/simulated-disk.ts';
-import { SimulatedFile } from '../../ground/disk/simulated-file.ts';
-import { NodeClock } from '../../ground/time/node-clock.ts';
+import { SimulatedDisk, type SimulatedDiskOptions } from '../../model/disk/simulated-disk.ts';
+import { SimulatedFile } from '../../model/disk/simulated-file.ts';
+import { NodeClock } from '../../model/time/node-clock.ts';
 
 /** The default capacity, which is so large that no simulation can fill it. */
 const hugeBytes = 2 ** 41;

@@ -2,7 +2,7 @@
 
 import { escapeControls } from '../../../common/escape-controls.ts';
 import { type Mode, modes } from '../../../store/tuning/modes.ts';
-import { VirtualClock } from '../../ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../model/time/virtual-clock.ts';
 import type { Exemption } from './exemptions.ts';
 
 /** Coverage points that the simulator observes from outside a member. They are also keys in the `--json` output. */

@@ -6,9 +6,9 @@ import { type Line, LineReader } from '../../../maelstrom/lines.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Message } from '../../check/wire/violation.ts';
 import { RuleViolation } from '../../check/wire/violation.ts';
-import { WireValidator } from '../../check/wire/wire.ts';
 import { excerpt, violationInLine } from '../../check/wire/wire-line.ts';
 import * as rules from '../../check/wire/wire-rules.ts';
+import { WireValidator } from '../../check/wire/wire-validator.ts';
 import type { NodeProcess } from './program.ts';
 
 /** How to start a program. */

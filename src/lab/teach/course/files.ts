@@ -3,7 +3,7 @@
 import { basename, delimiter, dirname, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isWindows } from '../../../common/is-windows.ts';
-import { shellQuote } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-quote.ts';
 
 const root = new URL('../../../../../', import.meta.url);
 

@@ -4,8 +4,8 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, extname, join, resolve } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
-import { shellQuote } from '../../../common/shell-word.ts';
-import { diagnoseExecutable } from '../../run/bench/start-fault.ts';
+import { shellQuote } from '../../../common/shell-quote.ts';
+import { diagnoseExecutable } from '../../run/harness/diagnose-executable.ts';
 import type { Command } from './child-process.ts';
 import { packageFile, pagePath } from './files.ts';
 import {

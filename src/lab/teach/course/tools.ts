@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, resolve } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
-import { shellQuote } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-quote.ts';
 import type { Command } from './child-process.ts';
 
 /** The program cannot be started. The message says why, and what to do. */

@@ -1,7 +1,7 @@
 /** Renders the captions at the edges of the cluster view: recent client requests and the cluster membership. */
 
 import { html, replace } from './dom.ts';
-import type { RequestViewModel, ViewModel } from './picture.ts';
+import type { RequestViewModel, ViewModel } from './view-model.ts';
 
 /** The number of recent client requests that the caption shows. The side panel lists more. */
 const maxShownRequests = 6;

@@ -2,9 +2,9 @@
 
 import type { Guide, ScenarioInfo } from './catalog.ts';
 import { button, type Child, html, replace } from './dom.ts';
+import { explainCommand } from './labels.ts';
 import type { Session } from './session.ts';
 import { epilogueOf } from './steps.ts';
-import { explainCommand } from './wording.ts';
 
 export interface CardActions {
   next(): void;

@@ -1,10 +1,10 @@
 /** Opens a menu for the clicked item in the cluster view or in the logs. */
 
 import { messageCommand } from './commands.ts';
+import { describe } from './labels.ts';
 import { Menu } from './menu.ts';
-import type { ViewModel } from './picture.ts';
 import type { Session } from './session.ts';
-import { describe } from './wording.ts';
+import type { ViewModel } from './view-model.ts';
 
 /** The part of the theatre that click handlers use. */
 export interface ClickContext {

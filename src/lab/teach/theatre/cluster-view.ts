@@ -3,9 +3,9 @@
 import { type Child, replace, svg } from './dom.ts';
 import { drawNode } from './draw-node.ts';
 import { type Geometry, layOutNodes, type Point, pointOnLink, positionOf } from './geometry.ts';
+import { describe, shortName } from './labels.ts';
 import { envelopeSize, layOutMessages } from './message-layout.ts';
-import { emptyViewModel, type MessageViewModel, type ViewModel } from './picture.ts';
-import { describe, shortName } from './wording.ts';
+import { emptyViewModel, type MessageViewModel, type ViewModel } from './view-model.ts';
 
 export class ClusterView {
   readonly svg: SVGSVGElement;

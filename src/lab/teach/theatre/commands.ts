@@ -1,6 +1,6 @@
 /** Translates clicks to commands of the scenario language. */
 
-import type { MessageViewModel, ViewModel } from './picture.ts';
+import type { MessageViewModel, ViewModel } from './view-model.ts';
 
 /** Builds the shortest `deliver`, `drop` or `duplicate` command that identifies one in-flight message. */
 export function messageCommand(

@@ -1,9 +1,9 @@
 /** The theatre's cluster-wide controls: playback, time and network buttons, and the side panel's tabs. */
 
 import { element } from '../../../observe/pages/browser/parts/data.ts';
-import type { ViewModel } from './picture.ts';
 import { type Pace, paces } from './player.ts';
 import type { Session } from './session.ts';
+import type { ViewModel } from './view-model.ts';
 
 const tabs = ['script', 'node', 'messages'] as const;
 type Tab = (typeof tabs)[number];

@@ -6,7 +6,7 @@
 import { type Catalog, guides } from './catalog.ts';
 import { partition } from './commands.ts';
 import { button, html, replace } from './dom.ts';
-import type { ViewModel } from './picture.ts';
+import type { ViewModel } from './view-model.ts';
 
 /** Opens a modal dialog that can be closed with its button, with Escape, or by clicking outside it. */
 function openDialog(dialog: HTMLDialogElement): void {

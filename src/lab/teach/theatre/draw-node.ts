@@ -2,8 +2,8 @@
 
 import { type Child, svg } from './dom.ts';
 import { type Geometry, type Point, positionOf } from './geometry.ts';
-import type { NodeViewModel } from './picture.ts';
-import { describeNode, roleNames } from './wording.ts';
+import { describeNode, roleNames } from './labels.ts';
+import type { NodeViewModel } from './view-model.ts';
 
 /** Draws a node's election or heartbeat timer as a ring that empties as the timer runs out. */
 function timerRing(node: NodeViewModel, { x, y }: Point, radius: number): Child {

@@ -1,13 +1,13 @@
 /** Draws the logs one below the other, aligned by index, as in the paper's Figure 7. */
 
 import { type Child, html, replace } from './dom.ts';
+import { roleNames } from './labels.ts';
 import {
   type EntryViewModel,
   maxShownEntries,
   type NodeViewModel,
   type ViewModel,
-} from './picture.ts';
-import { roleNames } from './wording.ts';
+} from './view-model.ts';
 
 export function renderLogs(root: HTMLElement, { nodes }: ViewModel, selected: string | null): void {
   const leader = nodes

@@ -4,8 +4,8 @@
  */
 
 import { type Geometry, type Point, pointOnLink } from './geometry.ts';
-import type { MessageViewModel } from './picture.ts';
-import { shortName } from './wording.ts';
+import { shortName } from './labels.ts';
+import type { MessageViewModel } from './view-model.ts';
 
 /** The maximum number of messages that are spread out along one direction of a link. Further messages may overlap. */
 const maxSpreadMessages = 4;

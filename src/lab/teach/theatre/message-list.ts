@@ -4,7 +4,7 @@ import { longOutcome } from './captions.ts';
 import { messageCommand } from './commands.ts';
 import { button, type Child, html, replace } from './dom.ts';
 import type { Act } from './node-panel.ts';
-import type { RequestViewModel, ViewModel } from './picture.ts';
+import type { RequestViewModel, ViewModel } from './view-model.ts';
 
 /** The maximum number of in-flight messages to list. Any further messages are shown only as a count. */
 const maxShownItems = 60;

@@ -2,8 +2,8 @@
 
 import { membershipCommand, nextCommand, unusedRequestName } from './commands.ts';
 import { button, type Child, html, replace } from './dom.ts';
-import type { NodeViewModel, ViewModel } from './picture.ts';
-import { describeTimer, roleNames } from './wording.ts';
+import { describeTimer, roleNames } from './labels.ts';
+import type { NodeViewModel, ViewModel } from './view-model.ts';
 
 export type Act = (...lines: readonly string[]) => void;
 

@@ -1,8 +1,8 @@
 /** Shows the script with the trace of each command, at the current step. */
 
 import { type Child, html, replace } from './dom.ts';
+import { explainCommand } from './labels.ts';
 import type { LineResult, Session } from './session.ts';
-import { explainCommand } from './wording.ts';
 
 /** The number of script lines that are shown before and after the current step. */
 const shownLines = 400;

@@ -13,8 +13,8 @@ import type { Event } from '../../simulate/scenario/events.ts';
 import { ScenarioRun } from '../../simulate/scenario/run.ts';
 import { parseLine, parseScript, type ScriptLine } from '../../simulate/scenario/script.ts';
 import { ensure, ScriptError } from '../../simulate/scenario/script-error.ts';
-import { emptyViewModel, type ViewModel, viewModelOf } from './picture.ts';
 import { type PlayStep, stepsOf } from './steps.ts';
+import { emptyViewModel, type ViewModel, viewModelOf } from './view-model.ts';
 
 /** The maximum length of a script, which may come from a URL or be pasted by the user. */
 const maxScriptCharacters = 100_000;

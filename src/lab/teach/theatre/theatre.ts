@@ -1,7 +1,7 @@
 /** Applies the reader's actions to the session, and updates the views. */
 
 import { element } from '../../../observe/pages/browser/parts/data.ts';
-import { type FragmentTarget, formatFragment, parseFragment } from './address.ts';
+import { Animator } from './animator.ts';
 import { renderMembers, renderRequests } from './captions.ts';
 import { type CardState, renderCard } from './card.ts';
 import { Catalog, guides, type ScenarioFile, type ScenarioInfo } from './catalog.ts';
@@ -9,16 +9,16 @@ import { type ClickContext, ClickHandler } from './click-handler.ts';
 import { ClusterView } from './cluster-view.ts';
 import { cutLinks, nextAutoplayCommand } from './commands.ts';
 import { Controls, type ControlsContext } from './controls.ts';
+import { CutTool } from './cut-tool.ts';
 import { showCatalog, showNewCluster, showScript, showSplit } from './dialogs.ts';
 import { renderLogs } from './logs.ts';
 import { renderMessageList } from './message-list.ts';
-import { Animator } from './motion.ts';
 import { renderNodePanel } from './node-panel.ts';
-import { emptyViewModel, type ViewModel } from './picture.ts';
 import { type Pace, Player } from './player.ts';
-import { CutTool } from './scissors.ts';
 import { renderScript } from './script-view.ts';
 import { Session } from './session.ts';
+import { type FragmentTarget, formatFragment, parseFragment } from './url-fragment.ts';
+import { emptyViewModel, type ViewModel } from './view-model.ts';
 
 const freePlayScript = 'cluster n1 n2 n3 n4 n5';
 

@@ -1,19 +1,19 @@
 /** The browser script of the cluster page (src/observe/pages/cluster.ts). */
 
 import { sampleIntervalMs } from '../../samples/sample.ts';
-import type { ClusterResponseHeader } from '../cluster/answer.ts';
+import { withFaults } from '../cluster/events.ts';
 import { countReplies } from '../cluster/graphs.ts';
 import { type ClusterHistory, clusterHistory } from '../cluster/history.ts';
+import { type InferredTimeline, inferTimeline } from '../cluster/inferred-timeline.ts';
 import { clusterAt, headline } from '../cluster/moment.ts';
-import { type InferredTimeline, inferTimeline } from '../cluster/observed.ts';
 import { withRelaying } from '../cluster/relaying.ts';
-import { withFaults } from '../cluster/story.ts';
+import type { ClusterResponseHeader } from '../cluster/response-header.ts';
+import { formatCount, formatTime } from '../format.ts';
 import { outcomeStyles } from '../outcomes.ts';
 import type { Span } from '../timeline.ts';
-import { formatCount, formatTime } from '../words.ts';
-import { retentionMs, SampleFeed } from './cluster/feed.ts';
 import { graphPlots } from './cluster/graph-plots.ts';
 import { guideUrlOf, MomentView } from './cluster/moment-view.ts';
+import { retentionMs, SampleFeed } from './cluster/sample-feed.ts';
 import { element } from './parts/data.ts';
 import { draw, shape } from './parts/shapes.ts';
 import { showTips, Tip } from './parts/tip.ts';

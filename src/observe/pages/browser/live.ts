@@ -1,7 +1,7 @@
 /** The browser script of the node page: polls the node each second, and draws its state (src/observe/pages/live.ts). */
 
+import { formatDuration, formatTime, reasonLabels, roleLabels } from '../format.ts';
 import type { LiveMember, LiveStatus, PastScrape } from '../live-status.ts';
-import { formatDuration, formatTime, reasonLabels, roleLabels } from '../words.ts';
 import { clusterHeight, clusterShapes, roleColour } from './live/cluster.ts';
 import { indexTableShapes, kindsLegend, marksHeight, marksShapes } from './live/marks.ts';
 import { nodePlots } from './live/node-plots.ts';

@@ -7,10 +7,10 @@ import {
   type SamplesByNode,
   sampleIntervalMs,
 } from '../../samples/sample.ts';
+import type { Unit } from '../format.ts';
 import { outcomeOfReply, outcomeStyles } from '../outcomes.ts';
 import { quantileOf } from '../quantile.ts';
 import { type Curve, type Span, seriesColour } from '../timeline.ts';
-import type { Unit } from '../words.ts';
 import { stepsOf } from './steps.ts';
 
 export interface Graphs {

@@ -2,9 +2,9 @@
 
 import type { NodeSample, NodeState, SamplesByNode } from '../../samples/sample.ts';
 import type { Span } from '../timeline.ts';
+import { type ClusterEvent, eventsOf } from './events.ts';
 import { type Graphs, graphsOf } from './graphs.ts';
 import { type LinkStates, linksOf } from './links.ts';
-import { type ClusterEvent, eventsOf } from './story.ts';
 
 /** A node's Raft state for display. It is either sampled, or inferred from messages and then may be partly unknown. */
 export interface ShownState extends Omit<NodeState, 'role'> {

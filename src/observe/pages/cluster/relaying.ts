@@ -2,10 +2,10 @@
 
 import { sampleIntervalMs } from '../../samples/sample.ts';
 import type { Span } from '../timeline.ts';
+import type { ClusterEvent } from './events.ts';
 import type { ClusterHistory } from './history.ts';
 import { cut, type LinkStates } from './links.ts';
 import { reachesMajority } from './partitions.ts';
-import type { ClusterEvent } from './story.ts';
 
 /**
  * Adds an explanation to the event list for each partition in which a leader committed entries only because other nodes

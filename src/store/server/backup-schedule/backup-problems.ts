@@ -1,13 +1,13 @@
 /** The problems that the backup schedule reports to the operator. */
 
 import { VolumeTimeoutError } from '../../../common/auxiliary-volume.ts';
-import { formatDuration } from '../../../common/duration-text.ts';
+import { formatDuration } from '../../../common/format-duration.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { bareSetting, phrase, setting, type Text } from '../../../common/phrase.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import { damageOf } from '../../../persistence/file-damage.ts';
-import { TempFileError } from '../backup/scratch.ts';
+import { TempFileError } from '../backup/temp-file.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Problem } from '../log/problems.ts';
 

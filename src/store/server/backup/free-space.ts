@@ -2,9 +2,9 @@
 
 import { type StatsFs, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
-import { formatSize } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/format-size.ts';
 import { blockBytesOf } from '../directory/block-size.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 
 /** A file cannot be written, because its disk has too little free space. */
 class InsufficientSpaceError extends DataError {

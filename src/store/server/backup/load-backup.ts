@@ -34,9 +34,9 @@ import { ExternalSort } from './external-sort.ts';
 import { checkFreeSpace } from './free-space.ts';
 import { maxCopiedBytes } from './limits.ts';
 import type { Backup } from './read-backup.ts';
-import { type OnProgress, type RestoredState, restoreEngineOptions } from './restoring.ts';
+import { type OnProgress, type RestoredState, restoreEngineOptions } from './restore-types.ts';
 import { encodeInt64 } from './schema.ts';
-import { blockingTempFile } from './scratch.ts';
+import { blockingTempFile } from './temp-file.ts';
 
 export interface LoadOptions {
   /** The directory in which to create the storage engine's files. */

@@ -19,15 +19,15 @@ import type { AccessState } from '../../mvcc/access.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything, releasing } from '../../mvcc/ordered-map.ts';
 import { stepByStep } from '../../mvcc/steps.ts';
-import { DataError } from '../directory/data-fault.ts';
-import { checkNotInterrupted } from '../directory/interrupted.ts';
+import { DataError } from '../directory/data-error.ts';
+import { checkNotInterrupted } from '../directory/interrupted-restore.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import { MemberState } from '../state/member-state.ts';
 import { checkFreeSpace } from './free-space.ts';
-import { type OnProgress, type RestoredState, restoreEngineOptions } from './restoring.ts';
+import { type OnProgress, type RestoredState, restoreEngineOptions } from './restore-types.ts';
 
 /** @throws DataError when this is not a data directory */
 export async function checkIsDataDirectory(path: string): Promise<void> {

@@ -13,15 +13,15 @@ import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { apiError } from '../../api/errors.ts';
 import { snapshotMethod, snapshotResponse } from '../../api/maintenance.ts';
 import type { Problems } from '../log/problems.ts';
+import { hasCompleteLocalState, incompleteStateMessage } from '../member/local-state.ts';
 import type { Member } from '../member/member.ts';
-import { hasCompleteLocalState, incompleteStateMessage } from '../member/own-copy.ts';
 import { grpcErrorOf, type Methods } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
 import { maxConcurrentBackups } from './limits.ts';
 import { storageVersion } from './schema.ts';
-import { TempFileError } from './scratch.ts';
 import type { SendBlob } from './send-file.ts';
 import { type TakeBackupOptions, takeBackup } from './take-backup.ts';
+import { TempFileError } from './temp-file.ts';
 
 export interface SnapshotOptions extends TakeBackupOptions {
   readonly clock: Clock;

@@ -4,7 +4,7 @@ import { realLoop } from '../../../replica/event-loop.ts';
 import { databaseBytesOf, leaseDatabaseBytes } from '../../mvcc/sizes.ts';
 import { pauses } from '../pauses.ts';
 import type { Backup } from './read-backup.ts';
-import type { OnProgress } from './restoring.ts';
+import type { OnProgress } from './restore-types.ts';
 
 export interface BackupSummary {
   readonly revision: number;

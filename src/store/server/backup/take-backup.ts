@@ -9,8 +9,8 @@ import { BackupContents } from './contents.ts';
 import { ExternalSort } from './external-sort.ts';
 import type { AvailableSpace } from './free-space.ts';
 import { maxCopiedBytes, sortBytesOf } from './limits.ts';
-import { asyncTempFile } from './scratch.ts';
 import { type SendBlob, sendFile } from './send-file.ts';
+import { asyncTempFile } from './temp-file.ts';
 
 export interface TakeBackupOptions {
   readonly dataDir: string;

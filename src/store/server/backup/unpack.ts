@@ -5,11 +5,11 @@ import { PassThrough, type Readable, type Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
 import { createGunzip, createInflateRaw } from 'node:zlib';
-import { DataError } from '../directory/data-fault.ts';
-import { InvalidBackupError } from './bad-backup.ts';
+import { DataError } from '../directory/data-error.ts';
 import { checkFreeSpace } from './free-space.ts';
-import type { OnProgress } from './restoring.ts';
-import { openUnlinked } from './scratch.ts';
+import { InvalidBackupError } from './invalid-backup-error.ts';
+import type { OnProgress } from './restore-types.ts';
+import { openUnlinked } from './temp-file.ts';
 
 /**
  * The archive formats that Node.js 20 cannot read. Each row has the format's name, the offset of its magic number, the

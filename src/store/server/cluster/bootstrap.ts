@@ -21,6 +21,7 @@ import { Problems } from '../log/problems.ts';
 import { logRepairedFile } from '../log/repaired-file.ts';
 import { wait } from '../pauses.ts';
 import type { Certificates } from '../tls/certificates.ts';
+import { ClusterSearch } from './cluster-search.ts';
 import {
   type EtcdLogEnd,
   findOwnCluster,
@@ -38,7 +39,6 @@ import {
   notAdded,
   replacementAdvice,
 } from './remedies.ts';
-import { ClusterSearch } from './search.ts';
 
 export interface Bootstrap {
   /** The cluster name that members exchange when they connect. */

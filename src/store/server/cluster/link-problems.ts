@@ -17,7 +17,7 @@ import {
   codeOf,
   isCertificateFailure,
   withPeerName,
-} from '../net/fault-codes.ts';
+} from '../net/failure-codes.ts';
 
 export interface LinkFailure extends ConnectionFailure {
   /** The peer is unreachable, rejects this member, is rejected by this member, or does not dial this member. */

@@ -10,7 +10,7 @@ import type { MemberRenewal } from '../machine/roster.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
 import type { AddressBook } from './address-book.ts';
-import { catchUp } from './caught-up.ts';
+import { catchUp } from './catch-up.ts';
 
 export interface PublishOptions {
   readonly member: Member;

@@ -13,12 +13,12 @@ import {
   setting,
 } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
-import { shellQuote } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-quote.ts';
 import { openToRead } from '../../../persistence/disk.ts';
 import { changedText, damageOf, type FileDamage } from '../../../persistence/file-damage.ts';
 import { identityTempFile, readIdentity } from '../../../persistence/identity.ts';
 import { type Disk, nodeDisk } from '../../../persistence/index.ts';
-import { DataError } from './data-fault.ts';
+import { DataError } from './data-error.ts';
 import {
   hasStore,
   isSameDirectory,

@@ -1,7 +1,7 @@
 /** The doctor's findings about stored data: alarms, the quota, the history, and disks. */
 
-import { formatDuration } from '../../../common/duration-text.ts';
-import { formatSize } from '../../../common/size-text.ts';
+import { formatDuration } from '../../../common/format-duration.ts';
+import { formatSize } from '../../../common/format-size.ts';
 import type { Finding, Report } from '../../api/doctor.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { isAbout } from './member-findings.ts';

@@ -10,7 +10,7 @@ import type { Levels } from '../cluster/levels.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { maxSupportedLevel } from '../config/version.ts';
 import type { Health } from '../health/health.ts';
-import type { LogDiskMonitor } from '../health/log-disk.ts';
+import type { LogDiskMonitor } from '../health/log-disk-monitor.ts';
 import { kindOf, type OpenProblem, type Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { earliestExpiry } from '../tls/certificates.ts';

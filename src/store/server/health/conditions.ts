@@ -6,13 +6,13 @@
  * Other modules add plain warnings to the same `Problems`, for example about certificates and backups.
  */
 
+import { formatSize } from '../../../common/format-size.ts';
 import { etcdctl, phrase, rejoinSetting, setting, type Text } from '../../../common/phrase.ts';
-import { formatSize } from '../../../common/size-text.ts';
 import { hasQuorum, type RaftStatus } from '../../../raft/index.ts';
 import type { FileMonitor } from '../../../startup/file-monitor.ts';
 import { isVoter } from '../cluster/cluster-service.ts';
 import type { Leadership } from '../cluster/leadership.ts';
-import { graceMs } from '../cluster/link-watch.ts';
+import { graceMs } from '../cluster/link-monitor.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Quota } from '../kv/quota.ts';
@@ -21,12 +21,12 @@ import type { Problem } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import type { Outage } from '../member/outage.ts';
-import { quorumWaitMs } from '../member/waits.ts';
+import { quorumWaitMs } from '../member/timeouts.ts';
 import type { DiskSpace } from '../space/disk-space.ts';
 import type { SpaceReports } from '../space/reports.ts';
 import { awaitingApprovalProblem, damagedProblem, unreadableProblem } from './file-problems.ts';
 import { lostMajorityProblem, noLeaderProblem } from './leader-problems.ts';
-import type { LogDiskMonitor } from './log-disk.ts';
+import type { LogDiskMonitor } from './log-disk-monitor.ts';
 import {
   cannotCatchUpProblem,
   compactCommand,

@@ -5,10 +5,10 @@
 
 import { join } from 'node:path';
 import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/phrase.ts';
-import { shellQuote } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-quote.ts';
 import { stateFile } from '../../../identity/index.ts';
 import { damageText } from '../../../persistence/file-damage.ts';
-import type { ReadError } from '../../../persistence/read-failure.ts';
+import type { ReadError } from '../../../persistence/read-error.ts';
 import { damagedFolder, maxHealingsPerDay } from '../../../startup/damaged-files.ts';
 import type { DamageStatus, Repairability } from '../../../startup/repairability.ts';
 import type { MemberFlags } from '../config/flags.ts';
@@ -65,7 +65,7 @@ export function awaitingApprovalProblem({
     what: 'this member is waiting for an intact majority to approve its repair',
     cause: repairRequest.reason,
     remedy:
-      'start the members that do not respond. If no majority is intact, keep all files, and see docs/store/damage.md#when-no-majority-is-intact',
+      'start the members that do not respond. If no majority is intact, keep all files, and see docs/store/corruption.md#when-no-majority-is-intact',
   };
 }
 
@@ -73,5 +73,5 @@ export const unreadableProblem = ({ message }: ReadError): Problem => ({
   what: 'cannot read a file from the disk',
   cause: message,
   remedy:
-    'check the disk ("dmesg"), and keep all files. The member resumes when the file can be read. If that does not happen, see docs/store/damage.md#disk-io-errors',
+    'check the disk ("dmesg"), and keep all files. The member resumes when the file can be read. If that does not happen, see docs/store/corruption.md#disk-io-errors',
 });

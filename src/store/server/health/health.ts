@@ -10,7 +10,7 @@ import type { Outage } from '../member/outage.ts';
 import { wait } from '../pauses.ts';
 import { reportIntervalMs } from '../space/reports.ts';
 import { type Condition, conditions, type HealthInputs } from './conditions.ts';
-import { pollMs } from './log-disk.ts';
+import { pollMs } from './log-disk-monitor.ts';
 
 export interface HealthOptions extends Omit<HealthInputs, 'status'> {
   readonly clock: Clock;

@@ -13,7 +13,7 @@ import type { Member } from '../member/member.ts';
 import { interrupted, type Outage, rejectionOf } from '../member/outage.ts';
 import { Client } from '../net/client.ts';
 import { attempt } from '../net/unary.ts';
-import { pollMs } from './log-disk.ts';
+import { pollMs } from './log-disk-monitor.ts';
 import { alwaysServed, type IsServed, neverInterrupted, servedInOutage } from './outage-methods.ts';
 
 /** The list of open calls is not pruned below this length. */

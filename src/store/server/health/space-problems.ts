@@ -1,7 +1,7 @@
 /** The problems that a lack of disk space causes, with their remedies. */
 
+import { formatSize } from '../../../common/format-size.ts';
 import { byAudience, ctl, phrase, rejoinSetting, type Text } from '../../../common/phrase.ts';
-import { formatSize } from '../../../common/size-text.ts';
 import type { Problem } from '../log/problems.ts';
 import type { Shortfall } from '../space/intake.ts';
 import type { Volume } from '../space/volume.ts';

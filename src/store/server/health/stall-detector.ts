@@ -11,10 +11,10 @@ import { hasQuorum, membersOf, type RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { Member } from '../member/member.ts';
-import { quorumWaitMs } from '../member/waits.ts';
+import { quorumWaitMs } from '../member/timeouts.ts';
 import { wait } from '../pauses.ts';
 import type { Intake } from '../space/intake.ts';
-import { type LogDiskMonitor, pollMs } from './log-disk.ts';
+import { type LogDiskMonitor, pollMs } from './log-disk-monitor.ts';
 
 /** A member is stalled after this many election timeouts. Streams that require a leader end earlier. */
 const stallElectionTimeouts = 3;

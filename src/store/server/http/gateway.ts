@@ -17,7 +17,7 @@ import { ProtobufError } from '../../../rpc/protobuf/reader.ts';
 import { type HttpExchange, type ResponseHeaders, send } from '../net/http-exchange.ts';
 import { type Route, routes } from './gateway-routes.ts';
 import { errorResponse, JsonCall } from './json-call.ts';
-import { JsonSplitter } from './json-values.ts';
+import { JsonSplitter } from './json-splitter.ts';
 
 /** The client-streaming RPCs, which accept any number of requests. */
 const clientStreamingRoutes: ReadonlySet<Route | undefined> = new Set([

@@ -10,7 +10,7 @@ import {
 } from '../../../rpc/grpc/server.ts';
 import { codes, type GrpcError } from '../../../rpc/grpc/status.ts';
 import type { MemoryAccount } from '../../../rpc/memory-shares.ts';
-import { IncrementalJsonEncoder, toJsonChunks } from '../../../rpc/protobuf/json-text.ts';
+import { IncrementalJsonEncoder, toJsonChunks } from '../../../rpc/protobuf/incremental-json.ts';
 import type { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import {
   type HttpExchange,

@@ -3,7 +3,7 @@
  * In those cases its disk usage is estimated, and it waits as long as space may still be freed.
  */
 
-import { formatSize } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/format-size.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { GrpcError } from '../../../rpc/grpc/status.ts';
@@ -20,7 +20,7 @@ import {
   type Write,
 } from '../space/size-estimate.ts';
 import type { Quota } from './quota.ts';
-import { ReadScheduler } from './reads.ts';
+import { ReadScheduler } from './read-scheduler.ts';
 
 export interface AdmissionOptions {
   readonly member: Member;

@@ -19,7 +19,7 @@ import type { Admission } from './admission.ts';
 import { checkRangesFit, mayBeTooLarge, returnedRanges } from './large-results.ts';
 import { ReadBatches } from './read-batches.ts';
 import { serveRange, serveTransaction } from './read-responses.ts';
-import type { ReadScheduler } from './reads.ts';
+import type { ReadScheduler } from './read-scheduler.ts';
 
 export interface KvLimits {
   readonly maxRequestBytes: number;

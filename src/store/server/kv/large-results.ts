@@ -10,7 +10,7 @@ import { readRange } from '../../mvcc/ranges.ts';
 import { type Operation, type RangeRequest, RefusedRequest } from '../../mvcc/requests.ts';
 import type { Member } from '../member/member.ts';
 import { maxHeldBytes, viewFor } from './read-responses.ts';
-import type { ReadScheduler } from './reads.ts';
+import type { ReadScheduler } from './read-scheduler.ts';
 
 /** The key ranges that an operation may return, in either branch of a transaction. */
 export function returnedRanges(

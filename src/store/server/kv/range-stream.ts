@@ -16,7 +16,7 @@ import { isInOrder, streamResponse } from '../../mvcc/ranges.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { Member } from '../member/member.ts';
 import { grpcErrorOf, type Methods, streaming } from '../net/unary.ts';
-import type { ReadScheduler, ReadSlot } from './reads.ts';
+import type { ReadScheduler, ReadSlot } from './read-scheduler.ts';
 
 /** The number of key-value pairs in the stream's first message. The number doubles with each message. */
 const initialPairsPerMessage = 10;

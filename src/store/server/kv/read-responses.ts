@@ -19,7 +19,7 @@ import type { TxnRequest } from '../../mvcc/requests.ts';
 import type { StepEnd, Steps } from '../../mvcc/steps.ts';
 import { encodeKvs, encodeRange, encodeTxn, maxEncodedBytes } from '../machine/responses.ts';
 import type { Member } from '../member/member.ts';
-import type { ReadScheduler, ReadSlot } from './reads.ts';
+import type { ReadScheduler, ReadSlot } from './read-scheduler.ts';
 
 /** The maximum size of a message that etcd sends, in bytes. */
 const maxResponseBytes = 2 ** 31 - 1;

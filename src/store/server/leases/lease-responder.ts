@@ -8,7 +8,7 @@
 import { hasQuorum } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
-import { quorumWaitMs, roundTripMs } from '../member/waits.ts';
+import { quorumWaitMs, roundTripMs } from '../member/timeouts.ts';
 import type { LeaseClock } from './lease-clock.ts';
 import { type LeaseMessage, leaseMessage } from './lease-message.ts';
 

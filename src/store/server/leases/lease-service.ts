@@ -13,10 +13,10 @@ import {
 import type { Lease } from '../../mvcc/leases.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { KvLimits } from '../kv/kv-service.ts';
-import { mayHold } from '../kv/reads.ts';
+import { mayHold } from '../kv/read-scheduler.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
-import { roundTripMs } from '../member/waits.ts';
+import { roundTripMs } from '../member/timeouts.ts';
 import { attempt, type Methods, unary } from '../net/unary.ts';
 import type { LeaseTime, LeaseTimes } from './lease-times.ts';
 

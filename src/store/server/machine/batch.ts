@@ -9,7 +9,7 @@
  */
 
 import { leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
-import { SlabAllocator } from '../../../common/slabs.ts';
+import { SlabAllocator } from '../../../common/slab-allocator.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { commandKinds } from './commands.ts';

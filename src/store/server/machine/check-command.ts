@@ -8,7 +8,7 @@ import { clientKinds, commandKinds } from './commands.ts';
 import { leaseExpiry } from './lease-expiry.ts';
 import { finishRestoreRequest } from './restored-revision.ts';
 import { parseLevelUpgrade, parseMemberChange, parsePublication, parseRenewal } from './roster.ts';
-import { tokenAnnouncement } from './token-note.ts';
+import { tokenAnnouncement } from './token-announcement.ts';
 import { decodeUserCommand } from './user-command.ts';
 import { receivedPut, receivedTxn } from './writes.ts';
 

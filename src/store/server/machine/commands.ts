@@ -12,7 +12,7 @@ export const commandKinds = {
   leaseExpire: 8,
   /** A change of users or roles: see access-changes.ts. */
   access: 9,
-  /** A user has logged in with a password: see token-note.ts. */
+  /** A user has logged in with a password: see token-announcement.ts. */
   token: 10,
   /** Wraps a client command with the identity of its user: see user-command.ts. */
   asUser: 11,

@@ -2,7 +2,7 @@
 
 import type { Lease } from '../../mvcc/leases.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
-import type { TokenAnnouncement } from './token-note.ts';
+import type { TokenAnnouncement } from './token-announcement.ts';
 
 export type MachineEvent =
   /** A write was applied, or a snapshot was restored. */

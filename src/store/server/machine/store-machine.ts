@@ -33,7 +33,7 @@ import {
 } from './roster.ts';
 import { SnapshotReader, snapshotParts } from './snapshot-format.ts';
 import { decodeSnapshotHeader, encodeSnapshotHeader } from './snapshot-header.ts';
-import { tokenAnnouncement } from './token-note.ts';
+import { tokenAnnouncement } from './token-announcement.ts';
 import { decodeUserCommand } from './user-command.ts';
 import { receivedPut, receivedTxn } from './writes.ts';
 

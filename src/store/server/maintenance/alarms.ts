@@ -13,7 +13,7 @@ import type { Quota } from '../kv/quota.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { MemberRenewal } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
-import { quorumWaitMs } from '../member/waits.ts';
+import { quorumWaitMs } from '../member/timeouts.ts';
 import { unary } from '../net/unary.ts';
 
 const actions = { get: 0, activate: 1, deactivate: 2 } as const;

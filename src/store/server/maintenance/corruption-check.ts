@@ -13,7 +13,7 @@ import { RefusedRequest } from '../../mvcc/requests.ts';
 import type { Log } from '../log/logger.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
-import { quorumWaitMs } from '../member/waits.ts';
+import { quorumWaitMs } from '../member/timeouts.ts';
 import { type Pace, pauses, wait } from '../pauses.ts';
 import { hashOf } from './hash.ts';
 

@@ -18,7 +18,7 @@ import {
 import { releasing } from '../../mvcc/ordered-map.ts';
 import { apiVersion, clusterVersion } from '../config/version.ts';
 import type { Member } from '../member/member.ts';
-import { quorumWaitMs } from '../member/waits.ts';
+import { quorumWaitMs } from '../member/timeouts.ts';
 import { grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import { sharedPauses, wait } from '../pauses.ts';
 import { type AlarmOptions, alarmMethod } from './alarms.ts';

@@ -8,7 +8,7 @@ import type { Clock } from '../../../replica/index.ts';
 import type { Problem, Problems } from '../log/problems.ts';
 import { commandKinds } from '../machine/commands.ts';
 import { finishRestoreRequest, revisionAt } from '../machine/restored-revision.ts';
-import { whyClockIsBehind } from './late-clock.ts';
+import { whyClockIsBehind } from './clock-behind.ts';
 import type { Member, RequestContext } from './member.ts';
 
 /** How long a member whose clock is behind waits for another member to finish the restore, in milliseconds. */

@@ -7,7 +7,7 @@ import { remoteHostOf } from '../../../common/socket-address.ts';
 import { handshakeErrorOf } from '../../../transport/index.ts';
 import type { Problems } from '../log/problems.ts';
 import { underlyingSocketOf } from './address.ts';
-import { type ConnectionFailure, type ConnectionFailureCode, codeOf } from './fault-codes.ts';
+import { type ConnectionFailure, type ConnectionFailureCode, codeOf } from './failure-codes.ts';
 
 const tool = byAudience({ operator: 'etcdctl', programmer: 'npx raftwright ctl' });
 

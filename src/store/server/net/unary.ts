@@ -2,7 +2,7 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { damageOf, damageText } from '../../../persistence/file-damage.ts';
-import { readErrorOf } from '../../../persistence/read-failure.ts';
+import { readErrorOf } from '../../../persistence/read-error.ts';
 import type { Method, StreamCall, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../../rpc/grpc/status.ts';
 import { ProtobufError } from '../../../rpc/protobuf/reader.ts';

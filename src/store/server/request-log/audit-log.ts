@@ -30,7 +30,7 @@ import {
   requestSubjects,
   type Subject,
 } from './audit-subjects.ts';
-import { type Interceptor, interceptCalls } from './watch-calls.ts';
+import { type Interceptor, interceptCalls } from './interceptors.ts';
 
 export interface AuditLogOptions extends AuditFileOptions {
   readonly member: Member;

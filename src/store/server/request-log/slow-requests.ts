@@ -8,7 +8,7 @@ import type { Method } from '../../../rpc/grpc/server.ts';
 import type { Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
 import { firstKeys } from './first-keys.ts';
-import { type Interceptor, interceptCalls } from './watch-calls.ts';
+import { type Interceptor, interceptCalls } from './interceptors.ts';
 
 export interface SlowRequestsOptions {
   readonly member: Pick<Member, 'raftTerm'> & {

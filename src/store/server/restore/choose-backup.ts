@@ -3,10 +3,10 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeControls } from '../../../common/escape-controls.ts';
-import { InvalidBackupError } from '../backup/bad-backup.ts';
+import { InvalidBackupError } from '../backup/invalid-backup-error.ts';
 import { isRestoredTag, type NamedBackup, newestFirst, parseBackupName } from '../backup/names.ts';
 import { peekAtBackup, type ReadBackupOptions } from '../backup/read-backup.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 
 export interface Candidate {
   readonly path: string;

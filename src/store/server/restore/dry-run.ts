@@ -2,13 +2,13 @@
  * Checks, without writing anything, whether a restore and the following start would succeed. etcd may still be running.
  */
 
-import { formatSize } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/format-size.ts';
 import { availableOnDisk } from '../backup/free-space.ts';
 import { readBackup } from '../backup/read-backup.ts';
-import type { RestoredState } from '../backup/restoring.ts';
+import type { RestoredState } from '../backup/restore-types.ts';
 import { type BackupSummary, summarizeBackup } from '../backup/summary.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import { isEtcdDirectory } from '../directory/etcd-files.ts';
 import type { Problem } from '../log/problems.ts';
 import { type EtcdInfo, readEtcdDirectory } from '../takeover/etcd-directory.ts';

@@ -1,8 +1,8 @@
 /** Checks of the restored data, shared by a restore and its dry run. The result of a check is called a finding. */
 
-import { formatSize } from '../../../common/size-text.ts';
+import { formatSize } from '../../../common/format-size.ts';
 import { root } from '../../mvcc/access.ts';
-import type { RestoredState } from '../backup/restoring.ts';
+import type { RestoredState } from '../backup/restore-types.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { quotaRemedy, quotaWarningFractions } from '../health/conditions.ts';
 import { isSupportedHash } from '../passwords/passwords.ts';

@@ -17,15 +17,15 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { awaitCallback } from '../../../common/finished.ts';
+import { awaitCallback } from '../../../common/await-callback.ts';
 import { identityFile } from '../../../persistence/identity.ts';
 import { FileStore, nodeDisk } from '../../../persistence/index.ts';
 import { createDirectory } from '../../../persistence/node-disk.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.ts';
 import { StoreWithFiles } from '../../../replica/log-store-with-files.ts';
-import type { RestoredState } from '../backup/restoring.ts';
+import type { RestoredState } from '../backup/restore-types.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import {
   hasStore,
   namesIn,
@@ -33,7 +33,7 @@ import {
   storeFilesIn,
   withDirectoryLock,
 } from '../directory/files.ts';
-import { checkNotInterrupted, interruptedMarker } from '../directory/interrupted.ts';
+import { checkNotInterrupted, interruptedMarker } from '../directory/interrupted-restore.ts';
 import { quotedMemberFiles } from '../directory/log-directory.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';

@@ -3,13 +3,13 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { isSnapshotFile } from '../../../persistence/snapshot-file.ts';
-import type { OnProgress } from '../backup/restoring.ts';
+import type { OnProgress } from '../backup/restore-types.ts';
 import { singleMemberCluster } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import { isEtcdDirectory } from '../directory/etcd-files.ts';
 import { hasStore, isSameDirectory, membersFile, storeFilesIn } from '../directory/files.ts';
-import { checkNotInterrupted } from '../directory/interrupted.ts';
+import { checkNotInterrupted } from '../directory/interrupted-restore.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
 import { continuedCluster } from '../takeover/continued-cluster.ts';
 import type { EtcdInfo } from '../takeover/etcd-directory.ts';

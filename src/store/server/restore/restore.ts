@@ -7,7 +7,7 @@ import { sortBytesOf } from '../backup/limits.ts';
 import { loadBackup } from '../backup/load-backup.ts';
 import { readBackup } from '../backup/read-backup.ts';
 import { checkIsDataDirectory, readDirectory } from '../backup/read-directory.ts';
-import type { OnProgress, RestoredState } from '../backup/restoring.ts';
+import type { OnProgress, RestoredState } from '../backup/restore-types.ts';
 import { configuredAddresses } from '../cluster/bootstrap.ts';
 import { restoredClusterName } from '../cluster/cluster-name.ts';
 import { defaults } from '../config/flag-table.ts';

@@ -1,6 +1,6 @@
 /** Wraps a disk to retry operations that fail for lack of space, after deleting a ballast file or waiting for space. */
 
-import { awaitCallback } from '../../../common/finished.ts';
+import { awaitCallback } from '../../../common/await-callback.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import type { Disk, DiskFile } from '../../../persistence/index.ts';
 import type { Volume } from './volume.ts';

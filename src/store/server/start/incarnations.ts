@@ -1,8 +1,8 @@
 /** Runs a member, and restarts it in-process after a repair or a disk problem: see startup/life-cycle.ts. */
 
+import { formatSize } from '../../../common/format-size.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { phrase } from '../../../common/phrase.ts';
-import { formatSize } from '../../../common/size-text.ts';
 import { systemErrorOf, systemRemedy } from '../../../common/system-remedy.ts';
 import type { RepairApproval } from '../../../identity/index.ts';
 import { damageText } from '../../../persistence/file-damage.ts';
@@ -18,7 +18,7 @@ import {
   intactBootstrap,
   type RepairRequesterOptions,
 } from '../cluster/repair-requester.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import { membersFile } from '../directory/files.ts';
 import {
   awaitingApprovalProblem,

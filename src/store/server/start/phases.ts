@@ -10,11 +10,11 @@ import {
   FileStore,
   type LogStore,
 } from '../../../persistence/index.ts';
-import { withLoadMethods } from '../../../persistence/with-loading.ts';
+import { withLoadMethods } from '../../../persistence/with-load-methods.ts';
 import { joinObservers, type SessionCommand } from '../../../replica/index.ts';
 import type { FileMonitor } from '../../../startup/file-monitor.ts';
 import { type ReplicaConnection, startReplica } from '../../../startup/start-replica.ts';
-import { waitUntilReady } from '../cluster/caught-up.ts';
+import { waitUntilReady } from '../cluster/catch-up.ts';
 import { Leadership } from '../cluster/leadership.ts';
 import { Peers } from '../cluster/peers.ts';
 import { publish } from '../cluster/publish.ts';
@@ -22,7 +22,7 @@ import { raftSettings } from '../config/raft-settings.ts';
 import { logStoreDisk } from '../directory/log-directory.ts';
 import type { SmallFiles } from '../directory/small-files.ts';
 import { stateDirectory } from '../directory/state-directory.ts';
-import { LogDiskMonitor } from '../health/log-disk.ts';
+import { LogDiskMonitor } from '../health/log-disk-monitor.ts';
 import { checkCommand } from '../machine/check-command.ts';
 import { storedFormat, withSessions } from '../machine/sessions.ts';
 import type { StoreQuery } from '../machine/store-machine.ts';

@@ -1,7 +1,7 @@
 /** Checks, migrates and repairs the data directory before a member opens it. */
 
 import type { MemberFlags } from '../config/flags.ts';
-import { checkNotInterrupted } from '../directory/interrupted.ts';
+import { checkNotInterrupted } from '../directory/interrupted-restore.ts';
 import { findPointerDamage, placeLog } from '../directory/log-directory.ts';
 import type { Log } from '../log/logger.ts';
 import { logRepairedFile } from '../log/repaired-file.ts';

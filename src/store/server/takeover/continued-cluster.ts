@@ -3,7 +3,7 @@
 import { joinPhrases, phrase, setting, type Text } from '../../../common/phrase.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { isPeerUrl, normalizeUrl } from '../config/urls.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import type { EtcdInfo } from './etcd-directory.ts';
 
 type Cluster = MemberFlags['initialCluster'];

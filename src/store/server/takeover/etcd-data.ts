@@ -4,7 +4,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { joinPhrases, phrase, raftwright, setting, type Text } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
-import { shellQuote } from '../../../common/shell-word.ts';
+import { shellQuote } from '../../../common/shell-quote.ts';
 import { identityFile } from '../../../persistence/identity.ts';
 import { readBootstrap } from '../cluster/bootstrap.ts';
 import type { MemberFlags } from '../config/flags.ts';

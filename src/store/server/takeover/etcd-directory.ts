@@ -6,9 +6,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Backup, readBackup, readLiveDatabase } from '../backup/read-backup.ts';
-import type { OnProgress } from '../backup/restoring.ts';
+import type { OnProgress } from '../backup/restore-types.ts';
 import { decodeInt64, metaKeys } from '../backup/schema.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import { etcdSegments } from '../directory/etcd-files.ts';
 import { minorVersionIn } from './etcd-entries.ts';
 import { EtcdLog, otherSourceAdvice, type Position } from './etcd-log.ts';

@@ -11,8 +11,8 @@ import { realLoop } from '../../../replica/event-loop.ts';
 import { bytes, int, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
 import { ProtobufError } from '../../../rpc/protobuf/reader.ts';
-import type { OnProgress } from '../backup/restoring.ts';
-import { DataError } from '../directory/data-fault.ts';
+import type { OnProgress } from '../backup/restore-types.ts';
+import { DataError } from '../directory/data-error.ts';
 import { pauses } from '../pauses.ts';
 
 export interface Position {

@@ -14,7 +14,7 @@
 import { realLoop } from '../../../replica/event-loop.ts';
 import type { Backup } from '../backup/read-backup.ts';
 import { metaKeys } from '../backup/schema.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import { pauses } from '../pauses.ts';
 import { type EtcdLog, MissingEntryError, otherSourceAdvice } from './etcd-log.ts';
 import { type Configuration, type EtcdSnapshot, newestSnapshot } from './etcd-snapshot.ts';

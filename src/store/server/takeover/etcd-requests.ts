@@ -20,7 +20,7 @@ import { Authorizer } from '../../mvcc/authorizer.ts';
 import type { Leases } from '../../mvcc/leases.ts';
 import { RefusedRequest, type TxnRequest } from '../../mvcc/requests.ts';
 import { unknownPassword } from '../backup/users.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import { accessChanges, toPermission } from '../machine/access-changes.ts';
 import { commandKinds, commandOf } from '../machine/commands.ts';
 import { hashPassword } from '../passwords/passwords.ts';

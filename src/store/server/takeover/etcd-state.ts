@@ -6,10 +6,14 @@ import { AccessControl, type AccessState } from '../../mvcc/access.ts';
 import { Leases } from '../../mvcc/leases.ts';
 import { type LoadOptions, loadBackup } from '../backup/load-backup.ts';
 import { restoredStateFrom } from '../backup/read-directory.ts';
-import { type OnProgress, type RestoredState, restoreEngineOptions } from '../backup/restoring.ts';
+import {
+  type OnProgress,
+  type RestoredState,
+  restoreEngineOptions,
+} from '../backup/restore-types.ts';
 import { type BackupSummary, summarizeBackup } from '../backup/summary.ts';
 import type { EtcdLogEnd } from '../cluster/introduction.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import { decodeResult } from '../machine/results.ts';
 import { leaseParts } from '../machine/snapshot-format.ts';
 import type { StoreMachine } from '../machine/store-machine.ts';

@@ -2,7 +2,7 @@
 
 import { bytes, int, message, text, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
-import { DataError } from '../directory/data-fault.ts';
+import { DataError } from '../directory/data-error.ts';
 import { fields, partsOf, v2WriteOf } from './etcd-entries.ts';
 import type { EtcdEntry } from './etcd-log.ts';
 

@@ -1,4 +1,4 @@
-/** Verifies the certificate of a client or peer. Released peers parse these messages: see net/fault-codes.ts. */
+/** Verifies the certificate of a client or peer. Released peers parse these messages: see net/failure-codes.ts. */
 
 import { remoteHostOf } from '../../../common/socket-address.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';

@@ -9,7 +9,7 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { damageOf } from '../../../persistence/file-damage.ts';
-import { readErrorOf } from '../../../persistence/read-failure.ts';
+import { readErrorOf } from '../../../persistence/read-error.ts';
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import {
@@ -29,7 +29,7 @@ import { runSync, type Steps, stepByStep, tryRunSync } from '../../mvcc/steps.ts
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import type { Log } from '../log/logger.ts';
 import { pauses, wait } from '../pauses.ts';
-import { RetainedHistory, type WatchedKeys } from './kept-history.ts';
+import { RetainedHistory, type WatchedKeys } from './retained-history.ts';
 import { WatchIndex } from './watch-index.ts';
 
 export interface Watch extends KeyRange {

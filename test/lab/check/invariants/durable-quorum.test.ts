@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DurableLog } from '../../../../src/lab/check/invariants/durable-log.ts';
 import { durableIndexOf } from '../../../../src/lab/check/invariants/durable-quorum.ts';
-import type { NodeTracker } from '../../../../src/lab/check/invariants/node-watch.ts';
+import type { NodeTracker } from '../../../../src/lab/check/invariants/node-tracker.ts';
 import { asLogIndex, asTerm, type Entry } from '../../../../src/raft/index.ts';
 
 function logOf(terms: readonly number[]): readonly Entry<never>[] {

@@ -5,7 +5,7 @@ import {
   linKvProtocol,
   type Operation,
 } from '../../../../src/lab/check/workloads/lin-kv.ts';
-import { MalformedReply } from '../../../../src/lab/ground/workload/workload.ts';
+import { MalformedReply } from '../../../../src/lab/model/workload/workload.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 
 const { toRequest, toCompletion } = linKvProtocol;

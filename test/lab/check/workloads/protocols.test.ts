@@ -9,7 +9,7 @@ import {
   type WorkloadDefinition,
   type WorkloadSetup,
 } from '../../../../src/lab/check/workloads/workload-definition.ts';
-import { MalformedReply } from '../../../../src/lab/ground/workload/workload.ts';
+import { MalformedReply } from '../../../../src/lab/model/workload/workload.ts';
 import type { Json } from '../../../../src/machine/json.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
 import { createRandom } from '../../../../src/raft/index.ts';

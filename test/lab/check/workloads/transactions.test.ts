@@ -9,8 +9,8 @@ import {
   type WorkloadDefinition,
   type WorkloadOptions,
 } from '../../../../src/lab/check/workloads/workload-definition.ts';
-import type { ClientEvent } from '../../../../src/lab/ground/history/history.ts';
-import { MalformedReply } from '../../../../src/lab/ground/workload/workload.ts';
+import type { ClientEvent } from '../../../../src/lab/model/history/history.ts';
+import { MalformedReply } from '../../../../src/lab/model/workload/workload.ts';
 import type { Json } from '../../../../src/machine/json.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 

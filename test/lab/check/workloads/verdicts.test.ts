@@ -8,8 +8,8 @@ import type {
   Completion,
   WorkloadResult,
 } from '../../../../src/lab/check/workloads/workload-definition.ts';
-import { History } from '../../../../src/lab/ground/history/history.ts';
-import { checkWorkloadHistory } from '../../../../src/lab/run/bench/check-run.ts';
+import { History } from '../../../../src/lab/model/history/history.ts';
+import { checkWorkloadHistory } from '../../../../src/lab/run/harness/check-run.ts';
 import { ExactNumber, type Json } from '../../../../src/machine/json.ts';
 
 /** Builds a history for two nodes and three clients. Processes 0 and 2 send requests to n0, and process 1 to n1. */

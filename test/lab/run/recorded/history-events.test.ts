@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { History } from '../../../../src/lab/ground/history/history.ts';
+import { History } from '../../../../src/lab/model/history/history.ts';
 import { readHistoryEvents } from '../../../../src/lab/run/recorded/history-events.ts';
 import { stringifyJson } from '../../../../src/machine/json.ts';
 

@@ -6,8 +6,8 @@ import { MalformedHistory } from '../../../../src/lab/check/checker/index.ts';
 import { txnListAppend } from '../../../../src/lab/check/workloads/txn-list-append.ts';
 import { txnRwRegister } from '../../../../src/lab/check/workloads/txn-rw-register.ts';
 import type { WorkloadDefinition } from '../../../../src/lab/check/workloads/workload-definition.ts';
-import type { HistoryEvent } from '../../../../src/lab/ground/history/history.ts';
-import { checkWorkloadHistory } from '../../../../src/lab/run/bench/check-run.ts';
+import type { HistoryEvent } from '../../../../src/lab/model/history/history.ts';
+import { checkWorkloadHistory } from '../../../../src/lab/run/harness/check-run.ts';
 import { readHistoryEvents } from '../../../../src/lab/run/recorded/history-events.ts';
 
 /** Events in Jepsen's format, with and without a record tag, interleaved with faults. */

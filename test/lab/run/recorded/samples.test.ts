@@ -33,7 +33,7 @@ import {
   type RunPredicate,
   resultsOf,
   runHarnessUntil,
-} from '../bench/run-harness.ts';
+} from '../harness/run-harness.ts';
 
 function copyOfRun(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-samples-'));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { Bandwidth } from '../../../../src/lab/run/store/bandwidth.ts';
 
 /** Sends bytes over a new throttled connection. Returns a function that gives the bytes received so far. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { checkHistory, readHistory } from '../../../../src/lab/check/checker/index.ts';
 import type { Call } from '../../../../src/lab/check/store/checker.ts';
-import { RunDirectory } from '../../../../src/lab/run/bench/run-directory.ts';
+import { RunDirectory } from '../../../../src/lab/run/harness/run-directory.ts';
 import { writeReport } from '../../../../src/lab/run/store/report.ts';
 
 /** Fifty correct transactions that each read both keys and write one. */

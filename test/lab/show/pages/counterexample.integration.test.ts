@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { checkHistory } from '../../../../src/lab/check/checker/index.ts';
 import { asCheckerHistory } from '../../../../src/lab/check/workloads/checker-history.ts';
-import type { HistoryEvent } from '../../../../src/lab/ground/history/history.ts';
+import type { HistoryEvent } from '../../../../src/lab/model/history/history.ts';
 import { renderCounterexample } from '../../../../src/lab/show/pages/counterexample/counterexample.ts';
 import type { CounterexampleInput } from '../../../../src/lab/show/pages/counterexample/input.ts';
 import { counterexampleInput } from '../../../../src/lab/show/runs/counterexample-input.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { History } from '../../../../src/lab/ground/history/history.ts';
+import { History } from '../../../../src/lab/model/history/history.ts';
 import { TraceSummarizer } from '../../../../src/lab/show/pages/report/from-trace.ts';
 import { conditionsIn } from '../../../../src/lab/show/runs/from-history.ts';
 import type { TraceEvent } from '../../../../src/observe/trace/format.ts';

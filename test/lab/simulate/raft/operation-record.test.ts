@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LogEntry } from '../../../../src/lab/check/invariants/node-watch.ts';
-import type { NumberedCommand } from '../../../../src/lab/ground/workload/numbered-operation.ts';
+import type { LogEntry } from '../../../../src/lab/check/invariants/node-tracker.ts';
+import type { NumberedCommand } from '../../../../src/lab/model/workload/numbered-operation.ts';
 import { OperationRecord } from '../../../../src/lab/simulate/raft/operation-record.ts';
 import type { SessionCommand } from '../../../../src/machine/session-command.ts';
 import { defaultSessionLimits } from '../../../../src/machine/sessions.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NetworkMessage } from '../../../../src/lab/ground/network/maelstrom-network.ts';
+import type { NetworkMessage } from '../../../../src/lab/model/network/maelstrom-network.ts';
 import { type Faults, noFaults } from '../../../../src/lab/simulate/raft/faults.ts';
 import { linKvSystem } from '../../../../src/lab/simulate/raft/lin-kv-system.ts';
 import { drawPlan, type Plan } from '../../../../src/lab/simulate/raft/plan.ts';

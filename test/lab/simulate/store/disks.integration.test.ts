@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Guard } from '../../../../src/identity/index.ts';
-import { Scrubber } from '../../../../src/startup/scrub.ts';
+import { Scrubber } from '../../../../src/startup/scrubber.ts';
 import { firstViolation, healing, type PlanOverrides, repeat } from './directed.ts';
 
 const twoOfThree: PlanOverrides = { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') };

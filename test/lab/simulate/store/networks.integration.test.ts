@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Connection } from '../../../../src/lab/ground/network/host-connection.ts';
-import { type Link, perfectLink, Wire } from '../../../../src/lab/ground/network/wire.ts';
+import { Connection } from '../../../../src/lab/model/network/host-connection.ts';
+import { type Link, perfectLink, Wire } from '../../../../src/lab/model/network/wire.ts';
 import { drawPlan } from '../../../../src/lab/simulate/store/plan.ts';
-import { shrinkRun } from '../../../../src/lab/simulate/store/reduce.ts';
 import { RetransmissionCheck } from '../../../../src/lab/simulate/store/retransmissions.ts';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
+import { shrinkRun } from '../../../../src/lab/simulate/store/shrink-run.ts';
 import { SteadyClients } from '../../../../src/lab/simulate/store/steady-clients.ts';
 import { World } from '../../../../src/lab/simulate/store/world.ts';
 import { RelayingTransport } from '../../../../src/replica/index.ts';

@@ -10,7 +10,7 @@ import {
   type TransientFault,
 } from '../../../../src/lab/simulate/store/transient-faults.ts';
 import { Health } from '../../../../src/store/server/health/health.ts';
-import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk.ts';
+import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk-monitor.ts';
 import { StallDetector } from '../../../../src/store/server/health/stall-detector.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../../support/tiers.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RetainedHistory } from '../../../../src/store/server/watches/kept-history.ts';
+import { RetainedHistory } from '../../../../src/store/server/watches/retained-history.ts';
 import { firstViolation, type PlanOverrides } from './directed.ts';
 
 const stranding: PlanOverrides = {

@@ -10,8 +10,8 @@ import {
   type BodyOf,
   type Entry,
   is,
-} from '../../../../src/lab/teach/course/stages/scene/messages.ts';
-import { isCommand, resultOf } from '../../../../src/lab/teach/course/stages/scene/store.ts';
+} from '../../../../src/lab/teach/course/stages/fixture/messages.ts';
+import { isCommand, resultOf } from '../../../../src/lab/teach/course/stages/fixture/store.ts';
 import { programFrom } from './short-raft.ts';
 
 export function byThePages(lastPage: number): Program {

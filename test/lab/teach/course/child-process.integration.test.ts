@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Message } from '../../../../src/lab/check/wire/violation.ts';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { ChildProcess } from '../../../../src/lab/teach/course/child-process.ts';
 import { ChildProgram } from '../../../../src/lab/teach/course/child-program.ts';
 import type { Program } from '../../../../src/lab/teach/course/program.ts';
-import { detectWallClockUse } from '../../../../src/lab/teach/course/real-time.ts';
+import { detectWallClockUse } from '../../../../src/lab/teach/course/wall-clock-detection.ts';
 
 const init: Message = {
   src: 'c0',

@@ -5,8 +5,8 @@ import { transformSync } from 'esbuild';
 import { connect } from '../../../../course/skeletons/typescript/wire.ts';
 import type { Message } from '../../../../src/lab/check/wire/violation.ts';
 import { RuleViolation } from '../../../../src/lab/check/wire/violation.ts';
-import { WireValidator } from '../../../../src/lab/check/wire/wire.ts';
 import { keepRunning } from '../../../../src/lab/check/wire/wire-rules.ts';
+import { WireValidator } from '../../../../src/lab/check/wire/wire-validator.ts';
 import type { NodeProcess, Program } from '../../../../src/lab/teach/course/program.ts';
 import { repositoryFile } from '../../../support/process.ts';
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import type { Program } from '../../../../src/lab/teach/course/program.ts';
 import type { Failure, Stage } from '../../../../src/lab/teach/course/stage.ts';
-import { is } from '../../../../src/lab/teach/course/stages/scene/messages.ts';
-import { formatBody } from '../../../../src/lab/teach/course/stages/scene/store.ts';
+import { is } from '../../../../src/lab/teach/course/stages/fixture/messages.ts';
+import { formatBody } from '../../../../src/lab/teach/course/stages/fixture/store.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import type { ClassicMistake } from './mistakes/mistake.ts';

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { RuleViolation } from '../../../../src/lab/check/wire/violation.ts';
-import { schemas, WireValidator } from '../../../../src/lab/check/wire/wire.ts';
 import * as rules from '../../../../src/lab/check/wire/wire-rules.ts';
+import { schemas, WireValidator } from '../../../../src/lab/check/wire/wire-validator.ts';
 import { anchorOf, sectionsOf } from '../../../docs/guide/markdown.ts';
 import { repositoryFile } from '../../../support/process.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { layOutNodes, positionOf } from '../../../../src/lab/teach/theatre/geometry.ts';
 import { envelopeSize, layOutMessages } from '../../../../src/lab/teach/theatre/message-layout.ts';
-import type { MessageViewModel } from '../../../../src/lab/teach/theatre/picture.ts';
+import type { MessageViewModel } from '../../../../src/lab/teach/theatre/view-model.ts';
 
 const phone = { width: 364, height: 390 };
 

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
 import { cutLinks, messageCommand } from '../../../../src/lab/teach/theatre/commands.ts';
-import { messageAnimationsOf } from '../../../../src/lab/teach/theatre/flights.ts';
+import { messageAnimationsOf } from '../../../../src/lab/teach/theatre/message-animations.ts';
 import { Session } from '../../../../src/lab/teach/theatre/session.ts';
 import { epilogueOf, stepsOf } from '../../../../src/lab/teach/theatre/steps.ts';
 import { readScenarios } from '../../../scenarios/collection.ts';

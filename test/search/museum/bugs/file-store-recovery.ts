@@ -44,7 +44,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     title: 'a torn last write is not zeroed before it is overwritten',
     note: 'Its remaining bytes follow the new records, and look like corruption.',
     seen: 'https://github.com/duckdb/duckdb/pull/14785',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: '    await zeroTornTail(file, offset, Math.max(fileBytes, offset + bytes));\n',
     replace: '',
     caughtBy: { crashes: 'crash' },
@@ -55,7 +55,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     note:
       'A crash during the zeroing leaves the end of the write, which looks like corruption. This ' +
       'project once had this bug.',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: `  const lastOfHeader = from + headerBytes - 1;
   if (lastOfHeader < to) await fillWithZeros(file, lastOfHeader, to);
   await fillWithZeros(file, from, Math.min(lastOfHeader, to));`,
@@ -70,7 +70,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     note:
       'The previous process was killed before its sync, and a power failure loses data that ' +
       'this one has acknowledged.',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: `  await file.write(lastWrite.bytes, lastWrite.from);
   await file.sync();`,
     replace: '  await file.write(lastWrite.bytes, lastWrite.from);',
@@ -82,7 +82,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     note:
       'The kernel has marked the pages as clean, so another sync writes nothing. (Rebello and ' +
       'others, 2020) This project once had this bug.',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: '  await file.write(lastWrite.bytes, lastWrite.from);\n',
     replace: '',
     caughtBy: {
@@ -95,7 +95,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     number: 110,
     title: 'the previous segment is not synced at startup',
     note: 'Its end may be only in memory while the next segment is written.',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: 'rewriteLast(file, before).finally(() => file.close())',
     replace: 'file.close()',
     caughtBy: { crashes: 'kill' },
@@ -106,7 +106,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     note:
       'The previous process was killed before this sync. A power failure loses a segment, or ' +
       'the whole store.',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: '  await rewriteLast(file, current);\n    await disk.syncNames();\n',
     replace: '  await rewriteLast(file, current);\n',
     caughtBy: {
@@ -121,7 +121,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     note:
       'The record that names the newest snapshot may be only in memory. After a power failure, ' +
       'the log names a snapshot that was removed. This project once had this bug.',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: `  const file = await openCurrentSegment(options, logResult, current, sizes);
 `,
     replace: `  await removeUnusedFiles(disk, replay.snapshot?.file ?? null);
@@ -161,7 +161,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     number: 114,
     title: 'the directory of another node is used',
     note: "Two directories were exchanged, so a node may vote twice under another node's name.",
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: '  checkOwner(identity, options);\n',
     replace: '',
     caughtBy: {
@@ -188,7 +188,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     title: 'a directory is marked as a store before its first segment exists',
     note: 'A crash in the first start leaves a directory with which the node never starts again.',
     seen: 'https://github.com/apache/incubator-pegasus/issues/1450',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: `  await writeTempIdentity(disk, identity);
   const { file, fileBytes } = await preallocateSegment(disk, 1, segmentBytes);`,
     replace: `  await writeTempIdentity(disk, identity);
@@ -202,7 +202,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     title: 'a store without its identity file is created again',
     note: 'Only this file was lost, but term, vote and log are now lost, too.',
     seen: 'https://github.com/tursodatabase/turso/pull/8103',
-    file: 'persistence/opening.ts',
+    file: 'persistence/open-store.ts',
     find: "if (contentsOf(names) === 'withoutIdentity') throw",
     replace: "if (contentsOf(names) === 'store') throw",
     caughtBy: {

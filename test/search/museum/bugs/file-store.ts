@@ -152,7 +152,7 @@ export const fileStore: readonly SeededBug[] = [
     number: 87,
     title: 'old segments are removed before the new one has begun',
     note: 'A crash between the two leaves a log without a beginning.',
-    file: 'persistence/segment-marks.ts',
+    file: 'persistence/segment-last-indices.ts',
     find: 'if (segment === this.#current || last > index) break;',
     replace: 'if (last > index) break;',
     caughtBy: {
@@ -192,7 +192,7 @@ export const fileStore: readonly SeededBug[] = [
     number: 90,
     title: 'a segment is removed although it has an entry after the snapshot',
     note: 'The snapshot does not cover the last entry of the segment.',
-    file: 'persistence/segment-marks.ts',
+    file: 'persistence/segment-last-indices.ts',
     find: 'last > index) break;',
     replace: 'last > index + 1) break;',
     caughtBy: {

@@ -65,7 +65,7 @@ export const sessions: readonly SeededBug[] = [
     note:
       'Each command tells the session that the results of all earlier ones are no longer ' +
       'needed.',
-    file: 'replica/own-session.ts',
+    file: 'replica/local-session.ts',
     find: 'const firstOpen = this.#firstOpen;',
     replace: 'const firstOpen = sequence;',
     caughtBy: {

@@ -59,7 +59,7 @@ export const staleState: readonly SeededBug[] = [
     number: 144,
     title: 'a late message about an expired session ends the next session',
     note: 'For each command in progress, the node opens one more session.',
-    file: 'replica/own-session.ts',
+    file: 'replica/local-session.ts',
     find: 'if (this.#id === id) this.#id = null;',
     replace: 'this.#id = null;',
     caughtBy: {
@@ -72,7 +72,7 @@ export const staleState: readonly SeededBug[] = [
     number: 145,
     title: 'commands are numbered from 1 again in a new session',
     note: 'When a command of the old session completes, it releases the sequence number of a pending command.',
-    file: 'replica/own-session.ts',
+    file: 'replica/local-session.ts',
     find: '  recordOpened(id: number): void {\n    this.#id = id;\n',
     replace:
       '  recordOpened(id: number): void {\n    this.#id = id;\n    this.#nextSequence = 1;\n',
@@ -86,7 +86,7 @@ export const staleState: readonly SeededBug[] = [
     number: 146,
     title: 'a new session drops pending results of the old one',
     note: 'Commands that took effect in the old session are reported with an unknown outcome.',
-    file: 'replica/own-session.ts',
+    file: 'replica/local-session.ts',
     find: '  recordOpened(id: number): void {\n    this.#id = id;\n',
     replace:
       '  recordOpened(id: number): void {\n    this.#id = id;\n    this.#firstOpen = this.#nextSequence;\n',

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { PasswordQueue } from '../../../../src/store/server/auth/password-queue.ts';
 import type { OnStep } from '../../../../src/store/server/passwords/bcrypt.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';

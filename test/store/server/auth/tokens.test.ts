@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { AccessControl } from '../../../../src/store/mvcc/access.ts';
 import { maxTokens, newSecret, Tokens } from '../../../../src/store/server/auth/tokens.ts';
 

@@ -8,14 +8,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { MemoryStore } from '../../../../src/persistence/index.ts';
 import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
 import type { StreamCall } from '../../../../src/rpc/grpc/server.ts';
 import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { availableOnDisk } from '../../../../src/store/server/backup/free-space.ts';
-import { asyncTempFile, TempFileError } from '../../../../src/store/server/backup/scratch.ts';
 import { snapshotService } from '../../../../src/store/server/backup/snapshot-service.ts';
+import { asyncTempFile, TempFileError } from '../../../../src/store/server/backup/temp-file.ts';
 import { withSessions } from '../../../../src/store/server/machine/sessions.ts';
 import {
   StoreMachine,

@@ -16,8 +16,8 @@ import { BackupContents } from '../../../../src/store/server/backup/contents.ts'
 import { ExternalSort } from '../../../../src/store/server/backup/external-sort.ts';
 import { loadBackup } from '../../../../src/store/server/backup/load-backup.ts';
 import { readBackup } from '../../../../src/store/server/backup/read-backup.ts';
-import { blockingTempFile } from '../../../../src/store/server/backup/scratch.ts';
 import { sendFile } from '../../../../src/store/server/backup/send-file.ts';
+import { blockingTempFile } from '../../../../src/store/server/backup/temp-file.ts';
 import { EngineVersions } from '../../../../src/store/server/state/engine-versions.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory, versionsInMemory } from '../../mvcc/in-memory.ts';

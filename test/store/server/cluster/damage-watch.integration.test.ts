@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { type RunningMember, serve } from '../../../../src/store/server/serve.ts';
 import type { Network } from '../../../../src/transport/index.ts';
@@ -137,7 +137,7 @@ test('if a second member turns out to be corrupt during a repair, neither quaran
   assert.deepEqual([a.healings, b.healings], [0, 0]);
   await put(c.port, 'later');
 
-  // Follow the recovery steps in docs/store/damage.md.
+  // Follow the recovery steps in docs/store/corruption.md.
   await a.member?.stop();
   fs.renameSync(a.directory, `${a.directory}.old`);
   await a.start(rejoin);

@@ -5,7 +5,7 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { listening } from '../../../transport/tcp-helpers.ts';
 import { Members, post } from '../members.ts';
 import { headerAt, keysAt, listed, put, untilVoters } from '../operator.ts';

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
+import { ClusterSearch } from '../../../../src/store/server/cluster/cluster-search.ts';
 import { findSelf } from '../../../../src/store/server/cluster/introduction.ts';
-import { waitForListenHosts } from '../../../../src/store/server/cluster/own-names.ts';
-import { ClusterSearch } from '../../../../src/store/server/cluster/search.ts';
+import { waitForListenHosts } from '../../../../src/store/server/cluster/listen-hosts.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 

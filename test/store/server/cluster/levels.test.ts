@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { version } from '../../../../src/common/version.ts';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { Levels } from '../../../../src/store/server/cluster/levels.ts';

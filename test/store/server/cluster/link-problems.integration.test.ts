@@ -11,7 +11,7 @@ import {
   linkProblem,
   unknownPeerProblem,
 } from '../../../../src/store/server/cluster/link-problems.ts';
-import type { ConnectionFailure } from '../../../../src/store/server/net/fault-codes.ts';
+import type { ConnectionFailure } from '../../../../src/store/server/net/failure-codes.ts';
 import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import {
   discoverMembers,
@@ -19,7 +19,7 @@ import {
   type TcpNetworkOptions,
   type TcpObserver,
 } from '../../../../src/transport/index.ts';
-import { dialErrorOf } from '../../../../src/transport/tcp/faults.ts';
+import { dialErrorOf } from '../../../../src/transport/tcp/errors.ts';
 import { frame } from '../../../../src/transport/tcp/frames.ts';
 import { helloBody } from '../../../../src/transport/tcp/hello.ts';
 import { clientOnly, foreign, own, serverOnly } from '../../../transport/certificates.ts';

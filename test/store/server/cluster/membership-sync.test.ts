@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
 import { syncMembership } from '../../../../src/store/server/cluster/membership-sync.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';

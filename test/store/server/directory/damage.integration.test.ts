@@ -20,7 +20,7 @@ import { after, before, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { examineDirectory } from '../../../../src/cli/wal-directory.ts';
 import { messageOf } from '../../../../src/common/message-of.ts';
-import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { segmentsIn } from '../../../../src/store/server/directory/files.ts';
 import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';

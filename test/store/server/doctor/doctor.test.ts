@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { type Diagnosis, diagnosis, type Report } from '../../../../src/store/api/doctor.ts';
 import { Doctor, type DoctorOptions } from '../../../../src/store/server/doctor/doctor.ts';
-import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk.ts';
+import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk-monitor.ts';
 import { earlier, gone, reportOf, three } from './reports.ts';
 
 /** Fake members with these reports. Messages take one millisecond by default. */

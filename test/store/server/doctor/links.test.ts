@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatResult, resultOf } from '../../../../src/cli/ctl/doctor.ts';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { LinkMeasures } from '../../../../src/replica/index.ts';
 import type { Link, Report } from '../../../../src/store/api/doctor.ts';
 import { Backlogs, pollMs } from '../../../../src/store/server/doctor/backlogs.ts';

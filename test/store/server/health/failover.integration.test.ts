@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { CallNotStartedError, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
 import type { StoreClient } from '../../../../src/store/client/index.ts';

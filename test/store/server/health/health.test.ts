@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ReadError } from '../../../../src/persistence/read-failure.ts';
+import { ReadError } from '../../../../src/persistence/read-error.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
 import type { DamageStatus } from '../../../../src/startup/repairability.ts';
 import { Leadership } from '../../../../src/store/server/cluster/leadership.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Health, type HealthOptions } from '../../../../src/store/server/health/health.ts';
-import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk.ts';
+import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk-monitor.ts';
 import { type HttpOptions, serveHttp } from '../../../../src/store/server/http/http-routes.ts';
 import { Quota } from '../../../../src/store/server/kv/quota.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';

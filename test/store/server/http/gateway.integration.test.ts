@@ -19,7 +19,7 @@ import {
   watchRequest,
   watchResponse,
 } from '../../../../src/store/api/watch.ts';
-import { JsonSplitter } from '../../../../src/store/server/http/json-values.ts';
+import { JsonSplitter } from '../../../../src/store/server/http/json-splitter.ts';
 import { Members, post } from '../members.ts';
 import { base64, Wire } from './wire.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { Registry } from '../../../../src/observe/metrics/index.ts';
 import { RecentMetrics } from '../../../../src/store/server/http/recent-metrics.ts';
 import { registerStoreMetrics } from '../../../../src/store/server/maintenance/metrics.ts';

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import type { Retention } from '../../../../src/store/server/config/tuning-flags.ts';
 import type { TextFiles } from '../../../../src/store/server/directory/text-files.ts';

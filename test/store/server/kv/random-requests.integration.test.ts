@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { createRandom, nextInteger } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import type { Method, StreamCall } from '../../../../src/rpc/grpc/server.ts';
@@ -17,7 +17,7 @@ import { type Operation, RefusedRequest } from '../../../../src/store/mvcc/reque
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import { type KvLimits, kvService } from '../../../../src/store/server/kv/kv-service.ts';
 import { rangeStream } from '../../../../src/store/server/kv/range-stream.ts';
-import { ReadScheduler } from '../../../../src/store/server/kv/reads.ts';
+import { ReadScheduler } from '../../../../src/store/server/kv/read-scheduler.ts';
 import { commandKinds, commandOf } from '../../../../src/store/server/machine/commands.ts';
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { encodeUserCommand } from '../../../../src/store/server/machine/user-command.ts';

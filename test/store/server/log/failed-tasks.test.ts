@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { systemCodeOf } from '../../../../src/common/system-remedy.ts';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { type HttpOptions, serveHttp } from '../../../../src/store/server/http/http-routes.ts';

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { maxBufferedBytes } from '../../../../src/store/server/log/line-file.ts';
 import { openLogOutputs } from '../../../../src/store/server/log/log-outputs.ts';

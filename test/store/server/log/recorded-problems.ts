@@ -1,6 +1,6 @@
 /** A `Problems` tracker on a virtual clock, which records its log lines for tests. */
 
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { Log } from '../../../../src/store/server/log/logger.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { SessionMachine } from '../../../../src/machine/sessions.ts';
 import { MemoryStore } from '../../../../src/persistence/memory.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { alarmRequest, alarmResponse } from '../../../../src/store/api/maintenance.ts';
 import { Quota } from '../../../../src/store/server/kv/quota.ts';

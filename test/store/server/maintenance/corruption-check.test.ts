@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';

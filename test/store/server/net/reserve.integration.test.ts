@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect as connectSecurely } from 'node:tls';
-import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { CallNotStartedError, GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import { putRequest, rangeRequest } from '../../../../src/store/api/kv.ts';
 import { run } from '../../../support/process.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { maxBufferedBytes, type OpenFile } from '../../../../src/store/server/log/line-file.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { commandKinds } from '../../../../src/store/server/machine/commands.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId, type NodeId } from '../../../../src/raft/index.ts';
 import type { Method, UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import { putRequest, rangeRequest, requestOp, txnRequest } from '../../../../src/store/api/kv.ts';

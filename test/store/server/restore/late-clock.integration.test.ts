@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { revisionAt } from '../../../../src/store/server/machine/restored-revision.ts';
-import { whyClockIsBehind } from '../../../../src/store/server/member/late-clock.ts';
+import { whyClockIsBehind } from '../../../../src/store/server/member/clock-behind.ts';
 import { run } from '../../../support/process.ts';
 import { program } from '../members.ts';
 import { Restorable } from '../restorable.ts';

@@ -5,10 +5,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mountDisk } from '../../../../src/lab/ground/disk/mounted-disk.ts';
-import { SimulatedDisk } from '../../../../src/lab/ground/disk/simulated-disk.ts';
-import { nothingSurvives } from '../../../../src/lab/ground/disk/survival.ts';
-import { VirtualClock } from '../../../../src/lab/ground/time/virtual-clock.ts';
+import { mountDisk } from '../../../../src/lab/model/disk/mounted-disk.ts';
+import { SimulatedDisk } from '../../../../src/lab/model/disk/simulated-disk.ts';
+import { nothingSurvives } from '../../../../src/lab/model/disk/survival.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { Disk } from '../../../../src/persistence/disk.ts';
 import { FileStore } from '../../../../src/persistence/index.ts';
 import type { LogStore, SnapshotPart, StoreWrite } from '../../../../src/persistence/log-store.ts';

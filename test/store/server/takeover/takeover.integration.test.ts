@@ -14,7 +14,7 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import {
   checkNotInterrupted,
   interruptedMarker,
-} from '../../../../src/store/server/directory/interrupted.ts';
+} from '../../../../src/store/server/directory/interrupted-restore.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
 import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
 import { EtcdLog } from '../../../../src/store/server/takeover/etcd-log.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
-import { freePorts } from '../../../../src/lab/run/bench/free-ports.ts';
+import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
 import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { repositoryFile, run } from '../../../support/process.ts';

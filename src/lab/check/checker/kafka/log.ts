@@ -1,6 +1,6 @@
 /** Reconstructs one key's log from everything that the clients observed. */
 
-import { firstAbove } from '../../../ground/collections.ts';
+import { firstAbove } from '../../../model/collections.ts';
 import { MalformedHistory } from '../history.ts';
 import { endOf, type KafkaOperation, type Placed, type Send } from './operation.ts';
 

@@ -17,7 +17,7 @@
  * explains every read.
  */
 
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
 import type { Findings } from './anomaly.ts';
 import { type GraphBuilder, label } from './graph.ts';
 import { checkListReads, isPrefix } from './list-reads.ts';

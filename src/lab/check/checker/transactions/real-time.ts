@@ -6,7 +6,7 @@
  * frontier overlap in time, so the number of concurrent clients bounds its size.
  */
 
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
 import { type AnyTransaction, endOf } from './transaction.ts';
 
 /**

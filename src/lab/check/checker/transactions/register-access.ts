@@ -1,6 +1,6 @@
 /** The externally visible reads and writes of transactions, by register. */
 
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
 import type { RegisterTransaction } from './transaction.ts';
 
 /**

@@ -7,7 +7,7 @@
  * exactly is NP-complete (Papadimitriou 1979).
  */
 
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
 import type { Findings, VersionCycle, VersionStep } from './anomaly.ts';
 import { combineLabels, type GraphBuilder, label } from './graph.ts';
 import type { Reason } from './reason.ts';

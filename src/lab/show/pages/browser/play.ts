@@ -14,7 +14,7 @@ import type { Action, PlayData, PlayState } from '../play/protocol.ts';
 import { pollIntervalMs } from '../play/protocol.ts';
 import { Controls } from './play/controls.ts';
 import { Experiments } from './play/experiments.ts';
-import { MessageDots } from './play/flights.ts';
+import { MessageDots } from './play/message-dots.ts';
 
 const guideUrl = guideUrlOf(readData<PlayData>().guide);
 const view = new MomentView(hold, () => null);

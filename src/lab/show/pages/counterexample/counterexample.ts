@@ -5,8 +5,8 @@
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
-import { plural } from '../../../ground/counts.ts';
-import { formatTime } from '../report/words.ts';
+import { plural } from '../../../model/counts.ts';
+import { formatTime } from '../report/formatting.ts';
 import type {
   CounterexampleInput,
   NonLinearizableKey,

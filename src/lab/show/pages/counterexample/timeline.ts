@@ -4,9 +4,9 @@
  * The real times are in the tooltips.
  */
 
+import { truncate } from '../../../../observe/pages/format.ts';
 import { escapeHtml } from '../../../../observe/pages/html.ts';
-import { truncate } from '../../../../observe/pages/words.ts';
-import { formatTime } from '../report/words.ts';
+import { formatTime } from '../report/formatting.ts';
 import type { NonLinearizableKey, ShownOperation } from './input.ts';
 
 const left = 142;

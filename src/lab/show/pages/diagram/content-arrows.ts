@@ -5,7 +5,7 @@
  */
 
 import type { Effect } from '../../../../raft/index.ts';
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
 import type { Arrow } from './arrows.ts';
 import type { Body } from './bodies.ts';
 import type { RetentionBuffer } from './retention-buffer.ts';

@@ -1,7 +1,7 @@
 /** The operations of clients, with their results. */
 
 import type { ClientEvent } from '../../../../observe/trace/format.ts';
-import { isNegativeReply } from '../../../ground/workload/observation.ts';
+import { isNegativeReply } from '../../../model/workload/observation.ts';
 import { encodeBounded } from './columns.ts';
 import { type OperationColumns, type Outcome, outcomes } from './format.ts';
 import type { RetainedItem, RetentionBuffer } from './retention-buffer.ts';

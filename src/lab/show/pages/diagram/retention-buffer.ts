@@ -4,7 +4,7 @@
  * something failed, and how the run ended.
  */
 
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
 
 export interface RetainedItem {
   /** Called when the item is dropped. */

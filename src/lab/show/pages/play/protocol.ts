@@ -1,7 +1,7 @@
 /** The JSON that the play page and the test harness exchange. */
 
+import type { ClusterEvent } from '../../../../observe/pages/cluster/events.ts';
 import type { EntryId, NodeAtMoment } from '../../../../observe/pages/cluster/moment.ts';
-import type { ClusterEvent } from '../../../../observe/pages/cluster/story.ts';
 import type { Fault, NodeLane, Span } from '../../../../observe/pages/timeline.ts';
 
 export const nodeActions = ['isolate', 'reconnect', 'pause', 'resume', 'kill', 'restart'] as const;

@@ -1,7 +1,7 @@
 /** Counts a run's operations and messages per time interval (bin), for the report's plots. */
 
+import { niceCeiling } from './formatting.ts';
 import { outcomeOf, type ReportInput } from './input.ts';
-import { niceCeiling } from './words.ts';
 
 /** Each array has one count per time bin, from the start of the run. */
 export interface Bins {

@@ -1,8 +1,8 @@
 /** Encodes the data for the report's script in columns, so that 100,000 operations stay small. */
 
 import type { ClusterHistory } from '../../../../observe/pages/cluster/history.ts';
+import { truncate } from '../../../../observe/pages/format.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
-import { truncate } from '../../../../observe/pages/words.ts';
 import { type Bins, binsOf } from './bins.ts';
 import { type Outcome, outcomeOf, type ReportInput, type ReportOperation } from './input.ts';
 

@@ -5,9 +5,9 @@
  */
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
+import { formatMs } from './formatting.ts';
 import type { ReportOperation } from './input.ts';
-import { formatMs } from './words.ts';
 
 const width = 1000;
 const height = 260;

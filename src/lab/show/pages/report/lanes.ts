@@ -2,7 +2,7 @@
 
 import type { RoleSpan } from '../../../../observe/pages/timeline.ts';
 import type { TraceEvent } from '../../../../observe/trace/format.ts';
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
 
 type OpenSpan = Omit<RoleSpan, 'toMs'>;
 

@@ -4,14 +4,14 @@ import { momentSection } from '../../../../observe/pages/cluster/section.ts';
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
 import { faultClass, faultLabel } from '../../../../observe/pages/timeline.ts';
-import { formatThousands } from '../../../ground/counts.ts';
+import { formatThousands } from '../../../model/counts.ts';
 import { isMissed, outcomes, reportData, sampleForPlot } from './data.ts';
 import { distribution } from './distribution.ts';
-import { errorTable, statisticsNotes, statisticsTable, tiles } from './figures.ts';
+import { outcomeLabels } from './formatting.ts';
 import { type Link, type Outcome, outcomeOf, type ReportInput } from './input.ts';
+import { errorTable, statisticsNotes, statisticsTable, tiles } from './statistics.ts';
 import { reportStyle } from './style.ts';
 import { faultTable, leaderTable, messageTable, missedTable, operationTables } from './tables.ts';
-import { outcomeLabels } from './words.ts';
 
 /** Renders a run's report as a self-contained HTML page. */
 export function renderReport(input: ReportInput): string {

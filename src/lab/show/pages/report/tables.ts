@@ -1,14 +1,14 @@
 /** The data of the plots as tables, for look-up and for readers who cannot see the plots. */
 
+import { truncate } from '../../../../observe/pages/format.ts';
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import type { Fault, NodeLane } from '../../../../observe/pages/timeline.ts';
 import { faultClass, faultLabel } from '../../../../observe/pages/timeline.ts';
-import { truncate } from '../../../../observe/pages/words.ts';
-import { formatThousands } from '../../../ground/counts.ts';
+import { formatThousands } from '../../../model/counts.ts';
 import { isMissed } from './data.ts';
+import { formatMs, formatTime } from './formatting.ts';
 import type { Bound, ReportInput, ReportOperation } from './input.ts';
 import { leadershipPeriods } from './lanes.ts';
-import { formatMs, formatTime } from './words.ts';
 
 /** The maximum number of rows in a table. The files in the results directory contain the complete data. */
 const maxRows = 200;

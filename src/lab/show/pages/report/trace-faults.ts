@@ -2,7 +2,7 @@
 
 import type { ConditionSpan } from '../../../../observe/pages/timeline.ts';
 import type { TraceEvent } from '../../../../observe/trace/format.ts';
-import { addToGroup } from '../../../ground/collections.ts';
+import { addToGroup } from '../../../model/collections.ts';
 
 const conditions = { partition: 'cut-off', kill: 'down', pause: 'paused' } as const;
 

@@ -2,9 +2,9 @@
 
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
-import { countByName } from '../../../ground/collections.ts';
-import { formatThousands, plural } from '../../../ground/counts.ts';
-import { formatTime } from '../report/words.ts';
+import { countByName } from '../../../model/collections.ts';
+import { formatThousands, plural } from '../../../model/counts.ts';
+import { formatTime } from '../report/formatting.ts';
 
 export interface SoakInput {
   readonly verdict: 'valid' | 'invalid' | 'unknown';

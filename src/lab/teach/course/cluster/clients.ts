@@ -18,7 +18,7 @@ import {
   type RecordedMessage,
   ViolationWithEvidence,
 } from '../../../check/wire/journal.ts';
-import { formatCommand, isOfType, requestOf } from '../../../check/wire/lines.ts';
+import { formatCommand, isOfType, requestOf } from '../../../check/wire/message-accessors.ts';
 import { rules } from '../../../check/wire/rules.ts';
 import type { Message } from '../../../check/wire/violation.ts';
 import { RuleViolation } from '../../../check/wire/violation.ts';

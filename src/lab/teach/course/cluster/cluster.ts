@@ -15,20 +15,20 @@ import type { Message } from '../../../check/wire/violation.ts';
 import { RuleViolation, type TraceEvent } from '../../../check/wire/violation.ts';
 import { excerpt } from '../../../check/wire/wire-line.ts';
 import { answerSync, flushOutput, noFlood } from '../../../check/wire/wire-rules.ts';
-import { describeGrudge } from '../../../ground/faults/nemesis.ts';
-import type { Latency } from '../../../ground/network/latency.ts';
+import { describeGrudge } from '../../../model/faults/nemesis.ts';
+import type { Latency } from '../../../model/network/latency.ts';
 import {
   type Grudge,
   MaelstromNetwork,
   type NetworkFaults,
-} from '../../../ground/network/maelstrom-network.ts';
-import { VirtualClock } from '../../../ground/time/virtual-clock.ts';
+} from '../../../model/network/maelstrom-network.ts';
+import { VirtualClock } from '../../../model/time/virtual-clock.ts';
 import type { Program } from '../program.ts';
-import { ReplicationTracker } from './catch-up.ts';
 import { type Call, Clients } from './clients.ts';
 import { Member, tickMs } from './member.ts';
 import type { Command, NetworkMode } from './plan.ts';
 import { Recording } from './recording.ts';
+import { ReplicationTracker } from './replication-tracker.ts';
 
 /** A message in flight. It uses the sending node's link, even if its `src` is a client. */
 interface Packet {

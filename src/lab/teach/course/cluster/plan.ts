@@ -5,7 +5,7 @@
 
 import type { Json } from '../../../../machine/json.ts';
 import { createRandom, nextFraction, nextInteger, type Random } from '../../../../raft/index.ts';
-import { type AnyPartitionShape, allPartitionShapes } from '../../../ground/faults/partitions.ts';
+import { type AnyPartitionShape, allPartitionShapes } from '../../../model/faults/partitions.ts';
 
 /** Selects a node by role: the latest leader, the previous leader, or an index into the list of non-leaders. */
 export type Target = 'leader' | 'former' | number;

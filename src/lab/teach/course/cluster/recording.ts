@@ -1,21 +1,21 @@
 /** Records a cluster run, so that the grader's HTML failure report can replay it. */
 
+import type { ClusterEvent } from '../../../../observe/pages/cluster/events.ts';
 import { noGraphs } from '../../../../observe/pages/cluster/graphs.ts';
 import { downsample } from '../../../../observe/pages/cluster/history.ts';
-import type { ClusterEvent } from '../../../../observe/pages/cluster/story.ts';
 import { InferredNode } from '../../../check/wire/inferred-node.ts';
 import type { RecordedMessage, ViolationWithEvidence } from '../../../check/wire/journal.ts';
 import { LogTree } from '../../../check/wire/log-tree.ts';
-import type { FaultEvent } from '../../../ground/faults/nemesis.ts';
-import { faultPeriodsIn } from '../../../ground/history/fault-periods.ts';
-import { History } from '../../../ground/history/history.ts';
+import type { FaultEvent } from '../../../model/faults/nemesis.ts';
+import { faultPeriodsIn } from '../../../model/history/fault-periods.ts';
+import { History } from '../../../model/history/history.ts';
 import type { Replay } from '../../../show/pages/replay.ts';
 import { conditionsIn, faultsIn, lanesOf } from '../../../show/runs/from-history.ts';
 import {
   inferenceNote,
   narrateInferredStates,
   narrateViolation,
-} from '../../../show/runs/inferred-story.ts';
+} from '../../../show/runs/inferred-narration.ts';
 import { LinkTraffic, withRecordedCuts } from '../../../show/runs/link-traffic.ts';
 
 /** The longest interval between heartbeats that the course allows. */

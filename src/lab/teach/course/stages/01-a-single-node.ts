@@ -1,13 +1,13 @@
 /** Stage 1: tests the state machine in a single-node cluster. */
 
 import type { Stage } from '../stage.ts';
+import type { Fixture } from './fixture/fixture.ts';
+import { expectResult, expectResults } from './fixture/followers.ts';
+import type { Body } from './fixture/messages.ts';
+import { stageOf } from './fixture/stage-of.ts';
+import { cas, formatBody, read, resultOf, write } from './fixture/store.ts';
+import { maxElectionWaitMs } from './fixture/timing.ts';
 import * as rules from './rules/index.ts';
-import { expectResult, expectResults } from './scene/followers.ts';
-import type { Body } from './scene/messages.ts';
-import type { Fixture } from './scene/scene.ts';
-import { stageOf } from './scene/stage-of.ts';
-import { cas, formatBody, read, resultOf, write } from './scene/store.ts';
-import { maxElectionWaitMs } from './scene/timing.ts';
 
 const commands = [
   [read(1), cas(1, 0, 2), read(1)],

@@ -1,18 +1,18 @@
 /** Stage 2: the node as a voter. All logs are empty. */
 
 import type { Stage } from '../stage.ts';
-import * as rules from './rules/index.ts';
 import {
   askForVote,
   campaignAsPeer,
   expectVote,
   failNoResponse,
   voteRequest,
-} from './scene/elections.ts';
-import type { Peer } from './scene/peer.ts';
-import type { Fixture } from './scene/scene.ts';
-import { withSimilarIds } from './scene/setups.ts';
-import { stageOf } from './scene/stage-of.ts';
+} from './fixture/elections.ts';
+import type { Fixture } from './fixture/fixture.ts';
+import type { Peer } from './fixture/peer.ts';
+import { withSimilarIds } from './fixture/setups.ts';
+import { stageOf } from './fixture/stage-of.ts';
+import * as rules from './rules/index.ts';
 
 async function votesOnce(fixture: Fixture): Promise<void> {
   fixture.beginCase('n2 and n3 campaign in the same term. n2 requests a vote first.');

@@ -2,7 +2,6 @@
 
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
-import * as rules from './rules/index.ts';
 import {
   askForVote,
   campaignAsPeer,
@@ -14,13 +13,14 @@ import {
   repeat,
   voteOf,
   voteRequest,
-} from './scene/elections.ts';
-import { is } from './scene/messages.ts';
-import type { Peer } from './scene/peer.ts';
-import { Fixture } from './scene/scene.ts';
-import { withSimilarIds } from './scene/setups.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
-import { maxDelayMs, tickMs } from './scene/timing.ts';
+} from './fixture/elections.ts';
+import { Fixture } from './fixture/fixture.ts';
+import { is } from './fixture/messages.ts';
+import type { Peer } from './fixture/peer.ts';
+import { withSimilarIds } from './fixture/setups.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
+import { maxDelayMs, tickMs } from './fixture/timing.ts';
+import * as rules from './rules/index.ts';
 
 /**
  * The maximum number of election timeouts to sample. If they are drawn from a 100 ms range, two of these samples almost

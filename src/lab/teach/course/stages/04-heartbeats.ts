@@ -2,7 +2,6 @@
 
 import type { Program } from '../program.ts';
 import type { Stage } from '../stage.ts';
-import * as rules from './rules/index.ts';
 import {
   askForVote,
   askForVoteTwice,
@@ -16,19 +15,20 @@ import {
   expectVictory,
   leadForLong,
   voteOf,
-} from './scene/elections.ts';
-import { cut, heal, settle } from './scene/followers.ts';
+} from './fixture/elections.ts';
+import { Fixture } from './fixture/fixture.ts';
+import { cut, heal, settle } from './fixture/followers.ts';
 import {
   appendEntries,
   keepLeading,
   keepLeadingForLong,
   makeLeader,
   probe,
-} from './scene/leaders.ts';
-import type { Peer } from './scene/peer.ts';
-import { Fixture } from './scene/scene.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
-import { maxDelayMs, maxElectionWaitMs, minElectionTimeoutMs, retryMs } from './scene/timing.ts';
+} from './fixture/leaders.ts';
+import type { Peer } from './fixture/peer.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
+import { maxDelayMs, maxElectionWaitMs, minElectionTimeoutMs, retryMs } from './fixture/timing.ts';
+import * as rules from './rules/index.ts';
 
 async function followsLeader(fixture: Fixture): Promise<void> {
   fixture.beginCase('n1 has voted for n3, but n2 has won that term, and sends heartbeats.');

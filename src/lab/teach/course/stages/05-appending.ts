@@ -2,8 +2,8 @@
 
 import { keepRunning } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
-import * as rules from './rules/index.ts';
-import { elect, expectCampaign, repeat } from './scene/elections.ts';
+import { elect, expectCampaign, repeat } from './fixture/elections.ts';
+import type { Fixture } from './fixture/fixture.ts';
 import {
   expectOnlyHeartbeats,
   expectReplicated,
@@ -12,14 +12,14 @@ import {
   missNextWrite,
   propose,
   releaseResults,
-} from './scene/followers.ts';
-import { append, makeLeader, probe, replicateLog } from './scene/leaders.ts';
-import { formatLog } from './scene/messages.ts';
-import type { Fixture } from './scene/scene.ts';
-import { longLog, withSetups, withSimilarIds } from './scene/setups.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
-import { cas, write } from './scene/store.ts';
-import { maxElectionWaitMs } from './scene/timing.ts';
+} from './fixture/followers.ts';
+import { append, makeLeader, probe, replicateLog } from './fixture/leaders.ts';
+import { formatLog } from './fixture/messages.ts';
+import { longLog, withSetups, withSimilarIds } from './fixture/setups.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
+import { cas, write } from './fixture/store.ts';
+import { maxElectionWaitMs } from './fixture/timing.ts';
+import * as rules from './rules/index.ts';
 
 async function storesEntries(fixture: Fixture): Promise<void> {
   fixture.beginCase(

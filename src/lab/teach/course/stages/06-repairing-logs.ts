@@ -2,8 +2,8 @@
 
 import { indexFromOne } from '../../../check/wire/wire-rules.ts';
 import type { Stage } from '../stage.ts';
-import * as rules from './rules/index.ts';
-import { askForVote, elect, expectCampaign } from './scene/elections.ts';
+import { askForVote, elect, expectCampaign } from './fixture/elections.ts';
+import type { Fixture } from './fixture/fixture.ts';
 import {
   cut,
   expectOnlyHeartbeats,
@@ -12,14 +12,14 @@ import {
   propose,
   releaseResults,
   settle,
-} from './scene/followers.ts';
-import { lateResultChecks } from './scene/late-results.ts';
-import { append, keepLeadingForLong, makeLeader, probe, replicateLog } from './scene/leaders.ts';
-import type { Fixture } from './scene/scene.ts';
-import { longLog, withSetups } from './scene/setups.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
-import { write } from './scene/store.ts';
-import { maxDelayMs } from './scene/timing.ts';
+} from './fixture/followers.ts';
+import { lateResultChecks } from './fixture/late-results.ts';
+import { append, keepLeadingForLong, makeLeader, probe, replicateLog } from './fixture/leaders.ts';
+import { longLog, withSetups } from './fixture/setups.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
+import { write } from './fixture/store.ts';
+import { maxDelayMs } from './fixture/timing.ts';
+import * as rules from './rules/index.ts';
 
 const figure7LeaderTerms = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
 const figure7FollowerTerms = Object.entries({

@@ -1,8 +1,7 @@
 /** Stage 7: the node must vote only for candidates whose log is at least as up to date as its own. */
 
 import type { Stage } from '../stage.ts';
-import * as rules from './rules/index.ts';
-import { comparisonsOf } from './scene/candidates.ts';
+import { comparisonsOf } from './fixture/candidates.ts';
 import {
   askForVote,
   campaignAsPeer,
@@ -12,14 +11,15 @@ import {
   expectFullTimeoutAfterStepDown,
   expectVote,
   leadForLong,
-} from './scene/elections.ts';
-import { cut, heal, propose } from './scene/followers.ts';
-import { replicateLog } from './scene/leaders.ts';
-import { formatLog } from './scene/messages.ts';
-import type { Fixture } from './scene/scene.ts';
-import { longLog, withSetups } from './scene/setups.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
-import { write } from './scene/store.ts';
+} from './fixture/elections.ts';
+import type { Fixture } from './fixture/fixture.ts';
+import { cut, heal, propose } from './fixture/followers.ts';
+import { replicateLog } from './fixture/leaders.ts';
+import { formatLog } from './fixture/messages.ts';
+import { longLog, withSetups } from './fixture/setups.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
+import { write } from './fixture/store.ts';
+import * as rules from './rules/index.ts';
 
 async function comparesLogs(fixture: Fixture): Promise<void> {
   const n3 = fixture.peer(3);

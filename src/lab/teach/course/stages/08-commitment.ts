@@ -28,8 +28,8 @@ import {
   figure8WithNewEntry,
   figure8WithOneEntry,
 } from './commitment/figure-8.ts';
-import { longLog, withSetups, withSimilarIds } from './scene/setups.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
+import { longLog, withSetups, withSimilarIds } from './fixture/setups.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
 
 export const commitmentChecks: readonly Check[] = [
   { nodes: 3, cases: [countsWhatWasSent] },

@@ -28,7 +28,7 @@ import {
   servesFollowers,
   truncatedEntryIsCommittedLater,
 } from './clients/leading.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
 
 export const clientChecks: readonly Check[] = [
   {

@@ -2,8 +2,8 @@
 
 import type { Message } from '../../../check/wire/violation.ts';
 import type { Stage } from '../stage.ts';
-import * as rules from './rules/index.ts';
-import { elect, expectCampaign } from './scene/elections.ts';
+import { elect, expectCampaign } from './fixture/elections.ts';
+import type { Fixture } from './fixture/fixture.ts';
 import {
   cut,
   expectResult,
@@ -12,15 +12,15 @@ import {
   holdResults,
   releaseResults,
   settle,
-} from './scene/followers.ts';
-import { expectRelayed } from './scene/forwarding.ts';
-import { append, commit, makeLeader, probe, replicateLog } from './scene/leaders.ts';
-import { leaseEndsInTime } from './scene/leases.ts';
-import type { Body } from './scene/messages.ts';
-import type { Fixture } from './scene/scene.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
-import { cas, formatBody, keysOf, read, write } from './scene/store.ts';
-import { maxDelayMs, maxLeaseMs } from './scene/timing.ts';
+} from './fixture/followers.ts';
+import { expectRelayed } from './fixture/forwarding.ts';
+import { append, commit, makeLeader, probe, replicateLog } from './fixture/leaders.ts';
+import { leaseEndsInTime } from './fixture/leases.ts';
+import type { Body } from './fixture/messages.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
+import { cas, formatBody, keysOf, read, write } from './fixture/store.ts';
+import { maxDelayMs, maxLeaseMs } from './fixture/timing.ts';
+import * as rules from './rules/index.ts';
 
 async function answersReads(fixture: Fixture): Promise<void> {
   fixture.beginCase('n1 has just been elected, and n3 is down. The first request is a read.');

@@ -6,7 +6,6 @@ import { appendingChecks, storingCheck } from './05-appending.ts';
 import { deletingCheck } from './06-repairing-logs.ts';
 import { restrictionCheck } from './07-the-election-restriction.ts';
 import { readChecks, readsInitialKeys } from './10-reads.ts';
-import * as rules from './rules/index.ts';
 import {
   askForVote,
   askForVoteTwice,
@@ -16,10 +15,11 @@ import {
   expectNoOldVote,
   voteOf,
   voteRequest,
-} from './scene/elections.ts';
-import { cut, expectResult } from './scene/followers.ts';
-import { expectForward, serve } from './scene/forwarding.ts';
-import { lateResultChecks } from './scene/late-results.ts';
+} from './fixture/elections.ts';
+import type { Fixture } from './fixture/fixture.ts';
+import { cut, expectResult } from './fixture/followers.ts';
+import { expectForward, serve } from './fixture/forwarding.ts';
+import { lateResultChecks } from './fixture/late-results.ts';
 import {
   append,
   appendEntries,
@@ -27,15 +27,15 @@ import {
   makeLeader,
   probe,
   replicateLog,
-} from './scene/leaders.ts';
-import { leaseEndsInTime } from './scene/leases.ts';
-import { type Entry, formatLog } from './scene/messages.ts';
-import type { Fixture } from './scene/scene.ts';
-import { blaming, longLog, restartOnce, restartOnLogChange, withSetups } from './scene/setups.ts';
-import { type Check, stageOf } from './scene/stage-of.ts';
-import { cas, formatBody, read, write } from './scene/store.ts';
-import { logSymptoms, mapSymptoms, termSymptoms, voteSymptoms } from './scene/symptoms.ts';
-import { maxDelayMs, maxElectionWaitMs } from './scene/timing.ts';
+} from './fixture/leaders.ts';
+import { leaseEndsInTime } from './fixture/leases.ts';
+import { type Entry, formatLog } from './fixture/messages.ts';
+import { blaming, longLog, restartOnce, restartOnLogChange, withSetups } from './fixture/setups.ts';
+import { type Check, stageOf } from './fixture/stage-of.ts';
+import { cas, formatBody, read, write } from './fixture/store.ts';
+import { logSymptoms, mapSymptoms, termSymptoms, voteSymptoms } from './fixture/symptoms.ts';
+import { maxDelayMs, maxElectionWaitMs } from './fixture/timing.ts';
+import * as rules from './rules/index.ts';
 
 const commitSymptoms = [
   ...mapSymptoms,

@@ -9,6 +9,19 @@ import { electionChecks } from './03-elections.ts';
 import { heartbeatChecks } from './04-heartbeats.ts';
 import { clientChecks } from './09-clients-and-forwarding.ts';
 import { readChecks } from './10-reads.ts';
+import type { Fixture } from './fixture/fixture.ts';
+import { lateResultChecks } from './fixture/late-results.ts';
+import {
+  blaming,
+  compactOnCommit,
+  edgeCaseLog,
+  injectPreVotes,
+  longLog,
+  withSetups,
+} from './fixture/setups.ts';
+import { type Check, runChecks } from './fixture/stage-of.ts';
+import { rulesBefore } from './fixture/symptoms.ts';
+import { maxElectionWaitMs } from './fixture/timing.ts';
 import { answersPreVotes, comparesLogs, snapshotCancelsPreVote } from './pre-votes/answering.ts';
 import {
   abandonsPreVoteInNewTerm,
@@ -19,19 +32,6 @@ import {
   sendsPreVoteBeforeElection,
 } from './pre-votes/asking.ts';
 import * as rules from './rules/index.ts';
-import { lateResultChecks } from './scene/late-results.ts';
-import type { Fixture } from './scene/scene.ts';
-import {
-  blaming,
-  compactOnCommit,
-  edgeCaseLog,
-  injectPreVotes,
-  longLog,
-  withSetups,
-} from './scene/setups.ts';
-import { type Check, runChecks } from './scene/stage-of.ts';
-import { rulesBefore } from './scene/symptoms.ts';
-import { maxElectionWaitMs } from './scene/timing.ts';
 import { snapshotOf } from './snapshots/transfer.ts';
 
 const number = 14;

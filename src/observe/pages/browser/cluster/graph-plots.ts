@@ -1,8 +1,8 @@
 /** Creates the canvas plots of the cluster's metrics. */
 
 import type { Graph } from '../../cluster/graphs.ts';
+import { formatAmount } from '../../format.ts';
 import { type Fault, faultClass, faultLabel, type Span } from '../../timeline.ts';
-import { formatAmount } from '../../words.ts';
 import { element } from '../parts/data.ts';
 import { draw, legendKey, shape } from '../parts/shapes.ts';
 import { BinsPlot } from '../plots/bins-plot.ts';

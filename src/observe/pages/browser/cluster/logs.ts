@@ -4,8 +4,8 @@ import type { TermRun } from '../../../samples/sample.ts';
 import type { ShownState } from '../../cluster/history.ts';
 import { type Column, logColumns, sizeOf } from '../../cluster/log-columns.ts';
 import { type EntryId, type NodeAtMoment, termAt } from '../../cluster/moment.ts';
+import { formatCount, truncate } from '../../format.ts';
 import { seriesColour } from '../../timeline.ts';
-import { formatCount, truncate } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
 const left = 52;

@@ -1,7 +1,7 @@
 /** Shows the cluster at one moment (cluster/section.ts), and lets the reader choose the moment. */
 
+import { type ClusterEvent, guideAnchors } from '../../cluster/events.ts';
 import type { EntryId, NodeAtMoment } from '../../cluster/moment.ts';
-import { type ClusterEvent, guideAnchors } from '../../cluster/story.ts';
 import type { Span } from '../../timeline.ts';
 import { element } from '../parts/data.ts';
 import { draw, drawSvg, type Shape, shape } from '../parts/shapes.ts';

@@ -2,7 +2,7 @@
 
 import { carrying, cut } from '../../cluster/links.ts';
 import type { NodeAtMoment } from '../../cluster/moment.ts';
-import { roleLabels, truncate } from '../../words.ts';
+import { roleLabels, truncate } from '../../format.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
 /** With more nodes than this, the circles are small, and only leaders and nodes that are down or paused get labels. */

@@ -1,7 +1,7 @@
 /** Draws the cluster's members, and this node's link to each of them. */
 
+import { formatCount, formatDuration, roleLabels, truncate } from '../../format.ts';
 import type { LiveMember, LivePeer, LiveStatus } from '../../live-status.ts';
-import { formatCount, formatDuration, roleLabels, truncate } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
 export const clusterHeight = 240;

@@ -1,7 +1,7 @@
 /** Draws each log's last, durable, commit and applied index as nested bars on one scale. */
 
+import { formatCount, formatDuration, truncate } from '../../format.ts';
 import type { LiveMarks, LiveStatus } from '../../live-status.ts';
-import { formatCount, formatDuration, truncate } from '../../words.ts';
 import { legendKey, row, type Shape, shape } from '../parts/shapes.ts';
 import { modeLabels, peerTip } from './cluster.ts';
 import { scaleOf } from './scale.ts';

@@ -1,6 +1,6 @@
 /** Small plots of the rates and latencies of the last minutes. A missing metric has no plot. */
 
-import { formatAmount, formatDuration, type Unit } from '../../words.ts';
+import { formatAmount, formatDuration, type Unit } from '../../format.ts';
 import { element } from '../parts/data.ts';
 import { draw, type Shape, shape } from '../parts/shapes.ts';
 import { Tip } from '../parts/tip.ts';

@@ -1,8 +1,8 @@
 /** Draws this node's role, leader and term over time, including the time before the page was opened. */
 
+import { formatDuration, formatTime, reasonLabels, roleLabels } from '../../format.ts';
 import type { LiveRoleChange } from '../../live-status.ts';
 import type { Span } from '../../timeline.ts';
-import { formatDuration, formatTime, reasonLabels, roleLabels } from '../../words.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 import type { UnresponsivePeriod } from './status-history.ts';
 

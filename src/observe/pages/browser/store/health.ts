@@ -1,6 +1,6 @@
 /** Shows the cluster diagnosis from the Doctor RPC, and the member table. Stale data is never shown as healthy. */
 
-import { formatAmount, formatCount, formatTime } from '../../words.ts';
+import { formatAmount, formatCount, formatTime } from '../../format.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
 import { type Gateway, GatewayError } from './gateway.ts';

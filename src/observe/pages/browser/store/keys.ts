@@ -3,7 +3,7 @@
  * each history, takes one request.
  */
 
-import { formatAmount, formatCount } from '../../words.ts';
+import { formatAmount, formatCount } from '../../format.ts';
 import { element } from '../parts/data.ts';
 import { draw, row, type Shape, shape } from '../parts/shapes.ts';
 import { type Gateway, reasonOf } from './gateway.ts';

@@ -1,6 +1,6 @@
 /** Shows the first leases, with their TTLs and keys. */
 
-import { formatCount } from '../../words.ts';
+import { formatCount } from '../../format.ts';
 import { element } from '../parts/data.ts';
 import { row, shape } from '../parts/shapes.ts';
 import { type Gateway, reasonOf } from './gateway.ts';

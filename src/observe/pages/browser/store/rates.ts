@@ -1,7 +1,7 @@
 /** Shows the member's current metrics, and plots the recent history that the member keeps. */
 
+import { formatAmount, formatCount } from '../../format.ts';
 import type { HistogramName, MetricsSample, Recent, ValueName } from '../../store-recent.ts';
-import { formatAmount, formatCount } from '../../words.ts';
 import { latency, type PlotSpec, Plots, rate, secondaryColour, value } from '../live/plots.ts';
 import type { Sample, Scrape } from '../live/prometheus-text.ts';
 import { element } from '../parts/data.ts';

@@ -1,6 +1,6 @@
 /** Shows the space used by each prefix. The member measures it, and reports its progress. */
 
-import { formatAmount, formatCount } from '../../words.ts';
+import { formatAmount, formatCount } from '../../format.ts';
 import { element } from '../parts/data.ts';
 import { row, type Shape, shape } from '../parts/shapes.ts';
 import { type Gateway, reasonOf } from './gateway.ts';

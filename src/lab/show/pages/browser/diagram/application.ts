@@ -2,11 +2,11 @@
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
 import { Tip } from '../../../../../observe/pages/browser/parts/tip.ts';
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { Canvases } from './canvases.ts';
 import { chainOf, coneOf } from './causes.ts';
 import { Controls, fillJumpMenu } from './controls.ts';
-import { DetailPanel } from './detail.ts';
+import { DetailPanel } from './detail-panel.ts';
 import { EventsTable } from './events-table.ts';
 import { type FragmentTarget, readFragment, writeFragment } from './fragment.ts';
 import { listenToCanvas, listenToOverview } from './gestures.ts';

@@ -3,7 +3,7 @@
  * other messages, the cause is assumed to be the last message that the sender received just before sending.
  */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import type { Model } from './model.ts';
 
 /** A received message is assumed to have caused any message that its receiver sends within this time. */

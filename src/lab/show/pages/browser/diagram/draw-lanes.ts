@@ -1,6 +1,6 @@
 /** Draws the time axis, faults, and a lane for each node with its role, operations and log. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { drawOperations } from './draw-operations.ts';
 import { hatch } from './hatch.ts';
 import { describeRole } from './labels.ts';

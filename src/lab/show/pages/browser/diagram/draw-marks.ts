@@ -1,6 +1,6 @@
 /** Draws single events on the lanes: elections won, crashes, snapshots, and log positions. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { noNode } from '../../diagram/format.ts';
 import type { PixelRange } from './draw-lanes.ts';
 import { type Scene, xOf } from './scene.ts';

@@ -1,6 +1,6 @@
 /** Draws clients' operations as bars below the lane of their node. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { maxOperationRows, operationRowHeight } from './layout.ts';
 import type { Operation } from './model.ts';
 import { type Scene, xOf } from './scene.ts';

@@ -1,6 +1,6 @@
 /** Shows the diagram as text: the events around a moment, one per row. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { describeFault } from './draw-lanes.ts';
 import { describeDelivery } from './hit.ts';
 import { describeMessage, describeOperation, describeSpan } from './labels.ts';

@@ -1,6 +1,6 @@
 /** Selects the messages that pass the filters and lie in a time range. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { fates } from '../../diagram/format.ts';
 import { groups } from './groups.ts';
 import type { Messages, Model } from './model.ts';

@@ -1,6 +1,6 @@
 /** The kinds of events that the reader can jump to. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { outcomes } from '../../diagram/format.ts';
 import { lostFate } from './filter.ts';
 import type { Model } from './model.ts';

@@ -1,6 +1,6 @@
 /** Keyboard commands while the canvas has the focus. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { causeOf, responseOf } from './causes.ts';
 import type { Scene, Selection } from './scene.ts';
 

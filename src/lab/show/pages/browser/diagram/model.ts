@@ -1,6 +1,6 @@
 /** Decodes the diagram's embedded data into arrays that are fast to search. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { countColumn, decodeColumn } from '../../diagram/columns.ts';
 import {
   type DiagramData,

@@ -1,9 +1,9 @@
 /** Shows the cluster at a chosen moment of a finished run. */
 
 import { MomentView } from '../../../../../observe/pages/browser/cluster/moment-view.ts';
+import { withFaults } from '../../../../../observe/pages/cluster/events.ts';
 import type { ClusterHistory } from '../../../../../observe/pages/cluster/history.ts';
 import { clusterAt } from '../../../../../observe/pages/cluster/moment.ts';
-import { withFaults } from '../../../../../observe/pages/cluster/story.ts';
 import type { ReportData } from '../../report/data.ts';
 
 /**

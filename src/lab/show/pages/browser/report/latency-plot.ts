@@ -3,7 +3,7 @@
 import { type Brush, left } from '../../../../../observe/pages/browser/plots/brush.ts';
 import type { Plot } from '../../../../../observe/pages/browser/plots/plot.ts';
 import type { Fault } from '../../../../../observe/pages/timeline.ts';
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { outcomes } from '../../report/data.ts';
 import type { Outcome } from '../../report/input.ts';
 import type { Operations } from './operations.ts';

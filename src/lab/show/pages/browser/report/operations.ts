@@ -1,9 +1,9 @@
 /** The operations of a run, decoded for drawing and searching. */
 
-import { firstAbove } from '../../../../ground/collections.ts';
+import { firstAbove } from '../../../../model/collections.ts';
 import { outcomes, type ReportData } from '../../report/data.ts';
+import { outcomeLabels } from '../../report/formatting.ts';
 import type { Outcome } from '../../report/input.ts';
-import { outcomeLabels } from '../../report/words.ts';
 
 export class Operations {
   readonly count: number;

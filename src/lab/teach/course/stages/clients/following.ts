@@ -1,22 +1,22 @@
 /** Test cases for client requests to a follower, or to a node that knows no leader. */
 
 import type { Message } from '../../../../check/wire/violation.ts';
-import * as rules from '../rules/index.ts';
-import { type Call, isRefused } from '../scene/client-watcher.ts';
+import { type Call, isRefused } from '../fixture/client-watcher.ts';
 import {
   campaignAsPeer,
   elect,
   expectCampaign,
   expectCampaignDespite,
-} from '../scene/elections.ts';
-import { cut, expectResult, heal, settle } from '../scene/followers.ts';
+} from '../fixture/elections.ts';
+import { type Fixture, replyTo } from '../fixture/fixture.ts';
+import { cut, expectResult, heal, settle } from '../fixture/followers.ts';
 import {
   expectForward,
   expectNoLeader,
   expectRelay,
   expectRelayed,
   serve,
-} from '../scene/forwarding.ts';
+} from '../fixture/forwarding.ts';
 import {
   appendEntries,
   commitAndAwaitApply,
@@ -24,10 +24,10 @@ import {
   makeLeader,
   probe,
   replicateLog,
-} from '../scene/leaders.ts';
-import { type Fixture, replyTo } from '../scene/scene.ts';
-import { cas, formatBody, read, write } from '../scene/store.ts';
-import { heartbeatMs, maxDelayMs, maxElectionWaitMs } from '../scene/timing.ts';
+} from '../fixture/leaders.ts';
+import { cas, formatBody, read, write } from '../fixture/store.ts';
+import { heartbeatMs, maxDelayMs, maxElectionWaitMs } from '../fixture/timing.ts';
+import * as rules from '../rules/index.ts';
 
 export async function hasNoLeader(fixture: Fixture): Promise<void> {
   fixture.beginCase('Clients write while n1 knows no leader. Later, n2 leads.');

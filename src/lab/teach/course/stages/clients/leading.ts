@@ -1,16 +1,16 @@
 /** Test cases for client requests to a leader, which may be deposed while the requests are pending. */
 
+import type { Call } from '../fixture/client-watcher.ts';
+import { campaignAsPeer, elect } from '../fixture/elections.ts';
+import type { Fixture } from '../fixture/fixture.ts';
+import { cut, expectResult, expectResults, heal, settle } from '../fixture/followers.ts';
+import { serve } from '../fixture/forwarding.ts';
+import { commit, keepLeading, makeLeader, replicateLog } from '../fixture/leaders.ts';
+import type { Body, Entry } from '../fixture/messages.ts';
+import type { Peer } from '../fixture/peer.ts';
+import { cas, formatBody, indexOf, write } from '../fixture/store.ts';
+import { maxDelayMs, timeoutForSteps } from '../fixture/timing.ts';
 import * as rules from '../rules/index.ts';
-import type { Call } from '../scene/client-watcher.ts';
-import { campaignAsPeer, elect } from '../scene/elections.ts';
-import { cut, expectResult, expectResults, heal, settle } from '../scene/followers.ts';
-import { serve } from '../scene/forwarding.ts';
-import { commit, keepLeading, makeLeader, replicateLog } from '../scene/leaders.ts';
-import type { Body, Entry } from '../scene/messages.ts';
-import type { Peer } from '../scene/peer.ts';
-import type { Fixture } from '../scene/scene.ts';
-import { cas, formatBody, indexOf, write } from '../scene/store.ts';
-import { maxDelayMs, timeoutForSteps } from '../scene/timing.ts';
 
 export async function commitsAfterLongWait(fixture: Fixture): Promise<void> {
   fixture.beginCase(

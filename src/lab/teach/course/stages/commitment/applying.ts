@@ -1,10 +1,10 @@
 /** Cases in which the node must apply committed entries, as a leader and as a follower. */
 
 import type { Rule } from '../../../../check/wire/violation.ts';
-import * as rules from '../rules/index.ts';
-import type { Call } from '../scene/client-watcher.ts';
-import { elect } from '../scene/elections.ts';
-import { cut, expectResult, expectResults, propose } from '../scene/followers.ts';
+import type { Call } from '../fixture/client-watcher.ts';
+import { elect } from '../fixture/elections.ts';
+import type { Fixture } from '../fixture/fixture.ts';
+import { cut, expectResult, expectResults, propose } from '../fixture/followers.ts';
 import {
   append,
   appendEntries,
@@ -12,11 +12,11 @@ import {
   makeLeader,
   probe,
   replicateLog,
-} from '../scene/leaders.ts';
-import type { Peer } from '../scene/peer.ts';
-import type { Fixture } from '../scene/scene.ts';
-import { cas, formatBody, indexOf, write } from '../scene/store.ts';
-import { maxDelayMs, timeoutForSteps } from '../scene/timing.ts';
+} from '../fixture/leaders.ts';
+import type { Peer } from '../fixture/peer.ts';
+import { cas, formatBody, indexOf, write } from '../fixture/store.ts';
+import { maxDelayMs, timeoutForSteps } from '../fixture/timing.ts';
+import * as rules from '../rules/index.ts';
 import { leaderCommitFor } from './counting.ts';
 
 export async function appliesAllAtOnce(fixture: Fixture): Promise<void> {

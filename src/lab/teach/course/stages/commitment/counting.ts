@@ -1,9 +1,9 @@
 /** Test cases in which the node is the leader, and must count replicas correctly to advance its commit index. */
 
 import type { Message } from '../../../../check/wire/violation.ts';
-import * as rules from '../rules/index.ts';
-import type { Call } from '../scene/client-watcher.ts';
-import { elect } from '../scene/elections.ts';
+import type { Call } from '../fixture/client-watcher.ts';
+import { elect } from '../fixture/elections.ts';
+import { type Fixture, replyTo } from '../fixture/fixture.ts';
 import {
   cut,
   expectResult,
@@ -13,13 +13,13 @@ import {
   missNextWrite,
   releaseResults,
   settle,
-} from '../scene/followers.ts';
-import { replicateLog } from '../scene/leaders.ts';
-import { type Body, formatLog, is } from '../scene/messages.ts';
-import type { Peer } from '../scene/peer.ts';
-import { type Fixture, replyTo } from '../scene/scene.ts';
-import { cas, formatBody, indexOf, write } from '../scene/store.ts';
-import { maxDelayMs } from '../scene/timing.ts';
+} from '../fixture/followers.ts';
+import { replicateLog } from '../fixture/leaders.ts';
+import { type Body, formatLog, is } from '../fixture/messages.ts';
+import type { Peer } from '../fixture/peer.ts';
+import { cas, formatBody, indexOf, write } from '../fixture/store.ts';
+import { maxDelayMs } from '../fixture/timing.ts';
+import * as rules from '../rules/index.ts';
 
 export async function commitsWithMajority(fixture: Fixture): Promise<void> {
   const { size, majority } = fixture.checker;

@@ -1,13 +1,13 @@
 /** Figure 8 of the paper: the node leads, and a majority has entries from an earlier term. */
 
+import { askForVote, elect } from '../fixture/elections.ts';
+import type { Fixture } from '../fixture/fixture.ts';
+import { cut, holdResults, releaseResults } from '../fixture/followers.ts';
+import { replicateLog } from '../fixture/leaders.ts';
+import { formatLog } from '../fixture/messages.ts';
+import { write } from '../fixture/store.ts';
+import { maxDelayMs, timeoutForSteps } from '../fixture/timing.ts';
 import * as rules from '../rules/index.ts';
-import { askForVote, elect } from '../scene/elections.ts';
-import { cut, holdResults, releaseResults } from '../scene/followers.ts';
-import { replicateLog } from '../scene/leaders.ts';
-import { formatLog } from '../scene/messages.ts';
-import type { Fixture } from '../scene/scene.ts';
-import { write } from '../scene/store.ts';
-import { maxDelayMs, timeoutForSteps } from '../scene/timing.ts';
 
 /** Sets up Figure 8 of the Raft paper just before step (c), with n1 as the leader S1. */
 async function leadFigure8(fixture: Fixture, terms: readonly number[]): Promise<void> {

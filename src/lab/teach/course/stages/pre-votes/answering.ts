@@ -1,17 +1,17 @@
-import * as rules from '../rules/index.ts';
-import { comparisonsOf } from '../scene/candidates.ts';
+import { comparisonsOf } from '../fixture/candidates.ts';
 import {
   askForVote,
   elect,
   expectCampaignDespite,
   expectVote,
   repeat,
-} from '../scene/elections.ts';
-import { cut, heal } from '../scene/followers.ts';
-import { appendEntries, commit, probe, replicateLog } from '../scene/leaders.ts';
-import { formatLog } from '../scene/messages.ts';
-import type { Fixture } from '../scene/scene.ts';
-import { maxDelayMs, maxElectionWaitMs, minElectionTimeoutMs, tickMs } from '../scene/timing.ts';
+} from '../fixture/elections.ts';
+import type { Fixture } from '../fixture/fixture.ts';
+import { cut, heal } from '../fixture/followers.ts';
+import { appendEntries, commit, probe, replicateLog } from '../fixture/leaders.ts';
+import { formatLog } from '../fixture/messages.ts';
+import { maxDelayMs, maxElectionWaitMs, minElectionTimeoutMs, tickMs } from '../fixture/timing.ts';
+import * as rules from '../rules/index.ts';
 import { install, type Snapshot } from '../snapshots/transfer.ts';
 import {
   askForPreVote,

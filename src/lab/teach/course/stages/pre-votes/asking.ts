@@ -1,13 +1,13 @@
 /** Cases in which the node asks for pre-votes, and counts them. */
 
+import { expectCampaign, expectVote, voteOf } from '../fixture/elections.ts';
+import type { Fixture } from '../fixture/fixture.ts';
+import { cut, heal, releaseResults } from '../fixture/followers.ts';
+import { expectNoLeader } from '../fixture/forwarding.ts';
+import { appendEntries, keepLeading, probe, replicateLog } from '../fixture/leaders.ts';
+import { termSymptoms } from '../fixture/symptoms.ts';
+import { maxDelayMs, maxElectionWaitMs, tickMs } from '../fixture/timing.ts';
 import * as rules from '../rules/index.ts';
-import { expectCampaign, expectVote, voteOf } from '../scene/elections.ts';
-import { cut, heal, releaseResults } from '../scene/followers.ts';
-import { expectNoLeader } from '../scene/forwarding.ts';
-import { appendEntries, keepLeading, probe, replicateLog } from '../scene/leaders.ts';
-import type { Fixture } from '../scene/scene.ts';
-import { termSymptoms } from '../scene/symptoms.ts';
-import { maxDelayMs, maxElectionWaitMs, tickMs } from '../scene/timing.ts';
 import {
   askForTerm,
   expectNoElection,

@@ -1,10 +1,10 @@
 import type { Message, Rule } from '../../../../check/wire/violation.ts';
+import { failNoResponse, voteRequest } from '../fixture/elections.ts';
+import { type Fixture, replyTo } from '../fixture/fixture.ts';
+import { type Body, type BodyOf, is } from '../fixture/messages.ts';
+import type { Peer } from '../fixture/peer.ts';
+import { maxElectionWaitMs } from '../fixture/timing.ts';
 import * as rules from '../rules/index.ts';
-import { failNoResponse, voteRequest } from '../scene/elections.ts';
-import { type Body, type BodyOf, is } from '../scene/messages.ts';
-import type { Peer } from '../scene/peer.ts';
-import { type Fixture, replyTo } from '../scene/scene.ts';
-import { maxElectionWaitMs } from '../scene/timing.ts';
 
 /** Fails if the node starts an election while `act` runs. */
 export async function expectNoElection(

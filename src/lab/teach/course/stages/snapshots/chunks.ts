@@ -3,17 +3,17 @@
 import { keepRunning } from '../../../../check/wire/wire-rules.ts';
 import type { Program } from '../../program.ts';
 import type { Failure } from '../../stage.ts';
+import { elect } from '../fixture/elections.ts';
+import { Fixture } from '../fixture/fixture.ts';
+import { cut, expectReplicated, expectResult, heal } from '../fixture/followers.ts';
+import { commit, commitAndAwaitApply, makeLeader, replicateLog } from '../fixture/leaders.ts';
+import { type Body, is } from '../fixture/messages.ts';
+import { compact } from '../fixture/setups.ts';
+import { runChecks } from '../fixture/stage-of.ts';
+import { read, write } from '../fixture/store.ts';
+import { logSymptoms, mapSymptoms } from '../fixture/symptoms.ts';
+import { timeoutForSteps } from '../fixture/timing.ts';
 import * as rules from '../rules/index.ts';
-import { elect } from '../scene/elections.ts';
-import { cut, expectReplicated, expectResult, heal } from '../scene/followers.ts';
-import { commit, commitAndAwaitApply, makeLeader, replicateLog } from '../scene/leaders.ts';
-import { type Body, is } from '../scene/messages.ts';
-import { Fixture } from '../scene/scene.ts';
-import { compact } from '../scene/setups.ts';
-import { runChecks } from '../scene/stage-of.ts';
-import { read, write } from '../scene/store.ts';
-import { logSymptoms, mapSymptoms } from '../scene/symptoms.ts';
-import { timeoutForSteps } from '../scene/timing.ts';
 import { chunksFrom, fetchSnapshot, install, type Snapshot } from './transfer.ts';
 
 /** The key counts to try, in order, until the program splits its snapshot into chunks. 128 keys take 66 KB. */

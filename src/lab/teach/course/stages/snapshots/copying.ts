@@ -1,15 +1,15 @@
 /** A snapshot must not change when the node applies later entries. */
 
+import { elect } from '../fixture/elections.ts';
+import type { Fixture } from '../fixture/fixture.ts';
+import { cut, expectResult } from '../fixture/followers.ts';
+import { commit, commitAndAwaitApply, makeLeader } from '../fixture/leaders.ts';
+import type { Entry } from '../fixture/messages.ts';
+import { compact } from '../fixture/setups.ts';
+import type { Check } from '../fixture/stage-of.ts';
+import { cas, read, write } from '../fixture/store.ts';
+import { logSymptoms, mapSymptoms } from '../fixture/symptoms.ts';
 import * as rules from '../rules/index.ts';
-import { elect } from '../scene/elections.ts';
-import { cut, expectResult } from '../scene/followers.ts';
-import { commit, commitAndAwaitApply, makeLeader } from '../scene/leaders.ts';
-import type { Entry } from '../scene/messages.ts';
-import type { Fixture } from '../scene/scene.ts';
-import { compact } from '../scene/setups.ts';
-import type { Check } from '../scene/stage-of.ts';
-import { cas, read, write } from '../scene/store.ts';
-import { logSymptoms, mapSymptoms } from '../scene/symptoms.ts';
 import { expectSnapshotCovers, fetchSnapshot, install, type Snapshot } from './transfer.ts';
 
 /**

@@ -4,7 +4,6 @@
  */
 
 import type { Rule } from '../../../../check/wire/violation.ts';
-import * as rules from '../rules/index.ts';
 import {
   askForVote,
   campaignAsPeer,
@@ -14,9 +13,10 @@ import {
   expectNoOldVote,
   repeat,
   voteOf,
-} from '../scene/elections.ts';
-import { cut, expectResult, holdResults, propose, settle } from '../scene/followers.ts';
-import { serve } from '../scene/forwarding.ts';
+} from '../fixture/elections.ts';
+import type { Fixture } from '../fixture/fixture.ts';
+import { cut, expectResult, holdResults, propose, settle } from '../fixture/followers.ts';
+import { serve } from '../fixture/forwarding.ts';
 import {
   append,
   appendEntries,
@@ -26,13 +26,13 @@ import {
   makeLeader,
   probe,
   replicateLog,
-} from '../scene/leaders.ts';
-import { type Entry, formatLog, logOf } from '../scene/messages.ts';
-import type { Fixture } from '../scene/scene.ts';
-import { compact, edgeCaseLog } from '../scene/setups.ts';
-import { indexOf, read, write } from '../scene/store.ts';
-import { logSymptoms, mapSymptoms, termSymptoms, voteSymptoms } from '../scene/symptoms.ts';
-import { maxDelayMs, maxLeaseMs } from '../scene/timing.ts';
+} from '../fixture/leaders.ts';
+import { type Entry, formatLog, logOf } from '../fixture/messages.ts';
+import { compact, edgeCaseLog } from '../fixture/setups.ts';
+import { indexOf, read, write } from '../fixture/store.ts';
+import { logSymptoms, mapSymptoms, termSymptoms, voteSymptoms } from '../fixture/symptoms.ts';
+import { maxDelayMs, maxLeaseMs } from '../fixture/timing.ts';
+import * as rules from '../rules/index.ts';
 import {
   chunksFrom,
   expectMap,

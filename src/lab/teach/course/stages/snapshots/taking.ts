@@ -1,8 +1,8 @@
 /** Cases in which the node takes snapshots, and sends them as a leader. */
 
 import type { Message } from '../../../../check/wire/violation.ts';
-import * as rules from '../rules/index.ts';
-import { elect, expectCampaignAfterTerm } from '../scene/elections.ts';
+import { elect, expectCampaignAfterTerm } from '../fixture/elections.ts';
+import { type Fixture, replyTo } from '../fixture/fixture.ts';
 import {
   cut,
   expectReplicated,
@@ -12,7 +12,7 @@ import {
   propose,
   releaseResults,
   settle,
-} from '../scene/followers.ts';
+} from '../fixture/followers.ts';
 import {
   append,
   commit,
@@ -21,14 +21,14 @@ import {
   makeLeader,
   probe,
   replicateLog,
-} from '../scene/leaders.ts';
-import { type Entry, is, logOf } from '../scene/messages.ts';
-import type { Peer } from '../scene/peer.ts';
-import { type Fixture, replyTo } from '../scene/scene.ts';
-import { compact, edgeCaseLog } from '../scene/setups.ts';
-import { cas, formatBody, keysOf, read, resultOf, write } from '../scene/store.ts';
-import { logSymptoms, mapSymptoms } from '../scene/symptoms.ts';
-import { maxDelayMs, maxElectionWaitMs, maxLeaseMs, timeoutForSteps } from '../scene/timing.ts';
+} from '../fixture/leaders.ts';
+import { type Entry, is, logOf } from '../fixture/messages.ts';
+import type { Peer } from '../fixture/peer.ts';
+import { compact, edgeCaseLog } from '../fixture/setups.ts';
+import { cas, formatBody, keysOf, read, resultOf, write } from '../fixture/store.ts';
+import { logSymptoms, mapSymptoms } from '../fixture/symptoms.ts';
+import { maxDelayMs, maxElectionWaitMs, maxLeaseMs, timeoutForSteps } from '../fixture/timing.ts';
+import * as rules from '../rules/index.ts';
 import {
   expectMap,
   expectSnapshotCovers,

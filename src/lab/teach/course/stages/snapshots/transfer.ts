@@ -6,16 +6,16 @@
 import type { Rule } from '../../../../check/wire/violation.ts';
 import type { Program } from '../../program.ts';
 import type { Failure } from '../../stage.ts';
+import { elect, failNoResponse } from '../fixture/elections.ts';
+import { Fixture } from '../fixture/fixture.ts';
+import { cut, expectReplicated, expectResult, heal } from '../fixture/followers.ts';
+import { commitAndAwaitApply, replicateLog } from '../fixture/leaders.ts';
+import { type Body, type Entry, is } from '../fixture/messages.ts';
+import type { Peer } from '../fixture/peer.ts';
+import { compact, edgeCaseLog } from '../fixture/setups.ts';
+import { keysOf, read, write } from '../fixture/store.ts';
+import { mapSymptoms } from '../fixture/symptoms.ts';
 import * as rules from '../rules/index.ts';
-import { elect, failNoResponse } from '../scene/elections.ts';
-import { cut, expectReplicated, expectResult, heal } from '../scene/followers.ts';
-import { commitAndAwaitApply, replicateLog } from '../scene/leaders.ts';
-import { type Body, type Entry, is } from '../scene/messages.ts';
-import type { Peer } from '../scene/peer.ts';
-import { Fixture } from '../scene/scene.ts';
-import { compact, edgeCaseLog } from '../scene/setups.ts';
-import { keysOf, read, write } from '../scene/store.ts';
-import { mapSymptoms } from '../scene/symptoms.ts';
 
 /** A snapshot captured from the node: its InstallSnapshot requests, and the entries that it covers. */
 export interface Snapshot {

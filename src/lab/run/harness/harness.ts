@@ -1,0 +1,492 @@
+/**
+ * One run of the harness: nodes as processes, a network with faults, clients, and a verdict.
+ *
+ * Nodes see the same behaviour as under Maelstrom, so a node program runs under either. The
+ * results are written to a directory: history, traces, stderr of each node, verdict and report.
+ */
+
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { messageOf } from '../../../common/message-of.ts';
+import { type Json, stringifyJson } from '../../../machine/json.ts';
+import type { Body } from '../../../maelstrom/message.ts';
+import { removeRun } from '../../../maelstrom/quirks/run-data.ts';
+import { samplesFolder } from '../../../observe/samples/sample.ts';
+import {
+  harnessTraceName,
+  mergeTraces,
+  nodeTracesName,
+  readLocatedTrace,
+  type TraceEvent,
+  type TraceHeader,
+  tracesAt,
+  withoutLocations,
+  writeTrace,
+} from '../../../observe/trace/index.ts';
+import { createRandom } from '../../../raft/index.ts';
+import { type Cancel, realClock } from '../../../replica/index.ts';
+import { TimerScope } from '../../../replica/timer-scope.ts';
+import type { WorkloadSetup } from '../../check/workloads/workload-definition.ts';
+import { startLeaderIsolation } from '../../model/faults/leader-isolation.ts';
+import { type FaultEvent, faultKinds, startNemesis } from '../../model/faults/nemesis.ts';
+import { History, type HistoryEvent } from '../../model/history/history.ts';
+import {
+  type Envelope,
+  MaelstromNetwork,
+  type NetworkEvent,
+} from '../../model/network/maelstrom-network.ts';
+import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
+import { Load } from '../../model/workload/load.ts';
+import type { Workload } from '../../model/workload/workload.ts';
+import { maxDrawnNodes, TracedCluster } from '../../show/runs/traced-cluster.ts';
+import { ActiveFaults } from './active-faults.ts';
+import { type CheckedRun, checkRun, type FinishedRun } from './check-run.ts';
+import { type BadLine, Cluster, ClusterFailure } from './cluster.ts';
+import { textOf } from './envelope-text.ts';
+import { describeFailover, inferLeaders, readLeaders, type TimedLeader } from './failover.ts';
+import {
+  type HarnessOptions,
+  type HarnessResult,
+  isStrict,
+  replacesClients,
+  timeoutOf,
+  verdictLine,
+} from './harness-options.ts';
+import { writeHarnessPages } from './harness-pages.ts';
+import { showProgress } from './harness-progress.ts';
+import { HarnessTrace } from './harness-trace.ts';
+import { MessageCost } from './message-cost.ts';
+import { Play } from './play/play.ts';
+import { RunDirectory } from './run-directory.ts';
+import { addServices } from './services.ts';
+import { setUpNodes } from './set-up.ts';
+
+/**
+ * Runs one test: starts the nodes, applies the workload and faults, and checks the history.
+ *
+ * @throws ClusterFailure when a node exits unexpectedly or does not answer `init`
+ */
+export async function runHarness(options: HarnessOptions): Promise<HarnessResult> {
+  return await new Harness(options).run();
+}
+
+type HarnessLoad = Load<ClientOperation, Completion, Body>;
+
+class Harness {
+  readonly #options: HarnessOptions;
+  readonly #clock = new TimerScope(realClock);
+  readonly #directory: RunDirectory;
+  readonly #network: MaelstromNetwork;
+  readonly #cluster: Cluster;
+  readonly #messageCost: MessageCost | null;
+  readonly #history = new History();
+  /** Descriptions of the nodes' Maelstrom protocol violations. */
+  readonly #protocolViolations: string[] = [];
+  /** Services and nodes for which a warning was printed. */
+  readonly #warnedAbout = new Set<string>();
+  readonly #trace: HarnessTrace;
+  /** The start of the run; times are relative to it. */
+  #originMs: number;
+  readonly #activeFaults: ActiveFaults;
+  #isolatedLeader: TimedLeader | null = null;
+  /** Infers the nodes' states from their messages while the test runs. Used only with `play` and `isolateLeader`. */
+  readonly #traced: TracedCluster;
+  #play: Play | null = null;
+  /** How long the load ran: less than the time limit if the run was stopped early, and 0 if it was aborted. */
+  #loadSeconds = 0;
+
+  constructor(options: HarnessOptions) {
+    this.#options = options;
+    this.#originMs = this.#clock.now();
+    this.#activeFaults = new ActiveFaults(options.nodes);
+    this.#directory = new RunDirectory(options.store, options.workload.name, new Date());
+    this.#traced = new TracedCluster(options.nodes);
+    const onEvent = (event: TraceEvent): void => {
+      this.#traced.record(event);
+      this.#play?.record(event);
+    };
+    const infersStatesLive =
+      (options.play || options.isolateLeader) && options.nodes.length <= maxDrawnNodes;
+    this.#trace = new HarnessTrace({
+      file: this.#directory.openJsonLines(harnessTraceName),
+      nodes: options.nodes,
+      about: traceSettingsOf(options),
+      nowMs: () => this.#clock.now(),
+      isClient: (name) => this.#network.kindOf(name) === 'client',
+      onEvent: infersStatesLive ? onEvent : undefined,
+    });
+    const { messageCostMs, nodes } = options;
+    this.#messageCost =
+      messageCostMs > 0 ? new MessageCost(messageCostMs, nodes.length, this.#clock) : null;
+    this.#network = new MaelstromNetwork({
+      clock: this.#clock,
+      random: createRandom(options.seed),
+      latency: options.latency,
+      onEvent: (event, envelope) => this.#recordMessage(event, envelope),
+    });
+    this.#cluster = new Cluster({
+      ...options,
+      env: {
+        RAFTWRIGHT_RUN: this.#directory.runName,
+        RAFTWRIGHT_METRICS_SAMPLES: resolve(this.#directory.file(samplesFolder)),
+        RAFTWRIGHT_TRACE: `${resolve(this.#directory.file(nodeTracesName))}/`,
+        RAFTWRIGHT_TRACE_LEVEL: options.trace === null ? 'roles' : 'full',
+      },
+      logDirectory: this.#directory.nodeLogs,
+      network: this.#network,
+      clock: this.#clock,
+      onBadLine: (badLine) => this.#handleBadLine(badLine),
+      onTrailingText: (node, text) => this.#warnOfTrailingText(node, text),
+      onStderrLine: (node, line) => {
+        if (options.logStderr) options.print(`${node}: ${line}`);
+      },
+      onRestarted: (node, tookMs) => this.#recordFaultEvent({ f: 'restarted', node, tookMs }),
+      onOverflow: () => this.#trace.countOverflow(),
+      onRead: this.#messageCost?.onRead,
+    });
+  }
+
+  async run(): Promise<HarnessResult> {
+    try {
+      const result = await this.#runAndCheck();
+      const report = pathToFileURL(this.#directory.file('report.html'));
+      await this.#play?.close(
+        `The run has ended. ${verdictLine(result, 'the report')}\nReport: ${report}`,
+      );
+      return result;
+    } catch (error) {
+      await this.#play?.close(`The run was aborted: ${messageOf(error)}`);
+      throw error;
+    }
+  }
+
+  async #runAndCheck(): Promise<HarnessResult> {
+    addServices(this.#network, createRandom(this.#options.seed + 1), (service, client, type) =>
+      this.#warnOfUnknownType(service, client, type),
+    );
+    try {
+      await this.#cluster.start();
+      await Promise.race([this.#runLoad(), this.#cluster.failed]);
+    } catch (error) {
+      if (error instanceof ClusterFailure) this.#writeResults('crashed', [error.message], null);
+      throw error;
+    } finally {
+      this.#clock.end();
+      await this.#messageCost?.end();
+      await this.#cluster.stop();
+      removeRun({ launcherPid: process.pid, name: this.#directory.runName });
+      await this.#trace.close();
+      this.#writeTrace();
+    }
+    return this.#check();
+  }
+
+  async #runLoad(): Promise<void> {
+    const { workload, timeLimitSeconds, print } = this.#options;
+    await this.#setUpNodes();
+    this.#originMs = this.#clock.now();
+    this.#trace.begin(this.#originMs);
+    const generator = workload.create(this.#setupWith(3));
+    const load = this.#createLoad(generator);
+    const timeLimit = this.#wait(timeLimitSeconds * 1000);
+    if (this.#options.play === true) {
+      await this.#startPlay(load).run(timeLimit);
+      return await this.#finishLoad(load);
+    }
+    const stopFaults = this.#startFaults();
+    const faults = this.#activeFaults;
+    const stopProgress = showProgress({ clock: this.#clock, counts: load.counts, faults, print });
+    await timeLimit;
+    stopFaults();
+    await this.#finishLoad(load);
+    stopProgress();
+    if (workload.final === undefined || this.#options.interrupt?.aborted === true) return;
+    await this.#recover();
+    const finalOperations = workload.final(this.#setupWith(8), generator);
+    await load.runOnAllClients((client) => asFinal(finalOperations(client)));
+  }
+
+  #finishLoad(load: HarnessLoad): Promise<void> {
+    this.#loadSeconds = Math.min(
+      this.#options.timeLimitSeconds,
+      Math.ceil(this.#elapsedMs / 100) / 10,
+    );
+    return load.finish();
+  }
+
+  #startPlay(load: HarnessLoad): Play {
+    this.#play = new Play({
+      ...this.#options,
+      clock: this.#clock,
+      originMs: this.#originMs,
+      directory: this.#directory.path,
+      network: this.#network,
+      cluster: this.#cluster,
+      traced: this.#traced,
+      events: this.#history.events,
+      protocolViolations: this.#protocolViolations,
+      sendRequest: (node, operation) => load.sendManual(node, operation),
+      onFault: (event) => this.#recordFaultEvent(event),
+      onLatency: (meanMs) => this.#trace.latency(meanMs),
+    });
+    return this.#play;
+  }
+
+  async #setUpNodes(): Promise<void> {
+    const { workload, nodes } = this.#options;
+    if (workload.setUp === undefined) return;
+    await setUpNodes({
+      network: this.#network,
+      clock: this.#clock,
+      nodes,
+      requestFor: workload.setUp(this.#setupWith(7)),
+      explainMissingReply: (node, asked) => this.#cluster.explainMissingReply(node, asked),
+    });
+  }
+
+  /**
+   * Returns the workload's setup parameters. `stream` is added to the seed, so that each caller gets its own random
+   * sequence.
+   */
+  #setupWith(stream: number): WorkloadSetup {
+    const { nodes, concurrency, seed, workloadOptions: options } = this.#options;
+    return { nodes, concurrency, random: createRandom(seed + stream), options };
+  }
+
+  #createLoad(generator: Workload<ClientOperation, Completion>): HarnessLoad {
+    const { workload, concurrency, seed } = this.#options;
+    const clientTrace = this.#trace.clients<ClientOperation, Completion>(concurrency);
+    return new Load({
+      ...this.#options,
+      clock: this.#clock,
+      network: this.#network,
+      random: createRandom(seed + 2),
+      clientTimeoutMs: timeoutOf(this.#options),
+      beforeStart: this.#messageCost?.beforeStart,
+      workload: generator,
+      replacesClients: replacesClients(this.#options),
+      protocol: workload.protocol,
+      // Ignore the load generator's timestamps, whose clock starts slightly later, and use the same clock as faults and
+      // traces.
+      history: {
+        invoke: (_loadMs, process, operation, client) => {
+          clientTrace.invoke(this.#elapsedMs, process, operation, client);
+          this.#history.invoke(this.#elapsedMs, process, operation);
+        },
+        complete: (_loadMs, ...event) => {
+          clientTrace.complete(this.#elapsedMs, ...event);
+          this.#history.complete(this.#elapsedMs, ...event);
+        },
+      },
+      onMalformedReply: (node, problem) =>
+        this.#recordProtocolViolation(`node ${node} sent an invalid reply: ${problem}`),
+    });
+  }
+
+  #startFaults(): Cancel {
+    if (this.#options.isolateLeader !== true) return this.#startNemesis();
+    return startLeaderIsolation({
+      clock: this.#clock,
+      network: this.#network,
+      nodes: this.#options.nodes,
+      leaders: () =>
+        readLeaders(this.#directory.file(nodeTracesName)) ?? inferLeaders(this.#traced),
+      onEvent: (event) => this.#recordFaultEvent(event),
+      onIsolated: ({ node, term }) => {
+        this.#isolatedLeader = { node, term, fromMs: this.#elapsedMs };
+      },
+      startNext: () => this.#startNemesis(),
+    });
+  }
+
+  #startNemesis(): Cancel {
+    const { nodes, faults, nemesisIntervalSeconds, seed } = this.#options;
+    return startNemesis({
+      clock: this.#clock,
+      kinds: faults,
+      randomOf: (kind) => createRandom(seed + 4 + faultKinds.indexOf(kind)),
+      network: this.#network,
+      processes: this.#cluster,
+      nodes,
+      intervalMs: nemesisIntervalSeconds * 1000,
+      onEvent: (event) => this.#recordFaultEvent(event),
+    });
+  }
+
+  /** Ends all active faults, and gives the nodes `quietSeconds` to converge before the final reads. */
+  async #recover(): Promise<void> {
+    const { quietSeconds, print } = this.#options;
+    if (this.#network.isPartitioned) {
+      this.#network.heal();
+      this.#recordFaultEvent({ f: 'stop-partition' });
+    }
+    const nodes = this.#cluster.startAll();
+    if (nodes.length > 0) this.#recordFaultEvent({ f: 'start', nodes });
+    await this.#cluster.whenRestarted();
+    print(`all faults healed; waiting ${quietSeconds} s before the final reads`);
+    await this.#wait(quietSeconds * 1000);
+  }
+
+  #recordFaultEvent(event: FaultEvent): void {
+    this.#history.fault(this.#elapsedMs, event);
+    this.#trace.fault(event);
+    this.#activeFaults.record(event);
+  }
+
+  /** Resolves after a time, or when the run is interrupted. */
+  #wait(ms: number): Promise<void> {
+    const { interrupt } = this.#options;
+    if (interrupt?.aborted === true) return Promise.resolve();
+    return new Promise((resolve) => {
+      const cancel = this.#clock.after(ms, resolve);
+      interrupt?.addEventListener('abort', () => {
+        cancel();
+        resolve();
+      });
+    });
+  }
+
+  get #elapsedMs(): number {
+    return this.#clock.now() - this.#originMs;
+  }
+
+  #recordMessage(event: NetworkEvent, envelope: Envelope): void {
+    const { print, logNetSend, logNetRecv } = this.#options;
+    this.#trace.message(event, envelope);
+    if (event === 'send' && logNetSend) print(`send {${textOf(envelope)}`);
+    if (event === 'receive' && logNetRecv) print(`recv {${textOf(envelope)}`);
+  }
+
+  /** Merges all traces of this run into one file. */
+  #writeTrace(): void {
+    const { trace, print } = this.#options;
+    if (trace === null) return;
+    try {
+      const traces = tracesAt(this.#directory.path).map(readLocatedTrace);
+      writeTrace(withoutLocations(mergeTraces(traces)), trace);
+    } catch (error) {
+      // A missing trace does not change the verdict.
+      print(`cannot write the trace: ${(error as Error).message}`);
+    }
+  }
+
+  #handleBadLine({ node, problem, line, isLate }: BadLine): void {
+    if (isLate) {
+      const why = `${problem}. As in Maelstrom, all further output from ${node} is ignored.`;
+      this.#options.print(`WARNING: ${why}`);
+      return this.#recordFaultEvent({ f: 'silenced', node, why });
+    }
+    this.#recordProtocolViolation(
+      `node ${node} printed a line to stdout that is not a valid message (${problem}): ${line}\n` +
+        '  Its further output is ignored, as under Maelstrom.',
+    );
+  }
+
+  /** Warns, once per node, that the node printed more than one message on a line. */
+  #warnOfTrailingText(node: string, text: string): void {
+    if (this.#warnedAbout.has(node)) return;
+    this.#warnedAbout.add(node);
+    const what = `node ${node} printed more than one message on a line`;
+    this.#options.print(
+      `WARNING: ${what}; as in Maelstrom, the rest of the line was ignored: ${text.slice(0, 200)}`,
+    );
+  }
+
+  /** Warns, once per built-in service, that the service received a request of an unknown type. */
+  #warnOfUnknownType(service: string, client: string, type: string): void {
+    if (this.#warnedAbout.has(service)) return;
+    this.#warnedAbout.add(service);
+    const asked = `${client} sent ${service} a request of unknown type ${JSON.stringify(type)}`;
+    this.#options.print(`WARNING: ${asked}; as in Maelstrom, it gets no reply`);
+  }
+
+  /** Records a protocol violation for the verdict. The first 20 are also printed immediately. */
+  #recordProtocolViolation(violation: string): void {
+    this.#protocolViolations.push(violation);
+    if (this.#protocolViolations.length <= 20) this.#options.print(`FAULT: ${violation}`);
+  }
+
+  #check(): HarnessResult {
+    const { events } = this.#history;
+    this.#directory.writeLines('history.jsonl', linesOf(events));
+    const messages = this.#trace.counts;
+    const run: FinishedRun = { events, messages, protocolViolations: this.#protocolViolations };
+    const checked = checkRun(this.#options, run);
+    const { verdict, reasons, claim, statistics, bound, judgement } = checked;
+    this.#writeResults(verdict, reasons, checked);
+    const options = { ...this.#options, timeLimitSeconds: this.#loadSeconds };
+    const { warnings, traced } = writeHarnessPages(this.#directory.path, options, events, checked);
+    const invariants = traced?.invariants ?? null;
+    const { figures } = judgement;
+    const directory = this.#directory.path;
+    const failover =
+      this.#options.isolateLeader === true
+        ? describeFailover(
+            this.#isolatedLeader,
+            readLeaders(directory) ?? inferLeaders(this.#traced),
+          )
+        : null;
+    return {
+      verdict,
+      reasons,
+      warnings,
+      claim,
+      figures,
+      statistics,
+      bound,
+      failover,
+      invariants,
+      forwardsAsClient: traced?.forwardsAsClient ?? false,
+      directory,
+    };
+  }
+
+  #writeResults(
+    verdict: CheckedRun['verdict'] | 'crashed',
+    reasons: readonly string[],
+    checked: CheckedRun | null,
+  ): void {
+    const { print: _print, interrupt: _interrupt, workload, ...others } = this.#options;
+    const figures: Json = checked?.judgement.figures ?? {};
+    const results = {
+      verdict,
+      reasons,
+      statistics: checked?.statistics ?? null,
+      bound: checked?.bound ?? null,
+      history: checked?.judgement.verdict ?? null,
+      figures,
+      run: this.#directory.runName,
+      strict: isStrict(this.#options),
+      loadSeconds: this.#loadSeconds,
+      clientTimeoutMs: timeoutOf(this.#options),
+      options: { workload: workload.name, ...others },
+    };
+    this.#directory.write('results.json', `${JSON.stringify(results, null, 2)}\n`);
+  }
+}
+
+/** Lazily marks each operation as belonging to the test's final phase. */
+function* asFinal(operations: Iterable<ClientOperation>): Generator<ClientOperation> {
+  for (const operation of operations) yield { ...operation, final: true };
+}
+
+function* linesOf(events: readonly HistoryEvent[]): Generator<string, void, undefined> {
+  for (const event of events) yield stringifyJson(event);
+}
+
+/** Returns the run's settings for the trace header. */
+function traceSettingsOf(options: HarnessOptions): TraceHeader['about'] {
+  const { workload, bin, args, seed, rate, concurrency, latency, messageCostMs, faults } = options;
+  return {
+    workload: workload.name,
+    'node program': [bin, ...args].join(' '),
+    seed: String(seed),
+    rate: String(rate),
+    clients: String(concurrency),
+    latency: `${latency.meanMs} ms, ${latency.distribution}`,
+    'CPU time per message': `${messageCostMs} ms`,
+    faults:
+      [...(options.isolateLeader === true ? ['leader isolation'] : []), ...faults].join(', ') ||
+      (options.play === true ? 'manual' : 'none'),
+  };
+}

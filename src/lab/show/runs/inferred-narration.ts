@@ -1,0 +1,65 @@
+/** Describes safety violations, and node state changes inferred from messages, for the cluster view's event list. */
+
+import type { ClusterEvent } from '../../../observe/pages/cluster/events.ts';
+import type { ShownState } from '../../../observe/pages/cluster/history.ts';
+import { formatCount } from '../../../observe/pages/format.ts';
+import { describeEvent } from '../../check/wire/event-text.ts';
+import type { InferredNode } from '../../check/wire/inferred-node.ts';
+import type { Violation } from '../../check/wire/wire-monitor.ts';
+
+export const inferenceNote =
+  'Inferred from the nodes’ messages: a change appears when the node next sends one, and a follower is assumed to store and commit what it acknowledges.';
+
+const maxEvidence = 6;
+
+const lessonsByRule: { readonly [rule: string]: ClusterEvent['lesson'] } = {
+  'no-second-vote': 'election safety',
+  'election-safety': 'election safety',
+  'term-never-falls': 'durability',
+  'log-matching': 'log matching',
+  'leader-completeness': 'leader completeness',
+  'take-snapshot': 'snapshots',
+  linearizability: 'reads',
+  progress: 'timeouts',
+  'followers-catch-up': 'log repair',
+};
+
+export function narrateInferredStates(nodes: ReadonlyMap<string, InferredNode>): ClusterEvent[] {
+  return [...nodes].flatMap(([node, { states }]) => [...narrateNode(node, states)]);
+}
+
+function* narrateNode(node: string, states: readonly ShownState[]): Generator<ClusterEvent> {
+  let before: ShownState | null = null;
+  let ledTerm: number | null = null;
+  for (const state of states) {
+    const { atMs, role, term, replaced } = state;
+    if (role === 'leader' && term !== ledTerm) {
+      ledTerm = term;
+      yield { atMs, text: `${node} became leader of term ${term}.`, lesson: 'elections' };
+    }
+    if (before?.role === 'leader' && role === 'follower' && term > before.term) {
+      const text = `${node} still led term ${before.term}, learned of term ${term}, and stepped down.`;
+      yield { atMs, text, lesson: 'terms' };
+    } else if (before?.role === 'leader' && role !== 'leader' && role !== 'unknown') {
+      yield { atMs, text: `${node} no longer leads term ${before.term}.`, lesson: 'terms' };
+    }
+    if (replaced !== undefined) {
+      const [, first, last] = replaced;
+      const kind = first > (before?.commitIndex ?? 0) ? 'uncommitted ' : '';
+      const entries = first === last ? `entry of ${node} was` : `entries of ${node} were`;
+      const text = `${formatCount(last - first + 1)} ${kind}${entries} replaced, from index ${formatCount(first)}.`;
+      yield { atMs, text, lesson: 'log repair' };
+    }
+    before = state;
+  }
+}
+
+export function narrateViolation({ atMs, violation, evidence }: Violation): ClusterEvent {
+  const events = [...new Set(evidence)].slice(0, maxEvidence).sort((a, b) => a.atMs - b.atMs);
+  return {
+    atMs,
+    text: `Violation of ${violation.message}.`,
+    lesson: lessonsByRule[violation.rule.name] ?? 'commitment',
+    evidence: events.map((event) => describeEvent(event, violation).join('  ')),
+  };
+}

@@ -1,0 +1,55 @@
+/** `--isolate-leader` with real processes. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { describeFailover } from '../../../../src/lab/run/harness/failover.ts';
+import { repositoryFile } from '../../../support/process.ts';
+import { linKv, nodeProgram, resultsOf, runHarnessUntil, sound } from './run-harness.ts';
+
+const failover =
+  /^failover: (n\d), the leader of term (\d+), was isolated at .*; (n\d) took over in term (\d+) at/m;
+
+test('"make run" reports a leader failover that matches the node logs', async () => {
+  const makefile = readFileSync(repositoryFile('Makefile'), 'utf8').replaceAll('\\\n', '');
+  const [, recipe = ''] = /^run:[\s\S]*?--bin bin\/lin-kv (.*)/m.exec(makefile) ?? [];
+  assert.match(recipe, /--isolate-leader/);
+  const ended = await runHarnessUntil(
+    linKv,
+    [...recipe.split(/\s+/), '--time-limit', '5'],
+    [],
+    sound(failover),
+  );
+  assert.equal(ended.status, 0, ended.stdout);
+  const [, first, firstTerm, second, secondTerm] = failover.exec(ended.stdout) ?? [];
+  assert.notEqual(first, second);
+  const read = (file: string): string => readFileSync(join(resultsOf(ended), file), 'utf8');
+  assert.match(read('trace.jsonl'), new RegExp(`"${first} \\| [n\\d ]+ \\(leader\\)"`));
+  assert.match(read(`node-logs/${first}.log`), new RegExp(`: leader in term ${firstTerm}\\b`));
+  assert.match(read(`node-logs/${second}.log`), new RegExp(`: leader in term ${secondTerm}\\b`));
+});
+
+test('--isolate-leader infers the leader of a course solution, and the report shows its roles', async () => {
+  const flags = '--node-count 3 --time-limit 5 --isolate-leader'.split(' ');
+  const ended = await runHarnessUntil(repositoryFile('bin/short-raft'), flags, [], sound(failover));
+  assert.match(ended.stdout, failover);
+  assert.match(ended.stdout, /invariants: held/);
+  assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /"role":"leader"/);
+});
+
+test('--isolate-leader reports no failover if the node program does not reveal its Raft role', async () => {
+  const flags = '--node-count 3 --time-limit 3 --isolate-leader'.split(' ');
+  const { stdout } = await runHarnessUntil(nodeProgram('central'), flags, [], () => true);
+  assert.match(stdout, /^no failover observed: .* trace of roles/m);
+  assert.doesNotMatch(stdout, /partition \(leader\)/);
+});
+
+test('--isolate-leader reports no failover if the run ends before the leader is isolated or replaced', () => {
+  const leader = { node: 'n0', term: 1, fromMs: 2000 };
+  assert.match(describeFailover(null, [leader]), /^no failover .* before a leader was isolated/);
+  assert.match(
+    describeFailover(leader, [leader]),
+    /^no failover .* n0, .* no other node took over/,
+  );
+});

@@ -1,0 +1,13 @@
+/**
+ * Importing this lets the harness wait much longer for nodes to start. Maelstrom's ten seconds are not
+ * enough on a machine that is busy with other tests.
+ */
+
+import { Client } from '../../../../src/lab/model/workload/client.ts';
+import { hangMs } from '../../../support/process.ts';
+
+const { call } = Client.prototype;
+Client.prototype.call = function (dest, body, timeoutMs) {
+  const isStart = body.type === 'init' || body.type === 'topology';
+  return call.call(this, dest, body, isStart ? hangMs : timeoutMs);
+};

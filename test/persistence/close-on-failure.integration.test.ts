@@ -1,0 +1,90 @@
+/** Tests that no file is left open, whichever disk operation fails. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Engine } from '../../src/lsm/index.ts';
+import { readManifest } from '../../src/lsm/manifest.ts';
+import { openFiles } from '../../src/lsm/open-files.ts';
+import { tableName } from '../../src/lsm/table-format.ts';
+import { bytes, chunk, commands, metaAt } from '../../src/persistence/conformance/samples.ts';
+import type { Disk } from '../../src/persistence/disk.ts';
+import { FileStore } from '../../src/persistence/file-store.ts';
+import { MemoryDisk } from './memory-disk.ts';
+import { persist, textFormat } from './text-commands.ts';
+
+/** Lets calls of a disk and its files fail. As in close(2), a failed `close` still closes the file. */
+function failing<Target extends object>(target: Target, fails: () => boolean): Target {
+  const failure = Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
+  return new Proxy(target, {
+    get(_, name) {
+      const member: unknown = Reflect.get(target, name);
+      if (typeof member !== 'function') return member;
+      return async (...args: unknown[]) => {
+        if (fails()) {
+          if (name === 'persist') return (args[2] as (failure: Error) => void)(failure);
+          if (name === 'close') await member.call(target);
+          throw failure;
+        }
+        const result = await member.apply(target, args);
+        return name === 'open' ? failing(result, fails) : result;
+      };
+    },
+  });
+}
+
+/** Opens and uses one disk twice, in a loop: first call 1 fails, then call 2, and so on. */
+async function failEachCall(
+  use: (disk: Disk, incarnation: number) => Promise<void>,
+): Promise<void> {
+  for (let failed = 1; ; failed++) {
+    const disk = new MemoryDisk();
+    let calls = 0;
+    const faulty = failing(disk, () => ++calls === failed);
+    try {
+      await use(faulty, 0);
+      // Files that a crash has left behind.
+      for (const name of ['0000000099.snapshot.tmp', tableName(99)])
+        disk.files.set(name, Buffer.of(1));
+      await use(faulty, 1);
+    } catch (error) {
+      if (calls < failed) throw error;
+    }
+    assert.equal(disk.openFiles, 0, `after call ${failed} has failed`);
+    if (calls < failed) return;
+  }
+}
+
+test('a log store closes its files after any failure', () =>
+  failEachCall(async (disk, incarnation) => {
+    const store = new FileStore({ disk, node: 'n1', format: textFormat, segmentBytes: 600 });
+    await store.load();
+    try {
+      const last = 100 * incarnation + 1;
+      assert.ifError(await persist(store, chunk(metaAt(last), 0, bytes(9), false)));
+      assert.ifError(await persist(store, chunk(metaAt(last), 9, bytes(9), true)));
+      assert.ifError(await persist(store, { entries: commands(last + 1, last + 9) }));
+      await new Promise((done) => store.saveSnapshot(metaAt(last + 5), bytes(9), done));
+    } finally {
+      await store.close();
+    }
+  }));
+
+test('the LSM engine closes its files after any failure', () =>
+  failEachCall(async (disk, incarnation) => {
+    const engine = await Engine.open(disk);
+    try {
+      engine.write([[bytes(4), bytes(9)]], { index: incarnation + 1, metadata: bytes(1) });
+      await engine.flush();
+    } finally {
+      await engine.close();
+    }
+  }));
+
+test('the LSM engine closes its SSTables if restoring a snapshot fails', () =>
+  failEachCall(async (disk, incarnation) => {
+    const engine = await Engine.open(disk);
+    engine.write([[bytes(4), bytes(9)]], { index: incarnation + 1, metadata: bytes(1) });
+    await engine.flush().finally(() => engine.close());
+    const { levels } = await openFiles(disk, 0, await readManifest(disk, await disk.list()));
+    await levels.close();
+  }));

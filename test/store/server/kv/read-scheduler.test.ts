@@ -1,0 +1,177 @@
+/** Concurrency limits for reads, in virtual time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
+import { realLoop } from '../../../../src/replica/event-loop.ts';
+import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
+import type { Steps } from '../../../../src/store/mvcc/steps.ts';
+import { ReadScheduler, type ReadSlot } from '../../../../src/store/server/kv/read-scheduler.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
+import { accountOf, clientsOf } from '../net/accounts.ts';
+
+const tooMany = 'etcdserver: too many requests';
+
+/** Creates a read scheduler. By default, it allows two concurrent reads of each class. */
+function setUp(answersBytes = 8 * 2 ** 20) {
+  const clock = new VirtualClock();
+  const reads = new ReadScheduler({ ...defaultThresholds, answersBytes }, clock, {
+    ...realLoop,
+    now: () => 0,
+  });
+  const clients = clientsOf();
+  const events: string[] = [];
+  const callOf = (account = accountOf(clients), waitingBytes = 0): UnaryCall =>
+    ({
+      account,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      isOver: false,
+      waitingBytes,
+    }) as unknown as UnaryCall;
+  const run = (name: string, call: UnaryCall, read: (slot: ReadSlot) => Promise<void>): void => {
+    const steps = function* (slot: ReadSlot): Steps<void> {
+      yield read(slot);
+    };
+    Promise.resolve(reads.run(call, 1, steps)).then(
+      () => events.push(name),
+      ({ message }: Error) => events.push(`${name}: ${message}`),
+    );
+  };
+  const longFor = (ms: number) => async (slot: ReadSlot) => {
+    if (!slot.beginStreaming()) return;
+    await new Promise<void>((resolve) => clock.after(ms, resolve));
+  };
+  return { clock, clients, events, callOf, run, longFor };
+}
+
+test('long reads beyond the concurrency limit wait or are rejected, and do not delay short reads', async () => {
+  const { clock, events, callOf, run, longFor } = setUp();
+  for (const name of 'abcde') run(name, callOf(), longFor(5000));
+  run('short', callOf(), async () => {});
+  await clock.advance(20_000);
+  assert.deepEqual(events, ['short', 'a', 'b', `e: ${tooMany}`, 'c', 'd']);
+});
+
+test('a long read does not wait for other, slow clients, and does not delay short reads', async () => {
+  const { clock, events, callOf, run, longFor } = setUp();
+  const manySteps = async (slot: ReadSlot): Promise<void> => {
+    for (let step = 0; step < 100; step++) void slot.pause();
+    if (slot.awaitedSlot !== null) return;
+    await new Promise<void>((resolve) => clock.after(100, resolve));
+  };
+  for (const name of 'ab') run(name, callOf(), longFor(5000));
+  for (const name of 'cde') run(name, callOf(), manySteps);
+  run('short', callOf(), async () => {});
+  await clock.advance(1000);
+  assert.deepEqual(events, ['short', 'c', 'd', 'e']);
+});
+
+test('one connection cannot use up the limit on concurrent reads', async () => {
+  const { clock, clients, events, callOf, run, longFor } = setUp();
+  const greedy = accountOf(clients);
+  for (const name of 'abc') run(name, callOf(greedy), longFor(1000));
+  await clock.advance(100);
+  run('other', callOf(), longFor(100));
+  await clock.advance(5000);
+  assert.deepEqual(events, ['other', 'a', 'b', 'c']);
+  assert.equal(greedy.requests.pool.heldBytes, 0);
+});
+
+test('a streaming read whose client has stalled is aborted when another client is waiting to read', async () => {
+  const { clock, events, callOf, run, longFor } = setUp();
+  const call = callOf(undefined, 2 ** 21);
+  run('stalled', call, (slot) => {
+    slot.beginStreaming();
+    slot.hold(1000);
+    return slot.waitForDrain();
+  });
+  run('busy', callOf(), longFor(1e6));
+  await clock.advance(10_000);
+  assert.deepEqual(events, []);
+  run('next', callOf(), longFor(10));
+  await clock.advance(200);
+  assert.deepEqual(events, [`stalled: ${tooMany}`, 'next']);
+  assert.equal(call.account.answers.heldBytes, 0);
+});
+
+test('a streaming read continues for a slow client, but is eventually aborted for a stalled client', async () => {
+  const { clock, events, callOf, run, longFor } = setUp();
+  const slow = { ...callOf(), waitingBytes: 2 ** 21 };
+  const untilRead = (slot: ReadSlot): Promise<void> => {
+    slot.beginStreaming();
+    return slot.waitForDrain();
+  };
+  run('slow', slow, untilRead);
+  run('busy', callOf(), longFor(6500));
+  run('next', callOf(), longFor(1000));
+  for (let second = 0; second < 6; second++) {
+    slow.waitingBytes -= 100_000;
+    await clock.advance(1000);
+  }
+  await clock.advance(2000);
+  assert.deepEqual(events, ['busy', 'next']);
+  await clock.advance(5 * 60_000);
+  assert.equal(events[2], `slow: ${tooMany}`);
+});
+
+test('a small read gets memory even while its connection has large responses pending', async () => {
+  const { clock, events, callOf, run } = setUp();
+  const call = callOf();
+  call.account.answers.add(call.account.answers.pool.limitBytes);
+  run('read', call, async (slot) => {
+    assert.deepEqual([slot.hold(1.5e6), slot.hold(1e6)], [true, false]);
+    slot.release();
+    call.account.answers.add(call.account.answers.pool.limitBytes / 4);
+    assert.deepEqual([slot.hold(1000), slot.hold(1e6)], [true, false]);
+  });
+  await clock.advance(1);
+  assert.deepEqual(events, ['read']);
+});
+
+for (const [clientCount, cpuMs] of [
+  [200, 70],
+  [8, 2000],
+] as const) {
+  test(`${clientCount} clients that retry a ${cpuMs} ms range read with a 3 s timeout are served in turn`, async () => {
+    const { clock, events, callOf, run } = setUp(defaultThresholds.answersBytes);
+    // The running reads share one CPU, in slices of 10 ms.
+    const runnable: (() => void)[] = [];
+    clock.every(10, () => runnable.shift()?.());
+    let served = 0;
+    const list = (): void => {
+      const call = { ...callOf(), timeoutMs: 3000 };
+      clock.after(3000, () => Object.assign(call, { isOver: true }));
+      const cancelRetry = clock.after(3100, list);
+      run('list', call, async (slot) => {
+        slot.onLong();
+        for (let usedMs = 0; usedMs < cpuMs; usedMs += 10) {
+          void slot.pause();
+          if (slot.awaitedSlot !== null) return;
+          await new Promise<void>((resolve) => runnable.push(resolve));
+        }
+        cancelRetry();
+        served++;
+      });
+    };
+    for (let client = 0; client < clientCount; client++) list();
+    run('short', callOf(), async () => {});
+    await clock.advance(2 * clientCount * cpuMs);
+    assert.deepEqual([events[0], served], ['short', clientCount]);
+  });
+}
+
+test('a range read with a short timeout does not make other reads wait for a running scan', async () => {
+  const { clock, events, callOf, run } = setUp(defaultThresholds.answersBytes);
+  const list = (name: string, ms: number, timeoutMs: number): void =>
+    run(name, { ...callOf(), timeoutMs }, async (slot) => {
+      slot.onLong();
+      void slot.pause();
+      if (slot.awaitedSlot === null) await new Promise<void>((resolve) => clock.after(ms, resolve));
+    });
+  list('scan', 60_000, Number.POSITIVE_INFINITY);
+  list('impatient', 30, 100);
+  await clock.advance(100);
+  list('patient', 30, 5000);
+  await clock.advance(100);
+  assert.deepEqual(events, ['impatient', 'patient']);
+});

@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
+import { RetainedHistory } from '../../../../src/store/server/watches/retained-history.ts';
+import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
+
+test('each compaction keeps the history for lagging watches for the full period, even without new writes', async () => {
+  const clock = new VirtualClock();
+  const keyspace = keyspaceInMemory();
+  const halfMs = keyspace.thresholds.keptHistoryMs / 2;
+  const kept = new RetainedHistory(clock, keyspace.thresholds);
+  keyspace.restore(9, 2);
+  for (const revision of [5, 9]) {
+    kept.retain(keyspace);
+    keyspace.compact(revision);
+    assert.equal(kept.firstRevision, 2);
+    await clock.advance(halfMs);
+  }
+  assert.equal(kept.firstRevision, 5);
+  await clock.advance(halfMs);
+  assert.equal(kept.firstRevision, Number.POSITIVE_INFINITY);
+});

@@ -23,7 +23,7 @@ HEARTBEAT_MS = 50
 QUORUM_MS = 2 * ELECTION_MS  # a leader steps down after this long without a majority
 QUEUE_MS = 500  # how long a request waits for a leader; a client of Maelstrom gives up after 1 s
 BATCH = 64  # entries in one AppendEntries
-REMEMBERED = 1000  # unanswered requests that are kept; an answer to an older one is ignored
+REMEMBERED = 1000  # limit on tracked in-flight requests; responses to older ones are ignored
 
 CLIENT_REQUESTS = ("read", "write", "cas")
 CLIENT_ANSWERS = ("read_ok", "write_ok", "cas_ok", "error")
@@ -100,7 +100,7 @@ class Log:
         return False
 
     def compact(self, index, term, data):
-        """Takes a snapshot. The entries after it stay only if the log agrees with it."""
+        """Takes a snapshot. Later entries are kept only if the log matches its last entry."""
         self.entries = self.entries[index - self.base:] if self.term_at(index) == term else []
         self.snapshot = {"index": index, "term": term, "data": dict(data)}
 
@@ -159,7 +159,7 @@ class Node:
 
     def on_peer_message(self, message, body):
         kind = body["type"]
-        # A pre-vote and its grant name a term that has not begun.
+        # Pre-vote requests and grants carry a future term, which must not be adopted.
         proposed = kind == "PreVote" or (kind == "PreVoteResult" and body["voteGranted"])
         if body["term"] > self.term and not proposed:
             self.set_term_and_vote(body["term"], None)
@@ -266,7 +266,7 @@ class Follower(Role):
         log, prev = self.log, body["prevLogIndex"]
         if prev > log.last:
             return {"success": False, "conflictTerm": None, "conflictIndex": log.last + 1}
-        # What the snapshot covers is committed, so it matches.
+        # Entries in the snapshot are committed, so they match the leader's.
         if prev > log.base and log.term_at(prev) != body["prevLogTerm"]:
             term = log.term_at(prev)
             first = log.indexes_of(term)[0]
@@ -321,7 +321,7 @@ class Candidate(Campaigner):
         self.campaign("RequestVote", self.node.term, Leader)
 
 
-# A request of the leader: it covers the indexes after prev, up to last.
+# An in-flight request from the leader. It covers the indexes after prev, up to last.
 Sent = namedtuple("Sent", "prev last round")
 
 
@@ -329,12 +329,12 @@ class Progress:
     """A follower's replication progress, as tracked by the leader."""
 
     def __init__(self, next_index, now):
-        self.next = next_index  # optimistic: it moves on when entries are sent
+        self.next = next_index  # advanced optimistically, as soon as entries are sent
         self.match = 0
         self.round = 0  # the latest round of reads that the follower has answered
         self.heard = now
         self.sent = {}  # msg_id -> Sent, until it is answered
-        self.backed_up = 0  # msg_id of the request with which we last backed up
+        self.backed_up = 0  # msg_id of the first request after the last backtrack
 
 
 class Leader(Role):
@@ -384,7 +384,7 @@ class Leader(Role):
             self.replicate(peer)
 
     def replicate(self, peer):
-        """Sends what the peer has not been sent. If that is lost, it refuses the next request."""
+        """Sends the peer its unsent entries. If they are lost, it rejects the next request."""
         log, follower = self.log, self.followers[peer]
         prev = follower.next - 1
         if prev >= log.base:
@@ -418,7 +418,7 @@ class Leader(Role):
             if follower.next <= self.log.last:
                 self.replicate(peer)
         elif msg_id >= follower.backed_up and sent.prev > follower.match:
-            # One gap makes the whole pipeline fail. Back up for the first refusal only.
+            # One gap fails all pipelined requests, so backtrack only on the first rejection.
             follower.next = max(follower.match + 1, min(sent.prev, self.retry_index(body)))
             follower.backed_up = self.replicate(peer)
         self.advance()
@@ -429,7 +429,7 @@ class Leader(Role):
         return shared[-1] + 1 if shared else refusal["conflictIndex"]
 
     def advance(self):
-        """Commits what a majority has, and answers the reads that a majority has confirmed."""
+        """Advances the commit index, and answers the reads that a majority has confirmed."""
         node, stored = self.node, self.quorum(self.log.last, "match")
         if self.log.term_at(stored) == node.term:
             node.commit_to(stored)

@@ -2,7 +2,7 @@
  * The short Raft: a linearizable key-value store, in the order of Figure 2 of "In Search of an
  * Understandable Consensus Algorithm" (Ongaro and Ousterhout). § marks the paper's sections.
  *
- * The nodes elect a leader. The leader appends each request of a client to its log, and copies the
+ * The nodes elect a leader. The leader appends each client request to its log, and replicates the
  * log to the followers. An entry is committed once every later leader is sure to have it. Every node applies
  * the committed entries in order, so all go through the same states, and the leader answers.
  *
@@ -26,7 +26,7 @@ type Answer =
   | { type: 'write_ok' | 'cas_ok' }
   | { type: 'error'; code: number; text: string };
 
-/** A command, or null for none, and the term of the leader that received it. */
+/** A command, or null for a no-op, and the term of the leader that received it. */
 type Entry = { term: number; command: Command | null };
 
 type AppendEntries = {
@@ -77,15 +77,15 @@ class Raft implements Node {
 
   // Volatile, on candidates and leaders.
   votes = new Set<string>();
-  /** For each follower, the next entry to send. It is a guess, which refusals correct. */
+  /** For each follower, the next entry to send. It starts as a guess, and rejections correct it. */
   readonly nextIndex = new Map<string, number>();
   /** For each follower, the last entry that it is known to have. */
   readonly matchIndex = new Map<string, number>();
   heartbeatDue = 0;
 
-  /** Requests that wait for their entry to be applied, by its index. */
+  /** Client requests that wait for their entry to be applied, keyed by its index. */
   readonly waiting = new Map<number, { request: Message; term: number }>();
-  /** Requests that wait for the leader's answer, by the `msg_id` of the forwarded copy. */
+  /** Forwarded requests that wait for the leader's reply, keyed by the forwarded `msg_id`. */
   readonly forwarded = new Map<number | undefined, Message>();
   readonly wire: Wire;
 
@@ -115,7 +115,7 @@ class Raft implements Node {
     const { term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit } = request;
     const result = { type: 'AppendEntriesResult', term: this.currentTerm } as const;
 
-    // 1. Refuse the leader of an earlier term (§5.1).
+    // 1. Reject a leader from an earlier term (§5.1).
     if (term < this.currentTerm) return { ...result, success: false };
 
     // This term has a leader, so it needs no election, even if the logs differ (§5.2).
@@ -123,7 +123,7 @@ class Raft implements Node {
     this.leaderId = leaderId;
     this.resetElectionTimer();
 
-    // 2. Refuse unless the logs agree just before the new entries. Then they agree up to there.
+    // 2. Reject unless the logs match at prevLogIndex. If they do, all earlier entries match too.
     if (this.termAt(prevLogIndex) !== prevLogTerm) return { ...result, success: false };
 
     for (const [offset, entry] of entries.entries()) {
@@ -137,7 +137,7 @@ class Raft implements Node {
     }
     if (entries.length > 0) this.wire.save({ log: this.log });
 
-    // 5. Commit no further than this request has checked. Entries beyond may yet be replaced.
+    // 5. Commit only up to the last entry that this request verified. Later ones may be replaced.
     const matchIndex = prevLogIndex + entries.length;
     this.commit(Math.min(leaderCommit, matchIndex));
     return { ...result, success: true, matchIndex };
@@ -148,10 +148,10 @@ class Raft implements Node {
   onRequestVote({ term, candidateId, lastLogIndex, lastLogTerm }: RequestVote): RequestVoteResult {
     const result = { type: 'RequestVoteResult', term: this.currentTerm } as const;
 
-    // 1. Refuse the candidate of an earlier term (§5.1).
+    // 1. Reject a candidate from an earlier term (§5.1).
     if (term < this.currentTerm) return { ...result, voteGranted: false };
 
-    // 2. Vote once in a term, so that it has at most one leader. Vote only for a log that is at
+    // 2. Vote once per term, so that a term has at most one leader. Vote only for a log that is at
     // least as up-to-date as this one, so that the leader has every committed entry (§5.4.1).
     const isFree = this.votedFor === null || this.votedFor === candidateId;
     const isLater = lastLogTerm > this.lastLogTerm();
@@ -290,7 +290,7 @@ class Raft implements Node {
       this.advanceCommitIndex();
       if (result.matchIndex < this.log.length) this.sendAppendEntries(peer);
     } else if (!result.success && nextIndex > matchIndex + 1) {
-      // Step back until the logs agree (Figure 7).
+      // Decrement nextIndex until the logs match (Figure 7).
       this.nextIndex.set(peer, nextIndex - 1);
       this.sendAppendEntries(peer);
     }

@@ -7,6 +7,7 @@ export type Fields = { readonly [name: string]: unknown };
 
 /** A field of an untrusted message is invalid. The error message names the field. */
 export class FieldFault extends Error {
+  // Callers of `parsePeerMessage` can recognize this error only by its name, so the name must not change.
   override readonly name: string = 'FieldFault';
 }
 

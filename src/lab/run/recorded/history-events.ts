@@ -228,7 +228,7 @@ function enumFieldOf<Word extends string>(
   line: number,
 ): Word {
   const value = fields[name];
-  if (value === undefined) throw new MalformedHistory(line, `no ${name}`);
+  if (value === undefined) throw new MalformedHistory(line, `missing ${name}`);
   const plain = typeof value === 'string' ? normalizeName(value) : undefined;
   const word = allowed.find((it) => it === plain);
   if (word !== undefined) return word;

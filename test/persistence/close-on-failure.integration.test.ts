@@ -12,7 +12,7 @@ import { FileStore } from '../../src/persistence/file-store.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { persist, textFormat } from './text-commands.ts';
 
-/** Lets calls of a disk and its files fail. As in close(2), a failed `close` still closes the file. */
+/** Injects failures into calls on a disk and its files. As in close(2), a failed `close` still closes the file. */
 function failing<Target extends object>(target: Target, fails: () => boolean): Target {
   const failure = Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
   return new Proxy(target, {
@@ -49,7 +49,7 @@ async function failEachCall(
     } catch (error) {
       if (calls < failed) throw error;
     }
-    assert.equal(disk.openFiles, 0, `after call ${failed} has failed`);
+    assert.equal(disk.openFiles, 0, `no file is open after call ${failed} failed`);
     if (calls < failed) return;
   }
 }

@@ -1,4 +1,4 @@
-/** The conformance rules for stores accept correct stores, and reject wrong ones. */
+/** The conformance rules for stores accept correct stores, and reject stores with seeded bugs. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

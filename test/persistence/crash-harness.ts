@@ -63,7 +63,7 @@ const nothing: StoreWrite<string> = {
   entries: [],
 };
 
-/** Carries out a script on an empty disk, and returns all points at which it could have crashed. */
+/** Runs a script on an empty disk, and returns all points at which it could have crashed. */
 export async function recordScript(open: OpenStore, script: StoreScript): Promise<StorePoint[]> {
   const clock = new VirtualClock();
   // Writes that arrive while the disk is busy are batched.
@@ -113,7 +113,7 @@ async function problemAfter(
   try {
     loaded = await store.load();
   } catch (error) {
-    return `it is refused: ${(error as Error).message}`;
+    return `the store fails to load: ${(error as Error).message}`;
   }
   const found = model.checkLoaded(loaded);
   if (found.kind === 'wrong') return found.problem;
@@ -154,15 +154,15 @@ async function problemAfterMoreWrites(
   for (const write of writes) {
     model.write(write);
     const failure = await new Promise<Error | null>((done) => store.write(write, done));
-    if (failure !== null) return `it does not go on: ${failure.message}`;
+    if (failure !== null) return `a write after recovery fails: ${failure.message}`;
     model.acknowledge();
   }
   disk.crash(nothingSurvives);
   try {
     const found = model.checkLoaded(await open(mountDisk(disk)).load());
-    return found.kind === 'held' ? null : `after it has gone on, ${found.problem}`;
+    return found.kind === 'held' ? null : `after further writes, ${found.problem}`;
   } catch (error) {
-    return `after it has gone on it is refused: ${(error as Error).message}`;
+    return `after further writes, the store fails to load: ${(error as Error).message}`;
   }
 }
 
@@ -226,7 +226,7 @@ export interface CrashSampling {
   readonly crashesAgainEvery: number;
 }
 
-/** @returns how many crashes there were */
+/** @returns the number of crashes tested */
 export async function crashAtEveryByte(
   open: OpenStore,
   points: readonly StorePoint[],
@@ -271,7 +271,7 @@ async function crashAgain(
  * Kills the process, but not the OS, at every point. Unsynced data is still in the page cache, where the next process
  * reads it. That process may act on the data, so it must then survive a power failure.
  *
- * @returns how many kills there were
+ * @returns the number of kills tested
  */
 export async function killAtEveryPoint(
   open: OpenStore,
@@ -306,7 +306,7 @@ async function problemInStartAfterKill(
   for (const { disk: left, next } of points) {
     left.crash(nothingSurvives);
     const problem = await problemAfter(open, model, left, false);
-    if (problem !== null) return `a power cut before "${next}": ${problem}`;
+    if (problem !== null) return `a power failure before "${next}": ${problem}`;
   }
   return null;
 }

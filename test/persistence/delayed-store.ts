@@ -1,6 +1,6 @@
 /**
  * A store with delayed writes, like one on a disk. Pending writes are written together, and a
- * crash loses them. It can be told to fail. Its medium is a memory store.
+ * crash loses them. Failures can be injected. It is backed by a MemoryStore.
  */
 
 import {
@@ -15,7 +15,7 @@ import type { SnapshotMeta } from '../../src/raft/index.ts';
 type Done = (failure: Error | null) => void;
 type Write = StoreWrite<string>;
 
-/** Parts of a snapshot that is not complete are in memory only. */
+/** Chunks of an incomplete snapshot are volatile. Starting a snapshot with this dummy metadata discards them. */
 const forgetParts = { index: 1, term: 1, membership: { index: 0, membership: {} } };
 
 export class Medium {

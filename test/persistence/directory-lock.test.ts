@@ -40,7 +40,7 @@ function startedAt(pid: number | undefined): string {
 const namespace = ['--pid', '--fork', '--kill-child', '--mount-proc'];
 const canUnshare = spawnSync('unshare', [...namespace, 'true']).status === 0;
 
-/** Tries to hold a lock as process 1 of a namespace, as in a container. */
+/** Tries to acquire the lock as PID 1 of a new PID namespace, as in a container. */
 async function holdInNamespace(
   t: TestContext,
   path: string,
@@ -76,7 +76,7 @@ test('acquiring a held directory lock fails with an error that names the holder'
   await first.release();
   const third = await DirectoryLock.acquire(path, 'here');
   await third.release();
-  assert.ok(!existsSync(path), 'nothing is left');
+  assert.ok(!existsSync(path), 'the lock file is removed');
 });
 
 test('a killed process loses the directory lock, but a running or stopped one keeps it', async (t) => {
@@ -125,7 +125,7 @@ test('a reused process ID does not keep the directory lock held', async (t) => {
     `${process.ppid} 0badb007-1 1\n${process.pid} 0badb007-1 1\n1 - 1\nrubbish\n`,
   );
   const lock = await DirectoryLock.acquire(path, 'here');
-  assert.equal(claimsIn(path).length, 1, 'the dead are forgotten');
+  assert.equal(claimsIn(path).length, 1, 'the claims of dead processes are removed');
   await lock.release();
 });
 
@@ -155,7 +155,7 @@ test('the lock file format stays readable by earlier versions', async (t) => {
 integrationTest(
   'the directory lock excludes processes in different PID namespaces',
   {
-    skip: canUnshare ? false : 'it needs root, to make namespaces',
+    skip: canUnshare ? false : 'creating namespaces requires root',
   },
   async (t) => {
     const path = lockFile(t);
@@ -163,7 +163,7 @@ integrationTest(
     assert.equal(first.said, 'holds it\n');
     const message = /directory is in use by process 1 in another container\./;
     await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
-    // Both are process 1, in namespaces of their own.
+    // Both processes have PID 1, each in its own namespace.
     assert.match((await holdInNamespace(t, path)).said, /^here: directory is in use by process 1/);
     process.kill(-(first.child.pid ?? 0), 'SIGKILL');
     await once(first.child, 'close');
@@ -171,7 +171,7 @@ integrationTest(
     const second = await holdInNamespace(t, path);
     assert.match(second.said, new RegExp(`in use by process ${process.pid} in another container`));
     await lock.release();
-    assert.deepEqual(readdirSync(dirname(path)), [], 'nothing is left');
+    assert.deepEqual(readdirSync(dirname(path)), [], 'the lock file and socket are removed');
   },
 );
 

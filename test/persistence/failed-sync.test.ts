@@ -1,6 +1,6 @@
 /**
  * A failed sync may have lost data, although readers of the file still see it and the next sync
- * succeeds. (Rebello and others, "Can Applications Recover from fsync Failures?", 2020) So the
+ * succeeds. (Rebello et al., "Can Applications Recover from fsync Failures?", 2020) So the
  * next process must write the data again before it relies on it.
  */
 

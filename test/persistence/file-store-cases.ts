@@ -71,7 +71,7 @@ export const fileStoreCases: readonly FileStoreCase[] = [
           assert.ok(isHonest, `bit ${bit % 8} of byte ${bit >> 3} of ${name}: ${outcome}`);
         }
       }
-      assert.ok((outcomes.get('refused') ?? 0) > 500, 'what is damaged is refused');
+      assert.ok((outcomes.get('refused') ?? 0) > 500, 'the store refuses to load corrupt files');
     },
   },
   {

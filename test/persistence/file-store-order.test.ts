@@ -89,7 +89,7 @@ test('a segment is not removed before the next one has its first record', async 
   steps.length = 0;
   await append(2);
   assert.ok(steps.some((step) => /^0000000002.wal has persisted \d+ bytes from 0$/.test(step)));
-  assert.ok(!steps.includes('remove 0000000001.wal'), 'it waits until it is asked again');
+  assert.ok(!steps.includes('remove 0000000001.wal'), 'the removal waits for the next compaction');
   store.compact(asLogIndex(1));
   await settled();
   assert.ok(steps.includes('remove 0000000001.wal'));

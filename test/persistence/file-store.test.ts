@@ -124,7 +124,7 @@ test('a missing oldest segment is tolerated if all its entries were truncated', 
 });
 
 test('closing a FileStore while it receives a snapshot leaks no file descriptor', {
-  skip: !existsSync('/proc/self/fd') && 'there is no /proc',
+  skip: !existsSync('/proc/self/fd') && '/proc is not available',
 }, async (t) => {
   const path = directory(t);
   const store = storeIn(path);

@@ -1,7 +1,7 @@
 /**
- * A real directory for a simulated process that can be killed. Later disk operations are not
- * done, and never complete. Written data stays, as when a real process is killed. The disk can
- * also be told to fail.
+ * A real directory for a simulated process that can be killed. After the kill, disk operations are
+ * not executed and never complete. Written data remains, as when a real process is killed. I/O
+ * errors can also be injected.
  */
 
 import type { Disk, DiskFile } from '../../src/persistence/disk.ts';

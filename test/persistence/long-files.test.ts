@@ -1,4 +1,4 @@
-/** Long files are synced in parts, because one large sync would delay the syncs of the log. */
+/** Large files are fsynced incrementally, because one large fsync would delay the log's fsyncs. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

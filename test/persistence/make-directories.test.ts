@@ -20,7 +20,7 @@ test('makeDirectories creates parents, accepts existing directories and rejects 
 });
 
 test('makeDirectories fails below /proc instead of looping forever', {
-  skip: !existsSync('/proc/self') && 'there is no /proc',
+  skip: !existsSync('/proc/self') && '/proc is not available',
 }, () => {
   assert.throws(() => makeDirectories('/proc/raftwright/pages'), { code: 'ENOENT' });
 });

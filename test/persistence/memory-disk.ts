@@ -1,4 +1,4 @@
-/** A directory in memory with instantly durable writes, which tests can damage. */
+/** A directory in memory with instantly durable writes, which tests can corrupt. */
 
 import type { Disk, DiskFile, ReadableFile } from '../../src/persistence/disk.ts';
 
@@ -7,7 +7,7 @@ export class MemoryDisk implements Disk {
   readonly files: Map<string, Buffer>;
   /** Called before each change. Throwing simulates a crash. */
   onChange: (what: 'open' | 'write' | 'rename' | 'remove') => void = () => {};
-  /** How many files are open, to be written or read. */
+  /** The number of files that are open for reading or writing. */
   openFiles = 0;
   #reads = 0;
 
@@ -77,7 +77,7 @@ export class MemoryDisk implements Disk {
     };
   }
 
-  /** Begins the use of a file. */
+  /** Tracks a newly opened file handle. */
   #begin(): { isOpen(): boolean; check(): void; end(): void } {
     let isOpen = true;
     this.openFiles++;

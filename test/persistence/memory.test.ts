@@ -77,7 +77,7 @@ test('MemoryStore replaces all entries when a received snapshot is complete', as
   write(null, 1, 2, 3);
   write({ snapshot: metaAt(7), offset: 0, data: bytes('begun '), isLast: false });
   write({ snapshot: metaAt(9), offset: 0, data: bytes('hello '), isLast: false });
-  assert.equal((await store.load()).entries.length, 3, 'nothing happens before the last part');
+  assert.equal((await store.load()).entries.length, 3, 'the entries remain until the last chunk');
   write({ snapshot: metaAt(9), offset: 6, data: bytes('world'), isLast: true }, 10);
   const { snapshot, entries } = await store.load();
   assert.equal(snapshot?.meta.index, 9);
@@ -91,7 +91,7 @@ test('MemoryStore reads a snapshot in chunks until a newer one replaces it', () 
   assert.deepEqual(partOf(store, 5, 0, 2), ['ab', false]);
   assert.deepEqual(partOf(store, 5, 4, 2), ['e', true]);
   store.saveSnapshot(metaAt(3), bytes('older'), () => {});
-  assert.deepEqual(partOf(store, 5, 0, 9), ['abcde', true], 'an older one changes nothing');
+  assert.deepEqual(partOf(store, 5, 0, 9), ['abcde', true], 'an older snapshot is ignored');
   store.saveSnapshot(metaAt(8), bytes('newer'), () => {});
   assert.deepEqual(partOf(store, 5, 0, 9), [null, false]);
 });

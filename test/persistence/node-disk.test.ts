@@ -123,7 +123,7 @@ test('nodeDisk fsyncs every write, on the main thread or in the thread pool', as
   const synchronous = t.mock.method(fs, 'fdatasyncSync');
   for (let at = 0; at < manyWrites; at++) assert.equal(await persist(file, 'a', at), null);
   const [later, now] = [asynchronous.mock.callCount(), synchronous.mock.callCount()];
-  assert.ok(later > 0 && now > 0, `${later} and ${now}`);
+  assert.ok(later > 0 && now > 0, `${later} asynchronous and ${now} synchronous fsyncs`);
   assert.equal(later + now, manyWrites);
 });
 
@@ -204,7 +204,7 @@ test('nodeDisk fsyncs the parent of each directory that it creates', async (t) =
 });
 
 test('nodeDisk fails promptly if its directory cannot be created', async (t) => {
-  if (!existsSync('/proc/self')) return t.skip('there is no /proc');
+  if (!existsSync('/proc/self')) return t.skip('/proc is not available');
   // Under /proc, mkdir fails with ENOENT although the parent exists, so a naive recursive mkdir never ends.
   await assert.rejects(nodeDisk('/proc/none/such').acquire(), /ENOENT.*mkdir '\/proc\/none'/);
 });
@@ -224,7 +224,7 @@ const replacements: readonly [string, (path: string) => void, RegExp][] = [
     /this process no longer holds its lock/,
   ],
   [
-    'the directory is deleted and made again',
+    'the directory is deleted and recreated',
     (path) => {
       rmSync(path, { recursive: true });
       mkdirSync(path);
@@ -232,7 +232,7 @@ const replacements: readonly [string, (path: string) => void, RegExp][] = [
     /this process no longer holds its lock/,
   ],
   [
-    'an older copy of the file is written over it',
+    'the file is overwritten with an older copy',
     (path) => writeFileSync(join(path, 'a file'), 'first\0\0\0\0\0\0'),
     /a file: data that this process wrote earlier is missing/,
   ],

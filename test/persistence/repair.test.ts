@@ -95,14 +95,14 @@ async function repairAndCheck(damaged: MemoryDisk, { states, last }: Written, wh
   const state = await start(repaired);
   for (const { file, quarantinedAs } of kept) {
     const [was, is] = [damaged.files.get(file), repaired.files.get(quarantinedAs)];
-    assert.ok(was !== undefined && is?.equals(was), `${what}: ${file} is kept`);
+    assert.ok(was !== undefined && is?.equals(was), `${what}: ${file} is quarantined unchanged`);
   }
-  assert.ok(state !== null, `${what}: repaired, and a start refuses it`);
+  assert.ok(state !== null, `${what}: the repaired store loads`);
   assertWasWritten(states, state, what);
   if (plan.repairSteps.some(({ loss }) => loss !== null)) {
     const isTermKnown = plan.repairSteps.every(({ loss }) => loss?.isTermKnown !== false);
     if (isTermKnown)
-      assert.deepEqual(state.hardState, last.hardState, `${what}: the vote is known`);
+      assert.deepEqual(state.hardState, last.hardState, `${what}: the term and vote are preserved`);
     return 'lossy';
   }
   assert.deepEqual(state.hardState, last.hardState, what);
@@ -110,12 +110,12 @@ async function repairAndCheck(damaged: MemoryDisk, { states, last }: Written, wh
   assert.deepEqual(
     afterSnapshot(state).filter((entry) => entry.index > index),
     afterSnapshot(last).filter((entry) => entry.index > index),
-    `${what}: nothing was to be lost`,
+    `${what}: a lossless repair keeps all entries`,
   );
   return 'lossless';
 }
 
-/** Removes each file. Every `step` bytes, changes a byte, loses it, or truncates the file there. */
+/** Removes each file. Every `step` bytes, flips a bit, zeroes the byte, or truncates the file there. */
 function* damagesOf(disk: MemoryDisk, step: number): Generator<readonly [string, MemoryDisk]> {
   for (const [name, bytes] of disk.files) {
     const removed = disk.copy();
@@ -129,7 +129,7 @@ function* damagesOf(disk: MemoryDisk, step: number): Generator<readonly [string,
       yield [`${name}, byte ${at} changed`, changed];
       const cut = disk.copy();
       cut.files.set(name, Buffer.from(bytes.subarray(0, at)));
-      yield [`${name} cut at ${at}`, cut];
+      yield [`${name} truncated at ${at}`, cut];
       const zeroed = disk.copy();
       zeroed.files.get(name)?.writeUInt8(0, at);
       yield [`${name}, byte ${at} zeroed`, zeroed];
@@ -139,12 +139,17 @@ function* damagesOf(disk: MemoryDisk, step: number): Generator<readonly [string,
 
 const stores = [
   { name: 'a log in one segment', story: plainScenario, bytes: 2048, step: 1 },
-  { name: 'a log in segments', story: plainScenario, bytes: segmentBytes, step: 1 },
-  { name: 'snapshots in one segment', story: snapshotScenario, bytes: 2048, step: 5 },
-  { name: 'snapshots and segments', story: snapshotScenario, bytes: segmentBytes, step: 5 },
-  { name: 'a snapshot of a leader', story: installedScenario, bytes: 2048, step: 5 },
+  { name: 'a log in several segments', story: plainScenario, bytes: segmentBytes, step: 1 },
+  { name: 'local snapshots and one segment', story: snapshotScenario, bytes: 2048, step: 5 },
   {
-    name: 'a snapshot of a leader, and segments',
+    name: 'local snapshots and several segments',
+    story: snapshotScenario,
+    bytes: segmentBytes,
+    step: 5,
+  },
+  { name: 'a received snapshot and one segment', story: installedScenario, bytes: 2048, step: 5 },
+  {
+    name: 'a received snapshot and several segments',
     story: installedScenario,
     bytes: segmentBytes,
     step: 5,
@@ -153,7 +158,8 @@ const stores = [
 
 for (const { name: store, story, bytes, step } of stores) {
   const name = `${store}: verify and startup agree on every corruption, and repairs never fabricate data`;
-  const register = store === 'a snapshot of a leader, and segments' ? integrationTest : deepTest;
+  const register =
+    store === 'a received snapshot and several segments' ? integrationTest : deepTest;
   register(name, async () => {
     const store = await written(story, bytes);
     const outcomes = new Set<string>();

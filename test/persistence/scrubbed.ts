@@ -18,7 +18,7 @@ export async function scrubbed(steps: AsyncIterable<ScrubStep>): Promise<string>
   }
 }
 
-/** Each way to damage a file, with its name. Null removes the file. */
+/** Yields corrupted variants of a file, each with a description. Null means that the file is deleted. */
 export function* damagesOf(bytes: Buffer, every = 1): Iterable<readonly [string, Buffer | null]> {
   yield ['missing', null];
   for (let at = 0; at < bytes.length; at += every) {

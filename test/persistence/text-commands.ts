@@ -15,7 +15,7 @@ export const nothing: StoreWrite<never> = {
   entries: [],
 };
 
-/** Writes these parts, and resolves with the store's result. */
+/** Submits a write with the given fields, and resolves with its error, or null. */
 export function persist(
   store: LogStore<string>,
   parts: Partial<StoreWrite<string>>,

@@ -1,4 +1,4 @@
-/** A small store with all its earlier states, for tests of damage and repair. */
+/** A small store with all its earlier states, for corruption and repair tests. */
 
 import assert from 'node:assert/strict';
 import { FileStore } from '../../src/persistence/file-store.ts';
@@ -40,7 +40,7 @@ export function metaAt(index: number, term: number): SnapshotMeta {
   };
 }
 
-/** Writes to a store, and notes what it holds after each write. */
+/** Writes to a store, and records its expected state after each write. */
 export class RecordingWriter {
   readonly states: StoredState<string>[] = [];
   readonly #store: FileStore<string>;
@@ -78,7 +78,7 @@ export class RecordingWriter {
     await this.#note();
   }
 
-  /** The entries up to `index` are not needed any more. */
+  /** Compacts the log up to `index`. */
   compact(index: number): void {
     this.#store.compact(asLogIndex(index));
   }
@@ -120,9 +120,9 @@ export function assertWasWritten(
   const entriesAt = states.findIndex(({ entries }) => {
     return textOf(entries.filter((entry) => entry.index > index)) === rest;
   });
-  assert.notEqual(entriesAt, -1, `${what}: these entries were never the log`);
+  assert.notEqual(entriesAt, -1, `${what}: the entries match no earlier state of the log`);
   const withSnapshot = states.filter(({ snapshot }) => textOf(snapshot) === textOf(state.snapshot));
-  assert.notEqual(withSnapshot.length, 0, `${what}: a snapshot that was never taken`);
+  assert.notEqual(withSnapshot.length, 0, `${what}: the snapshot was never written`);
   const belong = new Set(withSnapshot.flatMap(({ entries }) => entries.map(textOf)));
   for (const entry of state.entries.filter((entry) => entry.index <= index)) {
     assert.ok(belong.has(textOf(entry)), `${what}: ${textOf(entry)} is not in the snapshot`);
@@ -135,7 +135,7 @@ export function assertWasWritten(
       (hardState.votedFor === votedFor ||
         (votedFor === null && state.snapshot?.meta.term === currentTerm)),
   );
-  assert.ok(votedAt >= entriesAt, `${what}: a term and vote older than the entries`);
+  assert.ok(votedAt >= entriesAt, `${what}: the term and vote are older than the entries`);
 }
 
 function textOf(value: unknown): string {

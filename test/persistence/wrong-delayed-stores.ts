@@ -47,7 +47,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed('remembers in the next life what it has received of a snapshot', (medium) => {
+  delayed('keeps a partly received snapshot after a crash', (medium) => {
     medium.forget = () => {};
     return new (class extends DelayedStore {
       override crash(): void {

@@ -136,14 +136,14 @@ test('FileStore works when every read or write is short', { skip }, async () => 
 test('a skipped fsync loses no data if only the process exits', { skip }, async () => {
   const outcome = await runWithFault(path, 'sync 1+ lost');
   assert.equal(outcome.ended.status, 0, reports(outcome));
-  assertKept(outcome, 'lies');
+  assertKept(outcome, 'skipped fsyncs');
 });
 
 test('a full disk stops the process with a clear message', { skip }, async () => {
   const outcome = await runWithFault(path, 'write 25+ ENOSPC');
   assert.equal(outcome.ended.status, 3, reports(outcome));
   assert.match(outcome.account.failure ?? '', /ENOSPC.*Nothing more is written or acknowledged/);
-  assertKept(outcome, 'full');
+  assertKept(outcome, 'full disk');
 });
 
 test('a write that the disk silently dropped is detected, unless it was the last', {
@@ -164,5 +164,5 @@ test('a write that the disk silently dropped is detected, unless it was the last
     const later = calls.slice(lost + 1).filter((line) => line === `write ${file}`);
     assert.deepEqual(later, [], `${what}: ${aftermath.fault}`);
   });
-  assert.ok(refusals > 0, 'some were noticed');
+  assert.ok(refusals > 0, 'at least one dropped write is detected');
 });

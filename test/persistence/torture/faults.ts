@@ -22,10 +22,10 @@ export type Library =
 export function buildLibrary(folder: string): Library {
   const path = join(folder, 'system-calls.so');
   const source = repositoryFile('test/persistence/torture/system-calls.c');
-  if (process.platform !== 'linux') return { kind: 'none', reason: 'LD_PRELOAD is for Linux' };
+  if (process.platform !== 'linux') return { kind: 'none', reason: 'LD_PRELOAD requires Linux' };
   const built = spawnSync('gcc', ['-shared', '-fPIC', '-O1', '-o', path, source, '-ldl']);
   if (built.status === 0) return { kind: 'built', path };
-  return { kind: 'none', reason: built.error ? 'there is no gcc' : `gcc: ${built.stderr}` };
+  return { kind: 'none', reason: built.error ? 'gcc not found' : `gcc: ${built.stderr}` };
 }
 
 export function scratchFolder(): string {
@@ -35,7 +35,7 @@ export function scratchFolder(): string {
 export interface FaultRun {
   readonly ended: Ended;
   readonly account: RunSummary;
-  /** The system calls on the directory, in their order. */
+  /** The system calls on the directory, in order. */
   readonly calls: readonly string[];
   /** The result of reopening the store afterwards. */
   readonly aftermath:

@@ -1,4 +1,4 @@
-/** A lin-kv node as a process, alone in its cluster, and a client that remembers all replies. */
+/** A single-node lin-kv cluster in a child process, and a client that tracks sent and acknowledged writes. */
 
 import { Child, longTimeoutFlags, repositoryFile } from '../../support/process.ts';
 

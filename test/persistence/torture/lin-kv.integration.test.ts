@@ -48,7 +48,7 @@ afterEach(async () => {
   for (const node of nodes.splice(0)) await node.kill();
 });
 
-/** Sixteen writers, each with a write under way, until they are told to stop or one fails. */
+/** Starts 16 writers, each with one write in flight. A writer runs until `stop` is called or its write fails. */
 function load(node: LinKvProcess): { stop(): Promise<void>; readonly ended: Promise<unknown> } {
   let isOver = false;
   const writer = async (number: number): Promise<void> => {
@@ -73,7 +73,7 @@ test('lin-kv keeps acknowledged writes when it is killed at random under load', 
   // A slow machine needs longer to acknowledge enough writes to check.
   while (performance.now() < endMs || lives < 3 || client.acknowledgements < 100) {
     const node = await started(directory, client);
-    assert.equal(await node.faultOf(keys), null, `after ${lives} lives`);
+    assert.equal(await node.faultOf(keys), null, `after ${lives} kills`);
     const { stop } = load(node);
     await sleep(nextInteger(random, 1, 300));
     await node.kill();
@@ -81,9 +81,9 @@ test('lin-kv keeps acknowledged writes when it is killed at random under load', 
     lives++;
   }
   const node = await started(directory, client);
-  assert.equal(await node.faultOf(keys), null, `after ${lives} lives`);
+  assert.equal(await node.faultOf(keys), null, `after ${lives} kills`);
   if (tortureSeconds > 0) {
-    process.stderr.write(`${lives} lives, ${client.acknowledgements} acknowledged writes\n`);
+    process.stderr.write(`${lives} kills, ${client.acknowledgements} acknowledged writes\n`);
   }
 });
 
@@ -106,7 +106,7 @@ test('lin-kv keeps acknowledged writes when system calls fail', { skip }, async 
     const isTheEnd = /^fdatasync|\+/.test(fault);
     await (isTheEnd ? ended : Promise.race([sleep(250), ended]));
     if (isTheEnd && reply?.type === 'init_ok') {
-      assert.equal(await failing.write(1), false, `${fault}: a write after the failure`);
+      assert.equal(await failing.write(1), false, `${fault}: no write succeeds after the failure`);
     }
     const { stderr } = failing.child;
     await failing.kill();
@@ -146,13 +146,13 @@ test('lin-kv reports a clear error if its data directory is a file', async () =>
   assert.ok(reply?.text?.includes(file), reply?.text);
 });
 
-/** Mounts a file system in memory, or says why that cannot be done. */
+/** Mounts a tmpfs, or returns the reason why it cannot. */
 async function mount(options: string): Promise<{ path: string } | { reason: string }> {
   const path = newDirectory();
   mkdirSync(path);
   const command = `mount -t tmpfs -o ${options} raftwright-torture ${path}`;
   const { status, stderr } = await run('sh', ['-c', command]);
-  if (status !== 0) return { reason: `it needs root, to mount a tmpfs: ${stderr.trim()}` };
+  if (status !== 0) return { reason: `mounting a tmpfs requires root: ${stderr.trim()}` };
   mounted.push(path);
   return { path };
 }

@@ -196,7 +196,7 @@ test('a node that cannot verify that it owns its corrupt files rejoins after its
 });
 
 test('a corrupt node without TcpNetwork can be replaced', async (t) => {
-  // Neither LocalNetwork nor the site's clock keeps the process alive.
+  // Neither LocalNetwork nor the cluster's clock keeps the process alive.
   t.after(realClock.every(1000, () => {}));
   const site = await startSite(t, 'abc', { network: new LocalNetwork({ delayMs: 0 }) });
   await stop(site, 'c');

@@ -74,7 +74,7 @@ test('a new cluster starts from a backup that a follower has written', async (t)
   // The backup includes commands completed on other nodes, even if the follower had not received them yet.
   await advanceUntilSettled(old.clock, leader.command(10));
   await advanceUntilSettled(old.clock, follower?.backup(path) ?? Promise.reject());
-  assert.deepEqual(readdirSync(directory), ['backup'], 'nothing is left beside it');
+  assert.deepEqual(readdirSync(directory), ['backup'], 'no temporary file remains');
   await advanceUntilSettled(old.clock, leader.command(100));
 
   const { clock, nodes, start } = await startSums({ backup: path });
@@ -358,7 +358,7 @@ test('stopping a node during a backup leaves the previous backup file intact', a
     reason: 'stopped',
   });
   await node.stopped;
-  assert.deepEqual(readdirSync(directory), ['backup'], 'when it has stopped, all is closed');
+  assert.deepEqual(readdirSync(directory), ['backup'], 'the temporary file is removed on stop');
   assert.equal(readFileSync(path, 'utf8'), 'an older backup');
   await backup;
 });

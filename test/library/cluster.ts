@@ -8,7 +8,7 @@ import {
   startNode,
 } from '../../src/library/index.ts';
 
-/** Adds numbers up, and can be made to misbehave. */
+/** A state machine that sums numbers. It throws on the command 666 and the query 'nonsense'. */
 export class Sum {
   total = 0;
 
@@ -75,12 +75,12 @@ export async function advanceUntilSettled<T>(clock: VirtualClock, promise: Promi
   };
   promise.then(settle, settle);
   for (let step = 0; step < 3000 && !isSettled; step++) await clock.advance(10);
-  if (!isSettled) throw new Error('nothing came of it in 30 s');
+  if (!isSettled) throw new Error('the promise did not settle within 30 s of virtual time');
   return await promise;
 }
 
 export function leaderOf({ nodes }: Pick<SumCluster, 'nodes'>): SumNode {
   const leader = nodes.find((node) => node.status().role === 'leader');
-  if (leader === undefined) throw new Error('nobody leads');
+  if (leader === undefined) throw new Error('no node is the leader');
   return leader;
 }

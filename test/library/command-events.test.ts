@@ -1,4 +1,4 @@
-/** The event for each command that a node's machine has applied. */
+/** Tests `onCommand`, which reports each command that a node's state machine has applied. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -9,7 +9,7 @@ import { advanceUntilSettled, leaderOf, Sum, type SumNode, startSums } from './c
 
 type Event = readonly [command: number, result: number, index: number];
 
-const reject = (): Promise<never> => Promise.reject(new Error('there is no such node'));
+const reject = (): Promise<never> => Promise.reject(new Error('node not found'));
 
 test('onCommand reports every command once, in log order, on every node', async () => {
   const events = new Map<string, Event[]>();
@@ -29,7 +29,7 @@ test('onCommand reports every command once, in log order, on every node', async 
     indices.push(outcome.index);
   };
   for (const [position, node] of nodes.entries()) await add(node, position + 1);
-  // A command whose answer is lost is sent again, and takes effect once.
+  // A command whose response is lost is retried, and takes effect once.
   const leader = leaderOf(cluster);
   const follower = nodes.find((node) => node !== leader);
   const retried = add(follower, 10);

@@ -1,4 +1,4 @@
-/** Membership changes and transfers of leadership, asked for on any node. */
+/** Membership changes and leadership transfers can be requested on any node. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -82,13 +82,13 @@ test('a forwarded admin request is retransmitted if responses are lost, and exec
   assert.equal(other.status().role, 'leader');
   await advanceUntilSettled(clock, other.transferLeadership(leader.id));
   await clock.advance(100);
-  assert.equal(leader.status().role, 'leader', 'it leads again, in another term');
+  assert.equal(leader.status().role, 'leader', 'the original leader leads again, in a later term');
   const { currentTerm } = leader.status();
   network.heal();
   await advanceUntilSettled(clock, asked);
   await clock.advance(1000);
   const { role, currentTerm: later } = leader.status();
-  assert.deepEqual([role, later], ['leader', currentTerm], 'and was not asked to hand over again');
+  assert.deepEqual([role, later], ['leader', currentTerm], 'the transfer is not executed twice');
 });
 
 test('an admin request sent to a deposed leader is retried on the next leader', async () => {
@@ -96,7 +96,7 @@ test('an admin request sent to a deposed leader is retried on the next leader', 
   network.isolate(follower.id);
   await advanceUntilSettled(clock, leader.transferLeadership(other.id));
   network.heal();
-  assert.equal(follower.leader, leader.id, 'it has not heard of the new leader yet');
+  assert.equal(follower.leader, leader.id, 'the follower does not know the new leader yet');
   await advanceUntilSettled(clock, follower.changeMembership([other.id, follower.id]));
   assert.deepEqual(votersOf(other), [other.id, follower.id].sort());
 });
@@ -170,7 +170,7 @@ test('a malformed control message from a peer is rejected', () => {
   ];
   for (const message of spoilt) {
     assert.throws(() => parseControl(Buffer.from(JSON.stringify(message))), {
-      name: 'FieldError',
+      name: 'FieldFault',
     });
   }
   assert.throws(() => parseControl(Buffer.from('{')));

@@ -18,7 +18,7 @@ import { eventLoopClock, freeAddresses, until } from '../transport/tcp-helpers.t
 
 export const longTimeout = { timeoutMs: 600_000 };
 
-/** Returns the machine of the node with this directory, and other options. */
+/** Returns the state machine factory and other options for the node with this data directory. */
 type OptionsOf<C, Q, R, S> = (
   directory: string,
 ) => Pick<NodeOptions<C, Q, R, S>, 'machine'> & Partial<NodeOptions<C, Q, R, S>>;
@@ -49,7 +49,7 @@ export class Site<C, Q, R, S> {
     });
   }
 
-  /** Starts all nodes, and gives each one a command. */
+  /** Bootstraps the cluster, and submits the command once through each node. */
   async found(command: C, more: Partial<NodeOptions<C, Q, R, S>> = {}): Promise<void> {
     this.addresses = await freeAddresses(...this.#nodes);
     const all = await Promise.all(this.#nodes.map((id) => this.start(id, more)));
@@ -90,7 +90,7 @@ export class Site<C, Q, R, S> {
   }
 
   untilReported(id: string, wanted: RegExp): Promise<void> {
-    return until(`${id} says ${wanted}`, () =>
+    return until(`${id} reports ${wanted}`, () =>
       this.eventsOf(id).some(({ message }) => wanted.test(message)),
     );
   }
@@ -104,7 +104,7 @@ export class Site<C, Q, R, S> {
     return (results ?? []).flatMap((result) => (result.ok ? [] : result.reason)).join('; ');
   }
 
-  /** Changes a bit in an early record of a node's log. */
+  /** Flips a bit in an early record of a node's log. */
   damageLog(id: string): Promise<void> {
     return flipBit(firstOf(join(this.root, id), '.wal'), 250);
   }
@@ -115,7 +115,7 @@ export class Site<C, Q, R, S> {
     return existsSync(folder) ? allOf(folder, '') : [];
   }
 
-  /** The id of the cluster in a node's directory. */
+  /** The cluster ID that is stored in a node's directory. */
   clusterOf(id: string): string {
     return JSON.parse(readFileSync(join(this.root, id, 'cluster.json'), 'utf8')).state.cluster.id;
   }

@@ -12,7 +12,7 @@ import { Sum, type SumNode, type SumOptions } from './cluster.ts';
 
 const longTimeout = { timeoutMs: 600_000 };
 
-/** Nodes a, b and c, each with its directory. */
+/** Prepares addresses and data directories for the nodes, and returns functions that control them. */
 async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
   const root = await mkdtemp(join(tmpdir(), 'raftwright-test-'));
   const addresses = await freeAddresses(...nodes);
@@ -66,7 +66,7 @@ test('a wiped node is excluded from the cluster, reports why, and rejoins with r
   assert.match(refused.explain(), cause);
   const c = await start('c', { rejoinAs: 'voter' });
   await untilStanding('admitted', 'c');
-  await until('it votes', () => {
+  await until('c is a voter again', () => {
     const { voters, outgoing } = c.status().committedMembership;
     return (
       c.status().commitIndex > 0 &&

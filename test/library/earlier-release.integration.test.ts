@@ -1,4 +1,4 @@
-/** Nodes, directories and backups of 0.5.0 together with this version. */
+/** Compatibility of this version with the nodes, directories and backups of 0.5.0. */
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -44,7 +44,10 @@ test('nodes of 0.5.0 can be upgraded one at a time, and downgraded again', async
   const site = new Site(t, options);
   site.library = earlier;
   await site.found(note, more);
-  await until('all have reported', () => site.nodeOf('a').commandVersion === 2);
+  await until(
+    'all nodes have reported machine version 2',
+    () => site.nodeOf('a').commandVersion === 2,
+  );
   site.library = current;
   for (const id of 'abc') {
     const node = await site.start(id, more);

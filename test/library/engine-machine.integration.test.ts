@@ -1,4 +1,4 @@
-/** A user's machine whose state is in the storage engine. */
+/** Tests a user's state machine that keeps its state in the storage engine. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -102,5 +102,5 @@ test('a node that needs a second snapshot gets only the files that are new', asy
   const first = await catchUp('large', 'x'.repeat(5000));
   const second = await catchUp('a small', 'x');
   assert.equal((await c.query('large 120'))?.length, 5000);
-  assert.ok(first > 200_000 && second < first / 2, `${first} bytes, and then ${second}`);
+  assert.ok(first > 200_000 && second < first / 2, `snapshots of ${first} and ${second} bytes`);
 });

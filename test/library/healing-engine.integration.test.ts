@@ -98,7 +98,7 @@ test('a node retries an unreadable SSTable, and continues with the same files', 
   failing.add(tables);
   await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);
   await site.untilReported('c', /\.table cannot be read: EIO/);
-  await until('c has given up its replica', () => site.nodeOf('c').leader === null);
+  await until('c has stopped its replica', () => site.nodeOf('c').leader === null);
   assert.match(site.probe('c', 'readyz'), /cannot be read/);
   assert.equal(site.probe('c', 'livez'), '');
   failing.delete(tables);

@@ -40,7 +40,7 @@ test('a running leader heals itself from corruption, and its RaftNode keeps its 
       onHalted: assert.fail,
     },
   });
-  await until('a knows the version', () => a.commandVersion === 2);
+  await until('a knows the machine version', () => a.commandVersion === 2);
   while (a.leader !== 'a') await a.transferLeadership('a').catch(() => sleep(100));
   await site.damageLog('a');
   let [done, unknown, shown, refusedReads] = [3, 0, 0, 0];
@@ -88,7 +88,7 @@ test('a running leader heals itself from corruption, and its RaftNode keeps its 
   assert.ok(readdirSync(folder).includes('0000000001.wal'));
   await until('a is ready', () => site.probe('a', 'readyz') === '');
   await site.nodeOf('b').stop();
-  assert.equal(await a.command(1, longTimeout), sum + 1, 'it votes again');
+  assert.equal(await a.command(1, longTimeout), sum + 1, 'the repaired node votes again');
   await a.stop();
   assert.equal(await a.stopped, null);
 });
@@ -99,7 +99,7 @@ test('startNode names any corrupt file and suggests rejoinAs, and heals the node
   await writeFile(join(directory, 'notes.txt'), 'of the program');
   const cluster = site.clusterOf('a');
   for (const [at, suffix] of ['.snapshot', 'store.json', 'cluster.json'].entries()) {
-    await until('c has the file', () =>
+    await until(`c has a ${suffix} file`, () =>
       readdirSync(directory).some((name) => name.endsWith(suffix)),
     );
     await site.nodeOf('c').stop();
@@ -115,7 +115,7 @@ test('startNode names any corrupt file and suggests rejoinAs, and heals the node
       .foldersOf('c')
       .map((folder) => readdirSync(folder).length > 1)
       .join();
-  await until('only the newest files are kept', () => sizes() === 'false,false,true');
+  await until('only the newest quarantined files are kept', () => sizes() === 'false,false,true');
   assert.ok(existsSync(join(directory, 'notes.txt')));
 
   await site.damageLog('c');
@@ -294,7 +294,7 @@ test('a node with a corrupt log does not count a learner towards the three voter
   await site.nodeOf('a').stop();
   await site.damageLog('a');
   const a = await site.start('a', rejoining);
-  await until('a has heard who votes', () =>
+  await until('a has learned the voters', () =>
     /only in a cluster of three or more voters/.test(a.explain()),
   );
   assert.deepEqual(site.foldersOf('a'), []);

@@ -97,7 +97,7 @@ test('a leader whose state machine has thrown reports itself as neither leader n
   assert.throws(
     () => leader.queryStale('sum'),
     /this node has stopped/,
-    'its state is half changed',
+    'a partly applied state is not served',
   );
 });
 

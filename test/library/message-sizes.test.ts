@@ -50,7 +50,7 @@ async function startAfterOthers(t: TestContext, settings: Partial<Settings>) {
   const text = '"\\\u0001'.repeat(60);
   await Promise.all(Array.from({ length: 40 }, () => a?.command(text)));
   const c = await start('c');
-  await until('the last one has all', () => c.queryStale() === 40);
+  await until('c has caught up', () => c.queryStale() === 40);
   assert.deepEqual(
     lost.filter((line) => line.endsWith('tooLong')),
     [],

@@ -1,4 +1,4 @@
-/** Misspelt options, kinds and methods, and values of a wrong type, are always reported. */
+/** Misspelt options, kinds and methods, and values of the wrong type, are always reported. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Wrong use of the library is reported before it causes damage. */
+/** Misuse of the library is reported before it causes damage. */
 
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';

@@ -26,7 +26,7 @@ test('a new node receives a snapshot in chunks if the entries it needs have been
   }
   const d = await start('d', { isJoining: true });
   await advanceUntilSettled(clock, leaderOf(cluster).changeMembership(['a', 'b', 'c', 'd']));
-  assert.ok(d.status().snapshotIndex > 0, 'it has a snapshot');
+  assert.ok(d.status().snapshotIndex > 0, 'd has installed a snapshot');
   assert.equal(d.queryStale('sum'), 210);
 });
 
@@ -88,7 +88,7 @@ test('malformed peer messages are dropped and reported to the observer', async (
 });
 
 for (const relaying of [true, false]) {
-  test(`with relaying ${relaying}, a follower without a link to the leader ${relaying ? 'serves' : 'waits'}`, async () => {
+  test(`with relaying ${relaying}, a follower without a link to the leader ${relaying ? 'serves queries' : 'fails queries'}`, async () => {
     const inner = new LocalNetwork();
     const kinds = new Set<string>();
     let cut: string[] = [];
@@ -177,7 +177,7 @@ test('a TCP cluster serves requests, adds a node, and removes a node', async (t)
   await leader?.stop();
   // One initial member and the new node are a majority of three.
   assert.equal(await d.command(1), 4);
-  await until('it knows the leader', () => d.leader !== null && d.leader !== leader?.id);
+  await until('d knows the new leader', () => d.leader !== null && d.leader !== leader?.id);
 });
 
 test("over TCP, each node's metrics include the round-trip times to its peers", async (t) => {
@@ -197,7 +197,7 @@ test("over TCP, each node's metrics include the round-trip times to its peers", 
     registry
       .collect()
       .some(({ name, samples }) => name === 'raft_link_round_trip_seconds' && samples.length === 1);
-  await until('both have measured their link', () => registries.every(hasRoundTrip));
+  await until('both nodes have measured a round trip', () => registries.every(hasRoundTrip));
 });
 
 test('a follower resends a forwarded command as soon as the network reports possible message loss', async () => {
@@ -224,7 +224,7 @@ test('a follower resends a forwarded command as soon as the network reports poss
   const forwarded = (): number =>
     network.sent.filter((line) => line.startsWith('b ') && line.includes('forwardRequest')).length;
   const before = forwarded();
-  assert.ok(before > 0, 'it asks for a session');
+  assert.ok(before > 0, 'the follower forwards a request to open a session');
   network.place?.lost('c');
   assert.equal(forwarded(), before);
   network.place?.lost('b');

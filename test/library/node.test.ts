@@ -97,7 +97,7 @@ test('an exception in apply stops each node that applies the command, with the r
     mayHaveHappened: true,
   });
   await clock.advance(5000);
-  assert.equal(stopped.length, 2, 'the last one has nobody to elect it');
+  assert.equal(stopped.length, 2, 'the third node lacks a quorum to commit the command');
   const first = nodes.find((node) => node.id === stopped[0]);
   await assert.rejects(first?.query('sum') ?? Promise.resolve(), /has stopped.*no such number/);
 });
@@ -139,7 +139,7 @@ test('leave() transfers leadership before stopping, and loses no command', async
   await clock.advance(20);
   assert.ok(
     others.some((node) => node.status().role === 'leader'),
-    'there was no election timeout',
+    'a new leader is elected without an election timeout',
   );
   assert.equal(await advanceUntilSettled(clock, others[0]?.command(1) ?? Promise.reject()), 2);
 });
@@ -166,7 +166,8 @@ test('changeMembership rejects a new member with an unknown address, and changes
     await assert.rejects(leader.changeMembership(voters, learners), {
       reason: 'invalid',
       mayHaveHappened: false,
-      message: /does not know dd: start dd first, and over TCP .* address, with network\.addNode/,
+      message:
+        /has no address for dd: start dd first, and over TCP .* address, with network\.addNode/,
     });
   }
   assert.deepEqual(leader.status().membership.learners, []);

@@ -24,7 +24,7 @@ class Parts implements StateMachine<number, null, number, Uint8Array> {
   }
 
   snapshot(): Uint8Array {
-    assert.equal(this.parts.length, 0, 'only the first state is asked for as a whole');
+    assert.equal(this.parts.length, 0, 'snapshot() is called only for the initial state');
     return new Uint8Array(0);
   }
 

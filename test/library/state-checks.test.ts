@@ -170,11 +170,11 @@ test('a diverged node without machineVersion refuses requests and leadership, bu
   assert.equal(cluster.node('a').status().currentTerm, currentTerm, 'its priority is ignored');
 
   await cluster.start('c', wrong);
-  await assert.rejects(cluster.query('c'), refusal, 'a restart does not hide it');
+  await assert.rejects(cluster.query('c'), refusal, 'a restart does not hide the divergence');
   await advanceUntilSettled(cluster.clock, cluster.node('b').leave());
   assert.equal(await cluster.command('a', 1), 6);
   await cluster.start('c');
-  assert.equal(await cluster.query('c'), 6, 'the right program repairs it');
+  assert.equal(await cluster.query('c'), 6, 'the correct state machine repairs the node');
 });
 
 test('a diverged node with binary snapshots is detected by its command results', async () => {

@@ -88,7 +88,7 @@ function storedNodes(): Nodes {
   return { clock, start, machines };
 }
 
-const reject = (): Promise<never> => Promise.reject(new Error('there is no such node'));
+const reject = (): Promise<never> => Promise.reject(new Error('node not found'));
 
 test('apply receives a new machine version only once every member runs it', async () => {
   const { clock, start, machines } = storedNodes();
@@ -112,7 +112,7 @@ test('apply receives a new machine version only once every member runs it', asyn
   assert.equal(await advanceUntilSettled(clock, nodes[1]?.command('anna*5') ?? reject()), 11);
   assert.equal(await advanceUntilSettled(clock, nodes[2]?.query('anna*5') ?? reject()), 2);
   assert.equal(machines.get('c')?.told.at(-1), 3);
-  assert.ok(machines.get('c')?.told.includes(2), 'commands of old are told apart');
+  assert.ok(machines.get('c')?.told.includes(2), 'older commands keep their version');
 });
 
 test('a node with an outdated machine version refuses to start, and leaves its log intact', async () => {
@@ -145,7 +145,7 @@ test('a running node with an outdated machine version refuses commands of a newe
   assert.equal(
     await advanceUntilSettled(clock, nodes[1]?.query('anna') ?? reject()),
     5,
-    'the others go on',
+    'the other nodes keep serving',
   );
 });
 

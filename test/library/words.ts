@@ -1,4 +1,4 @@
-/** A user's machine whose state is in the storage engine. */
+/** A key-value state machine that keeps its state in the storage engine. */
 
 import { type Loaded, MachineEngine, nodeDisk } from '../../src/lsm/index.ts';
 import type { StateMachine } from '../../src/machine/machine.ts';

@@ -39,7 +39,7 @@ test('two wiped members that have bootstrapped a new cluster reject the third me
   assert.ok(await scenario.write(n2, 'new'));
   await scenario.start(n1);
   assert.notEqual(identityOf(n1), identityOf(n2));
-  assert.equal(admissionStatusOf(n1), 'admitted', 'its data is unharmed');
+  assert.equal(admissionStatusOf(n1), 'admitted', 'n1 is still admitted to its original cluster');
   assert.equal(await scenario.read(n1), null);
   assert.equal(await scenario.read(n3), 'new');
 });

@@ -27,7 +27,7 @@ export class Scenario implements World {
     return createSite(this, 'a', 5) as [Machine, Machine, Machine, Machine, Machine];
   }
 
-  /** Creates three simulated hosts that have bootstrapped a cluster and written the value `first`. */
+  /** Creates three simulated hosts that have bootstrapped a cluster and written the value `first-<name>`. */
   async cluster(name = 'a'): Promise<[Machine, Machine, Machine]> {
     const machines = this.site(name);
     await this.start(...machines);
@@ -79,7 +79,7 @@ export class Scenario implements World {
   }
 
   async #until<Value>(promise: Promise<Value> | undefined): Promise<Value> {
-    assert.ok(promise !== undefined, 'the machine runs');
+    assert.ok(promise !== undefined, 'the node is running');
     let isSettled = false;
     void promise.then(() => {
       isSettled = true;

@@ -6,7 +6,7 @@ import { Scrubber } from '../../src/startup/scrubber.ts';
 
 const mebibyte = 2 ** 20;
 
-/** A scrub of files of this size. Each step takes `stepMs`. */
+/** Creates a scrubber over simulated files that total `bytes`. Each step takes `stepMs`. */
 function scrubOf(bytes: number, stepMs = 0) {
   const clock = new VirtualClock();
   const events: string[] = [];
@@ -74,7 +74,7 @@ test('concurrent checkNow calls share one full-speed scrub that starts after the
   assert.deepEqual(starts, [1000, 1050, 1150]);
 });
 
-test('Scrub.checkNow waits until the files are open, and resolves after corruption is reported', async () => {
+test('Scrubber.checkNow waits until the files are open, and resolves after corruption is reported', async () => {
   const { clock, scrub, events, files, checkNow, begin } = scrubOf(mebibyte);
   files.error = new StoreRefusal('damaged', 'a.wal', 'it has changed', '.');
   checkNow('checked');

@@ -15,6 +15,6 @@ test('the Bloom filter has no false negatives, and at most 2 % false positives',
     let errors = 0;
     for (let key = 0; key < 10_000; key++)
       if (mayContain(filter, hashOf(`/other/${key}`))) errors++;
-    assert.ok(errors < 200, `${errors} errors with ${count} keys`);
+    assert.ok(errors < 200, `${errors} false positives with ${count} keys`);
   }
 });

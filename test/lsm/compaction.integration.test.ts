@@ -1,4 +1,4 @@
-/** Compactions while there are writes and readers, in a real directory. */
+/** Compactions with concurrent writes and reads, in a real directory. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
@@ -75,7 +75,7 @@ test('the SSTables of an unreleased view are deleted after it is garbage collect
   for (let index = 2; index < 9; index++) await write(index);
   await engine.compacted();
   const isThere = (): boolean => tables.some((name) => readdirSync(path).includes(name));
-  assert.ok(isThere(), 'as long as the view may be used');
+  assert.ok(isThere(), 'the SSTables remain until the view is collected');
   while (isThere()) {
     collectGarbage();
     await new Promise((resolve) => setImmediate(resolve));
@@ -135,7 +135,7 @@ test('compaction preserves all values of SSTables that span many read chunks', a
 
 const small = { memtableBytes: 50_000, tableBytes: 40_000 };
 
-/** Writes these keys in their order, and waits until no level is too large. */
+/** Writes these keys in order, and waits until no level is too large. */
 async function fill(engine: Engine, numbers: readonly number[], value?: Uint8Array): Promise<void> {
   for (const number of numbers) {
     engine.write([[keyOf(number), value]]);

@@ -47,7 +47,7 @@ test('a writer that outpaces compaction never stalls for a whole compaction', as
   }
   await engine.close();
   assert.ok(hasLagged);
-  assert.ok(longest <= 15, `it has waited for ${longest} steps`);
+  assert.ok(longest <= 15, `the longest write stall took ${longest} steps`);
 });
 
 test('the manifest stays smaller than the SSTables even if each key is as large as a memtable', async () => {
@@ -60,5 +60,5 @@ test('the manifest stays smaller than the SSTables even if each key is as large 
   await engine.compacted();
   const share = engine.manifestBytes / (200 * 70_000);
   await engine.close();
-  assert.ok(share < 0.3, `it repeats ${share} of the keys`);
+  assert.ok(share < 0.3, `the ratio of manifest bytes to key bytes is ${share}`);
 });

@@ -104,8 +104,8 @@ test('after a crash at any byte, the engine has all writes up to its reported po
       const index = await check(disk, plain).catch((error) => {
         throw new Error(`a crash before "${what}"`, { cause: error });
       });
-      assert.ok(index >= point.durable, `"${what}": ${index} of ${point.durable}`);
-      assert.ok(index <= point.written, `"${what}": ${index} of ${point.written}`);
+      assert.ok(index >= point.durable, `"${what}": at ${index}, durable ${point.durable}`);
+      assert.ok(index <= point.written, `"${what}": at ${index}, written ${point.written}`);
       const left = [...disk.files.keys()].filter((name) => name.endsWith('.tmp'));
       assert.deepEqual(left, [], `leftovers after "${what}"`);
     }
@@ -188,7 +188,7 @@ function lastDisk(points: readonly EnginePoint[]): SimulatedDisk {
   return disk;
 }
 
-/** Whether a damaged disk is refused, with the name of the damaged file. */
+/** Whether the engine rejects a corrupt disk, with an error that names the corrupt file. */
 async function isRefused(
   disk: SimulatedDisk,
   plain: ReferenceEngine,
@@ -213,7 +213,7 @@ test('the engine reports a missing, bit-flipped or truncated file by name', asyn
   for (const [name, { length }] of sound.files) {
     const without = sound.copy();
     await mountDisk(without).remove(name);
-    assert.ok(await isRefused(without, plain, name), `${name} is gone`);
+    assert.ok(await isRefused(without, plain, name), `${name} is missing`);
     for (let bit = 0; bit < 8 * length; bit += isDeep ? 13 : 131) {
       const disk = sound.copy();
       disk.files.get(name)?.flip(bit);

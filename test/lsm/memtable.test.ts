@@ -92,5 +92,5 @@ test('a memtable scan skips all versions of a key in one step', () => {
     lock: '99',
     next: 'only',
   });
-  assert.ok(reads < 100, `the scan read ${reads} numbers`);
+  assert.ok(reads < 100, `the scan read ${reads} words`);
 });

@@ -78,7 +78,7 @@ test('a chunked engine snapshot transfer resumes after the receiver restarts', a
   const before = follower.view();
   await second.finish();
   assert.deepEqual(await contentsOf(follower), sent);
-  assert.deepEqual(await contentsOf(before), contents(followerPlain), 'a view has changed');
+  assert.deepEqual(await contentsOf(before), contents(followerPlain), 'an open view is unchanged');
   before.release();
   assert.deepEqual(follower.position, { index: 300, metadata });
   follower.write([[bytesOf('new'), bytesOf('value')]], { index: 301, metadata });
@@ -108,7 +108,7 @@ test('SSTables shared with an earlier snapshot are not transferred again, and ar
   await send(snapshot, first, Number.POSITIVE_INFINITY);
   const kept = await first.keep();
   const early = await follower.receive(snapshot.manifest);
-  assert.deepEqual(early.missing, [], 'also before they are restored');
+  assert.deepEqual(early.missing, [], 'received files are reused even before they are restored');
   await early.discard();
   assert.ok(![...disk.files.keys()].some((name) => name.endsWith('.part')));
   (await follower.restore(kept)).release();

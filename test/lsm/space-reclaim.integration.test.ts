@@ -1,4 +1,4 @@
-/** An engine whose disk has little space. */
+/** Tests the engine on a nearly full disk. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -28,7 +28,7 @@ function request(body: readonly Buffer[] = [], windowBytes = 2 ** 30): Buffer {
   return Buffer.concat(socket.written);
 }
 
-/** A server that has just been asked for 20 MB. */
+/** Creates a server connection that has just started to send a 20 MB response. */
 function answering(socket: FakeSocket): Connection {
   const connection = new Connection(socket as unknown as Socket, {
     isServer: true,
@@ -43,7 +43,7 @@ function answering(socket: FakeSocket): Connection {
   return connection;
 }
 
-/** Frames of 17 bytes each. */
+/** Encodes PING frames, of 17 bytes each. */
 function pings(count: number): Buffer {
   const socket = new FakeSocket();
   const writer = new FrameWriter(socket as unknown as Socket);
@@ -77,7 +77,7 @@ test('the server throttles input from a client until the client reads its respon
   answering(socket).receive(pings(1000));
   assert.equal(socket.isPaused, true);
   socket.drain();
-  assert.equal(socket.isPaused, true, 'most of the answer still waits');
+  assert.equal(socket.isPaused, true, 'most of the response is still queued');
   for (let parts = 0; parts < 100; parts++) socket.drain();
   assert.equal(socket.isPaused, false);
 });
@@ -151,7 +151,7 @@ test('a large response does not fill the socket buffer ahead of a small one for 
   });
   connection.receive(request());
   connection.output.flush();
-  assert.ok(socket.writableLength < 500_000, `${socket.writableLength} bytes come first`);
+  assert.ok(socket.writableLength < 500_000, `${socket.writableLength} bytes are buffered`);
   for (let parts = 0; socket.writableLength > 0; parts++) {
     assert.ok(parts < 100);
     socket.drain();
@@ -194,5 +194,5 @@ test('300,000 queued stream messages are sent without quadratic slowdown', async
   await new Promise((resolve) => setImmediate(resolve));
   assert.ok(Buffer.concat(socket.written).length > 6_000_000);
   // Quadratic time would be about a minute, or 1000 units of reference work.
-  assert.ok(works < 100, `${works} works`);
+  assert.ok(works < 100, `${works} units of reference work`);
 });

@@ -46,7 +46,7 @@ class Client {
     this.#send();
   }
 
-  /** Opens a stream, and returns its number. */
+  /** Opens a stream, and returns its ID. */
   open(): number {
     const id = this.#nextId;
     this.#nextId += 2;

@@ -1,4 +1,4 @@
-/** gRPC calls over HTTP/2, also with the HTTP/2 of Node.js on the other side. */
+/** gRPC calls over HTTP/2, including interoperability with node:http2. */
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';

@@ -106,5 +106,5 @@ test('the HPACK decoder returns null for a block that expands beyond the header 
   const entry = Buffer.concat([hex('4001 61 7f a11e'), Buffer.alloc(4000, 'b')]);
   const block = Buffer.concat([entry, Buffer.alloc(10_000, 0xbe)]);
   assert.equal(decoder.decode(block), null);
-  assert.equal(decoder.decode(hex('be'))?.[0], 'a', 'the table is still right');
+  assert.equal(decoder.decode(hex('be'))?.[0], 'a', 'the dynamic table is still consistent');
 });

@@ -7,7 +7,7 @@ import { FakeSocket } from './fake-socket.ts';
 
 test("every HTTP/2 ping is acknowledged in the same event loop turn, including grpc-go's BDP probe", () => {
   const [clientSocket, socket] = [new FakeSocket(), new FakeSocket()];
-  const onStream = (): never => assert.fail('there is no stream');
+  const onStream = (): never => assert.fail('unexpected stream');
   const client = new Connection(clientSocket as unknown as Socket, { isServer: false, onStream });
   const server = new Connection(socket as unknown as Socket, { isServer: true, onStream });
   for (const payload of ['0000000000000000', '02041010090e0707']) {

@@ -1,4 +1,4 @@
-/** Protobuf messages, as other implementations write them. */
+/** The protobuf codec, and its compatibility with other implementations. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -13,7 +13,7 @@ interface Link {
   readonly handOver?: (atMs: number) => number;
 }
 
-/** Sends as fast as the window and the link allow. Returns the time that it takes, and the last size of the window. */
+/** Sends as fast as the window and the link allow. Returns the transfer time and the final window size. */
 function transfer(bytes: number, { roundTripMs, bytesPerSecond, handOver = (atMs) => atMs }: Link) {
   const window = new ReceiveWindow(0);
   window.onSettingsAck(roundTripMs);

@@ -15,7 +15,7 @@ test('a connection WINDOW_UPDATE resumes ready streams, skipping blocked and clo
     const stream = {
       sendWindow: 0,
       pump(mostBytes = Number.POSITIVE_INFINITY) {
-        assert.ok(++calls < 100, 'it never ends');
+        assert.ok(++calls < 100, 'pump is not called in an endless loop');
         const part = isAllowed ? Math.min(rest, mostBytes, window.remainingBytes) : 0;
         rest -= part;
         window.remainingBytes -= part;

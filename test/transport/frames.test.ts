@@ -52,7 +52,11 @@ test('every kind of peer frame survives a round trip', () => {
 test('an oversized peer frame is rejected from its header, before its body arrives', () => {
   const header = Buffer.from(frameHeader('message', 101));
   assert.throws(() => read([header]), FrameError);
-  assert.deepEqual(read([Buffer.from(frameHeader('message', 100))]), [], 'one of 100 is awaited');
+  assert.deepEqual(
+    read([Buffer.from(frameHeader('message', 100))]),
+    [],
+    'a 100-byte body is allowed',
+  );
 });
 
 test('the peer frame reader rejects invalid headers', () => {
@@ -71,13 +75,13 @@ test('a peer frame that arrives in tiny chunks uses no more memory than one that
     return heapUsed + external;
   };
   const reader = new FrameReader(2 ** 20);
-  reader.push(Buffer.from(frameHeader('message', 300_001)), () => assert.fail('too soon'));
+  reader.push(Buffer.from(frameHeader('message', 300_001)), () => assert.fail('premature frame'));
   const before = usedBytes();
   for (let count = 0; count < 300_000; count++) {
-    reader.push(Buffer.alloc(1), () => assert.fail('too soon'));
+    reader.push(Buffer.alloc(1), () => assert.fail('premature frame'));
   }
   const grownBytes = usedBytes() - before;
-  assert.ok(grownBytes < 5_000_000, `300,000 bytes take ${grownBytes}`);
+  assert.ok(grownBytes < 5_000_000, `receiving 300,000 bytes used ${grownBytes} bytes`);
   const lengths: number[] = [];
   reader.push(Buffer.alloc(1), ({ body }) => lengths.push(body.length));
   assert.deepEqual(lengths, [300_001]);

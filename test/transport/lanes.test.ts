@@ -67,7 +67,7 @@ test('a small append is not relayed over a new route while a large append is que
 test('a large message is relayed only on an established route, and never duplicated as a link probe', () => {
   const { time, direct, relayed } = setUp();
   assert.deepEqual([relayed('a', ['b'], 100), relayed('a', ['b'], 100_000)], ['bulk', null]);
-  assert.equal(relayed('d', ['b'], 100_000), 'bulk', 'its sender has decided');
+  assert.equal(relayed('d', ['b'], 100_000), 'bulk', "another node's packet is always relayed");
   time.ms = 4800;
   assert.deepEqual([relayed('a', ['b'], 100_000), relayed('a', [], 100_000)], ['bulk', null]);
   direct('heartbeatRequest');

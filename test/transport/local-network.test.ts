@@ -1,4 +1,4 @@
-/** A network in one process: messages in flight when a node leaves. */
+/** Tests what LocalNetwork does with in-flight messages when a node stops. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -26,7 +26,7 @@ test("LocalNetwork drops a stopped node's in-flight messages, even if the node r
   first.send('b', Buffer.from('of the first life'));
   await first.close();
   const second = await open('a');
-  await first.close(); // once more, and too late
+  await first.close(); // A repeated close must not affect the restarted node.
   await clock.advance(20);
   assert.deepEqual(received, []);
   second.send('b', Buffer.from('of the second'));

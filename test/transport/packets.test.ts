@@ -1,4 +1,4 @@
-/** Messages as CBOR. */
+/** The CBOR encoding of peer messages. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Nodes of a TCP network in one process, with real sockets and a clock that waits for them. */
+/** TcpNetwork nodes in one process, with real sockets and a virtual clock that the event loop drives. */
 
 import { createConnection, type Server, type Socket } from 'node:net';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
@@ -98,7 +98,7 @@ export async function openTestNode(
   return { links, network, received, events, send };
 }
 
-/** Addresses on this host that are free. */
+/** Returns an unused loopback address for each name. */
 export async function freeAddresses(
   ...names: readonly string[]
 ): Promise<{ [node: string]: string }> {
@@ -120,7 +120,7 @@ export function listening(server: Server, port = 0): Promise<Server> {
 export async function until(what: string, holds: () => boolean): Promise<void> {
   const deadlineMs = realClock.now() + hangMs;
   while (!holds()) {
-    if (realClock.now() > deadlineMs) throw new Error(`never: ${what}`);
+    if (realClock.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`);
     await new Promise<void>((resolve) => {
       realClock.after(2, resolve);
     });

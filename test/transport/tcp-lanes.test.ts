@@ -59,13 +59,16 @@ async function throughProxy(t: TestContext, options: TestNodeOptions = {}) {
   const sendBulk = (text: string): void => a.links.send('b', Buffer.from(text), 'bulk');
   await until('a is connected', () => a.events.includes('connected b'));
   sendBulk('first');
-  await until('both work', () => b.received.length === 1 && b.events.includes('connected a'));
+  await until(
+    'both connections work',
+    () => b.received.length === 1 && b.events.includes('connected a'),
+  );
   b.received.length = 0;
   return { a, b, pipes, bulk: pipes.at(-1) as Pipe, sendBulk };
 }
 
 for (const [name, options] of [
-  ['plain', {}],
+  ['without TLS', {}],
   ['with TLS', { tls: { ...own, ca: own.cert } }],
 ] as const) {
   test(`a small message overtakes a large one that is stuck on the bulk connection, ${name}`, async (t) => {
@@ -75,13 +78,13 @@ for (const [name, options] of [
     sendBulk(long);
     sendBulk('behind');
     a.send('b', 'urgent');
-    await until('it has come', () => b.received.length > 0);
+    await until('the small message has arrived', () => b.received.length > 0);
     assert.deepEqual(b.received, ['a: urgent']);
     assert.ok((a.links.measures?.('b')?.waitingBytes ?? 0) > long.length);
     bulk.caller.pipe(bulk.called);
-    await until('all have come', () => b.received.length === 3);
+    await until('all messages have arrived', () => b.received.length === 3);
     assert.deepEqual(b.received.slice(1), [`a: ${long}`, 'a: behind']);
-    await until('a knows it', () => (a.links.measures?.('b')?.waitingBytes ?? 0) < 100);
+    await until('a measures no backlog', () => (a.links.measures?.('b')?.waitingBytes ?? 0) < 100);
   });
 }
 
@@ -90,7 +93,7 @@ test('a slowly arriving message signals liveness to both ends, and keeps a link 
   for (const { caller } of pipes) caller.unpipe();
   sendBulk('x'.repeat(100_000));
   for (let piece = 0; piece < 50; piece++) {
-    await until('there is data', () => bulk.caller.readableLength >= 1000);
+    await until('the proxy has buffered data', () => bulk.caller.readableLength >= 1000);
     bulk.called.write(bulk.caller.read(1000));
     await sleep(100);
   }
@@ -114,7 +117,7 @@ for (const fault of ['ends', 'is silent'] as const) {
     else bulk.caller.unpipe();
     await until('the loss is reported', () => a.events.includes('perhaps lost to b'));
     sendBulk('again');
-    await until('it has come', () => b.received.includes('a: again'));
+    await until('the message has arrived', () => b.received.includes('a: again'));
     assert.equal(pipes.length, before + 2);
   });
 }
@@ -130,14 +133,14 @@ test('a bulk connection must present an unused token from an open main connectio
     return lane;
   };
   const refusalOf = async (lane: RawClient): Promise<string | null> => {
-    await until('it is refused', () => lane.refusal !== null);
+    await until('the bulk connection is refused', () => lane.refusal !== null);
     return lane.refusal;
   };
   main.hello();
-  await until('it is welcome', () => main.frames.length > 0);
+  await until('the main connection is accepted', () => main.frames.length > 0);
   const token = Buffer.from(main.frames[0]?.body ?? []).toString();
   const bulk = join(joinBody({ from: 'b', token }), 'right');
-  await until('it has come', () => a.received.length > 0);
+  await until('the message has arrived', () => a.received.length > 0);
   const lonely = 'the bulk connection of b matches no open main connection';
   assert.equal(await refusalOf(join(joinBody({ from: 'b', token }), 'twice')), lonely);
   assert.equal(await refusalOf(join(joinBody({ from: 'b', token: 'guess' }), 'wrong')), lonely);
@@ -146,7 +149,7 @@ test('a bulk connection must present an unused token from an open main connectio
     'the join frame lacks a node name or a token',
   );
   main.socket.destroy();
-  await until('the bulk lane has ended', () => bulk.isClosed);
+  await until('the bulk connection is closed', () => bulk.isClosed);
   assert.deepEqual(a.received, ['b: right']);
 });
 

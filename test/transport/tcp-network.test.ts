@@ -1,4 +1,4 @@
-/** A network over TCP: which nodes may connect, which messages are lost, and no duplicates. */
+/** Tests which nodes TcpNetwork admits, which messages it may drop, and that it never duplicates any. */
 
 import assert from 'node:assert/strict';
 import { createServer, type Socket } from 'node:net';
@@ -53,7 +53,7 @@ test('messages delivered by TcpNetwork stay valid after the receive callback ret
   const texts = ['one', 'two', 'three'];
   for (const [at, text] of texts.entries()) {
     a.send('b', text);
-    await until(`${text} has come`, () => kept.length > at);
+    await until(`message "${text}" has arrived`, () => kept.length > at);
   }
   assert.deepEqual(
     kept.map((bytes) => Buffer.from(bytes).toString()),
@@ -66,7 +66,10 @@ test('TcpNetwork delivers messages of any size intact and in order, in both dire
   const texts = ['', 'x', 'y'.repeat(3_000_000), '\u{1F600}'];
   for (const text of texts) a.send('b', text);
   b.send('a', 'answer');
-  await until('all are there', () => b.received.length === 4 && a.received.length === 1);
+  await until(
+    'all messages have arrived',
+    () => b.received.length === 4 && a.received.length === 1,
+  );
   assert.deepEqual(
     b.received,
     texts.map((text) => `a: ${text}`),
@@ -77,15 +80,17 @@ test('TcpNetwork delivers messages of any size intact and in order, in both dire
 test('a restarted peer is reconnected, and receives no messages that were sent before', async (t) => {
   const { a, b, addresses } = await pair(t);
   a.send('b', 'first');
-  await until('it is there', () => b.received.length === 1);
+  await until('the first message has arrived', () => b.received.length === 1);
   await b.links.close();
-  await until('it is noticed', () => a.events.some((line) => line.startsWith('disconnected b')));
+  await until('a notices the disconnect', () =>
+    a.events.some((line) => line.startsWith('disconnected b')),
+  );
   for (let count = 0; count < 10; count++) a.send('b', `into the void ${count}`);
   a.events.length = 0;
   const again = await open(t, 'b', addresses);
-  await until('it is connected', () => a.events.includes('perhaps lost to b'));
+  await until('a has reconnected', () => a.events.includes('perhaps lost to b'));
   a.send('b', 'second');
-  await until('it is there', () => again.received.length > 0);
+  await until('the second message has arrived', () => again.received.length > 0);
   assert.deepEqual(again.received, ['a: second']);
 });
 
@@ -94,21 +99,21 @@ test('moveNode keeps the open connection, and the next dial uses the new address
   const { next = '' } = await freeAddresses('next');
   a.network.moveNode('b', next);
   a.send('b', 'still');
-  await until('it is there', () => b.received.length === 1);
+  await until('the message has arrived', () => b.received.length === 1);
   await b.links.close();
   a.events.length = 0;
   await open(t, 'b', { ...addresses, b: next });
-  await until('it is connected', () => a.events.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
 });
 
 test('an inbound connection from a peer triggers an immediate dial, skipping the backoff', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { clock: stoppedClock });
-  await until('it has been tried in vain', () =>
+  await until('the first dial has failed', () =>
     a.events.some((line) => line.startsWith('disconnected b')),
   );
   await open(t, 'b', addresses);
-  await until('it is connected', () => a.events.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
 });
 
 test('TcpNetwork never duplicates or reorders messages, however often the connection breaks', async (t) => {
@@ -119,9 +124,9 @@ test('TcpNetwork never duplicates or reorders messages, however often the connec
     for (let count = 0; count < 100; count++) a.send('b', `${sent++}`);
     const thief = new RawClient(addresses['b'] ?? '');
     thief.hello({ from: 'a', to: 'b', life: `thief ${round}` });
-    await until('it is welcome', () => thief.frames.length > 0);
+    await until('the impostor is accepted', () => thief.frames.length > 0);
     thief.socket.destroy();
-    await until('b has what it got', () => b.received.length > 0);
+    await until('b has received a message', () => b.received.length > 0);
   }
   const numbers = b.received.map((line) => Number(line.slice(3)));
   assert.equal(new Set(numbers).size, numbers.length);
@@ -136,7 +141,7 @@ test('a process whose node name was taken by another process is rejected with th
   const other = new RawClient(addresses['b'] ?? '');
   t.after(() => other.socket.destroy());
   other.hello({ from: 'a', to: 'b', life: 'another process' });
-  await until('the first is told', () =>
+  await until('the first process is rejected', () =>
     a.events.some((line) => /refused by b: another process goes by the name a/.test(line)),
   );
   assert.ok(b.events.some((line) => /turned away .*another process goes by the name a/.test(line)));
@@ -189,7 +194,7 @@ test('TcpNetwork delivers no messages between nodes of different clusters', asyn
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const b = await open(t, 'b', addresses, { cluster: 'other' });
-  await until('both know', () =>
+  await until('both nodes are rejected', () =>
     [a, b].every(({ events: told }) => told.some((line) => line.startsWith('refused by'))),
   );
   a.send('b', 'hello');
@@ -215,14 +220,14 @@ for (const [rule, bytes, reason] of malformed) {
     const c = await open(t, 'c', addresses);
     const stranger = new RawClient(addresses['a'] ?? '');
     stranger.hello();
-    await until('it is welcome', () => stranger.frames.length > 0);
+    await until('the hello is accepted', () => stranger.frames.length > 0);
     stranger.socket.write(bytes);
     await until('the connection is closed', () => stranger.isClosed);
     assert.match(stranger.refusal ?? '', reason);
     assert.ok(a.events.some((line) => line.startsWith('turned away b') && reason.test(line)));
     await until('c is connected', () => c.events.includes('connected a'));
     c.send('a', 'still here');
-    await until('it is heard', () => a.received.includes('c: still here'));
+    await until('the message from c has arrived', () => a.received.includes('c: still here'));
   });
 }
 
@@ -260,7 +265,7 @@ test('TcpNetwork rejects messages before the hello frame, and oversized hello fr
   const [early, long] = [new RawClient(addresses['a'] ?? ''), new RawClient(addresses['a'] ?? '')];
   early.socket.write(frame('message', Buffer.from('x')));
   long.hello({ life: 'x'.repeat(70_000) });
-  await until('both are cut off', () => early.isClosed && long.isClosed);
+  await until('both connections are closed', () => early.isClosed && long.isClosed);
   assert.match(early.refusal ?? '', /unexpected message frame before hello/);
   assert.match(long.refusal ?? '', /exceeds the limit of 65536/);
   assert.deepEqual(a.received, []);
@@ -273,19 +278,22 @@ test('connections that send no hello frame are limited and time out, so peers ca
     { length: maxUnidentifiedConnections + 1 },
     () => new RawClient(addresses['a'] ?? ''),
   );
-  await until('one is too many', () =>
+  await until('the connection limit is reported', () =>
     a.events.some((line) => /too many unidentified connections \(64\)/.test(line)),
   );
-  await until('all are gone', () => silent.every(({ isClosed }) => isClosed));
+  await until('all silent connections are closed', () => silent.every(({ isClosed }) => isClosed));
   const b = await open(t, 'b', addresses);
-  await until('a peer is welcome', () => b.events.includes('connected a'));
+  await until('b is connected', () => b.events.includes('connected a'));
 });
 
 test('connections beyond maxConnections are closed, and a limit below 2 is rejected', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses, { maxConnections: 2, clock: stoppedClock });
   const silent = Array.from({ length: 3 }, () => new RawClient(addresses['a'] ?? ''));
-  await until('one is too many', () => silent.filter(({ isClosed }) => isClosed).length === 1);
+  await until(
+    'the excess connection is closed',
+    () => silent.filter(({ isClosed }) => isClosed).length === 1,
+  );
   for (const maxConnections of [1, Number.NaN])
     assert.throws(() => new TcpNetwork({ addresses, maxConnections }), /maxConnections/);
 });
@@ -317,7 +325,7 @@ test('messages to a slow peer are dropped instead of being buffered without limi
   const addresses = { ...(await freeAddresses('a')), b: deaf.address };
   const limits = { maxMessageBytes: 100_000, maxWaitingBytes: 1_000_000 };
   const a = await open(t, 'a', addresses, limits);
-  await until('it is connected', () => a.events.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
   for (let count = 0; count < 500; count++) a.send('b', 'x'.repeat(100_000));
   const lost = a.events.filter((line) => line === 'lost to b: waiting').length;
   assert.ok(lost > 300, `${lost} of 500 were lost`);
@@ -327,9 +335,9 @@ test('a single message larger than maxWaitingBytes is still delivered', async (t
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { maxWaitingBytes: 1000 });
   const b = await open(t, 'b', addresses);
-  await until('connected', () => a.events.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
   for (const length of [100, 5000, 100]) a.send('b', 'x'.repeat(length));
-  await until('two are there', () => b.received.length === 2);
+  await until('two messages have arrived', () => b.received.length === 2);
   assert.ok(a.events.includes('lost to b: waiting'));
 });
 
@@ -337,10 +345,10 @@ test('a message larger than maxMessageBytes is dropped by the sender', async (t)
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses, { maxMessageBytes: 100 });
   const b = await open(t, 'b', addresses, { maxMessageBytes: 100 });
-  await until('connected', () => a.events.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
   a.send('b', 'x'.repeat(101));
   a.send('b', 'x'.repeat(100));
-  await until('the other is there', () => b.received.length === 1);
+  await until('the smaller message has arrived', () => b.received.length === 1);
   assert.ok(a.events.includes('lost to b: tooLong'));
 });
 
@@ -348,11 +356,11 @@ test('a connection to an unresponsive peer is closed and redialed', async (t) =>
   const deaf = await unresponsiveNode(t);
   const addresses = { ...(await freeAddresses('a')), b: deaf.address };
   const a = await open(t, 'a', addresses);
-  await until('it is connected', () => a.events.includes('connected b'));
-  await until('it is noticed', () =>
+  await until('a is connected', () => a.events.includes('connected b'));
+  await until('the connection times out', () =>
     a.events.some((line) => /disconnected b: no answer for [0-9]+ ms/.test(line)),
   );
-  await until('it calls again', () => deaf.calls.length > 1);
+  await until('a redials', () => deaf.calls.length > 1);
 });
 
 test('an idle peer connection stays open', async (t) => {
@@ -369,7 +377,9 @@ test('a peer added with addNode is dialed, and its connections are accepted', as
   const { a: atA = '', b: atB = '', c: atC = '' } = all;
   const a = await open(t, 'a', { a: atA, b: atB });
   const c = await open(t, 'c', all);
-  await until('c is no peer yet', () => c.events.some((line) => /c is no peer of a/.test(line)));
+  await until('c is rejected as unknown', () =>
+    c.events.some((line) => /c is no peer of a/.test(line)),
+  );
   a.network.addNode('c', atC);
   a.network.addNode('c', atC);
   assert.deepEqual(
@@ -407,14 +417,14 @@ test('closing TcpNetwork leaves no open handles, even while peers are down', asy
   const addresses = await freeAddresses('a', 'b', 'c');
   const [a, b] = await Promise.all([openTestNode('a', addresses), openTestNode('b', addresses)]);
   await until(
-    'connected',
+    'both are connected',
     () => a.events.includes('connected b') && b.events.includes('connected a'),
   );
   await Promise.all([a.links.close(), b.links.close()]);
   const after = a.events.length;
   a.send('b', 'nobody hears this');
   await sleep(10_000);
-  assert.equal(a.events.length, after, 'nothing is tried any more');
+  assert.equal(a.events.length, after, 'a closed network reports no further events');
 });
 
 test('with TLS, only peers with a certificate from the configured CA are accepted', async (t) => {
@@ -428,8 +438,8 @@ test('with TLS, only peers with a certificate from the configured CA are accepte
     [a.events.includes('connected b'), b.events.includes('connected a')].every(Boolean),
   );
   a.send('b', 'in private');
-  await until('it is heard', () => b.received.length === 1);
-  await until('the others get nowhere', () =>
+  await until('the message has arrived', () => b.received.length === 1);
+  await until('c and d fail to connect', () =>
     [c, d].every(({ events: told }) => told.some((line) => line.startsWith('disconnected a'))),
   );
   assert.ok([c, d].every(({ events: told }) => !told.includes('connected a')));

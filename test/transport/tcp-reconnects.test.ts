@@ -1,4 +1,4 @@
-/** Restarted nodes, connections to oneself, and false claims of unknown peers. */
+/** Tests TcpNetwork with restarted nodes, self-connections, and unknown peers that send false identities. */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -24,10 +24,10 @@ test('TcpNetwork rejects an in-memory node that restarts under the same name', a
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const b = await openTestNode('b', addresses, { isDurable: false });
-  await until('it is connected', () => b.events.includes('connected a'));
+  await until('b is connected', () => b.events.includes('connected a'));
   await b.links.close();
   const again = await open(t, 'b', addresses, { isDurable: false });
-  await until('it is told', () =>
+  await until('the restarted node is rejected', () =>
     again.events.some((line) => /refused by a: b has restarted, and has lost its term/.test(line)),
   );
   again.send('a', 'a vote');
@@ -41,7 +41,7 @@ test('an in-memory node may reconnect after a broken connection if it has not re
     const caller = new RawClient(addresses['a'] ?? '');
     t.after(() => caller.socket.destroy());
     caller.hello({ isDurable: false, life: 'one' });
-    await until(`it is welcome, ${round}`, () => caller.frames[0]?.kind === 'welcome');
+    await until(`connection ${round} is accepted`, () => caller.frames[0]?.kind === 'welcome');
   }
   assert.ok(!a.events.some((line) => line.startsWith('turned away')));
 });
@@ -53,13 +53,13 @@ test('an earlier incarnation of a peer cannot displace a later one, even after s
     const caller = new RawClient(addresses['a'] ?? '');
     t.after(() => caller.socket.destroy());
     caller.hello({ life });
-    await until(`the ${life} is welcome`, () => caller.frames[0]?.kind === 'welcome');
+    await until(`the ${life} incarnation is accepted`, () => caller.frames[0]?.kind === 'welcome');
   }
   for (const life of ['first', 'second']) {
     const caller = new RawClient(addresses['a'] ?? '');
     t.after(() => caller.socket.destroy());
     caller.hello({ life });
-    await until(`the ${life} is turned away`, () => caller.refusal !== null);
+    await until(`the ${life} incarnation is rejected`, () => caller.refusal !== null);
   }
 });
 
@@ -70,13 +70,13 @@ test('a displaced peer process can reconnect once the process that replaced it h
     const caller = new RawClient(addresses['a'] ?? '');
     t.after(() => caller.socket.destroy());
     caller.hello({ life });
-    await until(`the ${life} has its answer`, () => caller.frames.length > 0);
+    await until(`the ${life} has received a response`, () => caller.frames.length > 0);
     return caller;
   };
   await call('member');
   const clone = await call('clone');
   clone.socket.end();
-  await until('the clone has gone', () => clone.isClosed);
+  await until('the clone has disconnected', () => clone.isClosed);
   assert.equal((await call('member')).refusal, null);
 });
 
@@ -86,7 +86,7 @@ test('names claimed by an unknown peer are truncated and reported on a single li
   for (const field of ['cluster', 'to', 'from', 'version']) {
     const stranger = new RawClient(addresses['a'] ?? '');
     stranger.hello({ [field]: `x\n${'y'.repeat(50_000)}` });
-    await until(`${field}: it is turned away`, () => stranger.isClosed);
+    await until(`the hello with a bad "${field}" is rejected`, () => stranger.isClosed);
   }
   const lines = a.events.filter((line) => line.startsWith('turned away'));
   assert.equal(lines.length, 4);
@@ -105,9 +105,9 @@ test('a node listens at all of its addresses', async (t) => {
   const { a: atA = '', also = '', b: atB = '' } = await freeAddresses('a', 'also', 'b');
   const a = await open(t, 'a', { a: atA, b: atB }, { listen: `${atA},${also}` });
   const b = await open(t, 'b', { a: also, b: atB });
-  await until('b has reached the second one', () => b.events.includes('connected a'));
+  await until('b is connected to the second address', () => b.events.includes('connected a'));
   b.send('a', 'hello');
-  await until('the message is there', () => a.received.includes('b: hello'));
+  await until('the message has arrived', () => a.received.includes('b: hello'));
   await assert.rejects(
     openTestNode('c', { c: atA }, { listen: `127.0.0.1:0,${also}` }),
     /cannot listen at .*EADDRINUSE/,
@@ -142,18 +142,18 @@ test('messages sent before the first connection to a peer are reported as possib
   const [a] = await Promise.all(
     [open(t, 'a', addresses), open(t, 'b', addresses)].map(sendBeforeConnect),
   );
-  await until('it is told', () => a?.events.includes('perhaps lost to b') === true);
+  await until('the loss is reported', () => a?.events.includes('perhaps lost to b') === true);
 });
 
 test('a closed peer connection is reported as possible message loss, even if nothing was sent since', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const b = await openTestNode('b', addresses);
-  await until('connected', () => a.events.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
   a.events.length = 0;
   await b.links.close();
   await open(t, 'b', addresses);
-  await until('connected again', () => a.events.includes('connected b'));
+  await until('a has reconnected', () => a.events.includes('connected b'));
   assert.ok(a.events.includes('perhaps lost to b'));
 });
 
@@ -163,13 +163,15 @@ test('a link that has reconnected many times is not closed as unresponsive', asy
   for (let life = 0; life < 8; life++) {
     a.events.length = 0;
     const b = await openTestNode('b', addresses);
-    await until('connected', () => a.events.includes('connected b'));
+    await until('a is connected', () => a.events.includes('connected b'));
     await b.links.close();
-    await until('it has ended', () => a.events.some((line) => line.startsWith('disconnected b')));
+    await until('a notices the disconnect', () =>
+      a.events.some((line) => line.startsWith('disconnected b')),
+    );
   }
   a.events.length = 0;
   await open(t, 'b', addresses);
-  await until('connected again', () => a.events.includes('connected b'));
+  await until('a has reconnected', () => a.events.includes('connected b'));
   a.events.length = 0;
   // Wait for several intervals in which only pings and pongs are sent.
   await sleep(3000);
@@ -182,7 +184,7 @@ test('message loss is reported once, and not each time the send buffer drains', 
     [open(t, 'a', addresses), open(t, 'b', addresses)].map(sendBeforeConnect),
   );
   const losses = (): number => a?.events.filter((line) => line === 'perhaps lost to b').length ?? 0;
-  await until('it is told', () => losses() > 0);
+  await until('the loss is reported', () => losses() > 0);
   for (const round of [1, 2, 3]) {
     a?.send('b', `${round}`.repeat(1_000_000));
     await until(`message ${round} has arrived`, () => b?.received.length === round);
@@ -207,12 +209,12 @@ test('the reconnect backoff is reset after a successful connection', async (t) =
     },
   };
   const a = await open(t, 'a', addresses, { clock });
-  await until('it waits longer', () => waits.some((ms) => ms >= 800 && ms <= 2000));
+  await until('the backoff has grown', () => waits.some((ms) => ms >= 800 && ms <= 2000));
   const b = await openTestNode('b', addresses);
-  await until('connected', () => a.events.includes('connected b'));
+  await until('a is connected', () => a.events.includes('connected b'));
   waits.length = 0;
   await b.links.close();
-  await until('it is noticed', () => waits.length > 0);
+  await until('a schedules a redial', () => waits.length > 0);
   assert.ok(Math.min(...waits) <= 50, `${waits}`);
 });
 
@@ -223,7 +225,10 @@ test('reconnecting peers do not use up the limit on unidentified connections', a
     const caller = new RawClient(addresses['a'] ?? '');
     t.after(() => caller.socket.destroy());
     caller.hello({ life: 'one' });
-    await until('it is welcome', () => caller.frames[0]?.kind === 'welcome' || caller.isClosed);
+    await until(
+      'the hello is handled',
+      () => caller.frames[0]?.kind === 'welcome' || caller.isClosed,
+    );
   }
   assert.deepEqual(
     a.events.filter((line) => line.startsWith('turned away')),
@@ -236,8 +241,8 @@ test('an inbound connection is closed when its peer goes silent', async (t) => {
   await open(t, 'a', addresses);
   const caller = new RawClient(addresses['a'] ?? '');
   caller.hello();
-  await until('it is welcome', () => caller.frames[0]?.kind === 'welcome');
-  await until('its connection is closed', () => caller.isClosed);
+  await until('the hello is accepted', () => caller.frames[0]?.kind === 'welcome');
+  await until('the connection is closed', () => caller.isClosed);
 });
 
 test('a closed node does not dial peers that are added later', async () => {

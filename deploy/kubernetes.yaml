@@ -101,7 +101,7 @@ spec:
               value: http://$(ETCD_NAME).$(DOMAIN):2379
             - name: ETCD_INITIAL_CLUSTER
               value: raftwright-0=http://raftwright-0.$(DOMAIN):2380,raftwright-1=http://raftwright-1.$(DOMAIN):2380,raftwright-2=http://raftwright-2.$(DOMAIN):2380
-            # An outdated address may lead to a pod of the same name in another namespace.
+            # Unique per namespace, because a stale address may point to a pod of the same name in another one.
             - name: ETCD_INITIAL_CLUSTER_TOKEN
               value: $(DOMAIN)
             # After the first start, run this. Then empty volumes never bootstrap a new cluster:

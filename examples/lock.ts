@@ -1,8 +1,8 @@
 /**
  * A lease-based lock with fencing tokens.
  *
- * A machine must not read a clock, because two nodes would then reach different states. So the client
- * puts its time into each command, and the machine's time is the latest of those. It never goes back,
+ * A state machine must not read a clock, because two nodes would then reach different states. So the client
+ * puts a timestamp into each command, and the machine uses the latest one as its time. That time is monotonic,
  * and is the same on every node.
  *
  * A holder that was paused may continue after its lock has expired. So each holder gets a token that

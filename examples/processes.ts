@@ -2,8 +2,8 @@
  * Three processes that communicate over TCP and persist their state on disk. One of them is killed, misses a command,
  * and catches up after a restart.
  *
- * Run without arguments this is the parent, which starts the others: `processes.js NODE DIRECTORY
- * PORT PORT PORT`.
+ * Without arguments, this program is the parent process. It starts each node as
+ * `processes.js NODE DIRECTORY PORT PORT PORT`.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -60,7 +60,7 @@ async function serve(id: string, directory: string, ports: readonly string[]): P
   await node.stop();
 }
 
-/** A child process that answers each line by one line. */
+/** A child process that responds to each input line with one output line. */
 class Child {
   readonly #process: ChildProcess;
   readonly #answers: AsyncIterator<string>;

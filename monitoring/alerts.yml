@@ -8,8 +8,8 @@
 groups:
   - name: raftwright
     rules:
-      # Maelstrom and the test harness end a run by killing its nodes. Only their nodes have this label.
-      # The range is longer than that of any alert, because the next run replaces the targets.
+      # Maelstrom and the test harness end a run by killing its nodes. Only their nodes have a test_run label.
+      # The 20m range exceeds that of every alert, so a run stays silenced after the next one replaces its targets.
       - record: test_run:raftwright_ended
         expr: |-
           group by (job, test_run) (max_over_time(up{job=~"raftwright.*",test_run!=""}[20m]))

@@ -1,5 +1,5 @@
 /**
- * A service whose replicas are the store's members. In each period, exactly one of them writes the invoice.
+ * A service whose replicas each embed a store member. In each period, exactly one of them writes the invoice.
  *
  * `node service.js NAME DIRECTORY a=HOST:PORT,b=HOST:PORT,c=HOST:PORT`
  */
@@ -37,8 +37,8 @@ async function billNextPeriod(leadership: Hold): Promise<void> {
   const next = await client.entry('next-period');
   const period = next === undefined ? Math.ceil(Date.now() / periodMs) : Number(next.value);
   await sleep(Math.max(0, period * periodMs - Date.now()));
-  // The result and the progress are one write. So a crash cannot separate them. A replica that was paused may get here
-  // long after another one has taken over. Then the conditions fail, and it writes nothing.
+  // The invoice and the next period are written atomically, so a crash cannot separate them. A replica that was paused
+  // may get here long after another one has taken over. Then the conditions fail, and it writes nothing.
   const { succeeded } = await client.commit({
     if: [{ key: leadership.key, exists: true }, next ?? { key: 'next-period', exists: false }],
     do: [

@@ -4,7 +4,7 @@ import { connect } from 'raftwright/client';
 
 const endpoints = [process.argv[2] ?? '127.0.0.1:2379'];
 
-/** Stands for a database or a file server. It must check the token and write in one step. */
+/** Stands in for a database or a file server. It must check the token and write atomically. */
 const database = { report: '', token: 0 };
 
 function write(name: string, token: number): void {

@@ -41,14 +41,14 @@ test('symmetry reduction keeps exactly one state of each equivalence class', () 
   const { verdict, stats } = explore(smallWorld(), { maxStates: 1_000_000 });
   assert.equal(verdict.kind, 'complete');
   assert.equal(stats.states, kinds.size);
-  assert.ok(all.size > 4 * kinds.size, `${all.size} states of ${kinds.size} kinds`);
+  assert.ok(all.size > 4 * kinds.size, `${all.size} states in ${kinds.size} equivalence classes`);
 });
 
 test('symmetry reduction does not swap nodes that the model treats differently', () => {
   const [a] = ids;
   assert.ok(a !== undefined);
   const world = { ...smallWorld(), mayTimeOut: [a] };
-  assert.equal(new StateSpace(world).symmetries.length, 1, 'only b and c can change names');
+  assert.equal(new StateSpace(world).symmetries.length, 1, 'only b and c are interchangeable');
 });
 
 test('exploration stops at maxStates', () => {

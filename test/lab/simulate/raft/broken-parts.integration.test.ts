@@ -1,4 +1,4 @@
-/** Each part of a simulation is broken on purpose, and some check reports it. */
+/** Breaks each component of a simulation on purpose, and expects a checker to report it. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Differences between the state machines of nodes are found command by command. */
+/** `MachineComparison` compares the nodes' state machines after each command. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -195,11 +195,18 @@ deepTest('explainFailure shrinks a failing run of a custom state machine', async
   while (!(await isFailing(seed))) seed++;
   const before = drawPlan(seed, { faultyMs: 2000 });
   const { plan, result, script, trace } = await explainFailure(before, run, { maxRuns: 150 });
-  assert.doesNotMatch(trace, /\[object/, 'commands can be read');
-  assert.equal(script, null, 'the cores did nothing wrong');
+  assert.doesNotMatch(trace, /\[object/, 'the trace prints commands in readable form');
+  assert.equal(script, null, 'no scenario is produced, because the bug is not in the Raft core');
   assert.equal(result.violation?.rule, (await run(before)).violation?.rule);
-  assert.ok(plan.faultyMs < before.faultyMs || plan.nodes < before.nodes, 'it is smaller');
-  assert.deepEqual((await run(plan)).violation, result.violation, 'and can be repeated');
+  assert.ok(
+    plan.faultyMs < before.faultyMs || plan.nodes < before.nodes,
+    'the shrunk plan is smaller',
+  );
+  assert.deepEqual(
+    (await run(plan)).violation,
+    result.violation,
+    'the shrunk plan reproduces the violation',
+  );
 });
 
 test('simulate requires a workload and serializable snapshots for a custom state machine', async () => {

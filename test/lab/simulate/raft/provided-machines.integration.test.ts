@@ -21,6 +21,6 @@ for (const { name, kit, draw } of machineFixtures) {
       assert.equal(violation, null, `seed ${seed}: ${JSON.stringify(violation)}`);
       ok += counts.ok;
     }
-    assert.ok(ok > 15, `${ok} operations were answered`);
+    assert.ok(ok > 15, `only ${ok} operations succeeded`);
   });
 }

@@ -23,7 +23,7 @@ test(`simulation seeds ${from} to ${to} find no violation`, async () => {
   });
   for (const { seed, verdict, violation } of results) {
     assert.equal(violation, null, `raftwright simulate --seed ${seed}: ${violation?.rule}`);
-    assert.equal(verdict, 'valid', `raftwright simulate --seed ${seed} cannot be decided`);
+    assert.equal(verdict, 'valid', `raftwright simulate --seed ${seed} is inconclusive`);
   }
   assert.equal(results.length, to - from + 1);
   // The runs must exercise enough elections, crashes and operations to be meaningful.

@@ -26,7 +26,7 @@ test('simulating the same seed twice produces the same sequence of events', asyn
       }),
     );
     assert.deepEqual(runs[0], runs[1]);
-    assert.ok((runs[0]?.events.length ?? 0) > 100, 'there is something to compare');
+    assert.ok((runs[0]?.events.length ?? 0) > 100, 'the run has enough events to compare');
   }
 });
 
@@ -85,7 +85,10 @@ test('the first 100 seeds enable every fault, some at maximum intensity', () => 
   assert.ok(largest(({ faults }) => faults.massCrash) > 0.3);
   const electionMs = ({ settings, tickMs }: (typeof plans)[number]): number =>
     settings.electionTimeoutTicks.min * tickMs;
-  assert.ok(largest((plan) => plan.faults.spikeMs / electionMs(plan)) > 9, 'ten election timeouts');
+  assert.ok(
+    largest((plan) => plan.faults.spikeMs / electionMs(plan)) > 9,
+    'some latency spike lasts about ten election timeouts',
+  );
   for (const fault of Object.keys(drawPlan(1).faults) as (keyof ReturnType<
     typeof drawPlan
   >['faults'])[]) {

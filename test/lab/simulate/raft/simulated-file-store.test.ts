@@ -41,7 +41,7 @@ function create(faults: Partial<FileFaults> = {}, seed = 1) {
     onFailedStart: () => events.push('did not start'),
     onTurn() {},
   });
-  /** Starts the store; returns what it holds, or null when it does not start. */
+  /** Loads the store. Returns its entry indices, an error message, or null if loading never finishes. */
   const load = async (acts = (): boolean => true): Promise<readonly number[] | string | null> => {
     let result: readonly number[] | string | null = null;
     void store.load(acts).then(
@@ -131,7 +131,7 @@ test('SimulatedFileStore recovers from a crash between any two disk operations',
     await clock.advance(1);
     isSafe = left > 0;
     store.crash();
-    assert.deepEqual(await load(), durable, `after ${actions}`);
+    assert.deepEqual(await load(), durable, `crash after ${actions} disk operations`);
     assert.ok(events.every((event) => event === '1: durable'));
   }
 });
@@ -168,7 +168,7 @@ test('LogStoreModel detects lost entries, extra entries, and truncated entries t
   const holding = (...indices: readonly number[]) =>
     model.checkLoaded({ ...empty, entries: indices.map(entry) }).kind;
   assert.equal(holding(1, 2, 3), 'held');
-  assert.equal(holding(1), 'held', 'the first part of the second write is done');
+  assert.equal(holding(1), 'held', 'only the truncation of the second write is durable');
   assert.equal(holding(1, 2), 'held');
   assert.equal(holding(), 'wrong');
   assert.equal(holding(1, 2, 3, 4), 'wrong');

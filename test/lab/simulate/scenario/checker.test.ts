@@ -32,7 +32,7 @@ const election = [
 
 const rule = 'a candidate asks for votes only after its own vote is durable';
 
-/** Runs a command and returns its status and what it has printed. */
+/** Runs a command, and returns its exit status and its output. */
 async function capture(run: () => number): Promise<{ status: number; printed: string }> {
   const { write } = process.stdout;
   let printed = '';
@@ -75,7 +75,11 @@ test('"expect broken RULE" passes only if the preceding scenario command violate
     assert.match(run('expect broken another').failures[0] ?? '', /but it: a candidate asks/);
     assert.equal(run('expect n1 leader', `expect broken ${rule}`).violation?.rule, rule);
     const early = whole.replace('\n\n', '\nexpect broken nothing\n');
-    assert.equal(playScenario(parseScript('it', early)).violation?.rule, rule, 'it came later');
+    assert.equal(
+      playScenario(parseScript('it', early)).violation?.rule,
+      rule,
+      '"expect broken" does not cover later commands',
+    );
   });
   assert.deepEqual(run(`expect broken ${rule}`).failures, [
     `it:6: expect broken ${rule}\n  but it: nothing`,

@@ -1,4 +1,4 @@
-/** A core in an endless loop ends its script with a message instead of hanging it. */
+/** If the Raft core loops forever, the scenario fails with an error instead of hanging. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

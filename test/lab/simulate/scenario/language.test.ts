@@ -1,4 +1,4 @@
-/** The language of scenarios: its errors, its output, and its documentation. */
+/** The scenario language: its errors, its output, and its documentation. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -142,7 +142,11 @@ test('runScenario writes each trace below its command, and keeps the other lines
       '',
     ].join('\n'),
   );
-  assert.equal(runScenario(parseScenario('topic/name.txt', once)).text, once, 'and again the same');
+  assert.equal(
+    runScenario(parseScenario('topic/name.txt', once)).text,
+    once,
+    'a second run reproduces the text',
+  );
 });
 
 test('a scenario trace prints a message only once if it is sent and delivered in one command', () => {

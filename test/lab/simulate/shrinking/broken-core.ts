@@ -1,4 +1,4 @@
-/** Runs a function with a bug in the core. */
+/** Runs a function while a bug is injected into the Raft core. */
 
 import { type Effect, Raft } from '../../../../src/raft/index.ts';
 

@@ -1,4 +1,4 @@
-/** A simulated run that is converted to a scenario behaves the same there. */
+/** A scenario that is converted from a simulated run reproduces that run. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** A failing seed is reduced to a few readable lines. */
+/** Shrinking reduces a failing seed to a small plan and a short scenario script. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -73,7 +73,7 @@ test('shrinking a failing simulation is deterministic, and respects its work lim
   });
 });
 
-/** A counter that forgets one step in its snapshots. */
+/** A buggy counter whose snapshots are off by one. */
 class ForgetfulCounter {
   #n = 0;
   apply(step: number): number {
@@ -143,7 +143,7 @@ test('shrinkScript removes unnecessary lines, and lines that can no longer run',
     ];
     const { violation, lines: done } = attemptScript(lines);
     assert.equal(violation?.rule, 'a candidate asks for votes only after its own vote is durable');
-    assert.equal(done.length, 7, 'the rest is not run');
+    assert.equal(done.length, 7, 'lines after the violation are not run');
     const short = shrinkScript(lines, violation as ScenarioViolation);
     assert.deepEqual(short.lines, ['cluster n1 n2', 'elect n2']);
     const impossible = ['cluster n1', 'deliver timeoutNow', 'sync n1', 'nonsense', 'tick n1'];

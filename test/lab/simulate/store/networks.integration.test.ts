@@ -14,7 +14,7 @@ import { RelayingTransport } from '../../../../src/replica/index.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
 import { directedPlan, firstViolation, type PlanOverrides } from './directed.ts';
 
-/** Three members without faults, whose links are alike. */
+/** Three members without faults, connected by identical links. */
 function planWith(link: Partial<Link>, largeValueBytes = 30_000): PlanOverrides {
   const whole = { roundTripMs: 0, bitsPerSecond: 1e8, loss: 0, ...link };
   const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, whole]));

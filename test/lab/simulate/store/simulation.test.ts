@@ -1,4 +1,4 @@
-/** Whole clusters of the store on virtual time. `raftwright simulate --store --seed N` repeats a seed. */
+/** Simulates whole store clusters in virtual time. `raftwright simulate --store --seed N` reruns a seed. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -28,7 +28,7 @@ async function needs(exemption: Exemption, direction: PlanOverrides): Promise<vo
     assert.equal(violation, null, `variant ${variant}: ${JSON.stringify(violation)}`);
     if (excused.has(exemption)) return;
   }
-  assert.fail(`no variant has shown that ${exemptions[exemption]}`);
+  assert.fail(`no variant used the exemption "${exemptions[exemption]}"`);
 }
 
 integrationTest(

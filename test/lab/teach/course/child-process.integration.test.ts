@@ -48,9 +48,9 @@ const atOnce: readonly (readonly [string, string, RegExp])[] = [
   ['a crash', 'echo boom >&2; exit 3', /status 3[\s\S]*stderr:\n {2}boom/],
   ['a crash whose child process keeps the pipes open', 'sleep 9999 & exit 1', /status 1/],
   ['a flood of messages', `yes '${save}'`, /more than 10000 messages/],
-  ['a flood of stderr', 'yes >&2', /32 MB on stderr/],
+  ['a flood of stderr output', 'yes >&2', /32 MB on stderr/],
   ['an endless line', 'cat /dev/zero', /a newline after at most 4 MB/],
-  ['garbage', String.raw`printf '\377\376\n'; read a`, /not UTF-8/],
+  ['output that is not UTF-8', String.raw`printf '\377\376\n'; read a`, /not UTF-8/],
   ['a wrong sync_ok', `echo '${syncOk(2)}'`, /one sync_ok for each sync/],
 ];
 
@@ -78,7 +78,7 @@ test('the grader attributes output after sync_ok to a timer or thread', async ()
 const hangs: readonly (readonly [string, string, number, RegExp])[] = [
   ['output that is not flushed', `cat >/dev/null; echo '${syncOk(1)}'`, 31, /is not flushed/],
   ['a missing newline', `printf '{}'; cat >/dev/null`, 31, /without a newline/],
-  ['a sync without an answer', 'cat >/dev/null', 31, /does not answer sync/],
+  ['an unanswered sync', 'cat >/dev/null', 31, /does not answer sync/],
   ['a busy loop', 'while :; do :; done', 34, /infinite loop/],
 ];
 

@@ -29,7 +29,7 @@ const keeping = (pairs: string): Replacement => ['data: [...this.store] }', `dat
 
 /** Seeded snapshot bugs, as source patches that are applied on top of `withSnapshots`. */
 export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
-  'the vote compares with the compacted log': [
+  'the vote check ignores compacted entries': [
     'leader-completeness',
     ['lastLogIndex >= this.log.length', 'lastLogIndex >= this.log.entries.length'],
   ],
@@ -45,11 +45,11 @@ export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
     'linearizability',
     keeping(`[...this.store].map(([key, value]) => [key.replaceAll('"', ''), value])`),
   ],
-  'a snapshot leaves out null': [
+  'a snapshot omits null values': [
     'linearizability',
     keeping('[...this.store].filter(([, value]) => value !== null)'),
   ],
-  'a restart loses the map': [
+  'a restart loses the key-value map': [
     'linearizability',
     ['this.restore(); // restarted', 'this.restore(); this.store.clear();'],
   ],

@@ -25,7 +25,7 @@ for (const [rule, mistake] of wrongInCluster) {
       const failure = await wholeCluster().check(shortRaft([mistake]));
       assert.equal(failure?.violation.rule.name, rule);
       assert.match(failure.situation, /--seed \d+ reproduces this run/);
-      assert.ok(failure.trace.length <= 37, `${failure.trace.length} happenings`);
+      assert.ok(failure.trace.length <= 37, `the trace has ${failure.trace.length} events`);
     },
   );
 }
@@ -139,5 +139,5 @@ test('the printed failure trace includes every request, entry and message that t
       }
     }
   }
-  assert.ok(checked > 50, `only ${checked} names`);
+  assert.ok(checked > 50, `only ${checked} mentions were checked`);
 });

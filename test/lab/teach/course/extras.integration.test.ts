@@ -41,13 +41,13 @@ for (const [name, variant] of Object.entries(snapshotVariants)) {
 const timeout = 'electionTimeoutMs * (1 + this.wire.random())';
 
 const designs: Record<string, readonly Replacement[]> = {
-  usual: [],
+  default: [],
   slow: [
     [timeout, '1900 + 100 * this.wire.random()'],
     ['maxEntriesPerMessage = 64', 'maxEntriesPerMessage = 1'],
     ['heartbeatMs = 50', 'heartbeatMs = 100'],
   ],
-  hasty: [
+  'short timeouts': [
     [timeout, '150 + 100 * this.wire.random()'],
     ['electionTimeoutMs = 300', 'electionTimeoutMs = 150'],
   ],
@@ -57,8 +57,8 @@ const designs: Record<string, readonly Replacement[]> = {
       "this.role = 'leader'; this.log.push({ term: this.currentTerm, command: null }); this.wire.save({ log: this.log });",
     ],
   ],
-  resigning: variants['check-quorum'] ?? assert.fail(),
-  impatient: variants['a leader answers with error 13 after a second'] ?? assert.fail(),
+  'check-quorum': variants['check-quorum'] ?? assert.fail(),
+  'request timeout': variants['a leader answers with error 13 after a second'] ?? assert.fail(),
 };
 
 const extras = [

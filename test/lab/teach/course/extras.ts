@@ -203,16 +203,16 @@ const silentIf = (condition: string): Replacement[] => [
 export const snapshotVariants: { readonly [name: string]: readonly Replacement[] } = {
   '3 chunks at once': allAtOnce(3),
   '40 chunks at once': allAtOnce(40),
-  'one chunk after the other': chunkByChunk,
-  'chunks of 4 KB, which the follower takes only in order': inOrder(4096),
-  'chunks of 32 bytes, which the follower takes only in order': inOrder(32),
+  'one chunk at a time': chunkByChunk,
+  'chunks of 4 KB, which the follower accepts only in order': inOrder(4096),
+  'chunks of 32 bytes, which the follower accepts only in order': inOrder(32),
   'no reply to the last chunk while an earlier one is missing': silentIf('body.done'),
   'no reply to any chunk that is out of order': silentIf(
     'this.incoming?.text.length !== body.offset + body.data.length',
   ),
   // The rejection must tell the leader where to resume. Otherwise the leader would decrement nextIndex, moving further
   // into the follower's compacted range.
-  'a follower refuses a request that begins inside its snapshot': [
+  'a follower rejects a request that begins inside its snapshot': [
     [
       'if (prevLogIndex >= this.snapshot.index)',
       'if (prevLogIndex < this.snapshot.index) return { ...result, success: false, snapshotIndex: this.snapshot.index };',

@@ -19,15 +19,16 @@ export const after = (find: string, added: string): Replacement => [find, `${fin
 type Create = Parameters<typeof connect>[0];
 
 /**
- * The text of course/raft.ts after these replacements.
+ * Returns the source of course/raft.ts with these replacements applied.
  *
- * @throws Error when a text to replace is not there exactly once
+ * @throws Error if a string to replace does not occur exactly once
  */
 export function shortRaftSource(replacements: readonly Replacement[] = []): string {
   let source = readFileSync(repositoryFile('course/raft.ts'), 'utf8');
   for (const [find, replace] of replacements) {
     const count = source.split(find).length - 1;
-    if (count !== 1) throw new Error(`course/raft.ts has this ${count} times, not once:\n${find}`);
+    if (count !== 1)
+      throw new Error(`expected 1 match in course/raft.ts, found ${count}:\n${find}`);
     source = source.replace(find, () => replace);
   }
   return source;

@@ -1,4 +1,4 @@
-/** The stages accept every correct Raft. */
+/** The course stages accept correct Raft implementations. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

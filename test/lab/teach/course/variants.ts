@@ -280,7 +280,7 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
       "onCommand(request: Message, command: Command): void { if (command.type === 'read' && this.role === 'leader' && this.termAt(this.commitIndex) === this.currentTerm && this.isMajority(1 + [...this.lease.values()].filter((end) => this.now < end).length)) return this.wire.reply(request, apply(this.store, command));",
     ],
   ],
-  "forwarding in the client's name": [
+  "forwarding with the client's address as the sender": [
     [
       'this.forwarded.set(this.wire.send(this.leaderId, command), request);',
       'this.wire.emit({ ...request, dest: this.leaderId });',
@@ -297,7 +297,7 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
       'this.now = now; for (const request of this.queue.splice(0)) this.onCommand(request, request.body);',
     ],
   ],
-  'a new leader refuses clients until its no-op is committed': [
+  'a new leader rejects requests until its no-op is committed': [
     ...noOp,
     [
       'onCommand(request: Message, command: Command): void {',
@@ -320,13 +320,13 @@ export const variants: { readonly [name: string]: readonly Replacement[] } = {
 }`,
     ],
   ],
-  'a client is refused once another entry is committed at its index': [
+  'a request is rejected once another entry is committed at its index': [
     [
       'if (client?.term === term) this.wire.reply(client.request, answer);',
       "if (client?.term === term) this.wire.reply(client.request, answer); else if (client) this.wire.reply(client.request, { type: 'error', code: 11, text: 'not the leader' });",
     ],
   ],
-  'commands have further fields': [
+  'commands have extra fields': [
     [
       'this.log.push({ term: this.currentTerm, command });',
       'this.log.push({ term: this.currentTerm, command: { ...command, client: request.src } });',

@@ -45,7 +45,7 @@ export async function assertVerdict(
 ): Promise<void> {
   for (const round of rounds) {
     const came = await verdict(reseeded(program, round), checked);
-    assert.ok(came.startsWith(start), `expected "${start}" in round ${round}, but: ${came}`);
+    assert.ok(came.startsWith(start), `expected "${start}" in round ${round}, got: ${came}`);
   }
 }
 

@@ -41,7 +41,7 @@ for (const count of [3, 4, 5]) {
           assert.ok(Math.hypot(aside, above) >= geometry.radius, `${what}: covers the node`);
           const nameY = node.y + geometry.radius + 18;
           const isBeside = aside > 32 || Math.abs(place.y - nameY) > height / 2 + 8;
-          assert.ok(isBeside, `${what}: covers its name`);
+          assert.ok(isBeside, `${what}: covers the node's label`);
         }
       }
     }

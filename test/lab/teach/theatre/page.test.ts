@@ -9,5 +9,5 @@ test('docs/learn/theatre/index.html matches its sources', () => {
   const page = makeTheatre();
   if (process.env['UPDATE'] === '1') writeFileSync(theatreFile, page);
   const isCurrent = readFileSync(theatreFile, 'utf8') === page;
-  assert.ok(isCurrent, 'docs/learn/theatre/index.html is out of date: make theatre');
+  assert.ok(isCurrent, 'docs/learn/theatre/index.html is out of date: run `make theatre`');
 });

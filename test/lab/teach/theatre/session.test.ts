@@ -55,7 +55,7 @@ test('stepping back and forward in a theatre session restores the same frames', 
     assert.equal(session.frame.viewModel, picture);
     const replay = new Session(election);
     replay.moveTo(at + 1);
-    assert.deepEqual(replay.frame.viewModel, picture, 'a new session shows the same');
+    assert.deepEqual(replay.frame.viewModel, picture, 'a new session produces the same frame');
   }
 });
 
@@ -117,7 +117,7 @@ test('a theatre session explains why an index is uncommitted, including at earli
   assert.match(session.explain('n1', 2).join('\n'), /index 2 \(term 1\) is not committed/);
   session.moveTo(7);
   session.act('restart n2');
-  assert.equal(session.trace, tracedByEngine(session.text), 'looking has changed nothing');
+  assert.equal(session.trace, tracedByEngine(session.text), 'explain() does not change the trace');
 });
 
 test('waiting for the next event adds a single tick command to the theatre script', () => {

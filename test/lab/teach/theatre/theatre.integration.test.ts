@@ -1,4 +1,4 @@
-/** The committed page of the theatre, opened from disk in a real browser. */
+/** Tests the committed theatre page, opened from disk in a real browser. */
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -45,7 +45,7 @@ async function visit(
   assert.deepEqual(
     page.requests.filter((url) => !url.startsWith('data:') && !url.startsWith(file)),
     [],
-    'nothing is asked of the network',
+    'the page makes no network requests',
   );
   await page.close();
 }
@@ -142,7 +142,7 @@ deepTest(
         await press(page, 'ArrowRight');
         seen.push(await shownState(page));
       }
-      assert.equal(new Set(seen).size, seen.length, 'each step shows something else');
+      assert.equal(new Set(seen).size, seen.length, 'each step shows a different state');
       for (let step = 10; step >= 0; step--) {
         await press(page, 'ArrowLeft');
         assert.equal(await shownState(page), seen[step], `back at step ${step + 1}`);
@@ -151,7 +151,11 @@ deepTest(
       await press(page, 'Home');
       assert.equal(await shownState(page), seen[0]);
       for (let step = 1; step < 12; step++) await press(page, 'ArrowRight');
-      assert.equal(await shownState(page), seen[11], 'and forward once more');
+      assert.equal(
+        await shownState(page),
+        seen[11],
+        'stepping forward again restores the last state',
+      );
     }),
 );
 
@@ -166,7 +170,7 @@ test(
         document.querySelector('#do-next').click();
         return document.querySelectorAll('.sky .envelope').length;
       })()`);
-        assert.equal(flying, 8, 'four questions and their answers');
+        assert.equal(flying, 8, 'four requests and their responses are animated');
         await page.until(`document.querySelector('.sky').childElementCount === 0`);
         await page.until(`document.querySelectorAll('#cluster-view .envelope').length === 4`);
         await page.click('#do-next');
@@ -178,7 +182,11 @@ test(
         await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);
         await press(page, 'Enter');
         const envelopes = `document.querySelectorAll('.envelope').length`;
-        assert.equal(await page.evaluate(envelopes), 4, 'the page shows the end');
+        assert.equal(
+          await page.evaluate(envelopes),
+          4,
+          "the page skips to the animation's final state",
+        );
         await page.evaluate('document.activeElement.blur()');
         await press(page, ' ');
         await page.until(
@@ -241,7 +249,7 @@ test(
       const script = await exported(page);
       assert.match(script, /^crash n\d$/m);
       const byEngine = playScenario(parseScript('it', script));
-      assert.equal(byEngine.text, trace, 'the script that is handed out gives the same trace');
+      assert.equal(byEngine.text, trace, 'the exported script reproduces the trace');
     }),
 );
 
@@ -322,7 +330,7 @@ test('selecting a log entry by mouse or keyboard explains why it is uncommitted'
       await press(page, 'Escape');
       await page.until(`document.querySelector('.menu').hidden`);
     }
-    assert.ok(await page.evaluate(isFocused), 'the focus returns');
+    assert.ok(await page.evaluate(isFocused), 'focus returns to the log entry');
   }),
 );
 

@@ -118,7 +118,7 @@ function startHost(): <Result>(method: string, ...args: unknown[]) => Result {
     let line = '';
     while (!line.endsWith('\n')) {
       const length = readSync(output, buffer);
-      if (length === 0) throw new Error('host.py has ended');
+      if (length === 0) throw new Error('host.py exited unexpectedly');
       line += buffer.toString('ascii', 0, length);
     }
     return JSON.parse(line);

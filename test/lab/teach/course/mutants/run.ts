@@ -49,7 +49,7 @@ async function grade(
     for (const mutant of rest) {
       thread.postMessage(mutant.source);
       const [verdict] = await once(thread, 'message').catch((cause) => {
-        throw new Error(`the grader has crashed at ${file}:${mutant.line} ${mutant.name}`, {
+        throw new Error(`the grader crashed on mutant ${file}:${mutant.line} ${mutant.name}`, {
           cause,
         });
       });

@@ -59,7 +59,7 @@ function sitesIn(source: string): Site[] {
   try {
     const [project] = api.updateSnapshot({ openProjects: ['/raft/tsconfig.json'] }).getProjects();
     const file = project?.program.getSourceFile('/raft/raft.ts');
-    if (file === undefined) throw new Error('the compiler has not read course/raft.ts');
+    if (file === undefined) throw new Error('the TypeScript compiler did not load course/raft.ts');
     return sitesBelow(file, []);
   } finally {
     api.close();

@@ -28,7 +28,7 @@ fuzz<Uint8Array>({
     try {
       contentsOf(Buffer.from(bytes));
     } catch (error) {
-      assert.ok(error instanceof BoltError, `refused by ${String(error)}`);
+      assert.ok(error instanceof BoltError, `unexpected error: ${String(error)}`);
     }
   },
 });

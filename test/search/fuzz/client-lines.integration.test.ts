@@ -29,18 +29,21 @@ fuzz<Stream>({
     const bytes = Buffer.concat(lines);
     const split = await answersTo(cutAt(bytes, cuts));
     const whole = await answersTo([bytes]);
-    assert.deepEqual(split, whole, 'answered otherwise when the stream is cut');
+    assert.deepEqual(split, whole, 'replies must not depend on chunk boundaries');
 
     for (const [address, expected] of expectedAnswers(bytes)) {
       const answers = split.get(address) ?? [];
-      assert.equal(answers.length, expected.length, 'not answered once for each line');
+      assert.equal(answers.length, expected.length, 'expected one reply per request line');
       for (const code of expected) {
-        assert.ok(code === null || answers.includes(code), `not answered with code ${code}`);
+        assert.ok(
+          code === null || answers.includes(code),
+          `expected a reply with error code ${code}`,
+        );
       }
       assert.ok(!answers.includes(13), 'a handler crashed');
     }
     const unasked = [...split.keys()].filter((address) => !expectedAnswers(bytes).has(address));
-    assert.deepEqual(unasked, [], 'answered though nobody asked');
+    assert.deepEqual(unasked, [], 'every reply must match a request');
   },
 });
 
@@ -82,13 +85,14 @@ async function answersTo(chunks: readonly Uint8Array[]): Promise<Answers> {
       { type: 'write_ok', in_reply_to: 901 },
       { type: 'read_ok', value: 'still here', in_reply_to: 902 },
     ],
-    'it serves no more',
+    'the node must still serve requests',
   );
-  assert.deepEqual(node.halts, [], 'it has halted');
+  assert.deepEqual(node.halts, [], 'the node must not halt');
   const answers: Answers = new Map();
   for (const { dest, body } of node.messages.slice(1, before)) {
     const code = body.type === 'error' ? Number(body['code']) : null;
-    if (code !== null) assert.equal(typeof body['text'], 'string', 'an error without a text');
+    if (code !== null)
+      assert.equal(typeof body['text'], 'string', 'an error reply must have a text field');
     add(answers, dest, body['in_reply_to'], code);
   }
   await node.end();

@@ -21,7 +21,7 @@ export class FedNode {
   readonly halts: string[] = [];
   readonly drops: Set<string> = new Set();
   readonly roles: Set<RoleKind> = new Set();
-  /** How many messages have reached the replica. */
+  /** The number of messages that reached the replica. */
   received = 0;
   malformed = 0;
   replica: ServingReplica | null = null;
@@ -75,15 +75,18 @@ export class FedNode {
   /** The messages that the node has printed. Each output line must parse as a valid message. */
   get messages(): readonly SentMessage[] {
     const text = this.streamed.writes.join('');
-    assert.ok(text === '' || text.endsWith('\n'), 'half a line is printed');
+    assert.ok(text === '' || text.endsWith('\n'), 'output must end with a complete line');
     return text
       .split('\n')
       .slice(0, -1)
       .map((line) => {
         const message = parseJson(line) as unknown as SentMessage;
-        assert.equal(message.src, 'n1', 'printed for somebody else');
-        assert.ok(typeof message.dest === 'string' && message.dest !== '', 'printed for nobody');
-        assert.equal(typeof message.body.type, 'string', 'printed without a type');
+        assert.equal(message.src, 'n1', 'src must be the ID of the node');
+        assert.ok(
+          typeof message.dest === 'string' && message.dest !== '',
+          'dest must be a non-empty string',
+        );
+        assert.equal(typeof message.body.type, 'string', 'body.type must be a string');
         return message;
       });
   }
@@ -96,6 +99,6 @@ export class FedNode {
       hasEnded = true;
     });
     for (let turn = 0; turn < 100 && !hasEnded; turn++) await this.clock.advance(1000);
-    assert.ok(hasEnded, 'it does not end with its input');
+    assert.ok(hasEnded, 'the node must stop at the end of its input');
   }
 }

@@ -65,12 +65,20 @@ function someArguments(random: Random, flags: readonly string[]): string[] {
   }).flat();
 }
 
-/** Checks that an error is a usage error of a sentence or two. */
+/** Asserts that an error is a `UsageError` with a readable message. */
 function checkMessage(error: unknown): void {
-  assert.ok(error instanceof UsageError, `refused by ${String(error)}`);
-  assert.ok(error.message.trim() !== '', 'refused without a word');
-  assert.doesNotMatch(error.message, /^\s+at .*[:(]\d+/m, 'refused with a stack');
-  assert.doesNotMatch(error.message, /undefined|\[object|is not a function/, 'a message of no use');
+  assert.ok(error instanceof UsageError, `unexpected error: ${String(error)}`);
+  assert.ok(error.message.trim() !== '', 'the error message must not be empty');
+  assert.doesNotMatch(
+    error.message,
+    /^\s+at .*[:(]\d+/m,
+    'the message must not contain a stack trace',
+  );
+  assert.doesNotMatch(
+    error.message,
+    /undefined|\[object|is not a function/,
+    'the message must not leak JavaScript internals',
+  );
 }
 
 /** Runs the CLI, and returns its exit status and output. */
@@ -108,11 +116,11 @@ fuzz<string[]>({
       return;
     if (args[0] === 'test' && args.includes('--')) return;
     const { status, said } = await runQuietly(args);
-    assert.ok([0, 254].includes(status), `ended with status ${status}`);
-    assert.ok(said.trim() !== '', 'ended without a word');
-    assert.doesNotMatch(said, /^\s+at .*[:(]\d+/m, 'ended with a stack');
+    assert.ok([0, 254].includes(status), `unexpected exit status ${status}`);
+    assert.ok(said.trim() !== '', 'the CLI must print a message');
+    assert.doesNotMatch(said, /^\s+at .*[:(]\d+/m, 'the CLI must not print a stack trace');
     const isAsked = ['help', '-h', '--help', '--version'].some((word) => args.includes(word));
-    assert.ok(status === 254 || isAsked, 'accepted what nobody can mean');
+    assert.ok(status === 254 || isAsked, 'invalid arguments must exit with status 254');
   },
 });
 
@@ -138,7 +146,7 @@ fuzz<string[]>({
     assert.ok(Number.isInteger(testCount) && within(testCount, 1, 1e6), 'test-count');
     assert.ok(Number.isInteger(seed) && within(seed, 0, 2 ** 32 - 1), 'seed');
     assert.ok(within(nodes.length, 1, 1000) && !nodes.includes(''), 'nodes');
-    assert.equal(new Set(nodes).size, nodes.length, 'a node is named twice');
+    assert.equal(new Set(nodes).size, nodes.length, 'node names must be unique');
     assert.ok(within(rate, 0, 1e6) && within(timeLimitSeconds, 0.1, 1e6), 'rate, time-limit');
     assert.ok(within(latency.meanMs, 0, 1e6), 'latency');
     assert.ok(within(options.nemesisIntervalSeconds, 0.001, 1e6), 'nemesis-interval');
@@ -159,7 +167,8 @@ fuzz<string[]>({
     } catch (error) {
       return checkMessage(error);
     }
-    if (typeof flags === 'string') return assert.ok(flags.trim() !== '', 'help without a word');
+    if (typeof flags === 'string')
+      return assert.ok(flags.trim() !== '', 'the help text must not be empty');
     const { metricsPort, requestTimeoutMs, seed } = flags;
     const within = (value: number, min: number, max: number): boolean =>
       Number.isInteger(value) && value >= min && value <= max;

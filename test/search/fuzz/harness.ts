@@ -1,8 +1,8 @@
 /**
  * Fuzzing: random inputs from seeds, checked by an oracle, and shrunk when one fails.
  *
- * `FUZZ_SEEDS=5000` tries seeds 1 to 5000 of each target instead of the few of a usual run.
- * `FUZZ_SEED=17` repeats one seed.
+ * `FUZZ_SEEDS=5000` tries seeds 1 to 5000 of each target instead of the default number.
+ * `FUZZ_SEED=17` reruns one seed.
  */
 
 import { relative } from 'node:path';
@@ -86,7 +86,7 @@ async function report<Input>(
   const text = [
     `${target.name}, seed ${seed}: ${last.message}`,
     `input: ${describe(small)}`,
-    `repeat: ${commandFor(target, seed)}`,
+    `reproduce: ${commandFor(target, seed)}`,
     ...(last.stack ?? '').split('\n').filter((row) => row.startsWith('    at ')),
   ].join('\n');
   const error = new Error(text);

@@ -107,15 +107,31 @@ fuzz<Event[]>({
     const jsonl = readJsonl(asJsonl(events));
     const edn = readEdn(asEdn(events));
     if ('fault' in jsonl || 'fault' in edn) {
-      assert.ok('fault' in jsonl && 'fault' in edn, 'one format is refused, the other is not');
-      assert.equal(edn.fault.line, jsonl.fault.line, 'refused for another line');
-      assert.equal(jsonl.fault.line, faultyLine(events), 'refused for a line that is right');
+      assert.ok('fault' in jsonl && 'fault' in edn, 'both formats must be rejected, or neither');
+      assert.equal(edn.fault.line, jsonl.fault.line, 'both parsers must report the same line');
+      assert.equal(
+        jsonl.fault.line,
+        faultyLine(events),
+        'the error must name the first invalid line',
+      );
       return;
     }
-    assert.equal(faultyLine(events), null, 'accepted though it cannot have happened');
-    assert.deepEqual(shapeOf(edn.history), shapeOf(jsonl.history), 'other operations are read');
-    assert.deepEqual(shapeOf(jsonl.history), shapeOf(operationsOf(events)), 'others were written');
-    assert.deepEqual(verdictsOf(edn.history), verdictsOf(jsonl.history), 'another verdict');
+    assert.equal(faultyLine(events), null, 'an invalid history must be rejected');
+    assert.deepEqual(
+      shapeOf(edn.history),
+      shapeOf(jsonl.history),
+      'both formats must yield the same operations',
+    );
+    assert.deepEqual(
+      shapeOf(jsonl.history),
+      shapeOf(operationsOf(events)),
+      'the operations must match the reference parser',
+    );
+    assert.deepEqual(
+      verdictsOf(edn.history),
+      verdictsOf(jsonl.history),
+      'both formats must yield the same verdicts',
+    );
   },
 });
 
@@ -238,18 +254,24 @@ fuzz<string>({
       const events = lines.filter((line, at) => line.trim() !== '' && isOfClient(line, at));
       const told = read.history.keys.flatMap(({ operations }) => operations);
       const completed = told.filter((it) => it.completed !== undefined).length;
-      assert.equal(told.length + completed, events.length, 'judged by a part of its lines');
-      assert.ok(!lines.some(hasRepeatedMember), 'judged though a member is said twice');
+      assert.equal(told.length + completed, events.length, 'every client event must be parsed');
+      assert.ok(!lines.some(hasRepeatedMember), 'duplicate JSON keys must be rejected');
       verdictsOf(read.history);
       return;
     }
     const { line, message } = read.fault;
     if (line === undefined) return assert.match(message, /^no operations$/);
-    assert.ok(line >= 1 && line <= lines.length, 'refused for a line that is not there');
+    assert.ok(line >= 1 && line <= lines.length, 'the reported line must exist');
     const before = readJsonl(lines.slice(0, line - 1).join('\n'));
-    assert.ok('history' in before || before.fault.line === undefined, 'refused at a later line');
+    assert.ok(
+      'history' in before || before.fault.line === undefined,
+      'the lines before the reported line must be valid',
+    );
     const upTo = readJsonl(lines.slice(0, line).join('\n'));
-    assert.ok('fault' in upTo && upTo.fault.line === line, 'refused at an earlier line');
+    assert.ok(
+      'fault' in upTo && upTo.fault.line === line,
+      'the history up to the reported line must fail at that line',
+    );
   },
 });
 
@@ -287,6 +309,6 @@ fuzz<string>({
     const { line, message } = read.fault;
     if (line === undefined) return assert.match(message, /^no operations$/);
     const lineCount = text.split('\n').length;
-    assert.ok(line >= 1 && line <= lineCount, 'refused for a line that is not there');
+    assert.ok(line >= 1 && line <= lineCount, 'the reported line must exist');
   },
 });

@@ -143,19 +143,20 @@ fuzz<Uint8Array[]>({
   async check(chunks) {
     const expected = expectedStatus(Buffer.concat(chunks));
     const answer = await exchange(chunks);
-    if (expected !== null) assert.equal(parse(answer).status, expected, 'another status');
+    if (expected !== null) assert.equal(parse(answer).status, expected, 'unexpected HTTP status');
     const { headers, body } = parse(answer);
     const length = Number(headers.get('content-length'));
     const isHead = Buffer.concat(chunks).toString().startsWith('HEAD');
     if (expected !== null && !isHead) {
-      assert.equal(Buffer.byteLength(body), length, 'another length than it says');
+      assert.equal(Buffer.byteLength(body), length, 'the body length must match Content-Length');
     }
     // A disconnected client may receive nothing, but any response must be complete.
-    if (answer !== '') assert.match(answer, /^HTTP\/1\.1 [1-5]\d\d .*\r\n/, 'an answer of no form');
-    assert.notEqual(parse(answer).status, 500, 'it failed');
+    if (answer !== '')
+      assert.match(answer, /^HTTP\/1\.1 [1-5]\d\d .*\r\n/, 'malformed HTTP status line');
+    assert.notEqual(parse(answer).status, 500, 'the server must not respond with 500');
     const next = await request(port, 'GET', '/metrics');
-    assert.equal(next.status, 200, 'the next is not answered');
-    assert.match(next.body, /\nkv_reads_total 7\n/, 'the next is answered with something else');
-    assert.deepEqual(logged, [], 'something went wrong');
+    assert.equal(next.status, 200, 'the next request must succeed');
+    assert.match(next.body, /\nkv_reads_total 7\n/, 'the next response must contain the metrics');
+    assert.deepEqual(logged, [], 'the server must not log anything');
   },
 });

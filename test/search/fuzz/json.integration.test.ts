@@ -38,27 +38,31 @@ fuzz<string>({
     const read = outcomeOf(() => parseJson(text));
     const among = new JsonTexts(`${text}\n${text}`);
     const readAmong = outcomeOf(() => parseJson(text, among));
-    assert.deepEqual(readAmong, read, 'read in another way among others');
+    assert.deepEqual(readAmong, read, 'parsing within a batch must give the same result');
     const checked = outcomeOf(() => readExactly(text));
     if (!reference.ok) {
-      assert.ok(!checked.ok, 'the checker accepts what is no JSON');
-      return assert.deepEqual(read, reference, 'not refused as JSON.parse refuses it');
+      assert.ok(!checked.ok, 'the checker must reject invalid JSON');
+      return assert.deepEqual(read, reference, 'the error must match that of JSON.parse');
     }
     if (!checked.ok) assert.match(checked.fault, /appears twice|nested deeper/);
     if (!read.ok) {
       const isTooDeep = /nested/.test(read.fault) && depthOf(text) > maxJsonDepth;
       const isTooLarge = /exponent/.test(read.fault) && /[eE][+-]?\d{13}/.test(text);
-      return assert.ok(isTooDeep || isTooLarge, `refused though it is JSON: ${read.fault}`);
+      return assert.ok(isTooDeep || isTooLarge, `valid JSON was rejected: ${read.fault}`);
     }
     const value = read.value as Json;
-    assert.ok(nestingOf(value) <= maxJsonDepth, 'read though it is nested too deeply');
+    assert.ok(nestingOf(value) <= maxJsonDepth, 'nesting beyond maxJsonDepth must be rejected');
     compare(value, reference.value);
 
     const written = stringifyJson(value);
-    assert.doesNotMatch(written, /[\n\r]/, 'written in several lines');
+    assert.doesNotMatch(written, /[\n\r]/, 'the output must be a single line');
     const rounded = JSON.stringify(reference.value);
-    assert.equal(JSON.stringify(JSON.parse(written)), rounded, 'written as another value');
-    assert.deepEqual(parseJson(written), value, 'read again as another value');
+    assert.equal(
+      JSON.stringify(JSON.parse(written)),
+      rounded,
+      'serializing must preserve the value',
+    );
+    assert.deepEqual(parseJson(written), value, 'the value must round-trip');
   },
 });
 
@@ -86,9 +90,13 @@ fuzz<Pair>({
     // Input that the reference parser rejects, such as duplicate keys, cannot be compared.
     const [c, d] = [one, other].map((text) => outcomeOf(() => checkerText(readExactly(text))));
     if (!a?.ok || !b?.ok || !c?.ok || !d?.ok) return;
-    assert.equal(a.value === b.value, c.value === d.value, 'the two disagree on what is equal');
+    assert.equal(
+      a.value === b.value,
+      c.value === d.value,
+      'canonicalJson and the checker must agree on equality',
+    );
     const again = canonicalJson(parseJson(String(a.value)));
-    assert.equal(again, a.value, 'a canonical text is not its own');
+    assert.equal(again, a.value, 'canonicalization must be idempotent');
   },
 });
 
@@ -109,24 +117,32 @@ function outcomeOf(read: () => unknown): Attempt {
 /** Asserts deep equality, comparing exact numbers by their nearest double. */
 function compare(read: Json, reference: unknown): void {
   if (read instanceof ExactNumber) {
-    assert.equal(typeof reference, 'number', 'a number is read where none is');
-    assert.ok(Object.is(Number(read.text), reference), 'another number is read');
+    assert.equal(typeof reference, 'number', 'JSON.parse must also return a number');
+    assert.ok(Object.is(Number(read.text), reference), 'the number must match that of JSON.parse');
     const exponent = Number(read.text.split(/e/i)[1] ?? 0);
-    assert.ok(Math.abs(exponent) <= 1e12, 'read though its exponent cannot be compared');
-    assert.notEqual(String(reference), read.text, 'kept as text though a double holds it');
+    assert.ok(Math.abs(exponent) <= 1e12, 'exponents beyond 1e12 must be rejected');
+    assert.notEqual(
+      String(reference),
+      read.text,
+      'a number that fits a double must not be an ExactNumber',
+    );
   } else if (typeof read === 'object' && read !== null) {
-    assert.equal(Array.isArray(read), Array.isArray(reference), 'an array is no object');
+    assert.equal(
+      Array.isArray(read),
+      Array.isArray(reference),
+      'both must be arrays, or both objects',
+    );
     const [ours, theirs] = [Object.entries(read), Object.entries(reference as object)];
-    assert.deepEqual(names(ours), names(theirs), 'other members are read');
+    assert.deepEqual(names(ours), names(theirs), 'the keys must match those of JSON.parse');
     for (const [at, [, part]] of ours.entries()) compare(part as Json, theirs[at]?.[1]);
   } else {
-    assert.ok(Object.is(read, reference), 'another value is read');
+    assert.ok(Object.is(read, reference), 'the value must match that of JSON.parse');
   }
 }
 
 const names = (members: [string, unknown][]): string[] => members.map(([name]) => name);
 
-/** How deeply the text is nested, by its brackets. */
+/** Returns the maximum bracket nesting depth of the text. */
 function depthOf(text: string): number {
   let [depth, deepest] = [0, 0];
   for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|[[{\]}]/g)) {

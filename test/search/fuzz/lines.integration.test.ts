@@ -35,7 +35,11 @@ fuzz<Stream>({
     const reader = new LineReader(maxBytes, (line) => lines.push(apart(line)));
     for (const chunk of chunks) reader.push(Buffer.from(chunk));
     reader.end();
-    assert.deepEqual(lines, linesOf(Buffer.concat(chunks)), 'other lines than in one piece');
+    assert.deepEqual(
+      lines,
+      linesOf(Buffer.concat(chunks)),
+      'the lines must match those of the unsplit stream',
+    );
   },
 });
 

@@ -66,8 +66,8 @@ fuzz<Item[]>({
     const block = new Block(blockOf(items));
     assert.equal(block.count, items.length);
     for (const [at, { key, value, isDeletion }] of items.entries()) {
-      assert.equal(compare(keyOf(block, at), key), 0, 'another key');
-      assert.equal(compare(block.value(at), value), 0, 'another value');
+      assert.equal(compare(keyOf(block, at), key), 0, 'key mismatch');
+      assert.equal(compare(block.value(at), value), 0, 'value mismatch');
       assert.equal(block.isDeletion(at), isDeletion);
       assert.equal(block.lowerBound(key), at);
       assert.ok(block.hasAt(at, key));
@@ -102,7 +102,7 @@ function orNull<Result>(parse: () => Result): Result | null {
   try {
     return parse();
   } catch (error) {
-    assert.ok(error instanceof RangeError, `refused by ${String(error)}`);
+    assert.ok(error instanceof RangeError, `unexpected error: ${String(error)}`);
     return null;
   }
 }

@@ -65,15 +65,15 @@ fuzz<MachineInput>({
     const { kit } = drawnNamed(name);
     const command = parsedBy(() => kit.parseCommand(roundTrip(value)));
     if (command === null) return;
-    assert.deepEqual(kit.parseCommand(roundTrip(command)), command, 'understood otherwise later');
+    assert.deepEqual(kit.parseCommand(roundTrip(command)), command, 'the command must round-trip');
     const machine = kit.create();
     const result = machine.apply(command);
-    assert.deepEqual(kit.parseResult(roundTrip(result)), result, 'its result is none');
+    assert.deepEqual(kit.parseResult(roundTrip(result)), result, 'the result must round-trip');
     const bytes = kit.snapshots.encode(machine.snapshot());
     const copy = kit.snapshots.encode(restored(kit, bytes).snapshot());
-    assert.deepEqual(Buffer.from(copy), Buffer.from(bytes), 'its snapshot is none');
+    assert.deepEqual(Buffer.from(copy), Buffer.from(bytes), 'the snapshot must round-trip');
     const weight = kit.sizeOfResult(result);
-    assert.ok(Number.isFinite(weight) && weight >= 0, `a result weighs ${weight}`);
+    assert.ok(Number.isFinite(weight) && weight >= 0, `invalid result size ${weight}`);
   },
 });
 
@@ -92,8 +92,8 @@ fuzz<MachineInput>({
     const { kit } = drawnNamed(machine);
     const result = parsedBy(() => kit.parseResult(roundTrip(value)));
     if (result === null) return;
-    assert.deepEqual(kit.parseResult(roundTrip(result)), result, 'understood otherwise later');
-    assert.ok(Number.isFinite(kit.sizeOfResult(result)), 'it weighs nothing that can be counted');
+    assert.deepEqual(kit.parseResult(roundTrip(result)), result, 'the result must round-trip');
+    assert.ok(Number.isFinite(kit.sizeOfResult(result)), 'the result size must be finite');
   },
 });
 
@@ -124,7 +124,11 @@ fuzz<CorruptedSnapshot>({
     const again = restored(kit, bytes);
     const written = kit.snapshots.encode(again.snapshot());
     const bytesOfCopy = kit.snapshots.encode(restored(kit, written).snapshot());
-    assert.deepEqual(Buffer.from(bytesOfCopy), Buffer.from(written), 'written otherwise later');
+    assert.deepEqual(
+      Buffer.from(bytesOfCopy),
+      Buffer.from(written),
+      'the snapshot must round-trip',
+    );
     let chance = 0.03;
     for (let count = 0; count < 20; count++) {
       const operation = draw(() => (chance = (chance * 7.3 + 0.11) % 1));
@@ -209,13 +213,13 @@ fuzz<Request>({
         return void stringifyJson(request.toReply(machine.query(asked.query), body));
       }
       const command = workload.machine.parseCommand(roundTrip(asked.command));
-      assert.deepEqual(command, asked.command, 'other nodes understand something else');
+      assert.deepEqual(command, asked.command, 'the command must round-trip');
       const reply = request.toReply(machine.apply(command), body);
       assert.ok(reply.type === `${type}_ok` || request.codes?.includes(Number(reply['code'])));
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       assert.equal(error.code, 12);
-      assert.ok(error.message.length < 1000, 'the refusal is as long as what is refused');
+      assert.ok(error.message.length < 1000, 'the error message must not echo a long input');
     }
   },
 });

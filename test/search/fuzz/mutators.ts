@@ -1,4 +1,4 @@
-/** Mutates valid values, texts and bytes. */
+/** Mutates valid values, strings and bytes. */
 
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import {
@@ -36,8 +36,8 @@ export function oddValue(random: Random): unknown {
 }
 
 /**
- * A copy with one part changed: a member or an item is replaced, left out, duplicated, renamed,
- * wrapped, or changed a little.
+ * Returns a copy in which one property or array element is replaced, removed, duplicated, renamed, wrapped in an array,
+ * or slightly changed.
  */
 export function mutateValue(random: Random, value: unknown): unknown {
   const isInside = typeof value === 'object' && value !== null && happens(random, 0.8);

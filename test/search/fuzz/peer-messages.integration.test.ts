@@ -44,7 +44,7 @@ fuzz<Peer>({
   generate: (random) => somePeer(random, 3),
   check(peer) {
     const message = messageOf(peer);
-    assert.deepEqual(parse(peer.kind, roundTrip(message)), message, 'understood as something else');
+    assert.deepEqual(parse(peer.kind, roundTrip(message)), message, 'the message must round-trip');
   },
 });
 
@@ -75,14 +75,18 @@ fuzz<MutatedMessage>({
       // Outside an entry, an invalid command causes a TypeError in the state machine's parser.
       const isDocumented = error instanceof FieldFault || kind === 'forwardRequest';
       const isOfMachine = kind === 'forwardResponse' && error instanceof TypeError;
-      assert.ok(isDocumented || isOfMachine, `refused by ${String(error)}`);
+      assert.ok(isDocumented || isOfMachine, `unexpected error: ${String(error)}`);
       return;
     } finally {
       neverThrows(kind, fields as Fields);
     }
     checkInvariants(message);
     assertSubset(roundTrip(message), said, message.kind);
-    assert.deepEqual(parse(kind, roundTrip(message)), message, 'accepted, but is no message');
+    assert.deepEqual(
+      parse(kind, roundTrip(message)),
+      message,
+      'an accepted message must round-trip',
+    );
   },
 });
 
@@ -98,7 +102,7 @@ function neverThrows(kind: PeerMessageKind, fields: Fields): void {
 /** Asserts that every parsed field comes from the input. Extra input fields are allowed. */
 function assertSubset(understood: unknown, said: unknown, place: string): void {
   if (typeof understood !== 'object' || understood === null) {
-    return assert.deepEqual(understood, said, `understood though it was not said: ${place}`);
+    return assert.deepEqual(understood, said, `parsed field differs from the input: ${place}`);
   }
   const isCommand = 'command' in understood;
   for (const [name, part] of Object.entries(understood)) {
@@ -112,13 +116,16 @@ function assertSubset(understood: unknown, said: unknown, place: string): void {
 function checkInvariants(message: Message): void {
   walk(message, (name, value) => {
     if (typeof value === 'number' && name !== 'timeoutMs') {
-      assert.ok(Number.isSafeInteger(value) && value >= 0, `accepted: ${name} is no count`);
+      assert.ok(
+        Number.isSafeInteger(value) && value >= 0,
+        `${name} must be a non-negative integer`,
+      );
     }
     if (['voters', 'outgoing', 'learners'].includes(name)) {
       const list = value as readonly unknown[];
       assert.ok(Array.isArray(list) && list.every((node) => typeof node === 'string' && node));
-      assert.equal(new Set(list).size, list.length, 'accepted: a node is named twice');
-      assert.ok(name !== 'voters' || list.length > 0, 'accepted: a cluster without voters');
+      assert.equal(new Set(list).size, list.length, 'node IDs must be unique');
+      assert.ok(name !== 'voters' || list.length > 0, 'a membership must have a voter');
     }
   });
   if (message.kind === 'appendRequest') {
@@ -126,14 +133,17 @@ function checkInvariants(message: Message): void {
     assert.deepEqual(
       terms.toSorted((a, b) => a - b),
       terms,
-      'accepted: terms decrease',
+      'terms must not decrease',
     );
     for (const [at, { index }] of message.entries.entries()) {
-      assert.equal(index, message.prevIndex + 1 + at, 'accepted: indices leave a gap');
+      assert.equal(index, message.prevIndex + 1 + at, 'entry indices must be consecutive');
     }
   }
   if (message.kind === 'voteRequest' || message.kind === 'preVoteRequest') {
-    assert.ok(message.lastLogTerm < message.term, 'accepted: a log of its own campaign');
+    assert.ok(
+      message.lastLogTerm < message.term,
+      'lastLogTerm must be below the term of the campaign',
+    );
   }
 }
 

@@ -113,8 +113,12 @@ fuzz<InputEvent[]>({
   async check(happenings) {
     const node = await runNode(happenings);
     const lines = happenings.filter((it) => typeof it === 'string');
-    assert.deepEqual(node.halts, [], 'it has halted');
-    assert.equal(node.received, countParsable(lines), 'what is malformed reaches the replica');
+    assert.deepEqual(node.halts, [], 'the node must not halt');
+    assert.equal(
+      node.received,
+      countParsable(lines),
+      'exactly the well-formed messages must reach the replica',
+    );
 
     node.streamed.send({ type: 'read', msg_id: 99, key: 1 });
     await node.finish();
@@ -122,12 +126,16 @@ fuzz<InputEvent[]>({
     // Past the maximum term, a node's messages are invalid. Only a Byzantine peer can cause that.
     const isAtTheEnd = lines.some((line) => line.includes(String(Number.MAX_SAFE_INTEGER)));
     const answers = messages.filter(({ body }) => body['in_reply_to'] === 99);
-    assert.equal(answers.length, 1, 'it answers no more');
-    assert.deepEqual(node.halts, [], 'it has halted');
+    assert.equal(answers.length, 1, 'the node must still reply to clients');
+    assert.deepEqual(node.halts, [], 'the node must not halt');
     for (const { src, dest, body } of messages) {
       if (dest.startsWith('c')) assert.notEqual(body['code'], 13, 'a handler crashed');
-      else if (!peers.includes(dest)) assert.fail('it speaks to a stranger');
-      else assert.ok(isAtTheEnd || canParseAll(src, body as Body), 'no peer understands it');
+      else if (!peers.includes(dest)) assert.fail('the node sent a message to an unknown peer');
+      else
+        assert.ok(
+          isAtTheEnd || canParseAll(src, body as Body),
+          'peers must be able to parse the message',
+        );
     }
     await node.end();
   },
@@ -145,7 +153,7 @@ test('fuzzed peers drive a node into every role, and trigger every reason for dr
   }
   assert.deepEqual([...roles].sort(), ['candidate', 'follower', 'leader', 'preCandidate']);
   assert.deepEqual([...drops].sort(), ['impossible', 'leaderIsAlive', 'stale']);
-  assert.ok(malformed > 100, `${malformed} were malformed`);
+  assert.ok(malformed > 100, `only ${malformed} messages were malformed`);
 });
 
 test('rejected peer messages do not leak memory', async () => {
@@ -170,6 +178,6 @@ test('rejected peer messages do not leak memory', async () => {
   };
   const before = await feed(2000);
   const grown = (await feed(8000)) - before;
-  assert.ok(grown < 2_000_000, `8000 refused messages have left ${grown} bytes`);
+  assert.ok(grown < 2_000_000, `8000 rejected messages grew the heap by ${grown} bytes`);
   await node.end();
 });

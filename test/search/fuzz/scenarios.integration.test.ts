@@ -157,16 +157,20 @@ fuzz<string>({
     const outcome = orFault(() => runScenario(scenario));
     if (outcome === null) return;
     const again = runScenario(parseScenario(path, outcome.text));
-    assert.equal(again.text, outcome.text, 'another trace the second time');
-    assert.equal(again.failures.length, outcome.failures.length, 'other failures');
+    assert.equal(again.text, outcome.text, 'a second run must produce the same trace');
+    assert.equal(
+      again.failures.length,
+      outcome.failures.length,
+      'a second run must produce as many failures',
+    );
     const steps = scenario.lines.filter(({ step }) => step?.command === 'expect');
-    assert.equal(outcome.expectations, steps.length, 'an expectation is passed over');
+    assert.equal(outcome.expectations, steps.length, 'every expectation must be evaluated');
     const kept = outcome.text.split('\n').filter((row) => !row.startsWith(' '));
     const own = text.replace(/\n$/, '').split('\n');
     assert.deepEqual(
       kept.slice(0, -1),
       own.filter((row) => !row.startsWith(' ')),
-      'lines are lost',
+      'the output must keep every script line',
     );
   },
 });
@@ -176,13 +180,17 @@ function orFault<T>(action: () => T): T | null {
   try {
     return action();
   } catch (error) {
-    assert.ok(error instanceof ScriptError, `refused by ${String(error)}`);
-    assert.match(error.message, /^topic\/name\.txt:[1-9]\d*: /, 'refused without a place');
+    assert.ok(error instanceof ScriptError, `unexpected error: ${String(error)}`);
+    assert.match(
+      error.message,
+      /^topic\/name\.txt:[1-9]\d*: /,
+      'the error must name the file and line',
+    );
     let reason: unknown = error;
     while (reason instanceof Error && reason.cause !== undefined) reason = reason.cause;
     const isMeant =
       reason instanceof ScriptError || (reason as Error).name === 'InvariantViolation';
-    assert.ok(isMeant, `refused by accident: ${String(reason)}`);
+    assert.ok(isMeant, `unexpected root cause: ${String(reason)}`);
     return null;
   }
 }

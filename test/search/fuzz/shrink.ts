@@ -1,8 +1,8 @@
-/** Makes a failing input smaller, by leaving out parts of it while it still fails. */
+/** Shrinks a failing input by removing parts of it for as long as it still fails. */
 
 import { inspect } from 'node:util';
 
-/** How many smaller inputs are tried, and for how long. */
+/** Limits on the number of candidates, and on the time spent shrinking. */
 const maxAttempts = 2000;
 const maxMs = 20_000;
 
@@ -48,7 +48,7 @@ export function* smaller(value: unknown): Generator<unknown> {
   }
 }
 
-/** All ways to leave out a part of `length` items: the whole, each half, each quarter and so on. */
+/** Yields the result of removing each range of `length` items: all of them, each half, each quarter and so on. */
 function* without(length: number, leaveOut: (from: number, to: number) => unknown) {
   for (let size = length; size >= 1; size = Math.floor(size / 2)) {
     for (let from = 0; from < length; from += size) {

@@ -48,14 +48,18 @@ fuzz<string[][]>({
     const snapshot = machine.snapshot();
     const bytes = encode(snapshot);
     const decoded = decode(bytes);
-    assert.deepEqual(decoded, snapshot, 'another snapshot is decoded');
-    assert.deepEqual(encode(decoded), bytes, 'encoded otherwise the second time');
+    assert.deepEqual(decoded, snapshot, 'the snapshot must round-trip');
+    assert.deepEqual(encode(decoded), bytes, 're-encoding must produce the same bytes');
     const restored = new KeyValueMachine();
     restored.restore(decoded);
-    assert.deepEqual(restored.snapshot(), snapshot, 'another state is restored');
+    assert.deepEqual(restored.snapshot(), snapshot, 'the restored state must match');
     for (const [key] of snapshot) {
       const query = { kind: 'read', key } as const;
-      assert.deepEqual(restored.query(query), machine.query(query), 'another value is restored');
+      assert.deepEqual(
+        restored.query(query),
+        machine.query(query),
+        'the restored value must match',
+      );
     }
   },
 });
@@ -84,17 +88,21 @@ fuzz<Uint8Array>({
       snapshot = decode(bytes);
     } catch (error) {
       const isDocumented = error instanceof SyntaxError || error instanceof TypeError;
-      assert.ok(isDocumented, `refused by ${String(error)}`);
+      assert.ok(isDocumented, `unexpected error: ${String(error)}`);
       return;
     }
     // No data is dropped: there is one item per line.
     const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-    assert.equal(snapshot.length, text === '' ? 0 : text.split('\n').length, 'items are lost');
+    assert.equal(
+      snapshot.length,
+      text === '' ? 0 : text.split('\n').length,
+      'expected one item per line',
+    );
     for (const item of snapshot) {
-      assert.equal(item.length, 2, 'an item that is no pair');
-      assert.ok(item.every(isJsonValue), 'an item that is no JSON');
+      assert.equal(item.length, 2, 'each item must be a key-value pair');
+      assert.ok(item.every(isJsonValue), 'keys and values must be JSON');
     }
-    assert.deepEqual(decode(encode(snapshot)), snapshot, 'decoded, but it is no snapshot');
+    assert.deepEqual(decode(encode(snapshot)), snapshot, 'an accepted snapshot must round-trip');
     new KeyValueMachine().restore(snapshot);
   },
 });
@@ -139,7 +147,7 @@ fuzz<Uint8Array>({
       decoded = decodeSessions(bytes, keyValueResultFormat);
     } catch (error) {
       const isDocumented = error instanceof SyntaxError || error instanceof TypeError;
-      assert.ok(isDocumented, `refused by ${String(error)}`);
+      assert.ok(isDocumented, `unexpected error: ${String(error)}`);
       return;
     }
     const { state, machine } = decoded;
@@ -147,7 +155,11 @@ fuzz<Uint8Array>({
       encodeSessions(state, machine, keyValueResultFormat),
       keyValueResultFormat,
     );
-    assert.deepEqual(again.state, state, 'decoded, but these are no sessions');
-    assert.deepEqual(Buffer.from(again.machine), Buffer.from(machine), 'the machine is lost');
+    assert.deepEqual(again.state, state, 'accepted sessions must round-trip');
+    assert.deepEqual(
+      Buffer.from(again.machine),
+      Buffer.from(machine),
+      "the state machine's bytes must round-trip",
+    );
   },
 });

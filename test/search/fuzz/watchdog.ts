@@ -1,6 +1,6 @@
 /**
- * Ends the process when one input takes too long, and reports its seed. It runs in another
- * thread, because an endless loop blocks its own thread.
+ * Kills the process if one input takes too long, and reports its seed. The watchdog runs in a worker thread, because an
+ * infinite loop blocks the main thread.
  */
 
 import { Worker } from 'node:worker_threads';
@@ -22,7 +22,7 @@ setInterval(() => {
   if (silentMs < workerData.maxSilentMs) return;
   const seed = String(Atomics.load(cell, 1));
   const { name, repeat } = workerData;
-  writeSync(2, name + ', seed ' + seed + ': never ends\\n' + repeat.replace('SEED', seed) + '\\n');
+  writeSync(2, name + ', seed ' + seed + ': the input hangs\\n' + repeat.replace('SEED', seed) + '\\n');
   process.kill(process.pid, 'SIGKILL');
 }, 1000);
 `;
@@ -31,7 +31,7 @@ export class Watchdog {
   readonly #cell = new Int32Array(new SharedArrayBuffer(8));
   readonly #thread: Worker;
 
-  /** @param repeat the command that repeats a seed, with SEED in its place */
+  /** @param repeat the command that reruns a seed, with SEED as the placeholder */
   constructor(name: string, repeat: string) {
     const workerData = { cell: this.#cell.buffer, maxSilentMs, name, repeat };
     this.#thread = new Worker(program, { eval: true, workerData });

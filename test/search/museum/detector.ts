@@ -7,7 +7,7 @@ export interface Build {
   readonly directory: string;
 }
 
-/** How much a detector searches. */
+/** Limits on a detector's search. */
 export interface SearchOptions {
   /** How many seeds a randomized detector tries. */
   readonly seeds: number;

@@ -53,11 +53,11 @@ test('the README of the mutation tests is up to date, and record.json has no und
   const record = readRecord();
   const page = readFileSync(repositoryFile('test/search/museum/README.md'), 'utf8');
   const wanted = renderPage(seededBugs, detectors, record);
-  assert.equal(page, wanted, 'test/search/museum/README.md is out of date: make museum');
+  assert.equal(page, wanted, 'test/search/museum/README.md is out of date: run make museum');
   for (const { number, title } of seededBugs) {
     assert.ok(
       Object.values(record[number] ?? {}).some(isCaught),
-      `${number} ${title}: make museum`,
+      `${number} ${title} has no recorded detection: run make museum`,
     );
   }
 });

@@ -23,7 +23,8 @@ export const faults: Detector = {
     if (end !== null) return { by: end };
     if (/^VALID$/m.test(stdout)) return null;
     const [, fault] = /^FAULT: (.*)$/m.exec(stdout) ?? [];
-    if (fault === undefined) throw new Error(`the store was not tested:\n${stdout}${stderr}`);
+    if (fault === undefined)
+      throw new Error(`the store test printed no verdict:\n${stdout}${stderr}`);
     return { by: fault.replaceAll('|', ' ') };
   },
 };

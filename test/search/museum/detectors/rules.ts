@@ -19,7 +19,7 @@ export const rules: Detector = {
       { cpuSeconds },
     );
     if (end !== null) return { by: end };
-    if (!isSuccess) throw new Error(`the scenarios cannot be run:\n${stderr}`);
+    if (!isSuccess) throw new Error(`the scenarios failed to run:\n${stderr}`);
     return mostRelevantFailure(JSON.parse(stdout), known);
   },
 };

@@ -14,7 +14,7 @@ const allTestsCpuSeconds = 3000;
 /** The selected tests of the store do not use a disk. */
 const storeTestsCpuSeconds = 120;
 
-/** @param places folders of test, or files in them without the `.test.ts` suffix */
+/** @param places folders below test/, or test files without the `.test.ts` suffix */
 function testsOf(
   name: string,
   places: readonly string[],

@@ -9,6 +9,6 @@ async function load(): Promise<void> {
 }
 
 const loading = load();
-// Otherwise --test-force-exit ends the process when the tests of the first files are over.
+// Otherwise --test-force-exit ends the process as soon as the tests of the first files finish.
 if (files.length > 1) test('all files are loaded', () => loading);
 await loading;

@@ -1,5 +1,5 @@
 /**
- * Measures how many of the requests that could be answered are answered, for each kind of fault.
+ * Measures the fraction of servable requests that succeed, for each kind of fault.
  */
 
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
@@ -124,7 +124,7 @@ function assertValidRun(
   if (wrong.length > 0) throw new Error(`${name}, seed ${seed}: ${wrong.join('\n')}`);
 }
 
-/** The result of a run, and the requests that it missed. */
+/** Formats the result of a run, and the servable requests that failed. */
 function describe({ name }: Preset, seed: number, { verdict, bound }: HarnessResult): string[] {
   const { attained, attainable, missed } = bound;
   return [

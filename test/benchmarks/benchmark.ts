@@ -26,13 +26,13 @@ export function firstMessageOf<Answer>(child: ChildProcess, what: string): Promi
   return new Promise((resolve, reject) => {
     child.on('message', (answer) => resolve(answer as Answer));
     child.on('error', reject);
-    child.on('close', (status) => reject(new Error(`${what} ended with status ${status}`)));
+    child.on('close', (status) => reject(new Error(`${what} exited with status ${status}`)));
   });
 }
 
 /** @throws Error if `values` is empty */
 export function median(values: readonly number[]): number {
-  if (values.length === 0) throw new Error('nothing was measured');
+  if (values.length === 0) throw new Error('cannot take the median of no samples');
   const sorted = values.toSorted((a, b) => a - b);
   const middle = sorted.length >> 1;
   const [low = 0, high = low] = sorted.slice((sorted.length - 1) >> 1, middle + 1);

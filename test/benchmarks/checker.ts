@@ -1,10 +1,10 @@
 /**
- * Compares the checker with the usual search, test/lab/check/checker/plain-search.ts: the time, and the
- * histories left undecided. Each class runs in a separate process.
+ * Compares the checker with the textbook search in test/lab/check/checker/plain-search.ts, by CPU time and by the
+ * number of undecided histories. Each class runs in a separate process.
  *
  * The histories are those of test/lab/check/checker/simulated.ts. One operation in twenty takes up to ten
- * times as long as the others. Of those that end with info, a quarter never happens, and half may
- * happen much later. A stale read or a double cas makes a history with unique values invalid; with few
+ * times as long as the others. Of those that end with `info`, a quarter never take effect, and half may
+ * take effect much later. A stale read or a double cas makes a history with unique values invalid; with few
  * values, many such histories are still valid.
  */
 
@@ -154,7 +154,7 @@ async function rowOf({ name, histories, truth }: Class, runs: number): Promise<r
     const other = peer.checked[at]?.verdict ?? 'unknown';
     for (const known of [truth ?? 'unknown', other]) {
       if (verdict === 'unknown' || known === 'unknown' || known === verdict) continue;
-      throw new Error(`${name}, history ${at + 1}: ${verdict}, but it is ${known}`);
+      throw new Error(`${name}, history ${at + 1}: expected ${known}, got ${verdict}`);
     }
   }
   const verdicts = (['valid', 'invalid', 'unknown'] as const).map((it) => times(mine.checked, it));

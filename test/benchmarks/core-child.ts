@@ -1,6 +1,6 @@
 /**
  * Measures the core in a separate process, so that heap and compiled code are not shared with
- * anything else. Arguments: `core`, `baseline` or `allocations`; the window. When started by hand,
+ * anything else. Arguments: `core`, `baseline` or `allocations`, then the window size. When run directly,
  * for example to be profiled, it prints its results.
  */
 
@@ -66,7 +66,7 @@ function rateOf(replicate: (window: number) => void, window: number, cpuMs: numb
   };
 }
 
-/** Lets V8 count every allocation. */
+/** Counts every allocation with V8's heap profiler. */
 function allocationsOf(replicate: (window: number) => void, window: number): Allocations {
   const session = new Session();
   session.connect();
@@ -80,9 +80,9 @@ function allocationsOf(replicate: (window: number) => void, window: number): All
   return { objects: objects / countedCommands, bytes: bytes / countedCommands };
 }
 
-/** The part of a heap snapshot that says which calls have allocated. */
+/** The allocation trace of a heap snapshot. */
 interface Trace {
-  /** Six items for each function; the third is the number of its script's name. */
+  /** Six items for each function; the third is the index of its script's name in `strings`. */
   readonly trace_function_infos: readonly number[];
   /** Five items for each call: id, function, objects, their bytes, and the calls within it. */
   readonly trace_tree: readonly unknown[];

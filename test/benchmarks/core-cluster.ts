@@ -37,7 +37,7 @@ export function createCoreCluster(): CoreCluster {
   }));
   const [leader, second, third] = nodes;
   if (leader === undefined || second === undefined || third === undefined)
-    throw new Error('three nodes');
+    throw new Error('expected three nodes');
   let requests = 0;
 
   const nodeOf = (id: string): Node => (id === 'n1' ? leader : id === 'n2' ? second : third);
@@ -105,13 +105,13 @@ export function createCoreCluster(): CoreCluster {
       }
       leader.isDue = true;
       driveUntil(wanted);
-      if (leader.applied > wanted) throw new Error('more was applied than was proposed');
+      if (leader.applied > wanted) throw new Error('more entries were applied than proposed');
     },
   };
 }
 
 function lastOf<T>(items: readonly T[]): T {
   const last = items.at(-1);
-  if (last === undefined) throw new Error('an effect without entries');
+  if (last === undefined) throw new Error('the apply effect has no entries');
   return last;
 }

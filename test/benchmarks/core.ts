@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { type Benchmark, excerpt, firstMessageOf, formatNumber, median } from './benchmark.ts';
 import type { Allocations, Rate } from './core-child.ts';
 
-/** Proposals that are stepped before anything is drained. */
+/** Window sizes: the number of commands proposed before the leader's effects are drained. */
 const windows: readonly number[] = [1, 64, 1024];
 
 const rounds = 3;

@@ -14,7 +14,7 @@ export const mainThreadMsOf = (pid: number | undefined): number =>
 function cpuMsIn(path: string): number {
   try {
     const stat = readFileSync(path, 'latin1');
-    // The second field is the program's name, and may hold anything.
+    // The second field is the program's name, which may contain spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return 10 * (Number(fields[11]) + Number(fields[12]));
   } catch {

@@ -1,4 +1,4 @@
-/** Runs node processes and a load with the parts of the test harness. */
+/** Runs node processes under client load, using components of the test harness. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,7 +44,7 @@ export interface LoadResults {
   /** The sorted latencies of operations with a definite result. */
   readonly latenciesMs: readonly number[];
   readonly unanswered: number;
-  /** CPU time of each node and of this process for an operation, in microseconds. */
+  /** CPU time per operation of each node and of this process, in microseconds. */
   readonly nodeCpuUs: readonly number[];
   readonly harnessCpuUs: number;
   /** The CPU utilization of this process, as a fraction of one core. */
@@ -92,7 +92,7 @@ export class DrivenCluster {
     });
   }
 
-  /** Rejects when a node ends on its own; never resolves. */
+  /** Rejects if a node exits unexpectedly; never resolves. */
   get failed(): Promise<never> {
     return this.#cluster.failed;
   }

@@ -20,7 +20,7 @@ export interface EngineResults {
   /** CPU time per uncached read, on all threads. */
   readonly coldReadCpuMicros: number;
   readonly maxMebibytes: number;
-  /** The longest that the event loop was busy, in milliseconds of CPU time. */
+  /** The longest event loop stall, in milliseconds of CPU time. */
   readonly pauseMs: number;
   /** Bytes written to the disk, and used on it, for each byte of keys and values. */
   readonly writeAmplification: number;
@@ -38,7 +38,7 @@ const coldReads = 100_000;
 /** The common interface of both engines. */
 interface Subject {
   write(changes: readonly Change[], index: number): Promise<void> | null;
-  /** For a key that is in the cache. */
+  /** Reads a key that is in the cache. */
   getCached(key: Uint8Array): unknown;
   get(key: Uint8Array): unknown;
   settle(): Promise<void>;
@@ -168,19 +168,19 @@ async function write(subject: Subject): Promise<void> {
       changes.push([keyOf(number), own]);
     }
     await subject.write(changes, 1 + first / batchKeys);
-    // Requests arrive in turns of the event loop.
+    // Yield to the event loop between batches, as a server does between requests.
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
-/** Microseconds for each read of one of the first `keyCount` keys. */
+/** Reads random keys among the first `keyCount`, and returns the mean microseconds per read. */
 async function read(get: Subject['get'], reads: number, keyCount: number): Promise<number> {
   const random = createRandom(1);
   const startMs = performance.now();
   for (let read = 0; read < reads; read++) {
     const found = get(keyOf(nextInteger(random, 0, keyCount)));
     const value = found instanceof Promise ? await found : found;
-    if (value === undefined) throw new Error('a key is missing');
+    if (value === undefined) throw new Error('a written key was not found');
   }
   return (1000 * (performance.now() - startMs)) / reads;
 }

@@ -62,7 +62,7 @@ const quiet: readonly Latency[] = [constant(0), ...slow.map(({ latency }) => lat
 /** Writes per second at each node: enough to time the recovery, without loading the cluster. */
 const writesPerSecond = { fast: 100, slow: 20 };
 
-/** The pause between two losses, plus 10 round trips, in which the nodes measure round trips again. */
+/** The base pause between two leader failures. 10 round trips are added, so that nodes can measure RTTs again. */
 const restMs = 1000;
 
 /** The timeout for a failover or a recovery. */
@@ -96,7 +96,7 @@ Three nodes also run for ${quietSeconds} s without a failure, at each of these l
 };
 
 interface Outages {
-  /** From the loss until a write that was invoked afterwards was answered at another node. */
+  /** The time from the leader failure until another node acknowledges a write that was invoked after it. */
   readonly outagesMs: number[];
   /** The time from the restart or reconnection of the old leader until every node has answered a write. */
   readonly returnsMs: number[];
@@ -131,7 +131,7 @@ async function within(live: LiveCluster, promise: Promise<unknown>): Promise<num
   return live.nowMs - nowMs;
 }
 
-/** Resolves when a write that was invoked afterwards is answered at another node. */
+/** Kills or isolates the leader. Resolves when another node acknowledges a write that was invoked afterwards. */
 function loseLeader(live: LiveCluster, loss: Loss): Promise<Answer> {
   const { leader, nowMs } = live;
   if (loss === 'killed') live.processes.kill([leader]);

@@ -1,11 +1,14 @@
-/** Builds etcd and test/benchmarks/load with optimizations, from the modules of test/support/etcd. The first build takes minutes. */
+/**
+ * Builds etcd and test/benchmarks/load with optimizations, from the Go modules of test/support/etcd. The first build
+ * takes minutes.
+ */
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryFile } from '../support/process.ts';
 
-/** Returns the path of the program. */
+/** Builds a Go program, and returns the path of its executable. */
 function build(name: string, sources: readonly string[]): string {
   const file = repositoryFile(`.tools/bench/${name}`);
   try {
@@ -14,7 +17,7 @@ function build(name: string, sources: readonly string[]): string {
       env: { ...process.env, CGO_ENABLED: '0' },
     });
   } catch (cause) {
-    throw new Error(`Go cannot build ${name}. Install the version of test/support/etcd/go.mod`, {
+    throw new Error(`cannot build ${name}: install the Go version in test/support/etcd/go.mod`, {
       cause,
     });
   }
@@ -32,10 +35,10 @@ export interface Program {
   readonly command: readonly string[];
 }
 
-/** @throws Error when `ETCD` names something else than etcd */
+/** @throws Error if `ETCD` is not the path of an etcd executable */
 export function findEtcd(): Program {
   const file = process.env['ETCD'] || build('etcd', ['go.etcd.io/etcd/server/v3']);
   const version = /etcd Version: (\S+)/.exec(`${execFileSync(file, ['--version'])}`)?.[1];
   if (version !== undefined) return { name: `etcd ${version}`, command: [file] };
-  throw new Error(`ETCD must be the path of etcd, but ${file} --version shows no etcd`);
+  throw new Error(`ETCD must be the path of etcd, but ${file} --version printed no etcd version`);
 }

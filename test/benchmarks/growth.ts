@@ -25,7 +25,7 @@ const usual: Load = { clients: 32, connections: 8, valueBytes: 256 };
 interface Cost {
   readonly count: number;
   readonly perSecond: number;
-  /** The CPU time of all members for a put, in microseconds. */
+  /** The CPU time per put, summed over all members, in microseconds. */
   readonly micros: number;
   readonly medianMs: number;
 }
@@ -66,7 +66,7 @@ async function warmUp(cluster: StoreCluster): Promise<void> {
   while (count < warmUpPuts) count += (await puts(cluster)).count;
 }
 
-/** Adds keys with 100 bytes each, 128 in a transaction. */
+/** Adds key-value pairs of about 100 bytes, 128 per transaction. */
 async function fill(client: StoreClient<string>, from: number, to: number): Promise<void> {
   let next = from;
   const value = 'x'.repeat(80);
@@ -121,7 +121,7 @@ async function byMembers(print: Print): Promise<string> {
   return table([['members', ...costHead], ...rows]);
 }
 
-/** The same three members, with one load after the other. */
+/** Runs each load in turn on the same three members. */
 function byLoad(
   print: Print,
   what: string,

@@ -1,6 +1,6 @@
 /**
  * Metrics servers without a node, as a child process. Requests to them load the machine, but no
- * node of the cluster. It sends their ports.
+ * node of the cluster. The process sends their ports to its parent.
  */
 
 import { registerNodeMetrics } from '../../src/maelstrom/node-metrics.ts';

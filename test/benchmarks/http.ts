@@ -19,7 +19,7 @@ interface Measured {
   /** The latencies of successful operations, by round. */
   readonly rounds: number[][];
   operations: number;
-  /** Scrapes of the good client, and how many of these were answered in time. */
+  /** The number of scrapes by the well-behaved client, and how many of them were answered in time. */
   scrapes: number;
   answeredScrapes: number;
   /** The number of abusive requests. */
@@ -133,7 +133,7 @@ function scrape(ports: readonly number[], measured: Measured): () => Promise<voi
       const response = await fetch(`http://127.0.0.1:${port}/metrics`, { signal });
       if ((await response.text()).includes('raft_is_leader')) measured.answeredScrapes++;
     } catch {
-      // Not in time, or refused.
+      // The scrape timed out, or the connection was refused.
     }
   };
   const timer = setInterval(() => {

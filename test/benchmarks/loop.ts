@@ -25,7 +25,7 @@ interface Round {
   readonly cpuMs: number;
 }
 
-/** A child with one of the loops, which is fed one batch after the other. */
+/** A child process that runs one of the loops, and receives batches of requests. */
 class FedLoop {
   readonly #child: ChildProcess & { stdin: NodeJS.WritableStream; stdout: NodeJS.ReadableStream };
   #onOutput: (chunk: Buffer) => void = () => {};
@@ -35,7 +35,7 @@ class FedLoop {
     this.#child = spawn(process.execPath, [script, loop], { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#child.stdout.on('data', (chunk: Buffer) => this.#onOutput(chunk));
     this.#child.on('exit', (status) => {
-      if (status !== 0) throw new Error(`the loop ${loop} ended with status ${status}`);
+      if (status !== 0) throw new Error(`the ${loop} loop exited with status ${status}`);
     });
   }
 
@@ -136,7 +136,7 @@ async function agree(all: readonly FedLoop[]): Promise<void> {
 
 /**
  * Ratios use CPU time, because rates on a busy machine depend on the scheduler. With one
- * request a write, nearly all of the time is the kernel's: a read, a write and a wait.
+ * request per write, nearly all of the time is spent in the kernel: a read, a write and a wait.
  */
 function row(size: number, results: ReadonlyMap<Loop, readonly Round[]>): string[] {
   const of = (loop: Loop): readonly Round[] => results.get(loop) ?? [];

@@ -90,8 +90,8 @@ const saturationShown = [
 ];
 
 /**
- * An operation costs the CPU time of harness and nodes together, which gives the rate "if alone
- * on the CPUs". The test harness has one thread, and does not limit the nodes while it uses less than
+ * The rate "if alone on the CPUs" is derived from the combined CPU time per operation of the harness and the nodes.
+ * The test harness has one thread, and does not limit the nodes while it uses less than
  * one CPU.
  */
 function saturationRow({ nodeCount, mix, saturated, idle }: Measured): string[] {

@@ -12,7 +12,7 @@ import { type Flood, type Overload, StoreLoad } from './store-load.ts';
 
 const roundMs = 10_000;
 
-/** The leases are kept for this long before and after a round. */
+/** The leases are kept alive for this long before and after a round. */
 const leaseMarginMs = 1000;
 
 /** The offered loads, as multiples of the capacity. */
@@ -68,7 +68,7 @@ async function measure(
   const command = [...program.command, '--quota-backend-bytes', String(2 ** 36)];
   const cluster = await StoreCluster.start(command, directory, 3);
   const load = new StoreLoad(cluster);
-  // In their own process, because the load also overloads its client.
+  // The lease clients run in a separate process, because the load also overloads its own client.
   const bystanders = new StoreLoad(cluster);
   const run = async (offered: number, clients: number, ms: number): Promise<Result> => {
     await settle(cluster);

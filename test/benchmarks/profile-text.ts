@@ -3,7 +3,7 @@
 import type { Profiler } from 'node:inspector';
 import { formatNumber, table } from './benchmark.ts';
 
-/** Shares below this are left out, in percent. */
+/** Rows below this percentage are omitted. */
 const minShare = 0.5;
 
 const maxFunctions = 25;
@@ -60,14 +60,14 @@ function sum(values: Iterable<number>): number {
   return total;
 }
 
-/** The path in the repository, or of a module of Node.js; null for what is not JavaScript. */
+/** The frame's path in the repository, or its Node.js module. Null for native frames. */
 function pathOf({ url }: Frame): string | null {
   if (url === '') return null;
   if (url.startsWith('node:')) return url;
   return url.replace(/^.*\/dist\//, '').replace(/\.js$/, '.ts');
 }
 
-/** src/raft, node:internal and so on. */
+/** The frame's area: a source folder such as src/raft, Node.js itself, or a kind of native code. */
 function areaOf(frame: Frame): string | null {
   const { functionName } = frame;
   if (functionName === '(idle)') return null;

@@ -50,15 +50,15 @@ try {
   await measure('an empty frame', '');
   const key = (name: string): string =>
     `plots.dispatchEvent(new KeyboardEvent('keydown', { key: '${name}' }));`;
-  await measure('all redrawn', key('0'));
+  await measure('full redraw', key('0'));
   await measure(
-    'under the pointer',
+    'tooltip on hover',
     `const box = canvas.getBoundingClientRect();
      canvas.dispatchEvent(new PointerEvent('pointermove', { bubbles: true,
        clientX: box.left + 100 + 30 * turn, clientY: box.top + 150 + turn }));`,
   );
   await measure(
-    'closer and back',
+    'zoom in and out',
     `plots.dispatchEvent(new KeyboardEvent('keydown', { key: turn % 2 === 0 ? '+' : '-' }));`,
   );
   if (page.errors.length > 0) console.log(...page.errors);

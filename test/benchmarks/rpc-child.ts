@@ -1,4 +1,4 @@
-/** A server that answers each gRPC call with its request, as a child process. It sends its port. */
+/** A gRPC echo server, run as a child process. It sends its port to the parent. */
 
 import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, createServer, type Server } from 'node:net';
@@ -19,7 +19,7 @@ function own(): Server {
   });
 }
 
-/** The same with the HTTP/2 of Node.js. The message keeps its prefix. */
+/** The same echo server on `node:http2`. It echoes the gRPC length prefix without parsing it. */
 function ofNodejs(): Server {
   const server = createHttp2Server();
   server.on('stream', (stream) => {

@@ -1,4 +1,4 @@
-/** Compares the store's gRPC server with one on the HTTP/2 of Node.js. */
+/** Compares the store's gRPC server with one built on `node:http2`. */
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -45,7 +45,7 @@ export const rpc: Benchmark = {
   },
 };
 
-/** Returns how many calls were answered. */
+/** Runs one round of load, and returns the number of completed calls. */
 async function load(port: number): Promise<number> {
   const endMs = performance.now() + roundMs;
   const request = Buffer.alloc(256, 'x');

@@ -62,7 +62,7 @@ const benchmarks: readonly Benchmark[] = [
 
 const pageFile = 'docs/benchmarks.md';
 
-/** The commit and the machine, as a list. */
+/** Describes the commit and the machine as a Markdown list. */
 function describeRun(): string {
   const [cpu] = cpus();
   const describe = ['describe', '--always', '--dirty', '--exclude', '*'];

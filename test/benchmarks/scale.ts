@@ -26,11 +26,11 @@ function cpuMicros(): number {
 interface Cost {
   /** CPU time of all nodes for one operation, in microseconds. */
   readonly micros: number;
-  /** The longest that the process was busy without a pause, in milliseconds. */
+  /** The longest event loop stall, in milliseconds. */
   readonly stallMs: number;
 }
 
-/** Writes at all nodes in turn, with `concurrency` writes open at once. */
+/** Writes at all nodes in turn, with `concurrency` writes in flight. */
 async function writes(
   cluster: LineCluster,
   count: number,
@@ -92,7 +92,7 @@ async function byNodes(): Promise<string> {
   return table(rows);
 }
 
-/** An `apply` looks up one key in a hash table, but more keys mean more misses in the caches. */
+/** An `apply` looks up one key in a hash table, but more keys mean more CPU cache misses. */
 async function byKeys(): Promise<string> {
   const rows = [['keys', 'µs for an `apply`', 'snapshot, ms', 'restore, ms']];
   for (const keys of [1e3, 1e6]) {
@@ -146,7 +146,7 @@ async function byStoredKeys(): Promise<string> {
   return table(rows);
 }
 
-/** A start reads all entries once. The cost of a commit does not depend on earlier entries. */
+/** Startup reads all entries once. The cost of a commit does not depend on earlier entries. */
 function byLog(): string {
   const rows = [['entries in the log', 'start, ms', 'µs for a commit']];
   for (const length of [1e3, 1e6]) {
@@ -253,7 +253,7 @@ function bareMicros(value: string, count: number): number {
     const text = stringifyJson({ src: 'n1', dest: 'n2', body: { type: 'write', key: 1, value } });
     length += Object.keys(parseJson(text) as object).length;
   }
-  if (length === 0) throw new Error('nothing was read');
+  if (length === 0) throw new Error('the baseline parsed no messages');
   return (cpuMicros() - before) / count;
 }
 

@@ -1,4 +1,4 @@
-/** Waits for background work, such as the merges that follow a load. */
+/** Waits for background work, such as the compactions that follow a load. */
 
 import { setTimeout } from 'node:timers/promises';
 

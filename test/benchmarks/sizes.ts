@@ -1,4 +1,4 @@
-/** Measures messages and availability of clusters of 3 to 25 processes. */
+/** Measures message counts and availability in clusters of 3 to 25 processes. */
 
 import { broadcast } from '../../src/lab/check/workloads/broadcast.ts';
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';

@@ -20,7 +20,7 @@ const workload = { ...(dataset.workloads[0] as StoreWorkload), sizes: dataset.si
 
 const titles = ['operations per second', 'median, ms', '99th percentile, ms', 'CPU time, µs'];
 
-/** Returns the values of `titles`. */
+/** Runs one round, and returns a value for each column in `titles`. */
 async function measure(
   cluster: StoreCluster,
   load: StoreLoad,

@@ -98,7 +98,7 @@ async function submitAll(
   const client = async (): Promise<void> => {
     while (left-- > 0) {
       const outcome = await replica.submit({ kind: 'command', command }, 60_000);
-      if (outcome.kind !== 'done') throw new Error(`a command ended as ${outcome.kind}`);
+      if (outcome.kind !== 'done') throw new Error(`unexpected command outcome: ${outcome.kind}`);
     }
   };
   await Promise.all(Array.from({ length: 64 }, client));

@@ -225,7 +225,7 @@ async function main(): Promise<void> {
   console.log(`${rounds} rounds of ${roundMs} ms each, in turns; medians\n`);
   console.log(`write and fdatasync, ${recordBytes} bytes, nothing else`);
   console.log(`  ${show(of('bare syncs', 'syncsPerSecond'))} syncs per second\n`);
-  console.log('file store, entries of 100 bytes, each writer waits for its own');
+  console.log('file store, entries of 100 bytes, one write in flight per writer');
   for (const count of writerCounts) {
     const name = `${count}`;
     const entries = of(name, 'entriesPerSecond');
@@ -253,7 +253,7 @@ async function main(): Promise<void> {
   const restart = await inChild<RestartResults>('restart');
   console.log(
     `a start with ${show(restart.entries)} entries in the log\n  ${show(median(restart.milliseconds))} ms ` +
-      'until the replica takes part',
+      'until the replica has started',
   );
 }
 

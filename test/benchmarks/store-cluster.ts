@@ -1,4 +1,4 @@
-/** Members of a store, or of etcd, for benchmarks. */
+/** Runs a cluster of raftwright or etcd members for benchmarks. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { generateSelfSigned } from '../../src/store/server/tls/self-signed.ts';
 import { repositoryFile } from '../support/process.ts';
 import { cpuMsOf, mainThreadMsOf } from './cpu-time.ts';
 
-/** This project's store, as a command. */
+/** The command that starts a raftwright member. */
 export const ownStore: readonly string[] = [
   process.execPath,
   repositoryFile('bin/raftwright'),
@@ -36,7 +36,7 @@ interface Member {
 export class StoreCluster {
   readonly #members: readonly Member[];
   #children: readonly ChildProcess[] = [];
-  /** Where the members serve clients. */
+  /** The members' client ports. */
   readonly ports: readonly number[];
   /** The TLS settings for clients, if the members use TLS. */
   readonly tls: Tls | undefined;
@@ -104,7 +104,7 @@ export class StoreCluster {
     return this.#children.every(isRunning);
   }
 
-  /** The URL for clients of each member in turn. */
+  /** The client URL of a member, chosen round-robin by `turn`. */
   url(turn: number): string {
     return urlOf(this.ports[turn % this.ports.length], this.tls);
   }
@@ -134,7 +134,7 @@ export class StoreCluster {
     return sum(all) / all.length;
   }
 
-  /** @param count how many members to stop, from the first on */
+  /** @param count the number of members to stop, starting with the first */
   async stop(signal: NodeJS.Signals = 'SIGKILL', count: number = this.ports.length): Promise<void> {
     const running = this.#children.slice(0, count).filter(isRunning);
     const ended = running.map((child) => once(child, 'exit'));

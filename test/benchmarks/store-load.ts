@@ -6,7 +6,7 @@ import { buildLoad } from './go-programs.ts';
 import type { StoreCluster } from './store-cluster.ts';
 import type { Sizes, StoreWorkload } from './store-workloads.ts';
 
-/** Requests with a timeout. At a rate of 0, each client sends its next request when the last has ended. */
+/** Requests with a timeout. At a rate of 0, each client sends its next request when the previous one completes. */
 export interface Flood {
   readonly name: 'puts' | 'lists' | 'watches';
   readonly sizes: Sizes;
@@ -39,7 +39,7 @@ export interface Round {
   /** The errors of the operations that the store refused or did not answer. */
   readonly failures: readonly string[];
   readonly elapsedMs: number;
-  /** Only for a flood. */
+  /** Set only for overload workloads. */
   readonly overload?: Overload;
 }
 
@@ -57,14 +57,14 @@ export class StoreLoad {
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
   }
 
-  /** @throws Error when the store has given a wrong answer, or a member has ended */
+  /** @throws Error if the store returns a wrong result, or a member exits */
   async run(order: Order): Promise<Round> {
     this.#child.stdin.write(`${JSON.stringify(order)}\n`);
-    // The Go client would wait for ever for a member that has ended.
+    // The Go client would wait forever for a member that has exited.
     const timer = setInterval(() => this.#cluster.isWhole || this.close(), 1000);
     const { done, value } = await this.#lines.next();
     clearInterval(timer);
-    if (done) throw new Error(`the load or a member has ended during ${order.name}`);
+    if (done) throw new Error(`the load generator or a member exited during ${order.name}`);
     return { waitsMs: [], failures: [], ...JSON.parse(value) };
   }
 

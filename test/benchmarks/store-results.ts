@@ -29,7 +29,7 @@ interface Summary {
 
 export interface Result {
   readonly name: string;
-  /** Whether the rate is fixed, so that the 99th percentile stands for the speed. */
+  /** Whether the rate is fixed, in which case speed is compared by 99th percentile latency. */
   readonly isPaced: boolean;
   /** One round of each run. */
   readonly own: readonly MeasuredRound[];
@@ -46,7 +46,7 @@ export const percentile = ({ waitsMs }: Round, share: number): number =>
  */
 function summarize(rounds: readonly MeasuredRound[]): Summary {
   const failed = rounds.find(({ waitsMs }) => waitsMs.length === 0);
-  if (failed !== undefined) throw new Error(`no operation has succeeded: ${failed.failures[0]}`);
+  if (failed !== undefined) throw new Error(`no operation succeeded: ${failed.failures[0]}`);
   return {
     perSecond: median(rounds.map(({ waitsMs, elapsedMs }) => (1000 * waitsMs.length) / elapsedMs)),
     cpuMicros: median(rounds.map(({ waitsMs, cpuMs }) => (1000 * cpuMs) / waitsMs.length)),
@@ -79,7 +79,7 @@ const allColumns: readonly Column[] = [
   ['memory, MB', ({ memoryBytes }) => formatNumber(memoryBytes / 1e6)],
 ];
 
-/** Above 1 where this project's store is better. */
+/** A ratio above 1 means that raftwright is better. */
 type Ratio = (own: Summary, peer: Summary, isPaced: boolean) => number;
 
 const ratios: Readonly<Record<string, Ratio>> = {
@@ -101,7 +101,7 @@ function ratioCells(results: readonly Result[], ratio: Ratio): readonly string[]
   return [...rows.map((row) => formatRange(row, 2)), `**${formatRange(means, 2)}**`];
 }
 
-/** The table of all workloads, and a line for each in which operations have failed. */
+/** Formats the table of all workloads, followed by a line for each workload with failed operations. */
 export function resultTable(
   results: readonly Result[],
   columns: readonly Column[] = allColumns,

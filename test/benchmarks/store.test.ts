@@ -74,7 +74,7 @@ test('withRun replaces only the commit and machine in the introduction of the be
   assert.equal(withRun(page('old'), run('new')), page('new'));
 });
 
-test('excerpt returns the selected columns, and prints the whole table', () => {
+test('a benchmark summary table has the selected columns, and the whole table is printed', () => {
   const rows = [
     ['a', 'b', 'c'],
     [1, 2, 3],

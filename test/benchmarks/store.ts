@@ -54,7 +54,7 @@ interface Side extends Measured {
   readonly load: StoreLoad;
 }
 
-/** @throws Error when the variable of the environment is not a positive number */
+/** @throws Error if the environment variable is not a positive number */
 function setting(name: string, usual: number): number {
   const value = Number(process.env[name] || usual);
   if (value > 0 && Number.isFinite(value)) return value;

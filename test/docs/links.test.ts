@@ -34,7 +34,7 @@ const targetsOf = (page: string) =>
   }));
 
 test('links between Markdown pages point to existing files and headings', () => {
-  assert.ok(pages.length > 50, 'the pages were found');
+  assert.ok(pages.length > 50, 'expected more than 50 pages');
   const dead = pages.flatMap((page) =>
     targetsOf(page)
       .filter(({ file, anchor }) => !targetExists(file, anchor))
@@ -76,7 +76,7 @@ test('messages, help and comments name only pages and headings that exist', () =
         return { source, text, file: groups['file'] ?? '', anchor };
       }),
     );
-  assert.ok(mentions.length > 100, 'the mentions were found');
+  assert.ok(mentions.length > 100, 'expected more than 100 mentions of pages');
   const dead = mentions.filter(({ file, anchor }) => !targetExists(file, anchor));
   assert.deepEqual(
     dead.map(({ source, text }) => `${source}: ${text}`),

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { hangMs } from '../../support/process.ts';
 import { codeOf, compile } from './page-code.ts';
 
-/** Declarations that the snippets of the page assume. */
+/** Declarations that the page's snippets assume. */
 const context = `import { readFileSync } from 'node:fs';
 import type { Hold } from 'raftwright/client';
 declare const lock: Hold;

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryFile, run } from '../../support/process.ts';
 
-/** The blocks of TypeScript in the page `name` of docs/store. */
+/** Returns the TypeScript code blocks of the page `name` in docs/store. */
 export function codeOf(name: string): string[] {
   const page = readFileSync(repositoryFile(`docs/store/${name}.md`), 'utf8');
   return [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code = '']) => code);

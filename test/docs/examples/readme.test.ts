@@ -11,11 +11,11 @@ import { Child, repositoryFile, run } from '../../support/process.ts';
 
 const sections = readFileSync(repositoryFile('README.md'), 'utf8').split(/^## /m);
 
-/** The text below a heading, and its block of code. */
+/** Returns the text below a heading, and its first code block. */
 function readmeSection(heading: string): { readonly text: string; readonly code: string } {
   const text = sections.find((section) => section.startsWith(heading)) ?? '';
   const [, code] = /^```\w*\n([\s\S]*?)\n```/m.exec(text) ?? [];
-  assert.ok(code !== undefined, `README.md has code below "${heading}"`);
+  assert.ok(code !== undefined, `README.md must have a code block below "${heading}"`);
   return { text, code };
 }
 

@@ -69,7 +69,7 @@ test('the replicas in docs/store/in-your-program.md survive pauses, and shut dow
   const anyEnd = Promise.race(replicas.map(({ ended }) => ended));
   async function nextLeader(except?: Child): Promise<Child> {
     const next = await Promise.race([once(events, 'bills'), anyEnd]);
-    assert.ok(Array.isArray(next), `a replica has ended: ${JSON.stringify(next)}`);
+    assert.ok(Array.isArray(next), `a replica exited unexpectedly: ${JSON.stringify(next)}`);
     return next[0] === except ? nextLeader(except) : next[0];
   }
 

@@ -90,7 +90,9 @@ function pieces(path: string, text: string): readonly Piece[] {
     const end = rows.indexOf('```', at + 2);
     const fence = rows[at + 1] ?? '';
     if (!/^```[a-z]+$/.test(fence) || end < 0) {
-      throw new GuideError(`${place}: a block of code, with its language, has to follow:\n${row}`);
+      throw new GuideError(
+        `${place}: the directive must be followed by a block of code with a language tag:\n${row}`,
+      );
     }
     const block = { ...parseComment(place, row), line: at + 1, lines: rows.slice(at + 2, end) };
     found.push({ kind: 'block', comment: row, fence, block });

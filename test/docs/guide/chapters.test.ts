@@ -1,4 +1,4 @@
-/** The numbered chapters of docs/learn/guide have a common form, and the references of all its pages exist. */
+/** The numbered chapters of docs/learn/guide share one structure, and no page has broken references. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -18,7 +18,8 @@ export class Shell {
   /** Runs each `$ COMMAND` line, and returns it followed by its stdout and stderr. */
   run(block: readonly string[]): readonly string[] {
     const commands = block.filter((line) => line.startsWith('$ '));
-    if (commands.length === 0) throw new Error('no line begins with "$ "');
+    if (commands.length === 0)
+      throw new Error('the block has no command: no line begins with "$ "');
     return commands.flatMap((line) => [line, ...this.#outputOf(line.slice(2))]);
   }
 

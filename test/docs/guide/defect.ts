@@ -26,7 +26,7 @@ async function makeRunner(exhibit: SeededBug): Promise<Runner> {
   const module = await importWith(exhibit, 'src/lab/simulate/scenario/run.ts');
   if (module === null) {
     throw new Error(
-      `no scenario runs src/${exhibit.file}, which exhibit ${exhibit.number} changes`,
+      `no scenario runs src/${exhibit.file}, which seeded bug ${exhibit.number} changes`,
     );
   }
   return module['ScenarioRun'] as Runner;

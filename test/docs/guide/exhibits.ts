@@ -19,7 +19,7 @@ const definition = /^(?:export )?(?:async )?(?:function|const|class|interface|ty
  */
 export function exhibitOf(number: number): SeededBug {
   const exhibit = seededBugs.find((other) => other.number === number);
-  if (exhibit === undefined) throw new Error(`there is no seeded bug ${number}`);
+  if (exhibit === undefined) throw new Error(`no seeded bug ${number} exists`);
   return exhibit;
 }
 

@@ -71,12 +71,10 @@ function exerciseProblems(sections: readonly Section[]): readonly string[] {
     );
     return [
       ...(numbers.length === 0 ? [`the answer to "${title}" names no seeded bug`] : []),
-      ...unknown.map((number) => `there is no seeded bug ${number}`),
+      ...unknown.map((number) => `no seeded bug ${number} exists`),
     ];
   });
-  return isCount
-    ? problems
-    : [...problems, `${exercises.length} exercises: two to four are wanted`];
+  return isCount ? problems : [...problems, `${exercises.length} exercises: expected two to four`];
 }
 
 function numberIn([, digits]: RegExpExecArray): number {

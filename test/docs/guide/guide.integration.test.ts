@@ -26,6 +26,9 @@ for (const chapter of readGuide()) {
     });
     if (renewed === chapter.text) return;
     if (process.env['UPDATE'] === '1') writeFileSync(repositoryFile(chapter.path), renewed);
-    else failWith(`out of date; see why, then make guide:\n${diffLines(chapter.text, renewed)}`);
+    else
+      failWith(
+        `out of date; review the diff, then run make guide:\n${diffLines(chapter.text, renewed)}`,
+      );
   });
 }

@@ -15,7 +15,7 @@ export function takePart(lines: readonly string[], part: Part | null): readonly 
     to === null
       ? lines.length - 1
       : lines.findIndex((line, at) => at >= start && line.trimStart().startsWith(to));
-  if (last < 0) throw new Error(`from there on no line begins with "${to}"`);
+  if (last < 0) throw new Error(`no line begins with "${to}" at or after the start line`);
   const depth = depthOf(lines[last] ?? '');
   const isBelow = (line: string): boolean => line.trim() !== '' && depthOf(line) > depth;
   let end = last + 1;

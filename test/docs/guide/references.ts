@@ -29,7 +29,7 @@ function linkProblems({ path, text }: Chapter, { file, anchor }: Link): readonly
 /** Checks that a link to the theatre (the in-browser simulator) names an existing scenario. */
 function theatreLinkProblems(fragment: string): readonly string[] {
   const place = parseFragment(fragment);
-  if (place === null) return [`the theatre does not know the place #${fragment}`];
+  if (place === null) return [`invalid theatre link #${fragment}`];
   const isThere = place.kind === 'script' || existsSync(scenarioFile(place.path));
   return isThere ? [] : [`the theatre has no scenario of #${fragment}`];
 }
@@ -41,7 +41,7 @@ function missingFiles({ text }: Chapter): readonly string[] {
   );
   return [...paths].flatMap(([, dist, path = '']) => {
     const source = dist === undefined ? path : path.replace(/\.js$/, '.ts');
-    return existsSync(repositoryFile(source)) ? [] : [`${path} is named, and is not there`];
+    return existsSync(repositoryFile(source)) ? [] : [`${path} is named, but does not exist`];
   });
 }
 
@@ -56,7 +56,7 @@ function undefinedNames({ path, text }: Chapter): readonly string[] {
     const file = link
       ? normalize(join(dirname(path), link.file))
       : /^`((?:src|test)\/\S+)`/.exec(bullet)?.[1];
-    if (file === undefined) return [`no link begins "${bullet}"`];
+    if (file === undefined) return [`item must start with a link or path: "${bullet}"`];
     const names = [...bullet.matchAll(/`(\w+)`/g)].map(([, name = '']) => name);
     return names
       .filter((name) => file.endsWith('.ts') && !isDefined({ file, name }))

@@ -14,7 +14,7 @@ const has = (program: string): boolean =>
   spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
 const skip = has('etcdctl') && has('openssl') ? false : 'etcdctl or openssl is not installed';
 
-/** The blocks of shell commands under each heading of a page. */
+/** Returns a page's shell code blocks, by heading. */
 function blocksOf(page: string): ReadonlyMap<string, string[]> {
   const sections = readFileSync(repositoryFile(`docs/store/${page}`), 'utf8').split(/^## /m);
   return new Map(
@@ -102,5 +102,5 @@ test("the manual's commands deploy a cluster, restore it, and rebuild it from it
     assert.equal(ended.status, 0, ended.stderr);
   }
   assert.deepEqual(await Promise.all(all.map(greeting)), ['last', 'last', 'last']);
-  assert.deepEqual([...blocks.values()].flat(), [], 'all commands have run');
+  assert.deepEqual([...blocks.values()].flat(), [], 'every documented command must be run');
 });

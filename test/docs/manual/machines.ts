@@ -56,7 +56,10 @@ export class Machine {
     return text
       .replace(/(?<![\w/])\/(etc|opt|var)\//g, (path) => this.path(path))
       .replace(/10\.\d+\.0\.\d+(:\d+)?/g, (address, port) => {
-        assert.ok(port === undefined || this.#ports.has(address), `${address} is unknown`);
+        assert.ok(
+          port === undefined || this.#ports.has(address),
+          `no local port for address ${address}`,
+        );
         return port === undefined ? '127.0.0.1' : `127.0.0.1:${this.#ports.get(address)}`;
       });
   }
@@ -65,7 +68,7 @@ export class Machine {
     writeFileSync(this.path(path), this.local(text));
   }
 
-  /** Starts commands in the home directory. The shell ends at the first one that fails. */
+  /** Starts commands in the home directory. The shell exits at the first one that fails. */
   shell(commands: string, env: Record<string, string> = {}): Child {
     const lines = [...prelude, longTimeoutAlias, `cd ${this.path('root')}`, this.local(commands)];
     return new Child('sh', ['-ec', lines.join('\n')], { no_proxy: '127.0.0.1', ...env });

@@ -22,6 +22,7 @@ for (const text of interfaces) {
     const [body = ''] = text.split(/^}/m);
     const fields = [...body.matchAll(/^ {2}readonly (\w+):/gm)].map(([, name]) => name);
     const unsaid = fields.filter((name) => name !== 'kind' && name !== 'term');
-    for (const name of unsaid) assert.ok(section.includes(`\`${name}\``), `${kind}: ${name}`);
+    for (const name of unsaid)
+      assert.ok(section.includes(`\`${name}\``), `${kind}: undocumented field ${name}`);
   });
 }

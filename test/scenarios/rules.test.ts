@@ -21,7 +21,7 @@ test('test/scenarios/rules.md is up to date with rules.txt and the scenarios', (
   assert.equal(
     readFileSync(page, 'utf8'),
     text,
-    'test/scenarios/rules.md is out of date: make rules',
+    'test/scenarios/rules.md is out of date: run make rules',
   );
 });
 
@@ -36,7 +36,7 @@ test('each rule in rules.txt refers to functions that exist', () => {
   for (const { rule, code } of rules) {
     assert.notEqual(code.length, 0, `no function implements this rule: ${rule}`);
     const missing = code.filter((reference) => !isDefined(reference));
-    assert.deepEqual(missing, [], `not defined, but named for: ${rule}`);
+    assert.deepEqual(missing, [], `undefined functions are listed for this rule: ${rule}`);
   }
 });
 

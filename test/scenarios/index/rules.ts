@@ -1,6 +1,6 @@
 /**
  * The index of the rules of Raft: the source of each rule, the functions that implement it, and
- * the scenarios that show it. `test/scenarios/rules.txt` lists the rules, and this finds their
+ * the scenarios that show it. `test/scenarios/rules.txt` lists the rules, and this module finds their
  * scenarios.
  */
 

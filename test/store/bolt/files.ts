@@ -32,7 +32,7 @@ const reader = (file: Buffer): BoltReader =>
   new BoltReader({
     bytes: file.length,
     read: (offset, bytes) => {
-      assert.ok(offset + bytes <= file.length, 'only what is there is read');
+      assert.ok(offset + bytes <= file.length, 'the reader must not read past the end of the file');
       return file.subarray(offset, offset + bytes);
     },
   });

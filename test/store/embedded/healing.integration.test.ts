@@ -45,7 +45,7 @@ test('an embedded member keeps its endpoint while it repairs corruption, and its
   const changes = a.client.watch('key', { from: 1 })[Symbol.asyncIterator]();
   assert.equal((await changes.next()).value?.value, 'first');
   await damageA();
-  await until('a sets its files aside', () =>
+  await until('a quarantines its corrupt files', () =>
     lines.some((line) => /^a: .*quarantined its damaged files/.test(line)),
   );
   assert.equal(await a.client.get('key'), 'first');

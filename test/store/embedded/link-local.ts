@@ -1,4 +1,4 @@
-/** Two members at link-local addresses. link-local.integration.test.ts runs this program in a network of its own. */
+/** Two members at link-local addresses. link-local.integration.test.ts runs this program in a new network namespace. */
 
 import assert from 'node:assert/strict';
 import { networkInterfaces } from 'node:os';

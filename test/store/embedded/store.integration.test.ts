@@ -38,7 +38,7 @@ test('embedded stores in one process are independent, and each is reachable at i
   other.close();
   const list = await fetch(`${first.endpoints[0]}/v3/cluster/member/list`, { method: 'POST' });
   const { members } = (await list.json()) as { members: { clientURLs: string[] }[] };
-  assert.deepEqual(members[0]?.clientURLs, first.endpoints, 'it advertises the port that it got');
+  assert.deepEqual(members[0]?.clientURLs, first.endpoints, 'the assigned port is advertised');
 });
 
 /** Runs a program whose temporary files go to a directory of their own. */
@@ -138,7 +138,7 @@ test('three embedded members with TLS and authentication start one by one, and f
   });
   stranger.on('error', () => {}).resume();
   await new Promise((resolve) => stranger.on('close', resolve));
-  assert.equal(stranger.bytesRead, 0, 'a certificate of another authority gets no answer');
+  assert.equal(stranger.bytesRead, 0, 'a certificate from an untrusted CA gets no response');
 
   await c.stop();
   await using wrong = await start('c', 'guessed');

@@ -67,7 +67,11 @@ test('applying the events of a revision to the previous state gives the next sta
       else state.set(kv.key, kv.value);
     }
     assert.deepEqual(state, states.at(-1));
-    assert.deepEqual(allEvents(copy, first), allEvents(keyspace, first), 'also from a snapshot');
+    assert.deepEqual(
+      allEvents(copy, first),
+      allEvents(keyspace, first),
+      'a snapshot yields the same events',
+    );
   }
 });
 

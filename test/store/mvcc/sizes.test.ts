@@ -37,7 +37,7 @@ test('a value put and deleted in one transaction counts once towards the databas
   const request = txnOf({ success: [put, operationOf({ requestDeleteRange: all })] });
   runSync(keyspace.transact(request));
   assert.equal(keyspace.databaseBytes, 1041);
-  assert.ok(keyspace.bytes > 1000, 'it takes memory');
+  assert.ok(keyspace.bytes > 1000, 'the deleted value still uses memory');
   compact(keyspace);
   assert.equal(keyspace.databaseBytes, 0);
   runSync(keyspace.put(putOf('a')));

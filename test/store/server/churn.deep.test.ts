@@ -62,7 +62,7 @@ class Churning {
     return this.#client.unary(`/${method}`, request, long);
   }
 
-  /** Opens a stream, and cancels it after its first answer. */
+  /** Opens a stream, and cancels it after its first response. */
   async visit(method: string, request: Uint8Array): Promise<void> {
     // A member closes a connection that cancels more than 10,000 streams a second.
     if (++this.#visits % 5000 === 0) this.#pause = setTimeout(1000);

@@ -10,7 +10,7 @@ import { build } from 'esbuild';
 import type * as library from '../../../src/library/index.ts';
 import { repositoryFile } from '../../support/process.ts';
 
-/** The commits of the releases that tests run beside this version. Add each new one. */
+/** The commits of the releases that tests run beside this version. Add each new release here. */
 export const releases = {
   '0.1.0': '020f42925c0136579f284c8c17ab198c968803d3',
   '0.2.0': '17dfbf5cee97d69f67fd17069ca7d0252be91ac5',
@@ -34,7 +34,7 @@ export async function earlierVersion(commit: string = releases['0.2.0']): Promis
   return join(await buildRelease(commit, { raftwright: 'src/main.ts' }), 'bin/raftwright');
 }
 
-/** Imports the entry `raftwright` of an earlier version. */
+/** Imports the `raftwright` entry point of an earlier version. */
 export async function earlierLibrary(commit: string): Promise<typeof library> {
   const directory = await buildRelease(commit, { library: 'src/library/index.ts' });
   return import(pathToFileURL(join(directory, 'dist/programs/library.js')).href);

@@ -1,4 +1,4 @@
-/** The client library for etcd that most people use from Node.js. */
+/** Tests the store with etcd3, the most widely used etcd client library for Node.js. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

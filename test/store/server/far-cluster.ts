@@ -40,7 +40,7 @@ export class FarCluster {
   static async found(options: FarOptions): Promise<FarCluster> {
     const cluster = new FarCluster(options);
     for (let count = 0; count < options.size; count++) cluster.add(options.size).start();
-    await cluster.until('the founding', () =>
+    await cluster.until('bootstrap', () =>
       cluster.machines.every(({ process }) => process?.isReady),
     );
     return cluster;
@@ -77,14 +77,14 @@ export class FarCluster {
     const leads = ({ process }: Machine): number =>
       Number(process?.frontend?.member.replica.status().role === 'leader');
     const [leader, follower, ...others] = this.machines.toSorted((a, b) => leads(b) - leads(a));
-    assert.ok(leader && follower && leads(leader), 'there is a leader');
+    assert.ok(leader && follower && leads(leader), 'expected a leader and a follower');
     return [leader, follower, ...others];
   }
 
   async until(what: string, isOver: () => boolean | undefined, ms = 60_000): Promise<void> {
     const isInTime = await this.world.until(() => isOver() === true, ms);
     assert.equal(this.world.violation, null);
-    assert.ok(isInTime, `${what} takes over ${ms} ms:\n${this.world.trace.slice(-30).join('\n')}`);
+    assert.ok(isInTime, `${what} took over ${ms} ms:\n${this.world.trace.slice(-30).join('\n')}`);
   }
 
   async pass(ms: number): Promise<void> {
@@ -96,7 +96,7 @@ export class FarCluster {
   /** Starts a unary call. */
   begin(machine: Machine, path: string, request: Uint8Array): Promise<Buffer> {
     const { process } = machine;
-    assert.ok(process?.frontend, `${machine.name} takes calls`);
+    assert.ok(process?.frontend, `${machine.name} is not serving clients`);
     const connection = new Connection(process, process.frontend, Number.POSITIVE_INFINITY);
     return new Promise((resolve, reject) => {
       const sender = connection.call(path.startsWith('/') ? path : `/etcdserverpb.${path}`, {
@@ -109,7 +109,7 @@ export class FarCluster {
     });
   }
 
-  /** Lets time pass until a promise is settled, which must happen within `ms`. */
+  /** Advances virtual time until a promise is settled, which must happen within `ms`. */
   async within<Value>(ms: number, promise: Promise<Value>, what = 'a call'): Promise<Value> {
     let isSettled = false;
     const settle = (): void => {
@@ -120,7 +120,7 @@ export class FarCluster {
     return await promise;
   }
 
-  /** Makes a call that must be answered within `ms`. */
+  /** Makes a unary call that must complete within `ms`. */
   async call<Answer extends object>(
     ms: number,
     machine: Machine,
@@ -133,6 +133,6 @@ export class FarCluster {
 }
 
 export function memberAt({ name, process }: Machine): Member {
-  assert.ok(process?.frontend, `${name} takes calls`);
+  assert.ok(process?.frontend, `${name} is not serving clients`);
   return process.frontend.member;
 }

@@ -1,4 +1,4 @@
-/** The store as its users run it: members as processes, real clients, and kill -9. */
+/** End-to-end tests of the store, with members as processes, real clients, and kill -9. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -70,7 +70,7 @@ test('after a kill of any member, acknowledged writes and leases remain, and wat
   const keys = await writers.end();
   assert.ok((await renewals) > 0);
   const hasLease = keys.some(({ key }) => key === 'leased');
-  assert.ok(hasLease, 'a lease that is renewed does not end');
+  assert.ok(hasLease, 'a renewed lease must not expire');
   await follower.end(keys);
 });
 
@@ -110,7 +110,10 @@ class Follower {
 
   #take({ events }: WatchResponse): void {
     for (const { kv } of events) {
-      assert.ok(kv !== undefined && kv.modRevision === this.#seen + 1, 'each revision comes once');
+      assert.ok(
+        kv !== undefined && kv.modRevision === this.#seen + 1,
+        'revision skipped or repeated',
+      );
       this.#seen = kv.modRevision;
       this.#values.set(kv.key, kv.value);
     }
@@ -126,7 +129,7 @@ class Follower {
   }
 }
 
-/** Grants a short lease, and puts a key that ends with it. */
+/** Grants a short lease, and attaches a key to it. */
 async function grantedLease([port = 0]: readonly number[]): Promise<bigint> {
   const client = await GrpcClient.connect(port);
   const request = leaseGrantRequest.encode({ TTL: 30 });
@@ -139,7 +142,7 @@ async function grantedLease([port = 0]: readonly number[]): Promise<bigint> {
   return ID;
 }
 
-/** Renews a lease at one member after the other. Returns how often that was confirmed. */
+/** Renews a lease on each member in turn. Returns the number of confirmed renewals. */
 async function renewing(
   ports: readonly number[],
   ID: bigint,
@@ -157,7 +160,7 @@ async function renewing(
         (bytes) => leaseKeepAliveResponse.decode(bytes),
         () => ({ TTL: null }),
       );
-      assert.notEqual(TTL, 0, 'the lease is known');
+      assert.notEqual(TTL, 0, 'the lease must still exist');
       if (TTL !== null) confirmed++;
       client.close();
     }

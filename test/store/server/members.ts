@@ -91,7 +91,7 @@ export class Members {
     return members;
   }
 
-  /** Sends a line to probe.ts in a member, and resolves to its answer. */
+  /** Sends a line to probe.ts in a member, and resolves to its response. */
   async probe(at: number, line: string): Promise<string> {
     const child = this.#children[at];
     assert.ok(child);
@@ -109,7 +109,7 @@ export class Members {
     return members;
   }
 
-  /** Starts a new cluster from a backup, or from the directory of a member that has ended. */
+  /** Starts a new cluster from a backup, or from the data directory of a stopped member. */
   static async restored(
     count: number,
     source: string,
@@ -128,7 +128,7 @@ export class Members {
     return join(this.directory, `n${at}`);
   }
 
-  /** Adds a member through the API and starts it. Resolves when it is ready, or when its log matches `sign`. */
+  /** Adds a member through the API and starts it. Resolves when it is ready, or its log matches `logPattern`. */
   async add(sign?: RegExp): Promise<void> {
     const [port = 0, peerPort] = await freePorts(2);
     const [name, peerURL] = [`n${this.ports.length}`, `http://127.0.0.1:${peerPort}`];
@@ -189,7 +189,7 @@ export class Members {
     return this.ports.map((port) => `127.0.0.1:${port}`).join();
   }
 
-  /** Starts a member, and resolves when its log matches `sign`, which by default means that it is ready. */
+  /** Starts a member, and resolves when its log matches `logPattern`, which by default means that it is ready. */
   async restart(at: number, sign: RegExp = ready, env: Record<string, string> = {}): Promise<void> {
     this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])], {
       ...this.#env,
@@ -203,12 +203,12 @@ export class Members {
     return this.#children[at]?.stderr ?? '';
   }
 
-  /** Resolves to the log of a member that ends by itself. */
+  /** Resolves to the log of a member that exits by itself. */
   async untilEnded(at: number): Promise<string> {
     return (await this.#children[at]?.ended)?.stderr ?? '';
   }
 
-  /** Stops a member, and returns its exit status. */
+  /** Stops a member, and returns the signal that terminated it, if any. */
   async kill(at: number, signal: NodeJS.Signals = 'SIGKILL'): Promise<NodeJS.Signals | null> {
     const child = this.#children[at];
     this.#children[at] = null;

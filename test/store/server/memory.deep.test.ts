@@ -1,4 +1,4 @@
-/** Members with 256 MiB, a state of 2 GB, and 200 clients that ask for all of it. It prints the peak of each phase. */
+/** A member with 256 MiB of memory and 2 GB of data, all of which 200 clients request. Prints each phase's peak RSS. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** A member whose state is larger than the memory that it has for answers. */
+/** Tests a member whose state is larger than its memory budget for responses. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -1,9 +1,9 @@
 /**
- * Tests load this into the process of a member, with `--import`. It obeys the lines of stdin, and answers each with a
- * line on stdout:
+ * Tests load this into a member's process, with `--import`. It reads one command per line from stdin, and responds to
+ * each with a line on stdout:
  *
- * - `memory`: collects garbage, and answers with the bytes that stay in the heap and in buffers, as a JSON array.
- * - `throw CODE`, `reject CODE`: a timer or a promise fails with this code of a system call, or with `-` for none.
+ * - `memory`: collects garbage, and prints the bytes retained in the heap and in buffers, as a JSON array.
+ * - `throw CODE`, `reject CODE`: causes an uncaught exception or unhandled rejection with this errno code (`-`: none).
  */
 
 import { createInterface } from 'node:readline';

@@ -1,4 +1,4 @@
-/** A store that is restored again and again at the same addresses. */
+/** A test cluster that can be restored repeatedly at the same addresses. */
 
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';

@@ -36,7 +36,7 @@ async function write(port: number | undefined, round: number): Promise<void> {
     await call(port, 'kv/compaction', { revision: (header as Body)['revision'] });
 }
 
-/** A field of each member's answer, once it has applied all writes. */
+/** Returns a field of each member's response, once the member has applied all writes. */
 function ofEach(members: Members, path: string, field: string): Promise<unknown[]> {
   const ask = async (port: number): Promise<unknown> => {
     await call(port, 'kv/range', { key: text('z') });

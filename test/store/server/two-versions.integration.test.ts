@@ -35,14 +35,14 @@ async function makeLeader(ports: readonly number[]): Promise<void> {
   }
 }
 
-/** A metric of a member: the sum of all its series. */
+/** Reads a member's metric, summed over all its series. */
 async function metric(port: number | undefined, name: string): Promise<number> {
   const page = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
   const lines = page.split('\n').filter((line) => line.startsWith(name));
   return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }
 
-/** Commands of each kind, which a follower forwards to the leader. */
+/** Sends commands of each kind to a follower, which forwards them to the leader. */
 async function command([port, other]: readonly number[]): Promise<void> {
   const put = { key: text('a'), value: text('b') };
   await call(port, 'kv/put', put);

@@ -58,7 +58,7 @@ test('a rolling upgrade loses no writes', async () => {
   while (!(await haveLevel(members, maxSupportedLevel)));
   for (const at of [0, 1, 2]) await members.untilLogged(at, /is admitted to its cluster/);
   await writers.end();
-  assert.deepEqual(await idsOf(members), ids, 'clients know the same IDs');
+  assert.deepEqual(await idsOf(members), ids, 'the cluster and member IDs are unchanged');
   // From now on, the earlier version is refused.
   await members.kill(2);
   members.program = earlier;

@@ -1,4 +1,4 @@
-/** A client that watches keys at one member after the other. */
+/** A fake watch client that can resume its watch on another member. */
 
 import assert from 'node:assert/strict';
 import { realLoop } from '../../../src/replica/event-loop.ts';
@@ -38,7 +38,7 @@ export function notifyHub(hub: WatchHub, machine: StoreMachine, { kind }: Machin
   });
 }
 
-/** A client that wants to see each event of its keys once, in order. */
+/** A client that must receive each event for its keys exactly once, in order. */
 export class WatchingClient {
   readonly from: string;
   readonly to: string | null;
@@ -68,8 +68,8 @@ export class WatchingClient {
       isWanted: () => true,
       isFull: () => this.isSlow,
       deliver: (revision, events) => {
-        assert.equal(this.watch, watch, 'a cancelled watch hears nothing');
-        assert.ok(!this.isSlow, 'nothing is sent to a reader that takes nothing');
+        assert.equal(this.watch, watch, 'a cancelled watch must receive no events');
+        assert.ok(!this.isSlow, 'a watch with a full buffer must receive no events');
         assert.ok(events.every(({ kv }) => kv.modRevision <= revision));
         this.seen.push(...events);
       },

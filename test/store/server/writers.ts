@@ -1,4 +1,4 @@
-/** Clients that write to a store while its members come and go, and remember what was acknowledged. */
+/** Clients that keep writing while members stop and restart, and record which writes were acknowledged. */
 
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
@@ -19,7 +19,7 @@ export class Writers {
   readonly #mark: string;
   #isWriting = true;
 
-  /** Begins with two clients for each member. @param mark distinguishes their values from those of earlier writers */
+  /** Starts two clients per member. @param valuePrefix distinguishes their values from those of earlier writers */
   constructor(ports: readonly number[], mark = '') {
     this.#ports = ports;
     this.#mark = mark;
@@ -58,7 +58,7 @@ export class Writers {
     while (this.#isWriting && this.#acknowledged.size < size + writes) await pause(5);
   }
 
-  /** Ends all clients. Resolves to the keys of the store, which each member must have. */
+  /** Stops all clients, and asserts that each member has every acknowledged write. Resolves to the store's keys. */
   async end(): Promise<readonly KeyValue[]> {
     this.#isWriting = false;
     await Promise.all(this.#clients);

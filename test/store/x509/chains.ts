@@ -110,7 +110,7 @@ const accepted: { readonly [name: string]: Certificates } = {
     { keys: rsa(2048), ...of(has.usage('encipher'), has.purposes('server', 'client')) },
   ),
   'any purpose': ofLeaf(has.purposes('any')),
-  'any purpose of a CA': line({}, of(has.purposes('any')), {}),
+  'a CA with any purpose': line({}, of(has.purposes('any')), {}),
   'no purposes': ofLeaf(has.purposes()),
   'nsCertType of a server': ofLeaf(has.nsCertType(0x40)),
   'nsCertType of a client': ofLeaf(has.nsCertType(0x80)),
@@ -124,8 +124,8 @@ const accepted: { readonly [name: string]: Certificates } = {
     of(has.issuerKeyId('b')),
   ),
   'the serial number of an earlier CA': line({}, {}, of(has.issuerSerial(5))),
-  'two roots of one name': twoRoots({}, ({ subject }) => ({ subject })),
-  'two roots of one name, with RSA': twoRoots({ keys: rsa(1024) }, ({ subject }) => ({
+  'two roots with the same name': twoRoots({}, ({ subject }) => ({ subject })),
+  'two RSA roots with the same name': twoRoots({ keys: rsa(1024) }, ({ subject }) => ({
     subject,
     keys: rsa(2048),
   })),
@@ -133,13 +133,13 @@ const accepted: { readonly [name: string]: Certificates } = {
   'a leaf with the name of its root': arranged(({ root }) => ({
     shown: [leaf(root, { subject: root.subject })],
   })),
-  'two intermediates of one name': arranged(({ own, lower, upper }) => ({
+  'two intermediates with the same name': arranged(({ own, lower, upper }) => ({
     shown: [own, issueCa(upper, { subject: lower.subject }), lower, upper],
   })),
   'an expired intermediate beside its successor': arranged(({ own, lower, upper }) => ({
     shown: [own, issueCa(upper, { ...again(lower), ...expired }), lower, upper],
   })),
-  'an intermediate that a stranger has signed, too': arranged(({ own, lower, upper }) => ({
+  'an intermediate that is cross-signed by an unknown CA': arranged(({ own, lower, upper }) => ({
     shown: [own, issueCa(issueCa(null), again(lower)), lower, upper],
   })),
   'an expired trusted copy of an intermediate': arranged(({ root, upper }) => ({
@@ -148,23 +148,23 @@ const accepted: { readonly [name: string]: Certificates } = {
   'the wrong order': arranged(({ own, lower, upper, root }) => ({
     shown: [own, root, upper, lower],
   })),
-  'extras and repetitions': arranged(({ own, lower, upper }) => ({
+  'extra and duplicate certificates': arranged(({ own, lower, upper }) => ({
     shown: [own, own, leaf(null, expired), lower, lower, upper],
   })),
   'a trusted intermediate': arranged(({ own, lower }) => ({ shown: [own], trusted: [lower] })),
   'a trusted intermediate with SHA-1': under(issueCa(issueCa(null), { hash: 'sha1' })),
   'a trusted leaf': alone(leaf(issueCa(null))),
-  'a trusted leaf that signs itself': alone(leaf(null, of(has.noAuthority(), has.usage('sign')))),
+  'a trusted self-signed leaf': alone(leaf(null, of(has.noAuthority(), has.usage('sign')))),
   'a root of version 1': under(issue(null, { version: 1 })),
   'a root with SHA-1': line({ hash: 'sha1' }, {}),
-  'a path length that is enough': line(of(has.authority(1)), of(has.authority(0)), {}),
+  'a sufficient path length constraint': line(of(has.authority(1)), of(has.authority(0)), {}),
   'twelve intermediates': line({}, ...Array<CertificateSpec>(13).fill({})),
   'an unknown extension': ofLeaf(has.unknown()),
   'known critical extensions': ofLeaf(
     ...[has.names(loopback), has.purposes('any'), has.policies('1.2.3')].map(critical),
   ),
   'a serial number of zero': line({}, { serial: small(0) }),
-  'a late end': line({}, { days: [-1, 2_000_000] }),
+  'an expiry date in the distant future': line({}, { days: [-1, 2_000_000] }),
   'RSA of 1024 bits': line({ keys: rsa(1024) }, { keys: rsa(1024) }),
   'RSA-PSS': line({ keys: rsa(2048) }, { saltBytes: 32 }),
   'P-384 and P-521': line({ keys: curve('P-384') }, { keys: curve('P-521'), hash: 'sha512' }),
@@ -245,7 +245,7 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
     notTrusted,
     arranged(({ own, lower, upper }) => ({ shown: [own, lower, issueCa(lower, again(upper))] })),
   ],
-  'very many issuers of one name': [
+  'too many issuers with the same name': [
     /too many candidate issuers/,
     arranged(({ own, lower, upper, root }) => {
       const sameNameCas = Array.from({ length: 101 }, () =>
@@ -254,14 +254,20 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
       return { shown: [own, ...sameNameCas, lower, upper] };
     }),
   ],
-  'an issuer in other letters': [notTrusted, respelt(commonName('Case'), commonName('case'))],
-  'an issuer in another type of text': [notTrusted, respelt(commonName('t'), commonName('t', 19))],
+  'an issuer name in a different case': [
+    notTrusted,
+    respelt(commonName('Case'), commonName('case')),
+  ],
+  'an issuer name in a different ASN.1 string type': [
+    notTrusted,
+    respelt(commonName('t'), commonName('t', 19)),
+  ],
   expired: [/certificate.* has expired/, line({}, expired)],
-  early: [/is not valid yet/, line({}, { days: [1, 9] })],
+  'not yet valid': [/is not valid yet/, line({}, { days: [1, 9] })],
   'an expired intermediate': [/its authority .* has expired/, line({}, expired, {})],
   'an expired root': [/its authority .* has expired/, line(expired, {})],
-  'a gated purpose': [/does not allow/, ofLeaf(has.purposes('gated'))],
-  'a root of another purpose': [
+  'only the Server Gated Crypto purpose': [/does not allow/, ofLeaf(has.purposes('gated'))],
+  'a root restricted to another purpose': [
     /its authority .* does not allow/,
     line(of(has.purposes('gated')), {}),
   ],
@@ -274,8 +280,8 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   ],
   'a root with only nsCertType': [/lacks CA:TRUE/, under(issue(null, of(has.nsCertType(0x04))))],
   'a root that does not sign certificates': [/lacks keyCertSign/, line(of(has.usage('lists')), {})],
-  'a long path': [/only 0 CAs/, line(of(has.authority(0)), {}, {})],
-  'a long path through a new key': [
+  'an exceeded path length constraint': [/only 0 CAs/, line(of(has.authority(0)), {}, {})],
+  'a path length constraint exceeded by a rekeyed CA': [
     /only 0 CAs/,
     line(
       { subject: sequence(commonName('rekeyed')), ...of(has.authority(0)) },
@@ -288,13 +294,13 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   'a critical constraint on subjects': [/critical extension nameC/, limited(critical(onlySubject))],
   'a critical key identifier': [/marks .* as critical/, ofLeaf(critical(has.keyId('a')))],
   'a negative serial number': [/negative serial/, line({}, { serial: small(0x80) })],
-  'an extra with a negative serial number': [
+  'an extra certificate with a negative serial number': [
     /negative serial/,
     arranged(({ own, lower, upper }) => ({
       shown: [own, lower, upper, leaf(null, { serial: small(0x80) })],
     })),
   ],
-  'an underscore in printable text': [
+  'an underscore in a PrintableString': [
     /characters are not valid for/,
     line({}, { subject: sequence(commonName('a_b', 19)) }),
   ],
@@ -302,7 +308,10 @@ const refused: { readonly [name: string]: readonly [RegExp, Certificates] } = {
   'SHA-1': [/is signed with SHA-1/, line({}, { hash: 'sha1' })],
   'an intermediate with SHA-1': [/authority .* signed with SHA-1/, line({}, { hash: 'sha1' }, {})],
   'SHA-224': [/signed with SHA-224/, line({}, { hash: 'sha224' })],
-  'RSA-PSS with another salt': [/RSA-PSS/, line({ keys: rsa(2048) }, { saltBytes: 20 })],
+  'RSA-PSS with a non-standard salt length': [
+    /RSA-PSS/,
+    line({ keys: rsa(2048) }, { saltBytes: 20 }),
+  ],
   'a root with RSA of 768 bits': [/only 768 bits/, line({ keys: rsa(768) }, {})],
   'an intermediate with secp256k1': [/curve/, line({}, { keys: curve('secp256k1') }, {})],
   'a root with Ed448': [/Ed448/, line({ keys: generateKeyPairSync('ed448') }, {})],
@@ -354,14 +363,14 @@ export const cases: readonly Case[] = [
 const revocations: readonly (readonly [string, RegExp | null, Certificates])[] = [
   ['a revoked leaf', /is revoked/, arranged(({ own }) => ({ revoked: [own] }))],
   ['a revoked intermediate', /is revoked/, arranged(({ upper }) => ({ revoked: [upper] }))],
-  ['a revoked root that is not shown', null, arranged(({ root }) => ({ revoked: [root] }))],
+  ['a revoked root that is not sent', null, arranged(({ root }) => ({ revoked: [root] }))],
   [
     'a revoked intermediate that is trusted',
     /is revoked/,
     arranged(({ lower }) => ({ trusted: [lower], revoked: [lower] })),
   ],
   [
-    'a revoked extra',
+    'a revoked extra certificate',
     /is revoked/,
     arranged(({ own, lower, upper, root }) => {
       const extra = leaf(root);

@@ -1,4 +1,4 @@
-/** Writes certificates for tests, including those that no tool would write. */
+/** Issues certificates for tests, including malformed ones that standard tools refuse to create. */
 
 import {
   constants,

@@ -74,7 +74,7 @@ type Chain = readonly [Issued, ...Issued[]];
 const below = (issuer: Issued, order: CertificateSpec): Chain => [leaf(issuer, order), issuer];
 const expired: CertificateSpec = { days: [-9, -1] };
 
-/** Issues a chain from a CA, or a self-signed one. `order` applies to its top certificate. */
+/** Issues a chain from a CA, or a self-signed one. `spec` applies to its top certificate. */
 type Shape = (issuer: Issued | null, order?: CertificateSpec) => Chain;
 
 const onlySubject = has.constraints([der(0xa4, sequence(commonName('other')))]);

@@ -51,11 +51,11 @@ test('clients cannot make Node.js leak unbounded memory through certificate chai
   assert.equal(call(early, 1), null);
   for (let round = 0; round < 30; round++) assert.equal(call([usual, between]), null);
   for (let round = 0; round < 30; round++) assert.equal(call(late, 1), null);
-  assert.ok(counts.lost < 10, 'callers that are accepted stop losing memory');
+  assert.ok(counts.lost < 10, 'accepted clients stop leaking memory');
   for (let round = 0; round < 30; round++) {
     assert.match(String(call([leaf(stranger), stranger])), /is not trusted/);
   }
-  assert.ok(counts.lost < 25, 'and so do others');
+  assert.ok(counts.lost < 25, 'rejected clients stop leaking memory');
   assert.equal(call([leaf(between), between]), null);
   for (const known of [early, late]) assert.equal(call(known, 1), null);
   assert.match(String(call(unusual(), 1)), /not trusted.*restart/);

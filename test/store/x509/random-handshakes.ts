@@ -146,7 +146,7 @@ function randomCa(rng: Rng, issuer: Issued | null): Issued {
 }
 
 /**
- * Generates the files for a handshake. The `drawn` end gets a random chain, and the other end an ordinary certificate.
+ * Generates the files for a handshake. `randomSide` gets a random chain, and the other side an ordinary certificate.
  */
 export function randomHandshake(rng: Rng, drawn: 'server' | 'client'): Handshake {
   const fileOf = (blocks: readonly string[]): string =>

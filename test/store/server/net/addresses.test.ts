@@ -1,4 +1,4 @@
-/** The kinds of addresses at which a listener serves. */
+/** Tests listening on Unix sockets, wildcard addresses, and ports that serve both TLS and plaintext. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

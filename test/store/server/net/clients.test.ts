@@ -1,4 +1,4 @@
-/** The limits of connections, on virtual time. */
+/** Tests the memory and connection limits for clients, in virtual time. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Pings in both directions, and the limit of streams. */
+/** Tests HTTP/2 keepalive pings in both directions, and the concurrent stream limit. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

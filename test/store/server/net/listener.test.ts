@@ -1,4 +1,4 @@
-/** The port for clients. */
+/** Tests the listener on the client port. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** The audit log's file, while it is rotated, full or stalled. */
+/** Tests the audit log file under log rotation, a full disk and a stalled disk. */
 
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
@@ -21,7 +21,7 @@ after(() => fs.rmSync(directory, { recursive: true }));
 
 const textOf = (path: string): string => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
 
-/** A real file on a disk that has `room` bytes left, and answers when `ready` resolves. */
+/** Opens a real file on a fake disk that has `freeBytes` left, and whose writes block until `ready` resolves. */
 async function setUp(name: string) {
   const path = join(directory, name);
   const clock = new VirtualClock();

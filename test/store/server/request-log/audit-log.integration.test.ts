@@ -26,7 +26,7 @@ const linesIn = (file: string): Line[] =>
     .slice(0, -1)
     .map((line) => JSON.parse(line));
 
-/** Returns a function that waits for the next lines of a file, and gives them without the fields that vary. */
+/** Returns a function that waits for the next lines of a file, and returns them without the fields that vary. */
 function follow(file: string): (count?: number) => Promise<Line[]> {
   let seen = 0;
   return async (count = 1) => {

@@ -1,4 +1,4 @@
-/** A dry run names what would fail in the restore or after it, and writes nothing. */
+/** A dry run reports what would fail during or after the restore, and writes nothing. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ async function complaints(source: string, ...flags: readonly string[]): Promise<
     .join('\n');
 }
 
-/** A directory of etcd, and the flags that it had. */
+/** Returns a recorded etcd data directory, and the flags that etcd ran with. */
 function etcdWithFlags(story: string): readonly [data: string, ...flags: string[]] {
   const { data, name, served } = recordedEtcd(story);
   const peer = served.voters.find((it) => it.startsWith(`${name}=`))?.split('=')[1];
@@ -117,7 +117,10 @@ test('a restore dry run lists the users in a backup who would be unable to log i
   };
   const target = `--data-dir=${newDirectory()}`;
   assert.equal(await complaints(backupWith('scrypt:'), target), '');
-  assert.match(await complaints(backupWith('$9$'), target), /^failure users: .* password of root/);
+  assert.match(
+    await complaints(backupWith('$9$'), target),
+    /^failure users: .* password hash for user root/,
+  );
   assert.match(
     await complaints(backupWith(''), target),
     /^failure users: no user with the root role/,

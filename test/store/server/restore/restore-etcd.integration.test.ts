@@ -1,4 +1,4 @@
-/** Backups go from the store to etcd, and back. */
+/** Tests restoring the store's backups into etcd, and etcd's backups into the store. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -73,7 +73,7 @@ test('backups preserve every revision from the store to etcd, and back', {
   const fourth = await StoreClient.of(await Members.restored(1, path));
   await assert.rejects(fourth.all(), /user name is empty/);
   await assert.rejects(login(fourth, { ...root, password: 'wrong' }), /authentication failed/);
-  assert.notEqual(await login(fourth, root), '', 'passwords of etcd are known');
+  assert.notEqual(await login(fourth, root), '', 'password hashes from etcd are accepted');
   for (const client of [first, second, third, fourth]) client.close();
   etcd.process.kill('SIGKILL');
   await etcd.ended;

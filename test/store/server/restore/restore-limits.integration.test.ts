@@ -61,7 +61,7 @@ test('a backup and a data directory that are larger than the heap are restored',
     const { stdout, stderr } = await run(program, args, {
       NODE_OPTIONS: '--max-old-space-size=32',
     });
-    assert.equal(stderr, '', 'there is no progress without a terminal');
+    assert.equal(stderr, '', 'progress is printed only to a terminal');
     assert.match(stdout, /has the 100 keys of revision 101\./);
   }
   const members = await Members.continued(second, ['--keys-in-memory-bytes', '1000000']);

@@ -1,4 +1,4 @@
-/** A restore keeps the rights that etcd has given, whatever etcd has stored. */
+/** A restore preserves the effective permissions of etcd's users, even if etcd stored them in an unusual form. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -65,7 +65,7 @@ test('permission ranges that are empty in etcd grant nothing, and do not fail th
   );
   assert.ok(
     restored(userEntries(state, 1)).mayRead('ann', key('a')),
-    'in the store, it has all keys',
+    'in a backup of this store, the same range covers all keys',
   );
 });
 

@@ -1,4 +1,4 @@
-/** New clusters from backups, and from what is left of a cluster. */
+/** Tests restoring a new cluster from a backup, or from a surviving member's data directory. */
 
 import assert from 'node:assert/strict';
 import fs, { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -46,9 +46,7 @@ async function startCluster(
       cluster.world.fail('a member does not fill its disk', small.name);
   };
   for (const machine of cluster.machines) machine.start();
-  await cluster.until('the founding', () =>
-    cluster.machines.every(({ process }) => process?.isReady),
-  );
+  await cluster.until('bootstrap', () => cluster.machines.every(({ process }) => process?.isReady));
   // Wait for the cluster's feature level to rise.
   await cluster.pass(500);
   const loadAt = (machine: Machine): Load =>
@@ -64,7 +62,7 @@ async function startCluster(
   const untilLogged = (sign: RegExp): Promise<void> =>
     cluster.until(`${sign}`, () => cluster.world.trace.some((line) => sign.test(line)));
   const untilCaughtUp = (): Promise<void> =>
-    cluster.until('the catching up', () => {
+    cluster.until('catch-up', () => {
       const revision = small.process?.frontend?.member.machine.keys.revision;
       return revision === memberAt(first).machine.keys.revision;
     });
@@ -143,7 +141,7 @@ test('garbage collection leaves space for rewriting tables while a read view pin
   await load.untilTaken();
   await load.check();
   await cluster.until(
-    'the end of the problem',
+    'clearing the warning',
     () => !problemsOf(small).includes('lacks disk space'),
   );
 });
@@ -165,7 +163,7 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
   const need = (): string | undefined =>
     /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
   while (need() === undefined) {
-    assert.ok(load.end < 200, 'the follower names its need');
+    assert.ok(load.end < 200, 'the follower must report how much space it needs');
     assert.ok(await load.add(1));
     await cluster.pass(200);
   }
@@ -295,7 +293,7 @@ test("a follower's disk space check for a snapshot includes cached command resul
   await cluster.within(10_000, cluster.begin(other, 'KV/Txn', txn));
   other.kill(false);
   other.start();
-  await cluster.until('the restart', () => other.process?.isReady === true);
+  await cluster.until('restart', () => other.process?.isReady === true);
   for (let round = 0; round < 3; round++) {
     for (const machine of [first, other]) memberAt(machine).renewSnapshot(true);
     await cluster.pass(1000);
@@ -438,7 +436,7 @@ test('a member that is waiting for disk space can still shut down', async () => 
   await untilLogged(/waiting for space/);
   small.isKeptDown = true;
   small.stop();
-  await cluster.until('the stop', () => small.process !== process);
+  await cluster.until('shutdown', () => small.process !== process);
 });
 
 test('to take a snapshot on a full disk, a member proposes a no-op entry only if there is no entry since the last snapshot', async (t) => {

@@ -20,7 +20,7 @@ export class Load {
   lease = 0n;
   /** New keys end with this many random bytes. */
   suffixBytes = 0;
-  /** The keys from `first` on and before `end` exist. */
+  /** The keys numbered from `first` (inclusive) to `end` (exclusive) exist. */
   first = 0;
   end = 0;
   readonly #valueBytes: number;
@@ -58,7 +58,7 @@ export class Load {
     }
   }
 
-  /** Adds keys until that is refused. Resolves to the size of all values. */
+  /** Adds keys until a put is rejected. Resolves to the size of all values. */
   async fill(keysAtOnce: number): Promise<number> {
     while (await this.add(keysAtOnce));
     return (this.end - this.first) * this.#valueBytes;
@@ -66,7 +66,7 @@ export class Load {
 
   async untilTaken(): Promise<void> {
     for (let left = maxPauses; !(await this.add(1)); left--) {
-      assert.ok(left > 0, 'puts are still refused');
+      assert.ok(left > 0, 'puts are still rejected');
       await this.#pause();
     }
   }

@@ -16,7 +16,7 @@ const reportOf = (putBytes: number) => ({
   isFreeing: false,
 });
 
-/** Member a's view of the free disk space of voters a, b and c. Voters missing from `rooms` have plenty. */
+/** Member a's view of the free disk space of voters a, b and c. Voters missing from `freeBytesByNode` have plenty. */
 function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, number | null> = {}) {
   const membership = { voters: ['a', 'b', 'c'], outgoing: [], learners: ['d'] };
   const replica = { leader: 'a', status: () => ({ membership }) };

@@ -131,7 +131,7 @@ for (const [megabytes, valueBytes, keysAtOnce] of [
   [24, 1_000_000, 1],
   [300, 5000, 100],
 ] as const) {
-  const name = `${megabytes} MiB fill with values of ${valueBytes} bytes, and come back`;
+  const name = `a member recovers after filling a ${megabytes} MiB disk with ${valueBytes}-byte values`;
   deepTest(name, needsSmallDisk, async () => {
     const members = await startOn([await SmallDisk.mount(megabytes)]);
     const load = loadAt(members, 0, valueBytes);

@@ -1,4 +1,4 @@
-/** The start of a member in this process, and the order in which it ends. */
+/** Tests cleanup after a failed in-process startup, and the order in which a member's components shut down. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -40,7 +40,7 @@ for (const taken of ['peer', 'client'] as const) {
 }
 
 test('a member that cannot read its identity at startup closes the audit log', {
-  skip: existsSync('/proc/self/stat') ? false : 'only /proc tells which files are open',
+  skip: existsSync('/proc/self/stat') ? false : 'requires /proc to list open files',
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-start-'));
   t.after(() => rmSync(directory, { recursive: true }));

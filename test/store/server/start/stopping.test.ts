@@ -17,14 +17,14 @@ async function startCluster(size: number) {
     async stop(machine: Machine) {
       machine.isKeptDown = true;
       machine.stop();
-      await cluster.until('the stop', () => machine.process === null, 5000);
+      await cluster.until('shutdown', () => machine.process === null, 5000);
     },
     async start(...machines: readonly Machine[]) {
       for (const machine of machines) {
         machine.isKeptDown = false;
         machine.start();
       }
-      await cluster.until('the start', () => machines.every(({ process }) => process?.isReady));
+      await cluster.until('startup', () => machines.every(({ process }) => process?.isReady));
     },
   };
 }

@@ -117,7 +117,7 @@ for (const [form, commands] of Object.entries(forms)) {
     await twins.restart();
     await twins.assertSame();
     await twins.finish();
-    assert.ok(twins.machine.keyspace.collectedBytes > 0, 'the moved values count for a purge');
+    assert.ok(twins.machine.keyspace.collectedBytes > 0, 'the moved values count as collected');
   });
 }
 
@@ -129,7 +129,7 @@ test('a very large deletion writes nothing until it is compacted, also after a r
   await twins.restart();
   await twins.collect();
   const { deferred, versions, revision } = twins.machine.keyspace;
-  assert.equal(await versions.view().old.count(everything), 200, 'only of the small deletion');
+  assert.equal(await versions.view().old.count(everything), 200, 'only the small deletion has run');
   await twins.apply(compaction(revision));
   await twins.finish();
   assert.ok(deferred.isEmpty);

@@ -39,7 +39,7 @@ test('cached range counts stay exact while keys are added and deleted', async ()
   };
   const open: { live: View<unknown>; range: KeyRange; expected: number }[] = [];
   for (let step = 0; step < 100; step++) {
-    // Keys are appended, put between others, and deleted all together.
+    // Keys are appended, inserted between others, and deleted in bulk.
     const most = 1000 + 300 * step;
     if (step % 50 === 49) for (let at = 0; at < most; at += 2) change(at);
     for (let at = 0; at < 300; at += 2) {

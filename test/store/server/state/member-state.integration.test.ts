@@ -162,7 +162,7 @@ async function run(seed: number, steps: number): Promise<void> {
     } else if (event === 3) {
       const [found, expected] = [await visible(machine), await visible(inMemory)] as object[];
       assert.deepEqual({ ...found, bytes: 0 }, { ...expected, bytes: 0 }, `step ${step}`);
-      // Only the keyspace in memory collects its garbage at once.
+      // Only the in-memory keyspace collects its garbage immediately.
       const [own, least] = [machine.keyspace, inMemory.keyspace];
       assert.ok(own.databaseBytes >= least.databaseBytes, `step ${step}`);
       // Skip this size check while a deletion is deferred, because its tombstones are counted only as they are written.
@@ -280,7 +280,7 @@ test('a snapshot in the original format of feature level 5 still opens', async (
   );
   const inMemory = new StoreMachine(keyspaceInMemory);
   for (const command of levelFiveLog) inMemory.apply(command);
-  // The first snapshot is of a release that stores no database size.
+  // The first snapshot was written by a release that did not store the database size.
   for (const name of ['snapshot', 'snapshot-with-size']) {
     const disk = new MemoryDisk(files);
     const state = new MemberState(disk, {});

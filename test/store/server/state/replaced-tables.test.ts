@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { limitReplacedTables } from '../../../../src/store/server/state/replaced-tables.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 
-/** The sizes of the replaced tables at which a snapshot is asked for, in MB. */
+/** Returns the sizes of the obsolete SSTables at which a snapshot is requested, in MB. */
 function renewals(diskMegabytes: number, replacedMegabytes: readonly number[]): number[] {
   const state = { diskBytes: diskMegabytes * 1e6, replacedBytes: 0 };
   const asked: number[] = [];

@@ -1,4 +1,4 @@
-/** Snapshots are files of the storage engine. */
+/** Tests snapshots that consist of the storage engine's SSTables. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -36,7 +36,7 @@ const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entr
 const valueAt = (index: number): string =>
   `value ${index}`.padEnd(index % 8 === 3 ? defaultThresholds.apartBytes : 0);
 
-/** The command at an index of the log, from 1 on. */
+/** The command at a log index, starting at 1. */
 const commandAt = (index: number): Uint8Array =>
   index === 1
     ? raiseLevelCommand
@@ -116,7 +116,7 @@ class Node {
     assert.equal(await this.trySnapshot(), null);
   }
 
-  /** Gets a snapshot from another node, in small parts. */
+  /** Installs a snapshot from another node, in small chunks. */
   async install(from: Node, index: number): Promise<void> {
     for (let offset = 0; ; ) {
       const part = await new Promise<SnapshotPart | null>((done) =>

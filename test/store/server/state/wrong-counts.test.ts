@@ -1,4 +1,4 @@
-/** The counts of keys are a cache. These tests make the cache wrong, which must affect only the reported counts. */
+/** Key counts are cached. These tests make the cache wrong, which must affect only the reported counts. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,6 +1,6 @@
 /**
  * A member with small files and a quick scrub, so that it makes each kind of system call several times a second.
- * It starts at the first line of its input. So strace can attach when Node.js has loaded the program.
+ * It waits for a line on stdin before it starts, so that strace can attach after Node.js has loaded the program.
  */
 
 import { once } from 'node:events';

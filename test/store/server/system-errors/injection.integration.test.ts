@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Child } from '../../../support/process.ts';
 import { Injection, skip } from './injection.ts';
 
-/** Four threads write without a pause. At the end of its input, the program prints the errors that they got. */
+/** Four threads write continuously. When stdin closes, the program prints the error codes that they got. */
 const writer = `
   const fd = fs.openSync('/dev/null', 'w');
   const codes = new Set();

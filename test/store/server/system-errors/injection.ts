@@ -17,7 +17,7 @@ interface Fault {
   /** The system calls that fail. */
   readonly names: readonly string[];
   readonly error: string;
-  /** If there are any, only calls on these files fail. */
+  /** If not empty, only calls on these files fail. */
   readonly paths: readonly string[];
 }
 

@@ -69,7 +69,7 @@ class SupervisedMember {
     await injection.end();
   }
 
-  /** Checks the log, and starts a member again that has exited. */
+  /** Checks the log, and restarts the member if it has exited. */
   supervise(mayExit: boolean): void {
     const { stderr, process } = this.#child;
     assert.doesNotMatch(stderr, /is damaged|damaged file|CORRUPT|previous incarnation/, stderr);
@@ -163,7 +163,7 @@ for (const call of testCases.filter(({ errors }) => errors.length > 0)) {
         await setTimeout(20, null, { signal });
         for (const site of sites) site.supervise(mayExit);
       }
-      assert.fail(`the members do not recover:\n${sites.map(({ log }) => log).join('\n')}`);
+      assert.fail(`the members did not recover:\n${sites.map(({ log }) => log).join('\n')}`);
     };
     await Promise.race([supervise(), tryErrors(call, sites, signal)]);
   });

@@ -63,7 +63,7 @@ export class EtcdCluster {
     return this.#members.get(name) ?? assert.fail(`no member ${name}`);
   }
 
-  /** Repeats a request until it succeeds, because elections and changes of members take time. */
+  /** Retries a request until it succeeds, because elections and membership changes take time. */
   async call(path: string, body: object = {}): Promise<Body> {
     for (let attempt = 0; ; attempt++) {
       const login = { name: 'root', password: 'first' };
@@ -112,7 +112,7 @@ export class EtcdCluster {
     return file;
   }
 
-  /** Starts the members that do not run. */
+  /** Starts the members that are not running. */
   async start(...more: readonly string[]): Promise<void> {
     const own = ['--strict-reconfig-check=false', '--bcrypt-cost=4', ...this.flags, ...more];
     const starts = [...this.#members].map(async ([name, member]) => {
@@ -180,7 +180,7 @@ export class EtcdCluster {
   }
 
   /**
-   * Upgrades one member after the other.
+   * Performs a rolling upgrade.
    * @param minor the minor version that the cluster must then report, such as 6 for 3.6
    */
   async upgrade(etcd: string, minor?: number): Promise<void> {
@@ -192,7 +192,7 @@ export class EtcdCluster {
     const url = `http://127.0.0.1:${this.port}/version`;
     for (let attempt = 0; minor !== undefined; attempt++) {
       if ((await (await fetch(url)).text()).includes(`"etcdcluster":"3.${minor}`)) break;
-      assert.ok(attempt < 300, 'the version of the cluster does not rise');
+      assert.ok(attempt < 300, 'the cluster version was not raised');
       await sleep(200);
     }
     await this.write();
@@ -242,7 +242,7 @@ export class EtcdCluster {
   /**
    * Migrates each voter, as docs/store/backup.md says. Returns what `restore` has printed.
    *
-   * @param isBusy the logs may all end differently, so each voter gets the most complete one
+   * @param isBusy whether the logs may end at different entries, in which case each voter gets the most complete one
    */
   async #takeOver(voters: readonly string[], isBusy: boolean): Promise<string> {
     const restore = async (name: string, source = this.directoryOf(name)) => {
@@ -287,10 +287,10 @@ export class EtcdCluster {
   }
 
   /**
-   * Kills etcd, and checks that the store serves what etcd serves after its restart. Then etcd runs again.
+   * Kills etcd, and checks that the store serves what etcd serves after its restart. Then restarts etcd.
    *
-   * @param fixture the name under which `FIXTURE=DIRECTORY` keeps the directory of the last voter
-   * @param isBusy the logs may end differently, and etcd's next leader may drop writes that were not acknowledged
+   * @param fixture the name under which `FIXTURE=DIRECTORY` saves the last voter's data directory
+   * @param isBusy whether writes are in flight, so that logs may differ and etcd may drop unacknowledged writes
    */
   async compare({
     fixture = '',

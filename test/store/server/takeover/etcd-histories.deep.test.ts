@@ -1,6 +1,6 @@
 /**
  * Migrations of real etcd clusters with a history of changes. The store must serve what etcd serves after its own
- * restart. `FIXTURE=test/store/server/takeover/lived` keeps some directories for recorded.integration.test.ts.
+ * restart. `FIXTURE=test/store/server/takeover/lived` saves some directories for recorded.integration.test.ts.
  */
 
 import assert from 'node:assert/strict';

@@ -1,4 +1,4 @@
-/** A real etcd as a process, and requests of every kind for its log. */
+/** Runs a real etcd process, and fills its log with requests of every kind. */
 
 import { spawnSync } from 'node:child_process';
 import { after } from 'node:test';

@@ -1,4 +1,4 @@
-/** The locks of a running etcd are found in Linux's list, on every file system. */
+/** A running etcd is detected by its locks in /proc/locks, on every file system. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** Restores in this process, and reads the results. */
+/** Helpers that run a restore in this process, and read the resulting state. */
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ export interface State {
   readonly [part: string]: unknown;
 }
 
-/** The keys, leases, users and roles in the directory of a member. Hashes of passwords have a salt. */
+/** Reads the keys, leases, users and roles in a data directory. Password hashes are salted, so they become booleans. */
 export async function stateOf(directory: string): Promise<State> {
   const state = await readDirectory(logStoreDisk(directory), newDirectory(), () => {});
   const { revision, compactRevision, live, values } = state.machine.keyspace.view();
@@ -43,7 +43,7 @@ export async function stateOf(directory: string): Promise<State> {
   return { revision, compactRevision, keys, leases, access: { ...state.access, users } };
 }
 
-/** The state in a database of etcd. */
+/** Reads the state in an etcd database file. */
 export async function stateOfDatabase(source: string): Promise<State> {
   const directory = newDirectory();
   const flags = parseMemberFlags(['--data-dir', directory], {});
@@ -87,7 +87,7 @@ export interface Served {
   readonly access: readonly unknown[];
 }
 
-/** The directory of an etcd, its name, and what it has served after its restart. */
+/** An etcd member's data directory, its name, and the state that it served after its restart. */
 interface RecordedEtcd {
   /** The contents of each file in base64, keyed by path. */
   readonly files: { readonly [path: string]: string };
@@ -95,7 +95,7 @@ interface RecordedEtcd {
   readonly served: Served;
 }
 
-/** Reads the files of a stopped etcd. The result keeps them as a fixture, if `FIXTURE` names a directory. */
+/** Reads a stopped etcd's files. Returns a function that saves them as a fixture, if `FIXTURE` names a directory. */
 export function keepDirectory(
   name: string,
   directory: string,

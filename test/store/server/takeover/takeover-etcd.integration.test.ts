@@ -1,4 +1,4 @@
-/** Migration from a real etcd. `FIXTURE=DIRECTORY` keeps the files for takeover.integration.test.ts. */
+/** Migration from a real etcd. `FIXTURE=DIRECTORY` saves the files for takeover.integration.test.ts. */
 
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ test("migration replays etcd's WAL with the same result as an etcd restart", {
 
   await restored(data, '--data-dir', data);
   const again = await started('etcd', own);
-  // etcd has applied its log when it answers a read.
+  // Once etcd responds to a read, it has applied its log.
   const reader = await StoreClient.of({ ports: [port] });
   await reader.all();
   writeFileSync(join(kept, 'last.db'), await reader.backup());

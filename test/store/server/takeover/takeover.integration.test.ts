@@ -100,7 +100,7 @@ test("with --wal-dir, the error for a repeated migration lists all of the store'
   const data = etcdDirectory();
   const flags = ['--data-dir', data, '--wal-dir', join(data, 'member/wal')];
   const follow = async (attempt: Promise<unknown>): Promise<void> => {
-    const advice = await attempt.then(() => assert.fail('not refused'), String);
+    const advice = await attempt.then(() => assert.fail('expected a rejection'), String);
     for (const path of advice.split(' away: ')[1]?.split(' ') ?? [])
       rmSync(path, { recursive: true });
   };
@@ -160,7 +160,7 @@ function segment(before: number, records: readonly LogRecord[]): readonly [Buffe
   return [Buffer.concat(frames), crc];
 }
 
-/** The log of the fixture without its zeros, its checksum, and its last entry. */
+/** The fixture's WAL without its trailing zeros, with its final checksum and its last entry's term and index. */
 const real = await (async () => {
   const wal = fixture('wal');
   let [at, last] = [0, 0];

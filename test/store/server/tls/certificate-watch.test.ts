@@ -136,7 +136,9 @@ test('a failed certificate reload does not hide the expiry warning of the certif
 test('each kind of client TLS handshake failure is reported once, and a port probe is not reported', async (t) => {
   const { problems, textOf } = recordProblems();
   const { certificates } = watched(t, valid(-1, 400));
-  const server = new SecureServer(certificates, problems, () => assert.fail('it was accepted'));
+  const server = new SecureServer(certificates, problems, () =>
+    assert.fail('the handshake should have failed'),
+  );
   t.after(() => server.close());
   const { port } = parseAddress(addressOf(await listening(server)));
   const host = '127.0.0.1';
@@ -147,7 +149,7 @@ test('each kind of client TLS handshake failure is reported once, and a port pro
   ];
   for (const socket of sockets) socket.on('error', () => {}).resume();
   await until(
-    'all have failed',
+    'all handshakes fail',
     () => sockets.every(({ closed }) => closed) && problems.open.length >= 3,
   );
   assert.equal(problems.open.length, 3);

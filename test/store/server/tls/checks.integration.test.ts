@@ -53,7 +53,7 @@ const derOf = (pem: string): Buffer => Buffer.from(pem.replace(/-----.*/g, ''), 
 process.env['SSL_CERT_FILE'] = root.certFile;
 process.env['SSL_CERT_DIR'] = join(directory, 'none');
 
-/** A port for clients. `call` resolves to the version and suite of a connection that is accepted, or null. */
+/** Opens a client port. `call` resolves to a connection's TLS version and cipher suite, or null if it is rejected. */
 async function clientPort(t: TestContext, flags: readonly string[]) {
   const { problems, textOf } = recordProblems();
   const tls = readCertificates(
@@ -232,7 +232,7 @@ async function outcome(caller: Certificates, called: Certificates): Promise<stri
   const text = reply.kind === 'answer' ? reply.text : reply.reason;
   const ofLink = (): string | undefined =>
     a.events.find((line) => /^(\w*connected|refused by) b/.test(line));
-  await until('the link has an outcome', () => ofLink() !== undefined);
+  await until('the link connects or fails', () => ofLink() !== undefined);
   const link = ofLink() ?? '';
   await Promise.all([a.links.close(), b.links.close()]);
   assert.ok(link.endsWith(text === 'welcome' ? 'connected b' : text), link);

@@ -1,4 +1,4 @@
-/** The settings of TLS for tests, from flags. */
+/** Builds TLS settings for tests from command-line flags. */
 
 import assert from 'node:assert/strict';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';

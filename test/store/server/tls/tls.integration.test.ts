@@ -15,7 +15,7 @@ import { TestCa } from '../../client/certificates.ts';
 import { Members } from '../members.ts';
 import { filesOf, flagsOf } from './settings.ts';
 
-/** Asks for a member's health. Resolves to the response, and the name in the member's certificate. */
+/** Requests a member's health. Resolves to the response, and the name in the member's certificate. */
 function health(
   port: number,
   certificate: ConnectionOptions,
@@ -59,7 +59,7 @@ test('peer and client connections use TLS, and members reload certificates witho
   const [port = 0] = members.ports;
   assert.deepEqual(await health(port, first), { status: 200, name: 'first' });
   await assert.rejects(health(port, trust), 'a client without a certificate is refused');
-  await assert.rejects(fetch(`http://127.0.0.1:${port}/health`), 'and one without encryption');
+  await assert.rejects(fetch(`http://127.0.0.1:${port}/health`), 'a plaintext client is refused');
 
   const second = write('second');
   while ((await health(port, first)).name !== 'second') {

@@ -70,7 +70,7 @@ async function run(seed: number): Promise<void> {
     const { revision } = hub;
     if (!hub.isCurrent(watch)) return;
     const known = eventsFor(client, witness).filter(({ kv }) => kv.modRevision <= revision);
-    assert.equal(client.seen.length, known.length, `seed ${seed}: all up to ${revision}`);
+    assert.equal(client.seen.length, known.length, `seed ${seed}: events up to ${revision}`);
   };
   for (let step = 0; step < 300; step++) {
     const command = randomCommand(random, leader.machine.keyspace.revision);
@@ -287,7 +287,7 @@ test('many megabytes of watch events are delivered in several steps, not all at 
   const put = putRequest.encode({ key: 'a', value: 'v'.repeat(500_000) });
   await apply(Array.from({ length: 20 }, () => commandOf(commandKinds.put, put)));
   hub.advance();
-  assert.ok(client.seen.length < 10, `${client.seen.length} at once`);
+  assert.ok(client.seen.length < 10, `${client.seen.length} events in one step`);
   while (client.seen.length < 20) await turn();
   await state.close();
 });

@@ -1,6 +1,6 @@
 /**
- * Containers without an engine. Each has its own namespaces for network, mounts and processes, a read-only root, and no
- * privileges. They share a bridge and a hosts file, and can reach nothing else.
+ * Runs containers without a container engine. Each has its own network, mount and PID namespaces, a read-only root, and
+ * no privileges. They share a bridge and a hosts file, and can reach nothing else.
  */
 
 import assert from 'node:assert/strict';
@@ -69,7 +69,7 @@ export class Containers {
     return new Containers(image, await newNamespace());
   }
 
-  /** Lets the names of these containers resolve to their present addresses. */
+  /** Makes the host names of these containers resolve to their current addresses. */
   name(...containers: readonly Container[]): void {
     for (const { spec, address } of containers) this.#names.set(spec.host, address);
     const lines = [...this.#names].map(([host, address]) => `${address} ${host}\n`);

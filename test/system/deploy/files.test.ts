@@ -43,6 +43,6 @@ test('the Docker build context includes the sources of every program', () => {
   const allowed = deployFile('Dockerfile.dockerignore').split('\n');
   const build = readFileSync(repositoryFile('build/bundle.js'), 'utf8');
   const folders = new Set([...build.matchAll(/': '(\w+)\//g)].map(([, folder]) => folder));
-  assert.ok(folders.has('src'), 'the programs were found');
+  assert.ok(folders.has('src'), 'found no entry points in build/bundle.js');
   for (const folder of folders) assert.ok(allowed.includes(`!${folder}`), folder);
 });

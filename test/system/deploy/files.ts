@@ -1,4 +1,4 @@
-/** Reads the files of deploy/ as Docker, Compose and Kubernetes do, as far as these files need it. */
+/** Parses the files in deploy/ as Docker, Compose and Kubernetes do. Only the features that they use are supported. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

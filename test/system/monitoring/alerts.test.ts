@@ -76,7 +76,7 @@ test('every alert has a severity, a summary and a description', () => {
     assert.match(name, /^Raftwright[A-Z]/);
     assert.match(text, /labels: \{severity: (critical|warning|info)\}/, name);
     assert.match(field(text, 'summary'), /\{\{ \$labels\.(job|node) \}\}/, name);
-    assert.ok(field(text, 'description').length > 60, `${name} says little`);
+    assert.ok(field(text, 'description').length > 60, `the description of ${name} is too short`);
   }
 });
 

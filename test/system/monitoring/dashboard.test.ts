@@ -16,11 +16,11 @@ test('dashboard panels have unique IDs and do not overlap', () => {
   const taken = new Map<string, string>();
   for (const { title, gridPos } of panels) {
     const { x, y, w, h } = gridPos;
-    assert.ok(x >= 0 && w > 0 && x + w <= 24 && h > 0, `${title} lies outside`);
+    assert.ok(x >= 0 && w > 0 && x + w <= 24 && h > 0, `${title} is outside the grid`);
     for (let column = x; column < x + w; column++) {
       for (let line = y; line < y + h; line++) {
         const cell = `${column},${line}`;
-        assert.equal(taken.get(cell), undefined, `${title} lies on ${taken.get(cell)} at ${cell}`);
+        assert.equal(taken.get(cell), undefined, `${title} overlaps ${taken.get(cell)} at ${cell}`);
         taken.set(cell, title);
       }
     }
@@ -40,8 +40,8 @@ test('every dashboard panel has a description and a unit, and uses the selected 
       assert.equal(each?.uid, '$' + '{datasource}', title);
     }
   }
-  assert.equal(dashboard.id, null, 'Grafana gives it one when it is imported');
-  assert.ok(dashboard.schemaVersion >= 38, 'of Grafana 10');
+  assert.equal(dashboard.id, null, 'Grafana assigns the ID on import');
+  assert.ok(dashboard.schemaVersion >= 38, 'expected the schema version of Grafana 10 or later');
 });
 
 test('the dashboard has variables for the data source, cluster and node', () => {
@@ -60,7 +60,7 @@ test('dashboard queries use only metrics that nodes export', () => {
       assert.ok(name === 'up' || familyOf(name) !== undefined, `${name} in ${expression}`);
     }
     assert.match(expression, /job="raftwright"/);
-    assert.doesNotMatch(expression, /\$/, 'no variable is left');
+    assert.doesNotMatch(expression, /\$/, 'a Grafana variable was not substituted');
   }
 });
 

@@ -69,7 +69,7 @@ test('the scraped commit index grows with writes on every node', { skip, timeout
     const { reply } = await cluster.ask('n1', { type: 'write', key: count, value: count });
     assert.equal(reply?.type, 'write_ok');
   }
-  await prometheus.until('20 more on all nodes', async () => {
+  await prometheus.until('the commit index grows by 20 on all nodes', async () => {
     const least = await prometheus.value('min(raft_commit_index)');
     return least !== undefined && least >= before + 20;
   });
@@ -153,20 +153,20 @@ deepTest(
       const [series] = await prometheus.query(`up{node="${follower}"} == ${value}`);
       return series?.metric['instance'] ?? false;
     };
-    const before = await prometheus.until('it is up', () => where(1));
+    const before = await prometheus.until('the node is up', () => where(1));
     cluster.processes.kill([follower]);
-    assert.equal(await prometheus.until('it is down', () => where(0)), before);
-    await prometheus.until('the alert waits', async () => {
+    assert.equal(await prometheus.until('the node is down', () => where(0)), before);
+    await prometheus.until('the alert is pending', async () => {
       const alert = `ALERTS{alertname="RaftwrightMemberDown",node="${follower}"}`;
       return (await prometheus.query(alert)).length === 1;
     });
     cluster.processes.startAll();
-    const after = await prometheus.until('it is up again', async () => {
+    const after = await prometheus.until('the node is up again', async () => {
       const instance = await where(1);
       return instance !== before && instance;
     });
     assert.notEqual(after, before);
-    await prometheus.until('the old port is forgotten', async () => {
+    await prometheus.until('the old target is removed', async () => {
       return (await prometheus.query('up{job="raftwright"}')).length === 3;
     });
   },

@@ -33,7 +33,7 @@ export class Prometheus {
     });
   }
 
-  /** Starts Prometheus, and resolves when it answers. `prepare` may put blocks into the data directory first. */
+  /** Starts Prometheus, and resolves when it responds. `prepare` may put blocks into the data directory first. */
   static async start(prepare: (data: string) => void = () => {}): Promise<Prometheus> {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-prometheus-'));
     mkdirSync(join(directory, 'targets'));
@@ -53,7 +53,7 @@ export class Prometheus {
     ];
     const child = spawn('prometheus', flags, { stdio: ['ignore', 'ignore', 'pipe'] });
     const prometheus = new Prometheus(child, directory, port);
-    await prometheus.until('it answers', () =>
+    await prometheus.until('Prometheus responds', () =>
       prometheus.get('status/buildinfo').catch(() => null),
     );
     return prometheus;
@@ -103,7 +103,7 @@ export class Prometheus {
     return series?.value;
   }
 
-  /** Polls `ask` until it returns a result. */
+  /** Calls `poll` until it returns a result. */
   async until<Found>(
     what: string,
     ask: () => Promise<Found | null | undefined | false>,
@@ -113,7 +113,10 @@ export class Prometheus {
       const found = await ask();
       if (found !== null && found !== undefined && found !== false) return found;
       const isOver = performance.now() > endMs || this.#process.exitCode !== null;
-      assert.ok(!isOver, `not in ${hangMs} ms: ${what}\n${this.#output}`);
+      assert.ok(
+        !isOver,
+        `timed out or Prometheus exited while waiting for: ${what}\n${this.#output}`,
+      );
       await wait(50);
     }
   }

@@ -43,7 +43,7 @@ export async function eventually(step: () => Promise<unknown>): Promise<void> {
   for (;;) {
     const outcome = await step().catch((cause) => new Error('a step keeps failing', { cause }));
     if (outcome !== false && !(outcome instanceof Error)) return;
-    if (performance.now() > endMs) throw outcome || new Error('a condition never holds');
+    if (performance.now() > endMs) throw outcome || new Error('timed out waiting for a condition');
     // An abandoned loop must not keep the process alive.
     await setTimeout(200, undefined, { ref: false });
   }
@@ -163,13 +163,13 @@ export class Cluster {
     return (await this.status(at)).header?.memberId ?? 0n;
   }
 
-  /** Resolves when a member answers a linearizable read, and so has all committed entries. */
+  /** Resolves when a member serves a linearizable read, and so has all committed entries. */
   async untilServing(at: number): Promise<void> {
     const client = this.client(at);
     const isOver = (): boolean => !this.#children.has(at);
     const serving = eventually(() => client.count('any').catch(isOver));
     const ended = await Promise.race([serving, this.#children.get(at)?.ended]);
-    if (ended) throw new Error(`n${at} has ended:\n${ended.stderr}`);
+    if (ended) throw new Error(`n${at} exited:\n${ended.stderr}`);
   }
 
   /** Transfers leadership to member `at`, and resolves when all members recognize it as the leader. */

@@ -9,7 +9,7 @@ import { repositoryFile } from '../../support/process.ts';
 export interface Link {
   readonly roundTripMs?: number;
   readonly megabits?: number;
-  /** The share of packets that is lost in each direction. 1 cuts the link. */
+  /** The fraction of packets that is lost in each direction. 1 cuts the link. */
   readonly loss?: number;
 }
 
@@ -97,7 +97,7 @@ export class Emulator {
 
   async #read<Line>(): Promise<Line> {
     const { done, value } = await this.#lines.next();
-    if (done) throw new Error('the emulator has ended');
+    if (done) throw new Error('the emulator exited');
     return JSON.parse(value);
   }
 }

@@ -35,7 +35,7 @@ type Network = keyof typeof networks;
 
 type Body = (t: TestContext, size: number, link: Link) => Promise<void>;
 
-/** Registers a test for each cluster size and network. `make integration` runs only the combinations in `usual`. */
+/** Registers a test for each cluster size and network. `make integration` runs only the `defaultCases`. */
 function onEach(title: string, usual: readonly (readonly [number, Network])[], body: Body): void {
   const all = [3, 5].flatMap((size) =>
     Object.keys(networks).map((network) => [size, network as Network] as const),

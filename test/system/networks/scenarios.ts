@@ -40,7 +40,7 @@ export async function coordinate(cluster: Cluster): Promise<void> {
   const events: string[] = [];
   for await (const { kind, key } of watch) if (events.push(`${kind} ${key}`) === 3) break;
   assert.deepEqual(events, ['put state/leased', 'put state/plain', 'delete state/leased']);
-  assert.notEqual(await second.entry(lock.key), undefined, 'the renewed lock has ended');
+  assert.notEqual(await second.entry(lock.key), undefined, 'the renewed lock has expired');
   assert.equal(lock.signal.reason, undefined);
   await lock.release();
   assert.ok((await waiting).fencingToken > lock.fencingToken);

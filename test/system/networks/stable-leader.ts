@@ -35,10 +35,12 @@ export async function withStableLeader(
     const hasStalled =
       (await lateTicks(cluster, 0, stallMs)) > late ||
       (await cluster.network.takeLateMs()) > stallMs;
-    assert.ok(hasStalled, `an election has no cause:\n${cluster.logOf(0)}`);
-    const outcome =
-      failure === undefined ? 'the steps have passed' : `not judged: ${failure.message}`;
-    return t.diagnostic(`the machine has stalled, and caused an election; ${outcome}`);
+    assert.ok(
+      hasStalled,
+      `unexpected election, although the host did not stall:\n${cluster.logOf(0)}`,
+    );
+    const outcome = failure === undefined ? 'the steps passed' : `inconclusive: ${failure.message}`;
+    return t.diagnostic(`the host stalled, which caused an election; ${outcome}`);
   }
   if (failure !== undefined) throw failure;
 }

@@ -1,4 +1,4 @@
-/** CHANGELOG.md has the same form for each version. */
+/** CHANGELOG.md has the same structure for each version. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { version } from '../../../src/common/version.ts';
 import { repositoryFile } from '../../support/process.ts';
 
-/** The parts of a text that begin with a heading of this level. */
+/** Splits Markdown into sections at the headings of one level, such as `##`. */
 function partsOf(text: string, marks: string): { title: string; body: string }[] {
   const [, ...parts] = text.split(RegExp(`^${marks} `, 'm'));
   return parts.map((part) => {

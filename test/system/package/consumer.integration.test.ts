@@ -81,7 +81,7 @@ function compile({ name, files, types, module, target = 'es2023' }: Project): vo
 for (const module of ['nodenext', 'bundler'] as const) {
   const register = deepUnless(module === 'nodenext');
 
-  register(`what is pure compiles without the types of Node.js (${module})`, () => {
+  register(`the pure entry points compile without the Node.js types (${module})`, () => {
     const files = pureEntries.map((entry) => {
       const file = `all-of-${entry.replace('/', '-')}.ts`;
       writeFileSync(join(directory, file), `export * from '${entry}';\n`);
@@ -90,7 +90,7 @@ for (const module of ['nodenext', 'bundler'] as const) {
     compile({ name: `pure-${module}`, files: ['pure.ts', ...files], types: [], module });
   });
 
-  register(`a program compiles against every entry (${module})`, () => {
+  register(`a program compiles against every entry point (${module})`, () => {
     const text = entries.map((entry, at) => `export * as entry${at} from '${entry}';\n`).join('');
     writeFileSync(join(directory, 'all.ts'), text);
     const files = ['program.ts', 'all.ts'];

@@ -109,7 +109,7 @@ test("every link in the npm package's Markdown pages points to a file in the pac
       .filter((link) => !/^[a-z]+:/.test(link))
       .map((link) => ({ page, link, target: normalize(join(dirname(page), link, '.')) })),
   );
-  assert.ok(links.length > 500, 'the links were found');
+  assert.ok(links.length > 500, 'the scan found too few links');
   const dead = links.filter(({ target }) => !packed.has(target) && !folders.has(target));
   assert.deepEqual(dead, []);
 });

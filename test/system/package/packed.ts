@@ -59,7 +59,7 @@ function packInto(directory: string): Tarball {
     readonly size: number;
     readonly files: readonly PackedFile[];
   }[];
-  if (facts === undefined) throw new Error('npm pack has packed nothing');
+  if (facts === undefined) throw new Error('npm pack produced no tarball');
   return { path: join(directory, facts.filename), size: facts.size, files: facts.files };
 }
 

@@ -1,4 +1,4 @@
-/** docs/stability.md covers every entry of the package, and names no others. */
+/** docs/stability.md covers every entry point of the package, and names no others. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ test('docs/stability.md lists exactly the package entry points, each with its fi
 
 test('docs/stability.md names every command', () => {
   const commands = [...read('src/main.ts').matchAll(/^ {2}\['(\w+)', async/gm)];
-  assert.ok(commands.length > 10, 'the commands were found');
+  assert.ok(commands.length > 10, 'the scan found too few commands');
   const [, section = ''] = /## Commands([^#]*)/.exec(promise) ?? [];
   for (const [, name] of commands) assert.match(section, RegExp(`[\` ]${name}\``));
 });

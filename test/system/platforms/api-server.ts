@@ -76,7 +76,7 @@ export class ApiServer {
     return response;
   }
 
-  /** Sends a request that must be answered with this status. */
+  /** Sends a request, and asserts the status of its response. */
   async expect(status: number, method: string, path: string, body?: object): Promise<Resource> {
     const response = await this.#open(method, path, body);
     const answer = await text(response);
@@ -84,7 +84,7 @@ export class ApiServer {
     return JSON.parse(answer);
   }
 
-  /** Repeats a request until it is answered with one of these statuses. */
+  /** Repeats a request until its response has one of these statuses. */
   async until(
     status: number | number[],
     method: string,
@@ -93,7 +93,7 @@ export class ApiServer {
   ): Promise<void> {
     for (const endMs = performance.now() + hangMs; ; await setTimeout(200)) {
       const response = await this.#open(method, path, body).catch(() => null);
-      const answer = response === null ? 'no answer' : await text(response);
+      const answer = response === null ? 'no response' : await text(response);
       if ([status].flat().includes(response?.statusCode ?? 0)) return;
       const mayStillStart = this.#child.process.exitCode === null && performance.now() < endMs;
       assert.ok(mayStillStart, `${method} ${path}: ${answer}\n${this.#child.stderr.slice(-4000)}`);

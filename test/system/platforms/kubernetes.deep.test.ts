@@ -93,7 +93,7 @@ async function writeDuringKills(api: ApiServer, members: Members): Promise<strin
     for (const at of [0, 1, 2]) {
       await members.kill(at);
       const count = names.length;
-      await until('writes go on', () => names.length > count + 10);
+      await until('writes continue', () => names.length > count + 10);
       await members.restart(at);
     }
     isKilling = false;

@@ -93,8 +93,10 @@ test('a store with its keys on disk takes backups that can be restored', async (
       flags,
       backups: schedule,
     });
-    await until('a backup is there', () => readdirSync(root).includes('backups'));
-    await until('it is whole', () => readdirSync(backups).some((name) => name.endsWith('.db')));
+    await until('the backup directory exists', () => readdirSync(root).includes('backups'));
+    await until('a backup is complete', () =>
+      readdirSync(backups).some((name) => name.endsWith('.db')),
+    );
   }
   for (const source of [backups, directory]) {
     const restored = `${source} restored`;
@@ -124,7 +126,7 @@ test('a member repairs a corrupt log from its peers', async () => {
   await Promise.all([a.ready, b.ready, c.ready]);
   await a.client.put('key', 'kept');
   await flipBit(firstOf(join(root, 'a'), '.wal'), 250);
-  await until('a sets its files aside', () =>
+  await until('a quarantines its corrupt files', () =>
     lines.some((line) => /quarantined its damaged files/.test(line)),
   );
   assert.equal(await a.client.get('key'), 'kept');

@@ -17,7 +17,7 @@ import {
   StoreRefusal,
   storeConformance,
 } from 'raftwright/storage';
-import { Counter, commitOne, judge, keepValue } from './pure.ts';
+import { Counter, checkSampleHistory, commitOne, keepValue } from './pure.ts';
 
 function numberOf(value: unknown): number {
   if (typeof value !== 'number') throw new TypeError(`not a number: ${value}`);
@@ -93,7 +93,7 @@ function countRequests(): string {
 
 assert.deepEqual(commitOne('hello'), ['hello']);
 assert.equal(keepValue(), '9007199254740993');
-assert.match(judge(), /^Linearizable: 1 key/);
+assert.match(checkSampleHistory(), /^Linearizable: 1 key/);
 const outcome = await replicate();
 assert.ok(outcome.kind === 'done' && outcome.result === 2);
 assert.equal(await refuseOtherNode(), 'otherNode');

@@ -22,7 +22,7 @@ export function commitOne(command: string): readonly string[] {
   const settle = (): void => {
     let effects: readonly Effect<string>[] = core.drain();
     while (effects.length > 0) {
-      for (const effect of effects) carryOut(core, effect, applied);
+      for (const effect of effects) runEffect(core, effect, applied);
       effects = core.drain();
     }
   };
@@ -36,7 +36,7 @@ export function commitOne(command: string): readonly string[] {
   return applied;
 }
 
-function carryOut(core: Raft<string>, effect: Effect<string>, applied: string[]): void {
+function runEffect(core: Raft<string>, effect: Effect<string>, applied: string[]): void {
   if (effect.kind === 'persist') core.step({ kind: 'persisted', token: effect.token });
   if (effect.kind !== 'apply') return;
   let last: LogIndex = asLogIndex(0);
@@ -71,7 +71,7 @@ export function keepValue(): string {
   return result.kind === 'value' ? stringifyJson(result.value) : result.kind;
 }
 
-export function judge(): string {
+export function checkSampleHistory(): string {
   const history = readJsonlHistory([
     '{"process":0,"type":"invoke","f":"write","key":"x","value":1}',
     '{"process":0,"type":"ok","f":"write","key":"x","value":1}',
@@ -80,9 +80,9 @@ export function judge(): string {
 }
 
 /** The injected interfaces must also be usable without the Node.js types. */
-export interface Surroundings<Command, Result> {
+export interface Dependencies<Command, Result> {
   readonly transport: Transport<Command, Result>;
   readonly clock: Clock;
   readonly observer: Observer;
-  readonly tell: (outcome: Outcome<Result>) => void;
+  readonly onOutcome: (outcome: Outcome<Result>) => void;
 }

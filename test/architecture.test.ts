@@ -1,4 +1,4 @@
-/** Checks the rules for the source: allowed imports, and the place of each kind of code. */
+/** Checks the architecture of src/: the allowed imports, and which files may use clocks, I/O and process-wide state. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -159,7 +159,7 @@ function mayImport(from: string, to: string, isTypeOnly: boolean): boolean {
 }
 
 test('each source folder imports only from the folders that it is allowed to', () => {
-  assert.ok(imports.length > 100, 'the imports were found');
+  assert.ok(imports.length > 100, 'the scan found too few imports');
   for (const { from, to, isTypeOnly } of imports) {
     const target = to.startsWith('node:') ? 'node:' : folderOf(to);
     assert.ok(
@@ -224,7 +224,7 @@ test('each server module belongs to exactly one layer', () => {
 });
 
 test('no server module imports from a higher layer', () => {
-  assert.ok(betweenModules.length > 100, 'the imports were found');
+  assert.ok(betweenModules.length > 100, 'the scan found too few imports');
   for (const { from, to, own, other } of betweenModules) {
     assert.ok(
       layerOf(other) <= layerOf(own),

@@ -17,6 +17,7 @@ function refuse(reason: string): never {
   process.exit(2);
 }
 
+/** Whether a test may be skipped for this reason. On Linux, only a lack of root or of /proc is accepted. */
 function maySkip(reason: string): boolean {
   if (process.platform !== 'linux' || reason.startsWith('it needs root')) return true;
   return reason.includes('/proc') && !existsSync('/proc/self');
@@ -38,7 +39,7 @@ function prepareEnvironment(tier: Tier): void {
   // With this variable, Node.js parses all root certificates at each start, which triples its cost. Tests start
   // many processes, and none reaches a registry.
   delete env['NODE_EXTRA_CA_CERTS'];
-  // A failed test may leave files behind. The name is short, because the path of a Unix socket has a limit.
+  // A failed test may leave files behind. The name is short, because Unix socket paths have a length limit.
   const temporary = mkdtempSync(join(tmpdir(), 'rw'));
   env['TMPDIR'] = temporary;
   process.on('exit', killDescendants);
@@ -48,12 +49,13 @@ function prepareEnvironment(tier: Tier): void {
 }
 
 const [name, ...only] = process.argv.slice(2);
-const tier = tiers.find((tier) => tier === name) ?? refuse(`Name a tier: ${tiers.join(', ')}`);
+const tier =
+  tiers.find((tier) => tier === name) ?? refuse(`The tier must be one of: ${tiers.join(', ')}`);
 const limit = Number(process.env['LIMIT'] || limitSeconds[tier]);
 if (!(limit > 0 && limit <= 1e6)) refuse('LIMIT must be a number of seconds, from 1 to 1000000');
 const part = process.env['PART'] || null;
 if (part !== null && !parts.includes(part)) refuse(`PART must be one of: ${parts.join(', ')}`);
-if (part !== null && only.length > 0) refuse('Give either PART or ONLY, not both');
+if (part !== null && only.length > 0) refuse('PART and ONLY cannot be used together');
 const files = testFiles().filter(({ path }) => part === null || partOf(path) === part);
 const selection = select(tier, only, files);
 if (selection.kind === 'refused') refuse(selection.reason);

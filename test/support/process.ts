@@ -55,7 +55,7 @@ export class Child {
   async until(condition: (child: Child) => boolean): Promise<void> {
     while (!condition(this)) {
       if (this.process.exitCode !== null || this.process.signalCode !== null) {
-        throw new Error(`the process has ended; it said:\n${this.stdout}\n${this.stderr}`);
+        throw new Error(`the process exited early. Its output:\n${this.stdout}\n${this.stderr}`);
       }
       await new Promise<void>((resolve) => {
         this.#onOutput = resolve;
@@ -69,7 +69,7 @@ export class Child {
   }
 }
 
-/** Runs a program to its end. */
+/** Runs a program to completion. */
 export function run(
   file: string,
   args: readonly string[],

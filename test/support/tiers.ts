@@ -19,7 +19,7 @@ interface Options {
   readonly timeout?: number;
 }
 
-/** Registers a test, as `test` of Node.js does. */
+/** Registers a test, like `test` from node:test. */
 interface Register {
   (name: string, body: Body): unknown;
   (name: string, options: Options, body: Body): unknown;

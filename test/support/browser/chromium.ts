@@ -155,7 +155,7 @@ function within<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const limit = setTimeout(
-      () => reject(new Error(`${what}: no answer from Chromium`)),
+      () => reject(new Error(`${what}: no response from Chromium`)),
       pageTimeoutMs,
     );
     start(
@@ -231,7 +231,7 @@ export class Page {
     for (const resolve of this.#listeners.get(method)?.splice(0) ?? []) resolve();
   }
 
-  /** The value of an expression in the page; promises are waited for. */
+  /** Evaluates an expression in the page, and awaits it if it is a promise. */
   async evaluate<T>(expression: string): Promise<T> {
     const { result, exceptionDetails } = (await this.send('Runtime.evaluate', {
       expression,
@@ -252,7 +252,7 @@ export class Page {
       if (await answer.catch(falseIfGone)) return;
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
-    assert.fail(`never: ${now()}`);
+    assert.fail(`timed out waiting for: ${now()}`);
   }
 
   /** Presses and releases the mouse in the middle of the first element that matches. */

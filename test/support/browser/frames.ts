@@ -75,7 +75,7 @@ for (const part of [1, 0.3, 0.1, 0.03, 0.01, 0.001]) {
     const format = ({ median, p95, worst }: Spread) =>
       `${median.toFixed(1)} / ${p95.toFixed(1)} / ${worst.toFixed(1)}`;
     console.log(
-      `${String(part).padEnd(6)} ${move.padEnd(5)} draw ${format(draw)} ms; computed ${eachMs.toFixed(1)} ms each; apart ${format(apart)} ms; ` +
+      `${String(part).padEnd(6)} ${move.padEnd(5)} draw ${format(draw)} ms; CPU ${eachMs.toFixed(1)} ms each; interval ${format(apart)} ms; ` +
         `up to ${arrows} arrows, ${dense} as amounts`,
     );
   }

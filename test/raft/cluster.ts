@@ -28,7 +28,7 @@ import {
 
 export type Command = string;
 
-/** One-tick heartbeats and short timeouts keep the tests short. */
+/** Frequent heartbeats and short timeouts keep the tests short. */
 export const testSettings: Settings = {
   ...defaultSettings,
   electionTimeoutTicks: { min: 10, max: 20 },
@@ -69,7 +69,7 @@ export class TestNode {
   readonly #driver: Driver<Command>;
   /** All effects since the last `take`, in order. Messages that wait for a write appear once that write is synced. */
   readonly effects: Effect<Command>[] = [];
-  /** Messages that have left this node and are not delivered. */
+  /** Messages that this node has sent and that have not been delivered yet. */
   readonly outgoing: Message<Command>[] = [];
   /** The state machine's contents: every applied command, in order. */
   applied: { readonly index: number; readonly command: Command | null }[] = [];
@@ -186,7 +186,7 @@ export class TestNode {
 
   drain(): void {
     for (let round = 0; this.#driver.drainOnce(); round++) {
-      assert.ok(round < 10_000, `${this.id} never comes to rest`);
+      assert.ok(round < 10_000, `${this.id} keeps producing effects without new input`);
       while (this.instantDisk && this.durable.pending.length > 0) this.#driver.sync();
     }
   }
@@ -195,14 +195,22 @@ export class TestNode {
     this.effects.push(effect);
     if (effect.kind === 'apply') {
       for (const entry of effect.entries) {
-        assert.equal(entry.index, (this.applied.at(-1)?.index ?? 0) + 1, 'applied in order');
+        assert.equal(
+          entry.index,
+          (this.applied.at(-1)?.index ?? 0) + 1,
+          'entries are applied in order',
+        );
         const command = entry.kind === 'command' ? entry.command : null;
         this.applied.push({ index: entry.index, command });
       }
       assert.ok(effect.entries.length > 0, 'an apply effect has entries');
     }
     if (effect.kind === 'restore') {
-      assert.deepEqual(this.durable.snapshot?.meta, effect.snapshot, 'restored when durable');
+      assert.deepEqual(
+        this.durable.snapshot?.meta,
+        effect.snapshot,
+        'only a durable snapshot is restored',
+      );
       this.applied = this.#restored();
     }
   }
@@ -268,7 +276,7 @@ export class TestCluster {
 
   node(id: string): TestNode {
     const node = this.nodes.find((candidate) => candidate.id === id);
-    assert.ok(node !== undefined, `no node ${id}`);
+    assert.ok(node !== undefined, `node ${id} not found`);
     return node;
   }
 
@@ -301,14 +309,14 @@ export class TestCluster {
   /** Delivers messages until none is in flight. */
   settle(): void {
     for (let round = 0; this.deliverRound() > 0; round++) {
-      assert.ok(round < 1000, 'the cluster does not come to rest');
+      assert.ok(round < 1000, 'messages are still in flight after 1000 rounds');
     }
   }
 
   /** Delivers messages round by round until the condition holds. */
   deliverUntil(condition: () => boolean): void {
     for (let round = 0; !condition(); round++) {
-      assert.ok(round < 1000, 'it does not come to that');
+      assert.ok(round < 1000, 'the condition is still false after 1000 rounds');
       this.deliverRound();
     }
   }
@@ -326,7 +334,7 @@ export class TestCluster {
     const node = this.node(id);
     node.timeOut();
     this.settle();
-    assert.equal(node.role, 'leader', `${id} did not win`);
+    assert.equal(node.role, 'leader', `${id} did not win the election`);
     return node;
   }
 

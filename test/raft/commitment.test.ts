@@ -38,9 +38,9 @@ test('an entry is committed once a majority has it, the leader included (5.3)', 
   const leader = leaderWith([], 1);
   leader.propose('a');
   leader.receive(accepted('n2', 1, 2));
-  assert.equal(leader.commitIndex, 0, 'two of five');
+  assert.equal(leader.commitIndex, 0, 'only two of five voters have the entry');
   leader.receive(accepted('n2', 1, 2));
-  assert.equal(leader.commitIndex, 0, 'the same follower again');
+  assert.equal(leader.commitIndex, 0, 'a duplicate ack counts once');
   leader.receive(accepted('n3', 1, 1));
   assert.equal(leader.commitIndex, 1, 'three of five have the no-op, two have the command');
   leader.receive(accepted('n4', 1, 2));
@@ -55,7 +55,7 @@ test('entries from older terms are committed only together with a current-term e
   assert.deepEqual(leader.applied, []);
   leader.receive(accepted('n2', 3, 4));
   leader.receive(accepted('n3', 3, 4));
-  assert.equal(leader.commitIndex, 4, 'with the no-op of term 3 everything before is committed');
+  assert.equal(leader.commitIndex, 4, 'committing the term 3 no-op commits all earlier entries');
 });
 
 test('Figure 8: an older-term entry on a majority is not committed, because it can be overwritten', () => {
@@ -113,7 +113,7 @@ test('a leader counts itself towards a quorum only for entries on its own disk (
   leader.propose('a');
   assert.equal(leader.takeSent('appendRequest').length, 2, 'the append does not wait for the disk');
   leader.receive(accepted('n2', 1, 2));
-  assert.equal(leader.commitIndex, 1, 'one of three disks has it');
+  assert.equal(leader.commitIndex, 1, 'the entry is durable on only one of three nodes');
   leader.sync();
   assert.equal(leader.commitIndex, 2);
 });
@@ -210,7 +210,7 @@ test('pending proposals are rejected as superseded once a later leader commits a
   const lost = ['a', 'b', 'c', 'd'].map((command) => old.propose(command));
   cluster.run(6 * testSettings.electionTimeoutTicks.max);
   assert.equal(old.role === 'leader', false);
-  assert.equal(old.take('refuse').length, 0, 'nobody knows yet');
+  assert.equal(old.take('refuse').length, 0, 'the outcome is unknown during the partition');
   const [leader] = cluster.leaders;
   assert.ok(leader !== undefined);
   leader.propose('x');
@@ -235,7 +235,7 @@ test("a deposed leader's proposal succeeds if the next leader commits its entry"
   cluster.settle();
   cluster.cut('n1', 'n2');
   cluster.run(6 * testSettings.electionTimeoutTicks.max);
-  assert.equal(cluster.leaders[0]?.id, 'n2', 'only n2 has a log that can win');
+  assert.equal(cluster.leaders[0]?.id, 'n2', "only n2's log is up to date enough to win");
   assert.equal(old.take('apply').length, 0);
   cluster.heal();
   cluster.run(4 * testSettings.heartbeatTicks);

@@ -102,7 +102,7 @@ test('a single write contains the new term and vote, the truncation and the entr
       [4, 6],
     ],
   );
-  assert.equal(write?.messages.length, 2, 'and the messages that wait for it');
+  assert.equal(write?.messages.length, 2, 'the write carries the responses that wait for it');
 });
 
 test('a late disk write of overwritten entries does not mark their replacements as durable', () => {
@@ -124,7 +124,7 @@ test('acknowledged entries survive a crash, and truncated entries do not reappea
   const node = slowFollower([1, 2, 2], 5);
   node.receive(append(6, [1, 1], [6]));
   node.crash();
-  assert.deepEqual(node.log, [1, 2, 2], 'nothing was acknowledged, nothing is lost');
+  assert.deepEqual(node.log, [1, 2, 2], 'an unsynced append leaves the old log intact');
   node.receive(append(6, [1, 1], [6]));
   node.sync();
   node.crash();
@@ -157,7 +157,7 @@ test('after a failed write, the core emits halt and sends no more messages', () 
   assert.deepEqual(leader.take('refuse'), [
     { kind: 'refuse', requestId: late, refusal: { kind: 'halted', definite: true } },
   ]);
-  assert.ok(pending < late, 'the pending one is not refused: it may have happened');
+  assert.ok(pending < late, 'the pending proposal is not refused, because it may commit');
   assert.equal(leader.raft.status().haltReason, 'disk is full');
 });
 
@@ -180,5 +180,5 @@ test('a node restarts as a follower with its term, vote and log', () => {
   assert.equal(status.votedFor, 'n3');
   assert.equal(status.lastIndex, 3);
   assert.equal(status.durableIndex, 3);
-  assert.equal(status.commitIndex, 0, 'the commit index is learnt again');
+  assert.equal(status.commitIndex, 0, 'the commit index is not persisted');
 });

@@ -96,7 +96,7 @@ test('randomized election timeouts range from the minimum to 4/3 of it (5.2)', (
     assert.ok(ticks >= min && ticks < end, `timed out after ${ticks} ticks`);
     seen.add(ticks);
   }
-  assert.equal(seen.size, end - min, 'every length occurs');
+  assert.equal(seen.size, end - min, 'every timeout in the range occurs');
 });
 
 test('a pre-vote request carries the next term without incrementing the current term (dissertation 9.6)', () => {
@@ -163,7 +163,7 @@ test('a candidate wins only with votes from a majority of all voters (5.2)', () 
       const from = voters[position + 1] ?? '';
       node.receive(vote(from, 1, granted));
     });
-    assert.equal(node.role, role, `${voters.length} voters, answers ${votes}`);
+    assert.equal(node.role, role, `${voters.length} voters, votes ${votes}`);
   }
 });
 
@@ -238,7 +238,11 @@ test("a candidate's own vote counts only once it is durable", () => {
     }),
   );
   assert.equal(node.role, 'candidate');
-  assert.deepEqual(node.takeSent('voteRequest'), [], 'nobody is asked before the vote is durable');
+  assert.deepEqual(
+    node.takeSent('voteRequest'),
+    [],
+    'no votes are requested until its own is durable',
+  );
   node.receive(vote('n2', 1));
   assert.equal(node.role, 'candidate', 'its own vote may still be lost');
   node.sync();
@@ -259,7 +263,11 @@ test("a node votes for only one candidate per term, and grants that candidate's 
     ],
   );
   node.receive(voteRequest('n3', 'n1', 2, [0, 0]));
-  assert.equal(node.takeSent('voteResponse')[0]?.granted, true, 'a new term has a new vote');
+  assert.equal(
+    node.takeSent('voteResponse')[0]?.granted,
+    true,
+    'the node may vote again in a new term',
+  );
 });
 
 test('a vote is persisted before it is sent, and survives a restart', () => {
@@ -298,10 +306,10 @@ test('a pre-vote is granted under the same conditions as a vote, but changes no 
     voter.receive(preVoteRequest(from, 'n1', term, last));
     return voter.takeSent('preVoteResponse')[0]?.granted;
   };
-  assert.equal(ask('n2', 5, [2, 3]), false, 'a shorter log');
-  assert.equal(ask('n2', 4, [3, 3]), false, 'a term that is not new');
+  assert.equal(ask('n2', 5, [2, 3]), false, 'a shorter log is rejected');
+  assert.equal(ask('n2', 4, [3, 3]), false, 'a term that is not higher is rejected');
   assert.equal(ask('n2', 5, [3, 3]), true);
-  assert.equal(ask('n3', 5, [3, 3]), true, 'another one may be granted the same term');
+  assert.equal(ask('n3', 5, [3, 3]), true, 'pre-votes for one term may go to several nodes');
   assert.equal(voter.term, 4);
   assert.equal(voter.raft.status().votedFor, null);
 });
@@ -397,10 +405,14 @@ test('a re-elected leader does not mistake the reply to an old-term request for 
   cluster.run(3 * testSettings.heartbeatTicks);
   cluster.leaders[0]?.transfer('n1');
   cluster.settle();
-  assert.equal(n1.role, 'leader', 'again, in a later term');
-  cluster.node('n2').receive(late ?? assert.fail('a heartbeat of the first term'));
+  assert.equal(n1.role, 'leader', 'n1 is re-elected in a later term');
+  cluster.node('n2').receive(late ?? assert.fail('no heartbeat was sent in the first term'));
   const [reply] = cluster.node('n2').outgoing.splice(0);
-  assert.equal(reply?.kind, 'newerTerm', 'not an answer to a round of that number in this term');
+  assert.equal(
+    reply?.kind,
+    'newerTerm',
+    'the reply cannot acknowledge a round of the current term',
+  );
 });
 
 test('a candidate reverts to follower when it hears from the leader of its term (5.2)', () => {
@@ -481,7 +493,10 @@ test('a node that bridges a partition stops supporting a leader without a quorum
   cluster.cut('n1', 'n3');
   cluster.run(6 * testSettings.electionTimeoutTicks.max);
   const [leader] = cluster.leaders;
-  assert.ok(leader !== undefined && leader.id !== 'n1', 'somebody who has a quorum leads');
+  assert.ok(
+    leader !== undefined && leader.id !== 'n1',
+    'a node that reaches a quorum becomes leader',
+  );
 });
 
 test('a candidate retransmits unanswered vote requests', () => {
@@ -509,7 +524,7 @@ test('a message that no correct node could send is dropped and reported as impos
   node.effects.length = 0;
   node.receive(heartbeat('n3', 'n1', 1)); // a second leader of term 1
   node.receive(heartbeat('n1', 'n1', 1)); // from itself
-  node.receive(heartbeat('n3', 'n2', 1)); // for somebody else
+  node.receive(heartbeat('n3', 'n2', 1)); // addressed to another node
   assert.deepEqual(
     node.take('drop').map((drop) => drop.reason),
     ['impossible', 'impossible', 'impossible'],

@@ -50,8 +50,8 @@ test('a lease starts when its heartbeat round is sent, and expires before the el
     leader.tick();
     ticks++;
   }
-  assert.ok(ticks < min, `after ${ticks} ticks`);
-  assert.equal(leader.role, 'leader', 'it has not stepped down yet');
+  assert.ok(ticks < min, `the lease lasted ${ticks} ticks`);
+  assert.equal(leader.role, 'leader', 'the lease expires before the leader steps down');
 });
 
 for (const min of [10, 14, 30]) {
@@ -75,21 +75,28 @@ for (const min of [10, 14, 30]) {
     // voter's election timeout was two ticks short.
     const longestLease = leader.raft.view.ticks - start;
     const shortestBond = voter.raft.view.ticks - heardTicks - 2;
-    assert.ok(longestLease <= (7 / 8) * shortestBond, `${longestLease} of ${shortestBond}`);
+    assert.ok(
+      longestLease <= (7 / 8) * shortestBond,
+      `the lease lasts ${longestLease} ticks, and the vote is withheld for ${shortestBond}`,
+    );
   });
 }
 
 test('sending TimeoutNow invalidates the lease, even if the transfer fails', () => {
   const { cluster, leader } = leading();
   leader.transfer('n2');
-  assert.equal(leader.takeSent('timeoutNow').length, 1, 'and it is lost');
+  assert.equal(
+    leader.takeSent('timeoutNow').length,
+    1,
+    'one TimeoutNow is sent, which the test drops',
+  );
   for (let tick = 0; tick <= min; tick++) {
     leader.tick();
     leader.outgoing.splice(0, leader.outgoing.length, ...withoutTimeoutNow(leader));
     cluster.settle();
   }
   assert.equal(leader.role, 'leader');
-  assert.equal(leader.raft.status().transferTarget, null, 'the transfer was given up');
+  assert.equal(leader.raft.status().transferTarget, null, 'the transfer was aborted');
   assert.equal(readByLease(leader, 901), false);
 });
 

@@ -29,7 +29,7 @@ test('one membership change replaces voters and learners, and all nodes converge
     assert.equal(membershipOf(world.node(id)), 'n1 n4 n5 |  | n2 n6', id);
   }
   const answered = leader.take('apply').flatMap(({ requestIds }) => requestIds);
-  assert.ok(answered.includes(requestId as never), 'and the request is answered');
+  assert.ok(answered.includes(requestId as never), 'the membership request completes');
 });
 
 test('status distinguishes the effective membership from the committed one', () => {
@@ -49,7 +49,10 @@ test('a removed leader transfers leadership, so no election timeout is needed', 
   world.run(4);
   assert.equal(world.node('n1').role, 'follower');
   const [leader] = world.leaders;
-  assert.ok(leader !== undefined && leader.id !== 'n1', 'without waiting for a timeout');
+  assert.ok(
+    leader !== undefined && leader.id !== 'n1',
+    'another node leads before any election timeout',
+  );
   leader.propose('x');
   world.run(4);
   assert.equal(world.node('n3').applied.at(-1)?.command, 'x');
@@ -107,9 +110,9 @@ test('truncating a membership entry restores the previous membership', () => {
   const old = world.elect('n1');
   world.isolate('n1');
   old.changeMembership(['n1']);
-  assert.equal(membershipOf(old), 'n1 | n1 n2 n3 | ', 'in effect when appended');
+  assert.equal(membershipOf(old), 'n1 | n1 n2 n3 | ', 'a membership takes effect when appended');
   world.run(3 * max);
-  assert.equal(world.leaders.length, 1, 'the others elect, by the old membership');
+  assert.equal(world.leaders.length, 1, 'the other nodes elect a leader under the old membership');
   world.heal();
   world.run(2 * max);
   assert.equal(membershipOf(old), 'n1 n2 n3 |  | ');
@@ -119,7 +122,7 @@ test('a new leader completes a change whose joint membership is already committe
   const world = cluster();
   const old = world.elect('n1');
   old.changeMembership(['n2', 'n3']);
-  world.deliverRound(); // the joint entry reaches the followers, and then the leader is gone
+  world.deliverRound(); // the joint entry reaches the followers, and then the leader is isolated
   world.isolate('n1');
   world.run(3 * max);
   const [leader] = world.leaders;
@@ -166,7 +169,7 @@ test('membership survives a restart, a snapshot, and a second snapshot', () => {
     for (let i = 0; i < 6; i++) leader.propose(`${round}.${i}`);
     world.run(4);
   }
-  assert.ok(leader.raft.status().snapshotIndex > 10, 'compacted twice');
+  assert.ok(leader.raft.status().snapshotIndex > 10, 'two snapshots were taken');
   leader.crash();
   assert.equal(membershipOf(leader), 'n1 n2 |  | n3');
 });

@@ -80,7 +80,7 @@ test('a joint quorum requires a majority of both voter sets (exhaustive, up to 4
           if (!quorumOf(joint, agreeing) || !quorumOf(membershipOf(voters), others)) continue;
           assert.ok(
             agreeing.some((id) => others.includes(id)),
-            'a joint quorum and one of its new voters share a node',
+            'a joint quorum intersects every quorum of the new voters',
           );
         }
       }
@@ -152,7 +152,7 @@ test('log backtracking never skips past the last matching entry (all small pairs
       const followerLog = createLog(entriesOf(follower));
       let prev: LogIndex = asLogIndex(4);
       for (let exchange = 0; ; exchange++) {
-        assert.ok(exchange <= 4, 'the search ends');
+        assert.ok(exchange <= 4, 'backtracking terminates');
         const prevTerm = termAt(leaderLog, prev);
         assert.ok(prevTerm !== null);
         if (termAt(followerLog, prev) === prevTerm) break;

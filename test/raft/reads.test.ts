@@ -34,7 +34,7 @@ test('a read uses the commit index at its arrival as its read index, and is read
   leader.propose('a');
   cluster.settle();
   const requestId = leader.read();
-  assert.deepEqual(leader.take('readReady'), [], 'not before the round');
+  assert.deepEqual(leader.take('readReady'), [], 'the read waits for a heartbeat round');
   cluster.settle();
   assert.deepEqual(leader.take('readReady'), [{ kind: 'readReady', requestId, index: 2 }]);
 });
@@ -45,7 +45,7 @@ test('a read needs heartbeat responses from a quorum, not just from one follower
   const round = leader.takeSent('heartbeatRequest')[0]?.round ?? 0;
   leader.receive(heartbeatAnswer('n2', round));
   leader.receive(heartbeatAnswer('n2', round));
-  assert.deepEqual(leader.take('readReady'), [], 'two of five');
+  assert.deepEqual(leader.take('readReady'), [], 'two of five voters are not a quorum');
   leader.receive(heartbeatAnswer('n3', round));
   assert.equal(leader.take('readReady').length, 1);
 });
@@ -115,7 +115,7 @@ test('a leader serves no read until it commits an entry in its term (6.4)', () =
     cluster.deliverRound();
   }
   assert.equal(next.role, 'leader');
-  assert.ok(next.commitIndex < 2, 'it has "a", but does not know that it is committed');
+  assert.ok(next.commitIndex < 2, 'the new leader does not know yet that "a" is committed');
   next.effects.length = 0;
   const requestId = next.read();
   assert.deepEqual(next.take('readReady'), []);
@@ -207,7 +207,7 @@ test('a leader that was deposed without knowing it cannot confirm a read', () =>
   }
   cluster.elect('n3').propose('new');
   cluster.settle();
-  assert.equal(leader.role, 'leader', 'it has not noticed');
+  assert.equal(leader.role, 'leader', 'n1 still considers itself the leader');
   leader.effects.length = 0;
   leader.read();
   cluster.settle();

@@ -28,10 +28,10 @@ test("a follower that becomes the sole voter still respects the leader's lease",
   for (let i = 0; i < 20 && other.raft.status().membership.outgoing.length > 0; i++) {
     world.deliverRound();
   }
-  assert.equal(leader.role, 'leader', 'it does not know yet that the change is committed');
+  assert.equal(leader.role, 'leader', 'n1 does not know yet that the change is committed');
   world.isolate('n1');
   other.tick(min - 1);
-  assert.equal(other.role, 'follower', 'it has heard a leader, which may hold a lease');
+  assert.equal(other.role, 'follower', 'n2 does not campaign while n1 may hold a lease');
 });
 
 test('a sole voter becomes leader even if a disk write takes longer than a tick', () => {
@@ -62,7 +62,11 @@ test('snapshot chunks from two different leaders are never combined', () => {
   node.takeSent('snapshotResponse');
   node.receive(part('n2', 2, 5));
   const [answer] = node.takeSent('snapshotResponse');
-  assert.deepEqual(answer?.result, { kind: 'expects', offset: 0 }, 'from the beginning');
+  assert.deepEqual(
+    answer?.result,
+    { kind: 'expects', offset: 0 },
+    'the transfer restarts at offset 0',
+  );
 });
 
 test('a leader under load does not replace the snapshot that it is sending', () => {
@@ -88,7 +92,7 @@ test('a leader under load does not replace the snapshot that it is sending', () 
   for (let i = 0; i < 60; i++) work();
   assert.ok(
     behind.effects.some(({ kind }) => kind === 'restore'),
-    'the transfer comes to an end although the leader goes on',
+    'the snapshot transfer completes while the leader keeps appending',
   );
 });
 
@@ -143,7 +147,7 @@ test('a follower adopts a longer election timeout from appends', () => {
   );
   assert.equal(node.raft.status().electionTicks, 50);
   node.tick(49);
-  assert.equal(node.role, 'follower', 'and waits as long from the first time on');
+  assert.equal(node.role, 'follower', 'the longer timeout applies immediately');
 });
 
 test("an append that conflicts with the snapshot's last entry is dropped", () => {
@@ -187,7 +191,10 @@ test('a removed leader sends TimeoutNow only to a voter with the complete log', 
   }
   assert.notEqual(leader.role, 'leader');
   const told = leader.outgoing.filter(({ kind }) => kind === 'timeoutNow').map(({ to }) => to);
-  assert.ok(!told.includes(asNodeId('n4')), `${told}: n4 is preferred, and lacks the last entries`);
+  assert.ok(
+    !told.includes(asNodeId('n4')),
+    `TimeoutNow was sent to ${told}, but n4, despite its priority, lacks the last entries`,
+  );
 });
 
 test('a lease remains valid when many heartbeat rounds start within one round trip', () => {

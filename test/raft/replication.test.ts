@@ -69,7 +69,7 @@ test('a follower truncates its log from the first conflicting entry (Figure 2, s
   assert.deepEqual(
     node.durable.entries.map((entry) => entry.term),
     [1, 1, 2, 3],
-    'the disk was told to truncate as well',
+    'the durable log is truncated too',
   );
 });
 
@@ -96,7 +96,7 @@ test("a follower commits only up to the last entry known to match the leader's l
   answerTo(node, append({ prev: [2, 1], terms: [5], commit: 3 }));
   assert.equal(node.commitIndex, 3);
   answerTo(node, append({ prev: [1, 1], commit: 1 }));
-  assert.equal(node.commitIndex, 3, 'it never moves back');
+  assert.equal(node.commitIndex, 3, 'the commit index never decreases');
 });
 
 test("a heartbeat commits only entries known to match the current leader's log", () => {
@@ -111,7 +111,7 @@ test("a heartbeat commits only entries known to match the current leader's log",
     electionTicks: 10,
   } as const;
   node.receive(heartbeat);
-  assert.equal(node.commitIndex, 0, 'nothing is verified yet');
+  assert.equal(node.commitIndex, 0, "no entry is known to match the leader's log yet");
   node.receive(append({ prev: [1, 1], terms: [1] }));
   node.receive(heartbeat);
   assert.equal(node.commitIndex, 2);
@@ -241,7 +241,7 @@ test('log backtracking takes one round trip per divergent term, regardless of it
     ).length;
   }
   assert.deepEqual(subject.log, leader.log);
-  assert.ok(refusals <= 4, `${refusals} refusals`);
+  assert.ok(refusals <= 4, `${refusals} rejected appends`);
 });
 
 /** A leader of term 1 with n2 in replicate mode and no messages in flight. */
@@ -322,7 +322,7 @@ test('maxInflightAppends limits unacknowledged appends, and an ack frees a slot'
   assert.deepEqual(
     more.map(({ prevIndex, entries }) => [prevIndex, entries.length]),
     [[3, 3]],
-    'the rest leaves together',
+    'the remaining entries are sent in one append',
   );
 });
 
@@ -391,7 +391,7 @@ test('an out-of-order append is rejected, and the leader retransmits immediately
   assert.deepEqual([again?.prevIndex, again?.entries.length], [1, 2]);
   leader.receive(accepted);
   leader.receive(refused);
-  assert.equal(leader.take('drop').at(-1)?.reason, 'stale', 'a refusal counts once');
+  assert.equal(leader.take('drop').at(-1)?.reason, 'stale', 'a duplicate rejection is dropped');
 });
 
 test('a leader ignores stale append rejections and acks', () => {
@@ -399,8 +399,8 @@ test('a leader ignores stale append rejections and acks', () => {
   leader.propose('a');
   leader.receive(acceptance('n2', 2));
   const before = leader.raft.status().peers;
-  leader.receive(refusal('n2', 1, [0, 0])); // was answered before the ack
-  leader.receive(acceptance('n2', 1)); // was overtaken by the ack
+  leader.receive(refusal('n2', 1, [0, 0])); // sent before the ack
+  leader.receive(acceptance('n2', 1)); // overtaken by the ack
   const after = leader.raft.status().peers;
   assert.deepEqual(
     after.map(({ matchIndex, nextIndex, mode }) => [matchIndex, nextIndex, mode]),

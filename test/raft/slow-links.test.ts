@@ -67,7 +67,7 @@ test('entries in transit on a slow link are not retransmitted', () => {
   assert.equal(follower.commitIndex, leader.commitIndex);
   leader.propose('d');
   run(2);
-  assert.deepEqual(sent, ['a', 'b', 'c', 'd'], 'and what follows leaves as usual');
+  assert.deepEqual(sent, ['a', 'b', 'c', 'd'], 'later entries are sent normally');
 });
 
 test("entries waiting for a follower's slow disk are not retransmitted", () => {
@@ -98,7 +98,10 @@ test("a new leader does not retransmit entries that are waiting for a follower's
   follower.sync();
   run(2);
   assert.equal(follower.commitIndex, leader.commitIndex);
-  assert.ok(sent.length <= 6, `${sent}: once, and once more when it had answered without them`);
+  assert.ok(
+    sent.length <= 6,
+    `sent ${sent}; expected at most one retransmission, after n2 responded without the entries`,
+  );
 });
 
 test('a leader retransmits only those in-flight entries that were lost', () => {
@@ -110,7 +113,7 @@ test('a leader retransmits only those in-flight entries that were lost', () => {
   assert.ok(first?.kind === 'appendRequest');
   follower.receive(first);
   answers.push(...follower.outgoing.splice(0));
-  assert.equal(answers.length, 1, 'the answer is lost');
+  assert.equal(answers.length, 1, 'n2 sends one response, which the test drops');
   for (const command of ['b', 'c']) leader.propose(command, large);
   leader.outgoing.splice(0);
   run(2 * timeout);
@@ -211,7 +214,10 @@ for (const fate of ['late', 'lost'] as const) {
       }
     }
     const snapshotBytes = follower.durable.snapshot?.data.length ?? 0;
-    assert.ok(snapshotBytes > 10_000 && crossedBytes < snapshotBytes + 20, `${crossedBytes}`);
+    assert.ok(
+      snapshotBytes > 10_000 && crossedBytes < snapshotBytes + 20,
+      `${crossedBytes} bytes delivered`,
+    );
     assert.equal(follower.commitIndex, leader.commitIndex);
   });
 }

@@ -73,7 +73,7 @@ test('a follower that needs compacted entries receives a chunked snapshot, then 
   assert.ok(behind.effects.some(({ kind }) => kind === 'restore'));
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
   const parts = behind.effects.filter((it) => it.kind === 'persist' && it.snapshotChunk !== null);
-  assert.ok(parts.length > 2, `${parts.length} parts`);
+  assert.ok(parts.length > 2, `${parts.length} chunks`);
 });
 
 test('heartbeats continue during a snapshot transfer, and lost chunks are retransmitted', () => {
@@ -93,7 +93,7 @@ test('heartbeats continue during a snapshot transfer, and lost chunks are retran
   }
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
   assert.ok(heartbeats > 10);
-  assert.equal(leader.term, 1, 'and nobody was deposed');
+  assert.equal(leader.term, 1, 'no election took place');
 });
 
 test('a snapshot transfer restarts from the beginning after the follower crashes', () => {
@@ -116,7 +116,7 @@ test('a follower skips snapshot bytes that it already has only if they directly 
     for (const node of world.nodes) node.tick();
     world.deliverRound();
   }
-  const { snapshot, nextOffset: from } = receiving() ?? assert.fail('no part has arrived');
+  const { snapshot, nextOffset: from } = receiving() ?? assert.fail('no chunk has arrived');
   const known = { kind: 'snapshotKnown', index: snapshot.index, from, to: from + 9 } as const;
   behind.step({ ...known, from: from + 1 });
   behind.step({ ...known, index: asLogIndex(snapshot.index - 1) });
@@ -134,10 +134,14 @@ test('a snapshot is restored when it is durable, and not before', () => {
     if (behind.raft.save().snapshots.installing !== null) break;
     behind.sync(1);
   }
-  assert.notEqual(behind.raft.save().snapshots.installing, null, 'complete, not durable');
+  assert.notEqual(
+    behind.raft.save().snapshots.installing,
+    null,
+    'the snapshot is complete but not yet durable',
+  );
   assert.ok(!behind.effects.some(({ kind }) => kind === 'restore'));
   behind.crash();
-  assert.equal(behind.raft.status().snapshotIndex, 0, 'the crash has lost it');
+  assert.equal(behind.raft.status().snapshotIndex, 0, 'the unsynced snapshot is lost in the crash');
   behind.instantDisk = true;
   world.run(4 * max);
   assert.deepEqual(commandsOf(behind), commandsOf(leader));

@@ -77,7 +77,7 @@ for (const delayMs of [1, 10, 50, 100, 200, 300]) {
     assert.equal(network.leaders.length, 1);
     const { term } = network;
     network.run(10 * minutes);
-    assert.equal(network.term, term, 'no election without a cause');
+    assert.equal(network.term, term, 'no spurious election occurs');
     assert.equal(network.leaders.length, 1);
   });
 }
@@ -90,7 +90,7 @@ for (const meanMs of [20, 50, 100]) {
     assert.equal(network.leaders.length, 1);
     const { term } = network;
     network.run(10 * minutes);
-    assert.equal(network.term, term, 'no election without a cause');
+    assert.equal(network.term, term, 'no spurious election occurs');
   });
 }
 
@@ -111,7 +111,10 @@ test("followers adopt the leader's measured election timeout as it rises and fal
   network.run(2000);
   const slow = network.nodes.map((node) => node.raft.status().electionTicks);
   assert.equal(new Set(slow).size, 1, `${slow}`);
-  assert.ok(Number(slow[0]) >= 2.75 * 2 * delayTicks, `nearly three round trips: ${slow}`);
+  assert.ok(
+    Number(slow[0]) >= 2.75 * 2 * delayTicks,
+    `expected nearly three round trips, got ${slow} ticks`,
+  );
   delayTicks = 0;
   network.run(2000);
   for (const node of network.nodes) {
@@ -218,7 +221,10 @@ test('an unreachable follower is sent no more messages than a responsive one', (
   network.lost = away;
   network.run(100);
   const count = countIn(1000);
-  assert.ok(count > 0 && count <= healthy, `${count} messages, and ${healthy} before`);
+  assert.ok(
+    count > 0 && count <= healthy,
+    `${count} messages while unreachable, ${healthy} while responsive`,
+  );
 });
 
 test('a core loaded from an older saved state without the "campaigns" counter can still start elections', () => {

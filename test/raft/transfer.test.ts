@@ -77,7 +77,7 @@ test('the node with the highest priority regains leadership once it is healthy',
   assert.notEqual(
     world.leaders.find(({ id }) => id !== 'n2'),
     undefined,
-    'others serve meanwhile',
+    'another node leads while n2 is isolated',
   );
   world.heal();
   world.run(8 * max);

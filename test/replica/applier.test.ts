@@ -56,7 +56,7 @@ test('Applier saves a consistent snapshot in chunks while commands continue to b
   const ended: (Error | null)[] = [];
   applier.takeSnapshot(metaAt(7), (failure) => ended.push(failure));
   for (let key = 0; key < 20_000; key++) machine.apply({ kind: 'write', key, value: 'after' });
-  assert.equal(saved.length, 0, 'it takes several turns');
+  assert.equal(saved.length, 0, 'saving takes several event loop turns');
   await clock.advance(100);
   assert.deepEqual(ended, [null]);
   assert.deepEqual(keyValueSnapshotFormat.decode(saved[0]?.data ?? new Uint8Array()), asItWas);
@@ -69,7 +69,7 @@ test('receiving a snapshot aborts the local snapshot in progress', async () => {
   applier.restore(metaAt(9), () => {});
   await clock.advance(100);
   assert.match(String(ended[0]), /newer snapshot/);
-  assert.equal(saved.length, 0, 'the older one is not saved over it');
+  assert.equal(saved.length, 0, 'the older snapshot does not overwrite the received one');
   assert.equal(machine.size, 20_000);
 });
 
@@ -103,7 +103,7 @@ test('a long-running command yields to the event loop, and later commands wait f
         end = () => resolve('long done');
       });
     },
-    apply: () => assert.fail('it is not called'),
+    apply: () => assert.fail('apply was called instead of applyInSteps'),
     query: (query) => query,
     snapshot: () => new Uint8Array(0),
     restore: () => {},
@@ -143,7 +143,7 @@ test('Applier reports a snapshot read error only after the work queued before th
       new Promise((resolve) => {
         end = () => resolve('done');
       }),
-    apply: () => assert.fail('it is not called'),
+    apply: () => assert.fail('apply was called instead of applyInSteps'),
     query: (query) => query,
     snapshot: () => new Uint8Array(0),
     restore: () => {},
@@ -163,7 +163,7 @@ test('Applier reports a snapshot read error only after the work queued before th
     () => {},
     () => {},
   );
-  applier.restore(metaAt(7), () => assert.fail('it cannot be restored'));
+  applier.restore(metaAt(7), () => assert.fail('an unreadable snapshot was restored'));
   await clock.advance(100);
   assert.deepEqual(failures, []);
   end();

@@ -24,7 +24,7 @@ function calls(
   });
   while (timesMs.length < count) {
     const next = timers.shift();
-    assert.ok(next !== undefined, 'one timer after the other');
+    assert.ok(next !== undefined, 'each call schedules the next timer');
     nowMs = Math.max(nowMs, next.dueMs) + lateMs;
     next.action();
   }

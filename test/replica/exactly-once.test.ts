@@ -55,7 +55,7 @@ test('a command whose response was lost in a failover gets its result from the n
   world.lose = isAnswer;
   const outcome = watch(follower.replica.submit(add(5), 3000));
   await world.clock.advance(20);
-  assert.equal(leader.machine.total, 5, 'it has happened');
+  assert.equal(leader.machine.total, 5, 'the leader has applied the command');
   isolate(world, leader);
   await world.clock.advance(2000);
   assert.notEqual(leaderOf(world), leader);
@@ -153,7 +153,7 @@ test("a command's result is recovered even if a snapshot replaced its log entry"
   world.lose = () => false;
   await world.clock.advance(3000);
   assert.ok(world.sent.some(({ kind }) => kind === 'snapshotRequest'));
-  assert.equal(resultOf(outcome()), 5, 'the result of then');
+  assert.equal(resultOf(outcome()), 5, 'the original result is returned');
   await expectTotal(world, 6005);
 });
 
@@ -183,7 +183,11 @@ test('after session expiry, a node opens a new session and retries commands that
 test('a command has an unknown outcome if its session expires after it may have been applied', async () => {
   const world = await withLeader(3, { limits: { maxSessions: 1 } });
   const { leader, follower } = leaderAndFollower(world);
-  assert.equal(resultOf(await submit(world, follower, add(1), 100)), 1, 'it has the session');
+  assert.equal(
+    resultOf(await submit(world, follower, add(1), 100)),
+    1,
+    'the follower holds the only session',
+  );
   world.lose = isAnswer;
   const outcome = watch(follower.replica.submit(add(1), 2000));
   await world.clock.advance(20);
@@ -283,10 +287,11 @@ test('under network faults, a "done" command was applied once, a "refused" one n
     world.lose = () => false;
     await world.clock.advance(4000);
     const [first, ...others] = world.members.map(({ machine }) => machine.total);
-    for (const total of others) assert.equal(total, first, `seed ${seed}: the same everywhere`);
+    for (const total of others)
+      assert.equal(total, first, `seed ${seed}: all nodes have the same total`);
     for (const [position, outcome] of outcomes.entries()) {
       const times = Math.floor((first ?? 0) / digit(position)) % 8;
-      const told = `seed ${seed}: command ${position} is ${outcome?.kind}, and happened ${times}`;
+      const told = `seed ${seed}: command ${position} is ${outcome?.kind}, and was applied ${times} times`;
       if (outcome?.kind === 'done') assert.equal(times, 1, told);
       else if (outcome?.kind === 'refused') assert.equal(times, 0, told);
       else assert.ok(outcome !== null && times <= 1, told);
@@ -298,7 +303,10 @@ test('under network faults, a "done" command was applied once, a "refused" one n
     retried += attempts.length - new Set(attempts.map(({ from, id }) => `${from} ${id}`)).size;
   }
   for (const count of [done, refused, unknown, retried]) {
-    assert.ok(count > 15, `${done} done, ${refused} refused, ${unknown} unknown, ${retried} again`);
+    assert.ok(
+      count > 15,
+      `${done} done, ${refused} refused, ${unknown} unknown, ${retried} retried`,
+    );
   }
 });
 
@@ -324,7 +332,7 @@ test('a restarted node ignores responses to commands forwarded before the restar
   const later = await ScriptedFollower.start(2, earlier.clock);
   const outcome = await later.submit(add(1), 900);
   await later.answer(opening, { kind: 'opened', session: 7 });
-  assert.equal(later.forwarded.length, 1, 'it has no session, and so it forwards no command');
+  assert.equal(later.forwarded.length, 1, 'no command is forwarded without a session');
   await later.open(8);
   await later.answer(command, { kind: 'applied', result: 1 });
   assert.equal(outcome(), undefined);
@@ -379,7 +387,10 @@ test("a command's outcome stays unknown after the leader reports an attempt as u
   await follower.end(follower.forwarded[1], { kind: 'unknown', reason: 'compacted' });
   follower.refuse = () => true;
   await follower.clock.advance(100);
-  assert.ok(follower.forwarded.length > 2, 'it is tried again at once: the session knows');
+  assert.ok(
+    follower.forwarded.length > 2,
+    'the command is retried promptly, because the session deduplicates it',
+  );
   await follower.clock.advance(920);
   assert.deepEqual(outcome(), { kind: 'unknown', reason: 'timedOut' });
   follower.stop();
@@ -412,7 +423,7 @@ test('a command is refused as overloaded only if none of its earlier attempts ma
   await follower.end(follower.forwarded[3], overloaded);
   assert.equal(second(), undefined);
   await follower.answer(follower.forwarded[2], { kind: 'applied', result: 1 });
-  assert.equal(resultOf(second()), 1, 'the first attempt was not refused');
+  assert.equal(resultOf(second()), 1, 'the first attempt can still succeed');
   follower.stop();
 });
 

@@ -110,7 +110,7 @@ for (const bytes of [15_000, defaultThresholds.batchBytes - 100]) {
     const burst = Array.from({ length: 20 }, () => follower.command(large));
     const medium = follower.command('x'.repeat(bytes));
     await slowestSmall(cluster, [...burst, medium]);
-    assert.ok((await medium) < burst.length / 2, `it was command number ${await medium}`);
+    assert.ok((await medium) < burst.length / 2, `applied as command number ${await medium}`);
   });
 }
 
@@ -142,7 +142,7 @@ test('a large command is retransmitted only if a status poll shows that the lead
   await follower.submit(add(1), 60_000);
   await follower.clock.advance(3000);
   const [, command] = follower.forwarded;
-  assert.equal(follower.forwarded.length, 2, 'the opening of a session, and the command');
+  assert.equal(follower.forwarded.length, 2, 'only openSession and the command are forwarded');
   assert.ok(follower.statusPolls.length > 1 && follower.statusPolls.length < 10);
   for (const { id, attempt } of follower.statusPolls) {
     assert.deepEqual({ id, attempt }, { id: command?.id, attempt: command?.attempt });
@@ -161,7 +161,11 @@ test('a large command that times out in the send queue is reported as refused', 
     const outcomes = [];
     for (const command of [1, 2, 3]) outcomes.push(await follower.submit(add(command), 500));
     await follower.clock.advance(100);
-    assert.equal(follower.forwarded.length, 2, 'the opening of a session, and the first command');
+    assert.equal(
+      follower.forwarded.length,
+      2,
+      'only openSession and the first command are forwarded',
+    );
     if (isStopped) follower.stop();
     await follower.clock.advance(1000);
     assert.deepEqual(
@@ -192,7 +196,7 @@ test('a large command that the leader rejects is not retransmitted on every tick
   follower.refuse = () => true;
   await follower.submit(add(1), 60_000);
   await follower.clock.advance(1000);
-  assert.ok(follower.forwarded.length <= 6, `${follower.forwarded.length} times in a second`);
+  assert.ok(follower.forwarded.length <= 6, `${follower.forwarded.length} requests in one second`);
   follower.stop();
 });
 
@@ -263,7 +267,7 @@ for (const [size, bytes] of [
       const outcome = message.kind === 'forwardResponse' ? message.outcome : null;
       return outcome?.kind === 'done' ? [outcome.result.kind] : [];
     });
-    assert.ok(answers.length > 0, 'the repeated command was answered');
+    assert.ok(answers.length > 0, 'the retried command got a response');
     assert.deepEqual([...new Set(answers)], ['forgotten']);
   });
 }

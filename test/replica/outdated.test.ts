@@ -31,7 +31,7 @@ test('a queued response is not superseded by one with a different kind of result
   const index = { kind: 'readIndexResponse', index: 5 };
   const none = { kind: 'readIndexResponse', index: null };
   assert.ok(is(index, index));
-  assert.ok(!is(index, none), 'reads that were let go are not refused');
+  assert.ok(!is(index, none), 'a rejection does not supersede a granted read index');
 });
 
 test('queued appends, votes, and forwarded commands and their responses are never dropped as redundant', () => {

@@ -21,6 +21,7 @@ export class RelayNetwork {
   packets = 0;
   /** How many of `packets` belong to link probes. */
   probePackets = 0;
+  /** How many times each packet is delivered. */
   copies = 1;
   delayMs = 1;
   /** How long a node takes to answer a request. */
@@ -103,13 +104,14 @@ export class RelayNetwork {
     return this.nodes[position] ?? asNodeId('');
   }
 
-  /** The payloads of the requests that `to` has answered. */
+  /** The number of responses from node `to` that have been delivered. */
   answersOf(to: number): number {
     const id = this.node(to);
     return this.delivered.filter(({ kind, from }) => kind === 'appendResponse' && from === id)
       .length;
   }
 
+  /** Clears the delivered messages and the packet counters. */
   forget(): void {
     this.delivered.length = 0;
     this.packets = 0;

@@ -58,7 +58,7 @@ test('in a large cluster, a one-way link failure loses few responses', async () 
     await network.ask(0, 4000);
     network.forget();
     await network.ask(0, 8000);
-    assert.ok(network.answersOf(3) > 0.9 * 800, `${link}: ${network.answersOf(3)} answers`);
+    assert.ok(network.answersOf(3) > 0.9 * 800, `${link}: ${network.answersOf(3)} responses`);
   }
 });
 
@@ -83,7 +83,7 @@ test('in a large cluster, a crashed node is reported unreachable until it respon
   await answers(network);
   assert.ok(
     network.packets <= 10 * round(network) + 1,
-    'it costs no more than a node that answers',
+    'a crashed node causes no more traffic than a responsive one',
   );
   network.down.clear();
   await network.ask(0, 20);
@@ -127,7 +127,7 @@ test('a large cluster joins link probes started by an older version, but starts 
   network.transports.get(network.node(0))?.receive(network.node(8), { kind: 'survey', word });
   await network.clock.advance(100);
   assert.ok(network.probePackets > 0);
-  assert.deepEqual(await answers(network), all(network), 'its paths are used');
+  assert.deepEqual(await answers(network), all(network), "the probe's routes are used");
   await network.ask(0, 5000);
   assert.equal(network.probePackets, 0);
 });

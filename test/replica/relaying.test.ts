@@ -29,7 +29,7 @@ test('in a ring of one-way links, relaying restores all responses within 60 ms',
   assert.deepEqual([network.answersOf(1), network.answersOf(2)], [50, 50]);
   assert.ok(
     network.lost.some(({ at, peer }) => at === 'n0' && peer === 'n2'),
-    'it is said',
+    'onLost reports the route change',
   );
 });
 
@@ -49,7 +49,10 @@ test('relaying uses at most twice as many packets as a healthy cluster', async (
     await network.ask(0, 1000);
     network.forget();
     await network.ask(0, 1000);
-    assert.ok(network.packets <= 2 * healthy, `${size} nodes: ${network.packets} for ${healthy}`);
+    assert.ok(
+      network.packets <= 2 * healthy,
+      `${size} nodes: ${network.packets} packets, ${healthy} when healthy`,
+    );
     for (let peer = 1; peer < size; peer++) assert.ok(network.answersOf(peer) >= 99);
   }
 });
@@ -62,7 +65,7 @@ test('the relaying transport returns to a direct link that has recovered', async
   await network.ask(0, 2500);
   network.forget();
   await network.ask(0, 1000);
-  assert.equal(network.packets, 100 * 4, 'nothing but questions and answers');
+  assert.equal(network.packets, 100 * 4, 'only requests and responses are sent');
 });
 
 test('the relaying transport routes around successive link failures', async () => {
@@ -110,7 +113,7 @@ test('requests lost before a route change do not count as failures of the new ro
   assert.deepEqual(
     network.lost.filter(({ at }) => at === n0).map(({ peer }) => peer),
     [n1, n2],
-    'both are gone round to, for the doubt of one',
+    'suspecting one peer reroutes the messages to both',
   );
   await network.clock.advance(30);
   assert.equal(network.transports.get(n0)?.reaches(n2), true);
@@ -130,10 +133,10 @@ test('a crashed peer is reported unreachable without a probe storm, and is detec
   network.down.clear();
   network.lost.length = 0;
   await network.ask(0, 120);
-  assert.equal(leader?.reaches(network.node(2)), true, 'its answers show it');
+  assert.equal(leader?.reaches(network.node(2)), true, 'a response marks the peer reachable');
   assert.ok(
     network.lost.some(({ peer }) => peer === network.node(2)),
-    'what it missed is sent again',
+    'onLost is called, so that missed messages are retransmitted',
   );
 });
 
@@ -151,9 +154,9 @@ test('a busy peer is wrongly suspected of failure at most twice before its timeo
   network.answerMs = 70;
   network.forget();
   await network.ask(0, 5000);
-  const surveys = network.packets - 4 * 500;
-  assert.ok(surveys <= 2 * 24, `${surveys} packets of surveys`);
-  assert.ok(network.answersOf(1) > 480, 'all the while it answers');
+  const probePackets = network.packets - 4 * 500;
+  assert.ok(probePackets <= 2 * 24, `${probePackets} link probe packets`);
+  assert.ok(network.answersOf(1) > 480, 'responses keep arriving throughout');
 });
 
 test('a peer suspected of failure is marked reachable when it responds, without another link probe', async () => {
@@ -167,10 +170,10 @@ test('a peer suspected of failure is marked reachable when it responds, without 
   };
   ask(60);
   await network.clock.advance(70);
-  assert.equal(leader?.reaches(to), true, 'a survey has found no fault');
+  assert.equal(leader?.reaches(to), true, 'a link probe found the link working');
   ask(150);
   await network.clock.advance(145);
-  assert.equal(leader?.reaches(to), false, 'the next is not due yet');
+  assert.equal(leader?.reaches(to), false, 'the next link probe is not due yet');
   await network.clock.advance(15);
   assert.equal(leader?.reaches(to), true);
 });
@@ -199,7 +202,7 @@ test('a relay forwards valid packets, and drops those with unknown nodes or loop
   assert.equal(
     network.packets,
     0,
-    'not to strangers, not back to where it came from, not for ever',
+    'packets with unknown nodes, a hop back to the sender or an overlong path are dropped',
   );
   network.transports.get(n1)?.receive(n0, { ...packet, path: [n2] });
   assert.equal(network.packets, 1);
@@ -210,15 +213,15 @@ test('link probe messages propagate links that the receiver cannot observe direc
   const [n0, n1, n2] = nodes as [NodeId, NodeId, NodeId];
   const survey = new LinkProbe(n0, nodes);
   survey.begin();
-  assert.equal(survey.path(n0, n2), null, 'nothing is known at first');
+  assert.equal(survey.path(n0, n2), null, 'no links are known at first');
   assert.equal(survey.merge(n2, { number: 1, heard: { n1: [n0], n2: [n1] } }), 'more');
   assert.deepEqual(survey.path(n0, n2), [n1, n2]);
-  assert.deepEqual(survey.path(n1, n0), [n2, n0], 'its own hearing counts');
+  assert.deepEqual(survey.path(n1, n0), [n2, n0], 'directly observed links count too');
   assert.equal(survey.isComplete, false);
   assert.equal(survey.merge(n2, { number: 1, heard: { n2: [n1] } }), 'nothing');
   assert.equal(survey.merge(n2, { number: 0, heard: {} }), 'old');
   assert.equal(survey.merge(n2, { number: 5, heard: {} }), 'joined');
-  assert.equal(survey.path(n0, n1), null, 'a later survey begins with nothing');
+  assert.equal(survey.path(n0, n1), null, 'a newer probe starts with no known links');
   assert.equal(survey.merge(n1, { number: 5, heard: { n7: [n1], n1: [asNodeId('n7')] } }), 'more');
   assert.deepEqual(Object.keys(survey.message().heard).sort(), ['n0', 'n1', 'n2'].slice(0, 2));
 });
@@ -230,9 +233,9 @@ test('a link probe sends no updates to a peer that already knows all links', () 
   of0.begin();
   assert.equal(of0.isPeerUpToDate(n1), false);
   assert.equal(of1.merge(n0, of0.message()), 'joined');
-  assert.equal(of1.isPeerUpToDate(n0), false, 'n0 does not know yet that it was heard');
+  assert.equal(of1.isPeerUpToDate(n0), false, 'n0 does not know yet that its message arrived');
   of0.merge(n1, of1.message());
-  assert.equal(of0.isPeerUpToDate(n1), false, 'n1 does not know yet that it was heard');
+  assert.equal(of0.isPeerUpToDate(n1), false, 'n1 does not know yet that its message arrived');
   of1.merge(n0, of0.message());
   assert.equal(of1.isPeerUpToDate(n0), true);
   // A restarted node must still send a probe message to confirm its own link, even if its peer knows all other links.
@@ -277,7 +280,7 @@ test('a link that is busy with a large message is not treated as broken or route
   network.forget();
   network.send({ kind: 'appendRequest', from, to, text: 'straight' });
   await network.clock.advance(2);
-  assert.equal(network.delivered.length, 2, 'question and answer take a link each');
+  assert.equal(network.delivered.length, 2, 'the request and the response each take one hop');
   // A large message postpones failure detection only for a limited time, because the link may really be broken.
   network.cut.add(heldUp);
   await network.ask(0, 1500);
@@ -382,7 +385,7 @@ test('a node respects its probe message rate limit, however many probes its peer
   }
   // The rate limit allows ten seconds' worth of probe messages, a two-second burst, and the remainder of one batch.
   assert.ok(network.probePackets <= 12 * 50 + 6, `${network.probePackets} packets`);
-  assert.ok(network.probePackets >= 10 * 50, 'it still takes part');
+  assert.ok(network.probePackets >= 10 * 50, 'the node still takes part in probes');
 });
 
 test('a burst of delayed packets does not trigger one link probe per packet', async () => {

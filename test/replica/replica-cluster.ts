@@ -16,7 +16,7 @@ import {
   type ReplicaMessage,
 } from '../../src/replica/index.ts';
 
-/** A machine that adds numbers up: the sum is the answer to every command and query. */
+/** A state machine that adds numbers, and returns the total for every command and query. The command 666 throws. */
 export class Sum {
   total = 0;
 
@@ -144,7 +144,7 @@ export async function withLeader(
 ): Promise<ReplicaCluster> {
   const world = await start(size, options);
   await world.clock.advance(1500);
-  assert.ok(leaderOf(world) !== undefined, 'a leader after a while');
+  assert.ok(leaderOf(world) !== undefined, 'a leader is elected within 1500 ms');
   return world;
 }
 

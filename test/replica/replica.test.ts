@@ -83,7 +83,11 @@ test('a request is refused if no leader is elected before its deadline', async (
   const { leader } = leaderAndFollower(world);
   isolate(world, leader);
   await world.clock.advance(600);
-  assert.equal(await submit(world, leader, add(1), 880), undefined, 'not before the deadline');
+  assert.equal(
+    await submit(world, leader, add(1), 880),
+    undefined,
+    'the request is pending until its deadline',
+  );
   const late = await submit(world, leader, add(1), 910);
   assert.deepEqual(late, { kind: 'refused', reason: 'noLeader' });
 });
@@ -102,7 +106,7 @@ test('a forwarded command that gets no response times out with an unknown outcom
   world.lose = ({ kind }) => kind === 'forwardResponse';
   const outcome = await submit(world, follower, add(1), 910);
   assert.deepEqual(outcome, { kind: 'unknown', reason: 'timedOut' });
-  assert.equal(leaderOf(world)?.machine.total, 1, 'and here it has happened');
+  assert.equal(leaderOf(world)?.machine.total, 1, 'the command was applied despite the timeout');
 });
 
 test("a follower retries a query's unanswered read index request", async () => {

@@ -99,7 +99,7 @@ export class ScriptedFollower {
     request: Forwarded | ForwardQuestion | undefined,
     outcome: Outcome<SessionResult<number>>,
   ): Promise<void> {
-    assert.ok(request !== undefined, 'it was forwarded');
+    assert.ok(request !== undefined, 'the expected request was not forwarded');
     this.#end(request, outcome);
     await this.clock.advance(1);
   }

@@ -28,7 +28,7 @@ test("a large transfer in progress extends a request's timeout, so that a late r
   await node.trickle(20_000);
   await node.answer(node.forwarded[0], { kind: 'applied', result: 1 });
   assert.equal(resultOf(outcome()), 1);
-  assert.equal(node.forwarded[0]?.timeoutMs, 60_000, 'the leader keeps it as long');
+  assert.equal(node.forwarded[0]?.timeoutMs, 60_000, 'the leader is sent the extended timeout');
 });
 
 test("a request's timeout is extended only up to limitMs, and only while a large transfer is in progress", async () => {
@@ -102,7 +102,7 @@ test('a high-latency link stays in use even if a link probe finds a relay route 
     (await probeHighLatencyLink(patienceMs)).lost.filter(
       ({ at, peer }) => at === 'n0' && peer === 'n1',
     ).length;
-  assert.ok((await changes(0)) > 0, 'without measures, the path changes');
+  assert.ok((await changes(0)) > 0, 'without link measurements, the route changes');
   assert.equal(await changes(1200), 0);
 });
 

@@ -58,10 +58,10 @@ test('a slow snapshot read delays the state machine but not the Raft core', asyn
   await world.clock.advance(2000);
   await submit(world, leader, add(1), 50);
   assert.equal(waiting.length, 1);
-  assert.equal(follower.machine.total, 0, 'nothing is applied to a state that is not there yet');
+  assert.equal(follower.machine.total, 0, 'no entry is applied before the snapshot is restored');
   waiting[0]?.();
   await world.clock.advance(200);
-  assert.equal(follower.machine.total, 61, 'the snapshot, and what came after it');
+  assert.equal(follower.machine.total, 61, 'the snapshot and the later entries are applied');
 });
 
 test('a pending snapshot restore succeeds even if the store replaces that snapshot with a newer one', async () => {
@@ -134,7 +134,7 @@ test('a replica restarts from the snapshot and log in its store', async () => {
 
 test('membership changes and leadership transfers succeed while clients are being served', async () => {
   const world = await withLeader(5, { settings, voters: 3 });
-  const leader = leaderOf(world) ?? assert.fail('a leader');
+  const leader = leaderOf(world) ?? assert.fail('no leader was elected');
   const others = world.members.filter((member) => member !== leader);
   const [newcomer, ...rest] = others.filter(({ id }) => id === 'n4' || id === 'n5');
   assert.ok(newcomer !== undefined && rest.length === 1);

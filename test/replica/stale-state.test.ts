@@ -119,7 +119,7 @@ test('a leader that times out or stops reports a pending forwarded command as un
     assert.equal(outcome()?.kind, 'unknown');
     world.lose = () => false;
     await world.clock.advance(1500);
-    assert.equal(follower.machine.total, 5, 'it has happened after all');
+    assert.equal(follower.machine.total, 5, 'the command was applied nevertheless');
   }
 });
 
@@ -154,11 +154,11 @@ test('a late sessionExpired for an old session does not close the new session', 
   await follower.answer(openings()[1], { kind: 'opened', session: 8 });
   await follower.answer(second, { kind: 'sessionExpired' });
   await follower.clock.advance(20);
-  assert.equal(openings().length, 2, 'the session that is open is used');
+  assert.equal(openings().length, 2, 'the new session stays in use');
   const places = follower.forwarded.flatMap(({ command }) =>
     command.kind === 'command' ? [`${command.session}/${command.sequence}`] : [],
   );
-  assert.deepEqual(places, ['7/1', '7/2', '8/3', '8/4'], 'and no number comes twice');
+  assert.deepEqual(places, ['7/1', '7/2', '8/3', '8/4'], 'no sequence number is reused');
   follower.stop();
 });
 
@@ -174,7 +174,7 @@ test('a node has at most one openSession request pending', async () => {
   const openings = world.sent.filter(
     ({ kind, from }) => kind === 'forwardRequest' && from === follower.id,
   );
-  assert.ok(openings.length > 3, 'it is asked for again');
+  assert.ok(openings.length > 3, 'openSession is retried');
   assert.equal(new Set(openings.map((opening) => 'id' in opening && opening.id)).size, 1);
 });
 
@@ -196,7 +196,7 @@ test('a command that may have been applied is retried with its original session 
         ? [`${command.session}/${command.sequence}, from ${command.firstOpen}`]
         : [],
     );
-  assert.ok(placesOf(first).length > 2, 'it is tried again');
+  assert.ok(placesOf(first).length > 2, 'the first command is retried');
   assert.deepEqual([...new Set(placesOf(first))], ['7/1, from 1']);
   assert.deepEqual([...new Set(placesOf(second))], ['7/2, from 1', '8/3, from 1']);
   follower.stop();
@@ -214,7 +214,7 @@ test('a re-elected leader does not append its pending command twice', async () =
   world.lose = () => true;
   const outcome = watch(leader.replica.submit(add(5), 9000));
   await world.clock.advance(800);
-  assert.equal(leader.replica.leader, null, 'it has lost its quorum');
+  assert.equal(leader.replica.leader, null, 'the leader has stepped down');
   // Prevent any other node from being elected.
   world.lose = ({ kind, from }) => kind === 'preVoteRequest' && from !== leader.id;
   await world.clock.advance(2000);
@@ -363,7 +363,7 @@ test('work pending when a replica stops changes neither its state machine nor it
     (error) => assert.fail(String(error)),
   );
   applier.takeSnapshot(metaAt(1), () => {});
-  applier.restore(metaAt(3), () => assert.fail('nobody is there to be told'));
+  applier.restore(metaAt(3), () => assert.fail('the restore completed after the applier stopped'));
   applier.stop();
   for (const read of reads) read();
   await clock.advance(100);

@@ -24,7 +24,7 @@ const leaseholder = view('leader', true);
 /** Creates `Ticks` with 10 ms ticks on a manual clock. `timers` records the due time of each timer that it sets. */
 function ticksAt(time: { nowMs: number }): { readonly ticks: Ticks; readonly timers: number[] } {
   const timers: number[] = [];
-  const unused = (): never => assert.fail('only the time and a timer are asked for');
+  const unused = (): never => assert.fail('Ticks must use only clock.now and clock.after');
   const after = (ms: number): (() => void) => {
     timers.push(time.nowMs + ms);
     return () => {};
@@ -40,7 +40,7 @@ test('the tick timer sleeps until the next tick that may have an effect, or unti
   const { ticks, timers } = ticksAt(time);
   ticks.wakeAfter(14, never);
   ticks.wakeAfter(20, never);
-  assert.deepEqual(timers, [140], 'a later one need not be set: the first finds nothing to do');
+  assert.deepEqual(timers, [140], 'no timer is set while an earlier one is pending');
   ticks.wakeAfter(20, 95);
   assert.deepEqual(timers, [140, 100]);
   assert.equal(ticks.isNextDue, false);
@@ -60,7 +60,7 @@ test('a follower receives each elapsed tick once, before any other input', () =>
   assert.equal(ticks.atTimer(follower).length, 9);
   ticks.wakeAfter(1, never);
   time.nowMs = 149.2;
-  assert.equal(ticks.atTimer(follower).length, 1, 'also when the timer is slightly early');
+  assert.equal(ticks.atTimer(follower).length, 1, 'a slightly early timer still ticks');
   ticks.wakeAfter(1, never);
   time.nowMs = 160;
   assert.equal(ticks.atTimer(follower).length, 1);
@@ -76,10 +76,14 @@ test('a leader with a lease replays missed ticks before a read', () => {
   assert.equal(ticks.beforeInput(leaseholder).length, 0);
   time.nowMs = 625;
   assert.equal(ticks.beforeInput(leaseholder).length, 61);
-  assert.equal(ticks.atTimer(leaseholder).length, 0, 'the same time is not made up for twice');
+  assert.equal(ticks.atTimer(leaseholder).length, 0, 'missed ticks are replayed only once');
   ticks.wakeAfter(1, never);
   time.nowMs = 3_600_000;
-  assert.equal(ticks.atTimer(leaseholder).length, 400, 'it has stepped down long before');
+  assert.equal(
+    ticks.atTimer(leaseholder).length,
+    400,
+    'replay is capped at the maximum election timeout',
+  );
   assert.equal(ticks.beforeInput(leaseholder).length, 0);
 });
 

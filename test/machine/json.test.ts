@@ -131,5 +131,5 @@ test('canonicalJson takes linear time for a long number with many zeros', async 
   const canonical = (last: number): string => canonicalJson(parseJson(`1${zeros}${last}`));
   const works = await relativeCpuCost(() => assert.notEqual(canonical(1), canonical(2)));
   // A quadratic algorithm would take minutes, thousands of times longer than the baseline used for comparison.
-  assert.ok(works < 100, `${works} works`);
+  assert.ok(works < 100, `${works} times the reference workload`);
 });

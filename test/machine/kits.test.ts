@@ -61,7 +61,7 @@ for (const drawn of machineFixtures) {
       assert.deepEqual(answers[1], answers[0]);
     }
     const bytes = [machine, copy].map((each) => kit.snapshots.encode(each.snapshot()));
-    assert.deepEqual(bytes[1], bytes[0], 'the same bytes on every node');
+    assert.deepEqual(bytes[1], bytes[0], 'both machines encode identical snapshots');
   });
 
   test(`${name}: a chunked snapshot is unaffected by commands applied between its chunks`, () => {
@@ -92,7 +92,7 @@ for (const drawn of machineFixtures) {
       { kind: 'send', key: 1 },
     ];
     for (const value of nonsense) {
-      if (name === 'unique ids' && value === 1) continue; // an id
+      if (name === 'unique ids' && value === 1) continue; // 1 is a valid result
       assert.throws(() => kit.parseCommand(value), TypeError, stringifyJson(value));
       assert.throws(() => kit.parseResult(value), TypeError, stringifyJson(value));
     }

@@ -73,7 +73,11 @@ test('a LogsMachine poll is limited in size, but returns at least one message', 
   assert.equal(poll(machine, ['a', 0])[0]?.messages.length, 2);
   send(machine, 'b', 'x'.repeat(2 * maxPolledLength));
   send(machine, 'b', 1);
-  assert.equal(poll(machine, ['b', 0])[0]?.messages.length, 1, 'one that is larger comes alone');
+  assert.equal(
+    poll(machine, ['b', 0])[0]?.messages.length,
+    1,
+    'an oversized message is returned alone',
+  );
   assert.equal(poll(machine, ['b', 1])[0]?.messages.length, 1);
 });
 
@@ -87,7 +91,7 @@ test('a LogsMachine poll takes time proportional to keys plus messages, not keys
     assert.equal(result.polled[0]?.messages.length, maxPolledMessages);
   });
   // Scanning all logs for each message would cost about 80 times the reference workload.
-  assert.ok(works < 20, `${works} works`);
+  assert.ok(works < 20, `${works} times the reference workload`);
 });
 
 test('a LogsMachine snapshot is unaffected by later sends, and a restored machine is independent', () => {

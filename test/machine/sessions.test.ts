@@ -85,7 +85,11 @@ test('a cached result is dropped only when the session owner no longer waits for
   for (const sequence of [1, 2, 3]) machine.add(session, sequence);
   machine.add(session, 4, 3);
   assert.deepEqual(machine.add(session, 3, 3), applied(3));
-  assert.deepEqual(machine.add(session, 2, 1), forgotten, 'a late copy does not lower the floor');
+  assert.deepEqual(
+    machine.add(session, 2, 1),
+    forgotten,
+    'a late duplicate does not lower firstOpen',
+  );
   assert.deepEqual(machine.add(session, 1, 1), forgotten);
   assert.equal(machine.sum.applied, 4);
 });
@@ -160,7 +164,7 @@ test('exceeding maxResultBytes drops the oldest results across all sessions', ()
   machine.add(a, 3, 3);
   machine.add(b, 3);
   machine.add(b, 4);
-  assert.deepEqual(machine.add(b, 2), forgotten, 'what was dropped before left its bytes');
+  assert.deepEqual(machine.add(b, 2), forgotten, 'the oldest remaining result is dropped next');
   assert.deepEqual(machine.add(a, 3), applied(5));
 });
 
@@ -186,7 +190,7 @@ test('a snapshot preserves sessions, sequence numbers and cached results', () =>
   assert.deepEqual(copy.add(a, 2), applied(2));
   assert.deepEqual(copy.add(b, 1), applied(4 + 2 ** 40));
   assert.equal(copy.sum.applied, 0);
-  assert.equal(copy.open('n3'), 3, 'an id is not used again');
+  assert.equal(copy.open('n3'), 3, 'session IDs are not reused');
 });
 
 test('a SessionMachine snapshot is unaffected by later commands', () => {
@@ -210,7 +214,7 @@ test('SessionMachine rejects a truncated snapshot, and one from a machine withou
   assert.throws(() => copy.restore(snapshot.subarray(0, 12)), /is truncated/);
   const tooLong = Uint8Array.from([...snapshot.subarray(0, 9), ...new Array(10).fill(255)]);
   assert.throws(() => copy.restore(tooLong), /too long/);
-  assert.deepEqual(copy.snapshot(), new Sums().snapshot(), 'and nothing is changed');
+  assert.deepEqual(copy.snapshot(), new Sums().snapshot(), 'a failed restore changes nothing');
 });
 
 test('the size of a key-value result reflects the value that it contains', () => {
@@ -325,7 +329,11 @@ test('SessionMachine matches a reference model under random commands and snapsho
       seen.set(result.kind, (seen.get(result.kind) ?? 0) + 1);
       if (nextFraction(random) < 0.9) continue;
       const snapshot = machine.snapshot();
-      assert.deepEqual(copy.snapshot(), snapshot, `seed ${seed}, step ${step}: equal copies`);
+      assert.deepEqual(
+        copy.snapshot(),
+        snapshot,
+        `seed ${seed}, step ${step}: snapshots are equal`,
+      );
       // The restored machine has earlier state, which the restore must replace completely.
       if (nextFraction(random) < 0.5) copy = new Sums(limits, new SteppingSum());
       for (let more = integer(12); more > 0; more--) {

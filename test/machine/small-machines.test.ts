@@ -1,4 +1,4 @@
-/** Small state machines: a set, a counter, unique ids, an echo. */
+/** Tests the set, counter, unique ID and echo state machines. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

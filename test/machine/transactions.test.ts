@@ -57,7 +57,11 @@ test('an aborted transaction discards all of its writes', () => {
   const all = [read('list'), read('new'), read('value')];
   assert.deepEqual(machine.query(all), committed([1], null, 5));
   machine.apply([append('list', 3)]);
-  assert.deepEqual(machine.query([read('list')]), committed([1, 3]), 'nothing of it comes back');
+  assert.deepEqual(
+    machine.query([read('list')]),
+    committed([1, 3]),
+    'the aborted append does not reappear',
+  );
 });
 
 test('appending to a written list does not mutate the original value', () => {
@@ -105,7 +109,11 @@ test('TransactionsMachine distinguishes keys of all JSON types', () => {
   );
   keys.forEach((key, position) => void machine.apply([write(key, position)]));
   assert.deepEqual(machine.query(keys.map(read)), committed(...keys.keys()));
-  assert.deepEqual(machine.query([read(parseJson('1.0'))]), committed(0), '1.0 is 1');
+  assert.deepEqual(
+    machine.query([read(parseJson('1.0'))]),
+    committed(0),
+    '1.0 and 1 are the same key',
+  );
 });
 
 test('a transactions snapshot is unaffected by later appends, and a restored machine is independent', () => {

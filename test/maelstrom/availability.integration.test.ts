@@ -49,7 +49,7 @@ for (const size of [3, 5]) {
       cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
       const answers = await runLoad(cluster, 3000);
       assert.ok(answers.every(isServed));
-      assert.ok(longestMs(answers) < 250, `the longest took ${longestMs(answers)} ms`);
+      assert.ok(longestMs(answers) < 250, `the slowest request took ${longestMs(answers)} ms`);
       assert.deepEqual(cluster.terms, terms);
     },
   );
@@ -68,7 +68,7 @@ test('one-way ring partitions that change every second delay clients only briefl
   await cluster.clock.advance(1000);
   const answers = await Promise.all(open);
   assert.ok(answers.every(isServed));
-  assert.ok(longestMs(answers) < 120, `the longest took ${longestMs(answers)} ms`);
+  assert.ok(longestMs(answers) < 120, `the slowest request took ${longestMs(answers)} ms`);
   assert.deepEqual(cluster.terms, terms);
 });
 
@@ -93,7 +93,7 @@ test('messages are relayed around a broken link on a high-latency network', asyn
   cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
   const answers = await runLoad(cluster, 3000);
   const served = answers.filter(isServed).length / answers.length;
-  assert.ok(served > 0.9, `${served} of all`);
+  assert.ok(served > 0.9, `fraction of requests served: ${served}`);
 });
 
 test('an isolated node waits until near the deadline and then returns a definite error', async () => {
@@ -133,11 +133,15 @@ test('a leader that has lost its quorum appends no new entries', async () => {
   cluster.cutOff(leader);
   const first = cluster.write(leader, 1, 1);
   await cluster.clock.advance(100);
-  assert.equal(cluster.replicas.get(leader)?.status().role, 'leader', 'it does not know yet');
+  assert.equal(
+    cluster.replicas.get(leader)?.status().role,
+    'leader',
+    'the leader has not stepped down yet',
+  );
   const second = cluster.write(leader, 1, 2);
   await cluster.clock.advance(1000);
-  assert.equal((await first).body?.['code'], 0, 'nobody knows what comes of it');
-  assert.equal((await second).body?.['code'], 11, 'it never happens');
+  assert.equal((await first).body?.['code'], 0, 'the appended write gets an indefinite error');
+  assert.equal((await second).body?.['code'], 11, 'the later write gets a definite error');
 });
 
 test('at 1,000 operations per second, batching needs less than one message per operation', async () => {
@@ -153,6 +157,6 @@ test('at 1,000 operations per second, batching needs less than one message per o
   const answers = await Promise.all(open);
   assert.ok(answers.every(isServed));
   const perOperation = (cluster.messages - before) / answers.length;
-  assert.ok(perOperation < 1, `${perOperation} messages an operation`);
-  assert.ok(longestMs(answers) < 60, `the longest took ${longestMs(answers)} ms`);
+  assert.ok(perOperation < 1, `${perOperation} messages per operation`);
+  assert.ok(longestMs(answers) < 60, `the slowest request took ${longestMs(answers)} ms`);
 });

@@ -20,7 +20,7 @@ test('the CPU load is averaged over the last half second', async () => {
   await pass(500, 250);
   assert.equal(load(), 0.75);
   await pass(400, 800);
-  assert.equal(load(), 0.75, 'not measured again yet');
+  assert.equal(load(), 0.75, 'the previous sample is reused within half a second');
   await pass(100, 200);
   assert.equal(load(), 0);
 });

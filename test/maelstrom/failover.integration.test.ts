@@ -82,5 +82,5 @@ test('a lightly loaded cluster sends fewer than five messages per operation', as
     void (isRead ? cluster.read(node, 1) : cluster.write(node, 1, operation));
   }
   const perOperation = (cluster.messages - before) / count;
-  assert.ok(perOperation < 5, `${perOperation} messages an operation`);
+  assert.ok(perOperation < 5, `${perOperation} messages per operation`);
 });

@@ -1,6 +1,6 @@
 /**
- * Starts nodes as Maelstrom does, and looks like it to `ps`. It runs one node at a time. A line of
- * stdin is a command as a JSON array, `kill`, or a message for the node.
+ * A fake Maelstrom process, which starts one node at a time and has Maelstrom's command line in `ps`. Each line of
+ * stdin is either a node's command line as a JSON array, `kill`, or a message for the node.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -53,7 +53,8 @@ test('a node reads all lines from a pipe, even those that span read buffers', as
   child.stdin.write(init);
   assert.equal((await next()).type, 'init_ok');
   child.stdin.write(lines);
-  for (const echo of echoes) assert.ok((await next()).echo === echo, 'another text came back');
+  for (const echo of echoes)
+    assert.ok((await next()).echo === echo, 'the echoed string differs from the request');
   // The last line has no newline.
   child.stdin.end(line({ type: 'late', msg_id: 9 }).trimEnd());
   assert.deepEqual(await next(), { in_reply_to: 9, type: 'late_ok' });

@@ -24,7 +24,7 @@ async function sentIn(cluster: VirtualCluster, ms: number): Promise<VirtualClust
   return cluster.sent.slice(before);
 }
 
-/** One client at each node, which broadcasts and reads in turns, as Maelstrom's do. */
+/** Runs one client per node that alternates broadcasts and reads, like Maelstrom's. Returns the request counts. */
 async function serve(cluster: VirtualCluster, ms: number): Promise<{ ok: number; all: number }> {
   const endMs = cluster.clock.now() + ms;
   const counts = { ok: 0, all: 0 };
@@ -53,7 +53,7 @@ test('25 nodes on a slow network answer every request with fewer than 20 message
   await cluster.clock.advance(5000);
   assert.equal(ok, all);
   assert.ok(all > 400, `${all} operations`);
-  assert.ok(cluster.messages < 20 * all, `${cluster.messages / all} messages each`);
+  assert.ok(cluster.messages < 20 * all, `${cluster.messages / all} messages per operation`);
 });
 
 for (const size of [3, 9, 25]) {

@@ -68,11 +68,15 @@ async function answerAfter(
 }
 
 test('a reply is dropped if it would arrive after the client has timed out', async () => {
-  assert.equal(await answerAfter('g-set', 1000), undefined, 'it still tries');
+  assert.equal(await answerAfter('g-set', 1000), undefined, 'the node is still retrying');
   assert.equal(await answerAfter('g-set', 4600), 11);
   assert.equal(await answerAfter('g-set', 6000), undefined);
-  assert.equal(await answerAfter('lin-kv', 6000), 11, 'whose clients stay');
-  assert.equal(await answerAfter('g-set', 9100, 9000), 11, 'a patient client is answered');
+  assert.equal(await answerAfter('lin-kv', 6000), 11, 'lin-kv replies however late it is');
+  assert.equal(
+    await answerAfter('g-set', 9100, 9000),
+    11,
+    'a longer request timeout extends the cutoff',
+  );
 });
 
 test('under CPU starvation, replies are dropped after half of the client timeout', () => {

@@ -43,7 +43,7 @@ async function start(
   return node;
 }
 
-/** A cluster of one, which is its own majority. */
+/** A single-node cluster, which needs no peers for a quorum. */
 const startSingleNode = (): Promise<StreamedNode> => start(['n1']);
 
 /** One node of three, whose peers never respond. */
@@ -144,7 +144,7 @@ test('a node without a leader returns a definite error before the deadline', asy
   await clock.advance(199);
   assert.ok(
     !node.messages.some(({ body }) => body.type === 'error'),
-    'it waits for a leader first',
+    'the node waits for a leader until the deadline',
   );
   await clock.advance(1);
   const { type, code } = await reply;
@@ -173,7 +173,7 @@ test('peer messages with impossible contents are dropped and counted; the node k
   await quiet();
   assert.equal(malformed.length, bad.length);
   const asked = await node.ask(append);
-  assert.equal(asked['code'], 12, 'a client that waits for an answer gets one');
+  assert.equal(asked['code'], 12, 'a peer message with a msg_id gets an error reply');
   assert.equal((await node.ask({ type: 'write', key: 1, value: 1 })).type, 'write_ok');
 
   const cluster = await startWithoutPeers(withoutTicks);
@@ -205,7 +205,7 @@ test('peer messages with impossible contents are dropped and counted; the node k
   const types = parsePackets(said as Body).map(
     (packet) => packet.kind === 'direct' && packet.payload.type,
   );
-  assert.deepEqual(types, ['forwardRequest', 'appendResponse'], 'a good one is answered');
+  assert.deepEqual(types, ['forwardRequest', 'appendResponse'], 'a valid append gets a response');
 });
 
 test('a node that is not the leader rejects a forwarded request', async () => {

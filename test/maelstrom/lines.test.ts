@@ -50,7 +50,7 @@ test('LineReader reports an oversized line with its length and prefix, and then 
   const [oversized, next] = lines;
   assert.equal(oversized?.kind === 'faulty' && oversized.fault, '1401 bytes long');
   assert.ok(oversized?.text.startsWith('xxx'));
-  assert.ok((oversized?.text.length ?? 0) <= 1024, 'the rest is not kept');
+  assert.ok((oversized?.text.length ?? 0) <= 1024, 'only a prefix of the line is kept');
   assert.equal(next?.text, 'next');
 });
 

@@ -108,11 +108,11 @@ export class LiveCluster {
   /**
    * The node that has announced its leadership in the newest term.
    *
-   * @throws Error when no node has
+   * @throws Error when no node has become leader
    */
   get leader(): string {
     const [newest] = this.elections.toSorted((a, b) => b.term - a.term);
-    if (newest === undefined) throw new Error('no node has said that it leads');
+    if (newest === undefined) throw new Error('no node has logged that it is the leader');
     return newest.leader;
   }
 
@@ -121,7 +121,7 @@ export class LiveCluster {
     return this.nodes.flatMap((node) => this.#metricsPorts.get(node) ?? []);
   }
 
-  /** @throws ClusterFailure when a node ends on its own meanwhile */
+  /** @throws ClusterFailure when a node exits unexpectedly during the wait */
   async wait(ms: number): Promise<void> {
     const over = new Promise<void>((resolve) => this.#clock.after(ms, resolve));
     await Promise.race([over, this.processes.failed]);

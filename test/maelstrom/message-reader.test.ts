@@ -29,7 +29,11 @@ test('MessageReader delivers valid and malformed lines in input order', () => {
   const text = lines.join('\n');
   const expected = ['one', 'not JSON', '255 byte', 'three', 'body has', 'é'];
   assert.deepEqual(summarize(received([text])), expected);
-  assert.deepEqual(summarize(received([...text])), expected, 'the same in single characters');
+  assert.deepEqual(
+    summarize(received([...text])),
+    expected,
+    'the result is the same for one-character chunks',
+  );
 });
 
 test('MessageReader extracts the return address from a rejected line if it is valid JSON', () => {

@@ -11,20 +11,20 @@ const mark = '<!-- What follows is written by `make metrics`. -->\n\n';
 
 test('docs/maelstrom/metrics.md lists exactly the metric families of a node', () => {
   const [head = '', ...rest] = readFileSync(page, 'utf8').split(mark);
-  assert.equal(rest.length, 1, `one mark, where the tables begin: ${mark}`);
+  assert.equal(rest.length, 1, `expected exactly one marker before the tables: ${mark}`);
   const text = head + mark + renderTables(fullRegistry().collect());
   if (process.env['UPDATE'] === '1') writeFileSync(page, text);
   assert.equal(
     readFileSync(page, 'utf8'),
     text,
-    'docs/maelstrom/metrics.md is out of date: make metrics',
+    'docs/maelstrom/metrics.md is out of date: run make metrics',
   );
 });
 
 test("every metric's help text is a complete sentence", () => {
   for (const { name, help } of fullRegistry().families()) {
     assert.match(help, /^[A-Z0-9].*\.$/, name);
-    assert.ok(help.length <= 400, `${name}: ${help.length} characters are too many to read`);
+    assert.ok(help.length <= 400, `${name}: help text is too long (${help.length} characters)`);
   }
 });
 
@@ -34,7 +34,7 @@ test('counters export all known label values as 0 from the start', () => {
   for (const family of fullRegistry().collect()) {
     if (family.type !== 'counter' || family.labels.some(isOpen)) continue;
     if (family.name === 'process_cpu_seconds_total') continue;
-    if (family.name === 'kv_duplicate_requests_total') continue; // until there is a state machine
+    if (family.name === 'kv_duplicate_requests_total') continue; // absent until the state machine exists
     assert.ok(family.samples.length >= 1, family.name);
     for (const { labels, value } of family.samples)
       assert.equal(value, 0, `${family.name} ${labels}`);

@@ -80,7 +80,8 @@ export function renderTables(families: readonly CollectedFamily[]): string {
     const notes = note === undefined ? [] : [note, ''];
     return [`### ${title}`, '', ...notes, ...header, ...rows, ''].join('\n');
   });
-  if (left.length > 0) throw new Error(`no topic has ${left.map(({ name }) => name).join(', ')}`);
+  if (left.length > 0)
+    throw new Error(`no topic matches ${left.map(({ name }) => name).join(', ')}`);
   return `${sections.join('\n')}`;
 }
 

@@ -68,7 +68,7 @@ test('a message without msg_id is handled but gets no reply', async () => {
   node.send({ type: 'nobody knows this' });
   await quiet();
   assert.equal(handled, 1);
-  assert.equal(node.messages.length, 1, 'only init_ok');
+  assert.equal(node.messages.length, 1, 'only init_ok was sent');
 });
 
 test('a thrown RpcError becomes the reply; other exceptions are logged and become error 13', async () => {
@@ -86,7 +86,7 @@ test('a thrown RpcError becomes the reply; other exceptions are logged and becom
   const broken = await node.ask({ type: 'break' });
   assert.equal(broken['code'], 13);
   assert.match(node.logged.join('\n'), /a fault of the program/);
-  assert.equal((await node.ask({ type: 'refuse' }))['code'], 22, 'it keeps serving');
+  assert.equal((await node.ask({ type: 'refuse' }))['code'], 22, 'the node keeps serving');
 });
 
 test('an unserializable reply becomes error 13, for sync and async handlers', async () => {
@@ -135,7 +135,7 @@ test('a duplicate or malformed init is rejected', async () => {
     assert.deepEqual([reply.type, reply['code']], ['error', 12], JSON.stringify(body));
   }
   const good = await bad.ask({ type: 'init', node_id: 'n1', node_ids: ['n1'] });
-  assert.equal(good.type, 'init_ok', 'the first good one counts');
+  assert.equal(good.type, 'init_ok', 'the first valid init succeeds');
   const again = await bad.ask({ type: 'init', node_id: 'n2', node_ids: ['n1', 'n2'] });
   assert.equal(again['code'], errorCodes.preconditionFailed);
   assert.equal(bad.node.id, 'n1');
@@ -203,7 +203,7 @@ test('a malformed line is counted, logged once, and gets error 12 if its sender 
   assert.equal(node.logged.length, counted);
   assert.match(node.logged.join('\n'), /garbage/);
   await quiet();
-  assert.equal(node.messages.at(-1)?.body.type, 'echo_ok', 'it keeps serving');
+  assert.equal(node.messages.at(-1)?.body.type, 'echo_ok', 'the node keeps serving');
 });
 
 test('log lines escape control characters, and stack traces get one line per frame', async () => {

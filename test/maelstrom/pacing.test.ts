@@ -83,8 +83,8 @@ test('pacing: a busy node sends a batch every 10 ms, or every 35 ms under high C
     await paced.ask(700);
     const waves = new Set(paced.sent.map(({ atMs }) => atMs)).size;
     const expected = 700 / spacingMs;
-    assert.ok(Math.abs(waves - expected) <= 5, `${waves} waves at ${load}`);
-    assert.ok(paced.sent.length >= 660, 'nothing is left behind');
+    assert.ok(Math.abs(waves - expected) <= 5, `${waves} batches at CPU load ${load}`);
+    assert.ok(paced.sent.length >= 660, 'messages do not accumulate in the queue');
   }
 });
 
@@ -103,7 +103,10 @@ test('pacing: the batch interval grows with the cluster size and the round-trip 
     paced.sent.length = 0;
     await paced.ask(3000);
     const waves = new Set(paced.sent.map(({ atMs }) => atMs)).size;
-    assert.ok(Math.abs(waves - 3000 / spacingMs) <= 2, `${waves} waves at ${roundTripMs} ms`);
+    assert.ok(
+      Math.abs(waves - 3000 / spacingMs) <= 2,
+      `${waves} batches at a round trip of ${roundTripMs} ms`,
+    );
   }
 });
 
@@ -120,7 +123,7 @@ test('pacing: a response is delayed briefly, and is sent with other queued messa
     ['forwardResponse', 'forwardResponse'],
   );
   const [first] = paced.sent.filter(({ to }) => to === n2);
-  assert.ok((first?.atMs ?? 0) > startMs, 'it has waited');
+  assert.ok((first?.atMs ?? 0) > startMs, 'the response was delayed');
 });
 
 test('pacing: election messages are never delayed', async () => {
@@ -143,7 +146,7 @@ test('pacing: a batch goes to a reachable majority first, and to the other follo
     for (const to of [n2, n3, n4, n5]) paced.send('appendRequest', to);
     await paced.clock.advance(40);
     const appends = paced.sent.filter(({ kind }) => kind === 'appendRequest');
-    assert.equal(appends.length, 4, 'everybody is sent it');
+    assert.equal(appends.length, 4, 'every follower gets the append');
     const firstMs = appends[0]?.atMs;
     return appends.filter(({ atMs }) => atMs === firstMs).map(({ to }) => to);
   };

@@ -1,4 +1,4 @@
-/** Which messages are bundled into one. */
+/** Tests how `PeerLinks` bundles several peer messages into one Maelstrom message. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

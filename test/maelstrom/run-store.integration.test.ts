@@ -50,7 +50,7 @@ class Jvm {
     t.after(() => this.end());
   }
 
-  /** Begins a test. */
+  /** Starts the node as at the beginning of a Maelstrom test. */
   start(): Promise<Body> {
     return this.#launch('c0');
   }
@@ -97,7 +97,7 @@ class Jvm {
     return line.exec(this.child.stderr)?.[1] ?? '';
   }
 
-  /** The directory of the first test. */
+  /** The node's data directory in the first Maelstrom test. */
   data(): Promise<string> {
     return this.logs(/data in (\/.*)\n/);
   }
@@ -191,7 +191,7 @@ test('a restarted node recovers its data when neither ps nor /proc is available'
 });
 
 test('a node recovers its data behind a wrapper script that does not use exec', {
-  skip: existsSync('/bin/ps') ? false : 'only ps tells the parent of another process',
+  skip: existsSync('/bin/ps') ? false : 'needs /bin/ps to find the parent of another process',
 }, async (t) => {
   for (const env of [{ TMPDIR: temporary() }, withoutProc(temporary())]) {
     const jvm = await withValue(t, 7, env, wrapperScript);
@@ -251,8 +251,8 @@ test('a restarted node that has lost its data refuses to join the cluster and lo
 
 const unusable: { readonly [what: string]: (tmp: string) => void } = {
   'is missing': (tmp) => rmSync(tmp, { recursive: true }),
-  'has a link in place of the directory': (tmp) => symlinkSync(temporary(), rootIn(tmp)),
-  'has a directory that others can change': (tmp) => {
+  'has a symlink in place of the data root': (tmp) => symlinkSync(temporary(), rootIn(tmp)),
+  'has a data root that other users can modify': (tmp) => {
     mkdirSync(rootIn(tmp));
     if (process.geteuid?.() === 0) chownSync(rootIn(tmp), 1, 1);
     else chmodSync(rootIn(tmp), 0o777);
@@ -315,7 +315,11 @@ for (const [system, envOf] of Object.entries(systems)) {
     const env = envOf(temporary());
     assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
     assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
-    assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20', 'the next test');
+    assert.equal(
+      await readInNewProcess(linKv, env, 'c0', 'kill'),
+      'error 20',
+      'the next test starts empty',
+    );
   });
 }
 

@@ -13,7 +13,7 @@ function start(size: number, seed = 5): Promise<VirtualCluster> {
   return VirtualCluster.start(size, latency, seed, () => ({}), broadcast);
 }
 
-/** Clients broadcast and read at a fixed rate, whatever the answers. Returns a growing list of the answers. */
+/** Sends broadcasts and reads at a fixed rate, without waiting for replies. Returns a growing list of reply types. */
 function load(cluster: VirtualCluster, rate: number): string[] {
   const answers: string[] = [];
   let count = 0;
@@ -62,7 +62,7 @@ for (const [size, capacity, rate] of [
       answers.length = 0;
       await cluster.clock.advance(10_000);
       assert.deepEqual(new Set(answers), new Set(['broadcast_ok', 'read_ok']));
-      assert.ok(cluster.congestion < capacity, `${cluster.congestion} messages wait`);
+      assert.ok(cluster.congestion < capacity, `${cluster.congestion} messages are queued`);
     });
   }
 }

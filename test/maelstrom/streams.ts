@@ -54,7 +54,7 @@ export class StreamedNode {
     return node;
   }
 
-  /** Writes bytes to the node's input, as they are. */
+  /** Writes raw bytes to the node's input. */
   write(bytes: string | Buffer): void {
     this.#input.write(bytes);
   }

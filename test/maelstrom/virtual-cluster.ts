@@ -1,4 +1,4 @@
-/** Nodes of a workload, lin-kv or another, on virtual time, with Maelstrom's network between them. */
+/** A cluster for any workload (lin-kv by default), on virtual time and a simulated Maelstrom network. */
 
 import { linKvProtocol } from '../../src/lab/check/workloads/lin-kv.ts';
 import type { Latency } from '../../src/lab/model/network/latency.ts';
@@ -122,7 +122,7 @@ export class VirtualCluster {
     return this.sent.length;
   }
 
-  /** Lets the network carry only this many messages between nodes a second. */
+  /** Limits the traffic between nodes to `capacity` messages per second. */
   limit(capacity: number): void {
     this.#network.limit(capacity);
   }
@@ -135,7 +135,7 @@ export class VirtualCluster {
   /** The only node that considers itself the leader. */
   get leader(): string {
     const leaders = this.names.filter((name) => this.#statusOf(name)?.role === 'leader');
-    if (leaders.length !== 1) throw new Error(`leaders: ${leaders.join()}`);
+    if (leaders.length !== 1) throw new Error(`expected one leader, found [${leaders.join()}]`);
     return leaders[0] ?? '';
   }
 
@@ -185,7 +185,7 @@ export class VirtualCluster {
     const asked = this.ask(node, body);
     await this.clock.advance(5000);
     const { body: reply } = await asked;
-    if (reply === null) throw new Error(`${node} does not answer ${body.type}`);
+    if (reply === null) throw new Error(`${node} did not reply to ${body.type}`);
     const { in_reply_to: _, ...rest } = reply;
     return rest as Reply;
   }

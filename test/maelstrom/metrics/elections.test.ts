@@ -44,7 +44,7 @@ test('metrics: a new cluster counts one election', async () => {
   assert.equal(count, 1);
   assert.ok(
     seconds > 0 && seconds < 0.1,
-    `a pre-vote and a vote, a millisecond each way: ${seconds}`,
+    `expected two round trips of 2 ms (pre-vote and vote), got ${seconds} s`,
   );
   // The time without a leader runs from startup until the election is won.
   const leaderless = own.value('raft_leaderless_seconds_total') ?? 0;
@@ -69,7 +69,7 @@ test('metrics: an isolated leader steps down and is leaderless until it reconnec
   const soFar = seconds();
   assert.ok(soFar > before + 3, `${before} before, ${soFar} now`);
   await world.clock.advance(1000);
-  assert.ok(Math.abs(seconds() - soFar - 1) < 1e-9, 'a second more');
+  assert.ok(Math.abs(seconds() - soFar - 1) < 1e-9, 'the counter has grown by one second');
 
   world.lose = () => false;
   await world.clock.advance(2000);

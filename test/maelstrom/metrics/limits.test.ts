@@ -34,5 +34,5 @@ test('messages from arbitrarily many sender IDs create at most 1,000 series per 
     assert.ok(samples.length <= 1000, `${name}: ${samples.length}`);
   }
   const contacts = registry.collect().find(({ name }) => name.includes('peer_last_contact'));
-  assert.deepEqual(contacts?.samples, [], 'members alone are shown, and n2 was not heard');
+  assert.deepEqual(contacts?.samples, [], 'only members are exported, and n2 has sent nothing');
 });

@@ -71,7 +71,7 @@ test('kv_size_bytes tracks the size of keys and values from the first scrape', a
   const { cluster, scrape } = await measured(1);
   const size = () => scrape('n0').value('kv_size_bytes');
   await ended(cluster, cluster.write('n0', 1, 12));
-  assert.equal(size(), 3, '1 and 12');
+  assert.equal(size(), 3, 'the key 1 and the value 12 take 3 bytes');
   await ended(cluster, cluster.write('n0', 1, 12_345));
   await ended(cluster, cluster.write('n0', 22, 6));
   assert.equal(size(), 9);

@@ -26,7 +26,7 @@ export interface LiveCluster {
   readonly ports: readonly number[];
   /** Scrapes a node. */
   scrape(node: number, accept?: string): Promise<{ readonly type: string; readonly text: string }>;
-  /** Asks a node and waits for the answer. */
+  /** Sends a request to a node and waits for the reply. */
   ask(
     node: number,
     body: { readonly type: string; readonly [field: string]: unknown },
@@ -43,7 +43,7 @@ interface Line {
 
 const settings = { ...defaultSettings, snapshotEntries: 20, trailingEntries: 5 };
 
-/** A cluster whose nodes have been initialized; it ends with the test. */
+/** Starts and initializes a cluster, which stops when the test ends. */
 export async function startLive(t: TestContext, size = 3): Promise<LiveCluster> {
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-metrics-'));
   const names = Array.from({ length: size }, (_, position) => `n${position}`);
@@ -129,7 +129,7 @@ export async function startLive(t: TestContext, size = 3): Promise<LiveCluster> 
   };
 }
 
-/** Writes, reads and compares at every node until each has taken a snapshot. */
+/** Sends enough write, read and cas requests to every node that each takes a snapshot. */
 export async function useAll({ names, ask }: LiveCluster): Promise<void> {
   for (let round = 0; round < 15; round++) {
     await Promise.all(

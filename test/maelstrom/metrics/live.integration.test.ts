@@ -46,10 +46,10 @@ const names = `
 
 const openMetrics = 'application/openmetrics-text;version=1.0.0';
 
-/** Skips a test where a program of Debian's package `prometheus` is not installed. */
+/** Skips a test if `tool`, which comes from Debian's `prometheus` package, is not installed. */
 function without(tool: string): { readonly skip: string | false } {
   const isThere = spawnSync(tool, ['--version']).status === 0;
-  return { skip: isThere ? false : `${tool} is not installed: make tools` };
+  return { skip: isThere ? false : `${tool} is not installed: run make tools` };
 }
 
 test('every public metric has samples in a running cluster, in both exposition formats', {
@@ -77,7 +77,7 @@ test('every public metric has samples in a running cluster, in both exposition f
       (name) => !samples.some((line) => new RegExp(`^${name}(_count)?[{ ]`).test(line)),
     );
     assert.deepEqual(missing, [], accept);
-    assert.ok(!samples.some((line) => line.endsWith(' NaN')), 'nothing is not a number');
+    assert.ok(!samples.some((line) => line.endsWith(' NaN')), 'no sample is NaN');
   }
 });
 
@@ -90,8 +90,14 @@ test('the bytes that a node counts as sent match the bytes that its peer counts 
   const between = (await cluster.scrape(1)).text;
   const after = (await cluster.scrape(0)).text;
   const received = value(between, 'raft_peer_received_bytes_total');
-  assert.ok(received >= value(before, 'raft_peer_sent_bytes_total'), 'what was sent has arrived');
-  assert.ok(received <= value(after, 'raft_peer_sent_bytes_total'), 'and no more');
+  assert.ok(
+    received >= value(before, 'raft_peer_sent_bytes_total'),
+    'all bytes sent earlier were received',
+  );
+  assert.ok(
+    received <= value(after, 'raft_peer_sent_bytes_total'),
+    'no more bytes were received than sent',
+  );
   assert.ok(received > 10_000, `${received} bytes`);
 });
 
@@ -158,7 +164,7 @@ async function until<Found>(poll: () => Promise<Found | null>): Promise<Found> {
   for (;;) {
     const found = await poll();
     if (found !== null) return found;
-    assert.ok(performance.now() < deadlineMs, 'never seen');
+    assert.ok(performance.now() < deadlineMs, 'timed out while polling Prometheus');
     await setTimeout(50);
   }
 }

@@ -23,7 +23,10 @@ test('metrics: the commit duration is one round trip, and only the leader record
   const scrape = world.scrape(leader);
   const after = scrape.seen('raft_commit_duration_seconds');
   assert.equal(after.count - before.count, 10);
-  assert.ok(Math.abs((after.sum - before.sum) / 10 - 0.02) < 1e-9, 'ten milliseconds each way');
+  assert.ok(
+    Math.abs((after.sum - before.sum) / 10 - 0.02) < 1e-9,
+    'the mean commit duration is one 20 ms round trip',
+  );
   assert.equal(world.scrape(follower).seen('raft_commit_duration_seconds').count, 0);
   assert.equal(scrape.value('raft_proposals_pending'), 0);
   assert.equal(
@@ -123,7 +126,7 @@ test('metrics: a slow follower raises its round-trip time and lag, but not the c
   assert.equal(lag(quick.id), 0);
   assert.ok((after.value('raft_peer_inflight_messages', { peer: lame.id }) ?? 0) > 0);
   const { sum: seconds, count } = after.seen('raft_commit_duration_seconds');
-  assert.ok(seconds / count < 0.01, 'the quicker half is enough');
+  assert.ok(seconds / count < 0.01, 'the fast follower completes the quorum');
 });
 
 test('metrics: a lost append causes a rejection of the next one, and no round-trip sample', async () => {
@@ -143,7 +146,7 @@ test('metrics: a lost append causes a rejection of the next one, and no round-tr
   const { count, sum: seconds } = world
     .scrape(leader)
     .seen('raft_peer_round_trip_time_seconds', labels);
-  assert.ok(count > 0 && seconds / count < 0.0021, `${seconds} s in ${count}`);
+  assert.ok(count > 0 && seconds / count < 0.0021, `${seconds} s over ${count} samples`);
 });
 
 test('metrics: the last contact with a peer is a wall-clock timestamp, and absent if unknown', async (t) => {
@@ -162,12 +165,12 @@ test('metrics: the last contact with a peer is a wall-clock timestamp, and absen
   assert.ok(lastHeard() < 0.3, `${lastHeard()}`);
   assert.ok(lastAck() < 0.7, `${lastAck()}`);
   const own = world.scrape(leader).value('raft_leader_last_contact_timestamp_seconds');
-  assert.equal(own, undefined, 'a leader does not hear itself');
+  assert.equal(own, undefined, 'a leader exports no last leader contact');
   const others = world.scrape(follower).value('raft_quorum_last_ack_timestamp_seconds');
-  assert.equal(others, undefined, 'a follower is not answered');
+  assert.equal(others, undefined, 'a follower exports no last quorum ack');
   world.lose = () => true;
   await world.clock.advance(200);
-  assert.ok(lastHeard() >= 0.2 - 1e-6, 'time goes on without a word');
+  assert.ok(lastHeard() >= 0.2 - 1e-6, 'the timestamp ages while no message arrives');
   await world.clock.advance(20_000);
   assert.ok(lastHeard() > 20);
   const peer = world.scrape(leader).value('raft_peer_last_contact_timestamp_seconds', {

@@ -12,17 +12,17 @@ export class Scrape {
     this.#families = registry.collect();
   }
 
-  /** The value of a counter or a gauge; undefined when it is left out. */
+  /** The value of a counter or a gauge; undefined if there is no such sample. */
   value(name: string, labels: Labels = {}): number | undefined {
     const family = this.#family(name);
     if (family.type === 'histogram') throw new Error(`${name} is a histogram`);
     return family.samples.find((sample) => isLabelled(family, sample.labels, labels))?.value;
   }
 
-  /** The observations of a histogram. */
+  /** The count and sum of a histogram's observations. */
   seen(name: string, labels: Labels = {}): { readonly count: number; readonly sum: number } {
     const family = this.#family(name);
-    if (family.type !== 'histogram') throw new Error(`${name} is no histogram`);
+    if (family.type !== 'histogram') throw new Error(`${name} is not a histogram`);
     const found = family.samples.find((sample) => isLabelled(family, sample.labels, labels));
     return { count: found?.count ?? 0, sum: found?.sum ?? 0 };
   }
@@ -36,7 +36,7 @@ export class Scrape {
 
   #family(name: string): CollectedFamily {
     const family = this.#families.find((each) => each.name === name);
-    if (family === undefined) throw new Error(`there is no family ${name}`);
+    if (family === undefined) throw new Error(`metric family ${name} not found`);
     return family;
   }
 }

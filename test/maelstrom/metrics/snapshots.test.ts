@@ -58,7 +58,7 @@ test('metrics: an installed snapshot is counted on both the sender and the recei
   const state = (): number | undefined =>
     world.scrape(leader).value('raft_peer_state', { peer, state: 'snapshot' });
   for (let i = 0; i < 200 && state() !== 1; i++) await world.clock.advance(1);
-  assert.equal(state(), 1, 'while it is on its way');
+  assert.equal(state(), 1, 'the peer state is "snapshot" during the transfer');
   await world.clock.advance(2000);
   const sent = world.scrape(leader);
   assert.equal(sent.value('raft_snapshots_sent_total', { peer, result: 'installed' }), 1);
@@ -70,11 +70,14 @@ test('metrics: an installed snapshot is counted on both the sender and the recei
   const { count, sum } = scrape.seen('raft_snapshot_install_duration_seconds');
   assert.equal(count, 1);
   const parts = Math.ceil((scrape.value('raft_snapshot_size_bytes') ?? 0) / 8);
-  assert.ok(parts > 3 && sum >= (parts - 1) * 0.002, `${parts} parts, a round trip each: ${sum} s`);
+  assert.ok(
+    parts > 3 && sum >= (parts - 1) * 0.002,
+    `${parts} chunks took ${sum} s; expected one round trip each`,
+  );
   assert.equal(
     scrape.value('raft_snapshot_last_index'),
     sent.value('raft_snapshot_last_index'),
-    'the same as the one that was sent',
+    "the follower's snapshot index equals the leader's",
   );
   // Entries that the leader's snapshot replaces do not count as compacted.
   assert.equal(scrape.value('raft_log_compacted_entries_total'), 0);
@@ -99,7 +102,7 @@ test('metrics: both sides count a snapshot as abandoned if the leader is isolate
   const result = (name: string) =>
     world.scrape(follower).value('raft_snapshots_installed_total', { result: name });
   assert.equal(result('abandoned'), 1);
-  assert.equal(result('installed'), 1, 'the next leader has sent another');
+  assert.equal(result('installed'), 1, "the next leader's snapshot is installed");
 });
 
 test('metrics: a received snapshot that the store has lost counts as failed', async () => {

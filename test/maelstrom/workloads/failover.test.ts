@@ -30,9 +30,9 @@ const cases: readonly Case[] = [
     request: () => ({ type: 'generate' }),
     async check(cluster, replies) {
       const ids = numbers(replies.map(({ id }) => id));
-      assert.equal(new Set(ids).size, count, 'each has its own');
+      assert.equal(new Set(ids).size, count, 'all IDs are distinct');
       const next = await read(cluster, { type: 'generate' }, 'id');
-      assert.equal(next, count + 1, 'none was drawn in vain');
+      assert.equal(next, count + 1, 'retries consumed no extra IDs');
     },
   },
   {
@@ -98,7 +98,7 @@ for (const { name, request, check } of cases) {
     const replies = (await Promise.all(asked)).map(({ body }) => body);
     for (const reply of replies) assert.match(String(reply?.type), /_ok$/, JSON.stringify(reply));
     const repeated = [...sessions.values()].map(({ repeatedCommands }) => repeatedCommands);
-    assert.ok(Math.max(...repeated) > 0, 'some was in the log twice');
+    assert.ok(Math.max(...repeated) > 0, 'at least one command was deduplicated');
     await check(cluster, replies as Body[]);
   });
 }

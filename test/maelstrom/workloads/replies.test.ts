@@ -349,7 +349,7 @@ for (const { name, requests } of workloads) {
       assert.deepEqual([reply.type, reply['code']], ['error', 12], JSON.stringify(body));
       assert.match(String(reply['text']), field);
     }
-    assert.ok(name in badBodies, 'it was thought of');
+    assert.ok(name in badBodies, `badBodies has no entry for ${name}`);
     const unknown = await cluster.answer('n0', { type: 'magic' });
     assert.equal(unknown['code'], 10);
     assert.ok(!('magic' in requests));

@@ -1,4 +1,4 @@
-/** Clusters of any workload, by its name. */
+/** Starts a virtual cluster for a workload with a given name. */
 
 import assert from 'node:assert/strict';
 import type { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';

@@ -11,7 +11,7 @@ import { hangMs, repositoryFile } from '../support/process.ts';
 const root = mkdtempSync(join(tmpdir(), 'raftwright-side-'));
 after(() => rmSync(root, { recursive: true }));
 
-/** Runs a script with mounts, processes and a network of its own. `"$@"` runs the program. */
+/** Runs a script in its own mount, PID and network namespaces. `"$@"` runs the program. */
 function isolated(script: string, program = '') {
   const cwd = mkdtempSync(join(root, 'run-'));
   const command = [process.execPath, repositoryFile(`dist/test/common/${program}.js`), cwd];
@@ -23,7 +23,7 @@ function isolated(script: string, program = '') {
 }
 
 const needing = (script: string) => ({
-  skip: isolated(script).status !== 0 && 'it needs root, ip, and loop devices',
+  skip: isolated(script).status !== 0 && 'needs root, ip and loop devices',
 });
 
 const names = `

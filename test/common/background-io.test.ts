@@ -49,7 +49,7 @@ test('hanging volumes leave one background I/O slot free, and timeouts blame onl
     /of 1 has not.*of 2 has not.*3 has been blocked by other/,
   );
   await clock.advance(1000);
-  assert.equal(begun.length, 4, 'a call does not begin after its deadline');
+  assert.equal(begun.length, 4, 'a queued call does not start after its deadline');
   for (const it of volumes) void it.call(work('again', 1));
   await clock.advance(50);
   assert.equal(begun.length, 7);

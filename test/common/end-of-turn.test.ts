@@ -51,7 +51,7 @@ test('end of turn: work added to the running phase waits for the next event loop
   }
 });
 
-test('withOtherWrites defers a write to the end of the turn only if other work is scheduled', async () => {
+test('deferToWritePhase defers a write to the end of the turn only if other work is scheduled', async () => {
   const { done, note, turn } = setUp();
   const atOnce = (write: () => void): void => write();
   deferToWritePhase(note('alone'), atOnce);

@@ -1,10 +1,10 @@
-/** Reads cgroup memory limits from files in the format of Linux. */
+/** Tests reading memory limits from Linux cgroup files. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cgroupLimit } from '../../src/common/memory-limit.ts';
 
-/** @param files by their paths below /sys/fs/cgroup */
+/** @param files file contents, keyed by path below /sys/fs/cgroup */
 function limitOf(membership: string, files: { readonly [path: string]: string }): number {
   return cgroupLimit((path) => {
     const text = path === '/proc/self/cgroup' ? membership : files[path.slice(15)];

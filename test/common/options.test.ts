@@ -52,8 +52,8 @@ test('option validation also checks methods that the options object inherits fro
 test('option validation ignores properties that resemble no known option', () => {
   const harmless: readonly object[] = [
     { host: 'localhost', port: 7000, name: 'x', log: () => {} },
-    { timeout: 1, timeoutMs: 2 }, // both: the one that counts is there
-    { seeds: ['10.0.0.1'] }, // no seed of chance has this type
+    { timeout: 1, timeoutMs: 2 }, // the correctly spelt option is present too
+    { seeds: ['10.0.0.1'] }, // resembles `seed`, but has a different type
     { server: {} },
     { timeoutMs: undefined },
     { cluster: null },

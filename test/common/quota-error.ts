@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 
-/** The error that Node.js gives for EDQUOT, which libuv has no name for. */
+/** The error that Node.js throws for EDQUOT, an errno for which libuv has no name. */
 export function quotaError(syscall: string): NodeJS.ErrnoException {
   const errno = -constants.errno.EDQUOT;
   const code = `Unknown system error ${errno}`;

@@ -21,16 +21,16 @@ const text = '{:value "é"}\n{:value 2}\n';
 const bigEndian = (of: string): Buffer => Buffer.from(of, 'utf16le').swap16();
 
 const forms: readonly (readonly [how: string, bytes: Buffer])[] = [
-  ['as it is', Buffer.from(text)],
+  ['plain UTF-8', Buffer.from(text)],
   ['with a byte order mark', Buffer.from(`\uFEFF${text}`)],
-  ['with the line ends of Windows', Buffer.from(text.replaceAll('\n', '\r\n'))],
-  ['with the line ends of an old Mac', Buffer.from(text.replaceAll('\n', '\r'))],
-  ['in UTF-16 with a mark', Buffer.from(`\uFEFF${text}`, 'utf16le')],
-  ['in UTF-16 without one', Buffer.from(text, 'utf16le')],
-  ['in big-endian UTF-16 with a mark', bigEndian(`\uFEFF${text}`)],
-  ['in big-endian UTF-16 without one', bigEndian(text)],
-  ['packed', gzipSync(text)],
-  ['in UTF-16, packed', gzipSync(Buffer.from(`\uFEFF${text}`, 'utf16le'))],
+  ['with CRLF line endings', Buffer.from(text.replaceAll('\n', '\r\n'))],
+  ['with CR line endings', Buffer.from(text.replaceAll('\n', '\r'))],
+  ['in UTF-16 with a BOM', Buffer.from(`\uFEFF${text}`, 'utf16le')],
+  ['in UTF-16 without a BOM', Buffer.from(text, 'utf16le')],
+  ['in big-endian UTF-16 with a BOM', bigEndian(`\uFEFF${text}`)],
+  ['in big-endian UTF-16 without a BOM', bigEndian(text)],
+  ['gzipped', gzipSync(text)],
+  ['in UTF-16, gzipped', gzipSync(Buffer.from(`\uFEFF${text}`, 'utf16le'))],
 ];
 
 test('readTextFile returns the same text for every encoding, line ending and compression', () => {
@@ -38,7 +38,7 @@ test('readTextFile returns the same text for every encoding, line ending and com
   assert.equal(readTextFile(fileOf('')), '');
 });
 
-test('readTextPieces returns the same text as readTextFile, except for line endings', () => {
+test('readTextChunks returns the same text as readTextFile, except for line endings', () => {
   const long = 'é\n'.repeat(300_000);
   assert.equal([...readTextChunks(fileOf(`\uFEFF${long}`))].join(''), long);
   for (const [how, bytes] of forms) {

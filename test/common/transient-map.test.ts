@@ -1,4 +1,4 @@
-/** The map for short-lived entries. */
+/** Tests `TransientMap`, a map for short-lived entries. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -43,5 +43,5 @@ test('deleted TransientMap entries are freed without a full garbage collection',
   }
   collect({ type: 'minor' });
   // The deleted entries total 40 MB, of which a plain Map would retain half.
-  assert.ok(bytes() - before < 5e6, `${bytes() - before} bytes more`);
+  assert.ok(bytes() - before < 5e6, `the heap grew by ${bytes() - before} bytes`);
 });

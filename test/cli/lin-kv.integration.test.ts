@@ -142,7 +142,11 @@ test('lin-kv serves its state at /status and the live page at /', async () => {
     ({ stderr }) => stderr.includes('live page') && stderr.includes('leader in term'),
   );
   for (const line of child.stderr.trimEnd().split('\n')) {
-    assert.match(line, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z n0: \S/, 'when, who, what');
+    assert.match(
+      line,
+      /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z n0: \S/,
+      'a log line has a timestamp, the node ID and a message',
+    );
   }
   const [url = '', page = ''] = child.stderr.match(/http:\S+/g) ?? [];
   const status = (await (await fetch(new URL('/status', url))).json()) as LiveStatus;

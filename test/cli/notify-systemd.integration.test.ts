@@ -21,9 +21,9 @@ const programs = {
   perl: pathOf('perl', '-e', 'print $^X'),
 };
 const hasAll = process.platform === 'linux' && programs.python3 !== '' && programs.perl !== '';
-const needs = { skip: hasAll ? false : 'it needs Linux, python3 and perl' };
+const needs = { skip: hasAll ? false : 'needs Linux, python3 and perl' };
 
-/** Prints each message with the id of its sender, as the kernel reports it to systemd. */
+/** Prints each message with the PID of its sender, as the kernel reports it to systemd. */
 const receiver = String.raw`
 import re, socket, struct, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)

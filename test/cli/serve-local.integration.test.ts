@@ -28,7 +28,7 @@ async function start(directory: string): Promise<Child> {
       assert.match(store.stdout, new RegExp(`--endpoints 127.0.0.1:${port} put`));
       const foreign = { method: 'POST', headers: { Origin: 'https://b.test' } };
       const { status } = await fetch(`http://127.0.0.1:${port}/v3/kv/range`, foreign);
-      assert.equal(status, 403, 'the member has got the other flags');
+      assert.equal(status, 403, 'other flags, such as --cors, are passed on to the member');
       return store;
     }
     await store.ended;

@@ -52,7 +52,7 @@ function persist(store: FileStore<string>, write: Partial<StoreWrite<string>>): 
   });
 }
 
-/** Twelve entries over several segments; entry 1 at the beginning of the first. */
+/** Writes twelve entries that span several segments, with entry 1 at the beginning of the first segment. */
 async function writeStore(path: string): Promise<void> {
   const store = storeIn(path);
   await store.load();
@@ -80,7 +80,7 @@ function placeOf(path: string, index: number): { readonly file: string; readonly
     const offset = readFileSync(join(path, name), 'latin1').indexOf(`"k${index}"`);
     if (offset !== -1) return { file: join(path, name), offset };
   }
-  throw new Error(`there is no entry ${index}`);
+  throw new Error(`entry ${index} not found`);
 }
 
 test('wal inspect prints the owner, the hard state and a summary of each file', async (t) => {
@@ -232,7 +232,7 @@ test('wal rejects a path that is not a data directory and suggests its subdirect
     assert.equal(status, 254, args.join(' '));
     assert.match(err, message);
     assert.equal(out, '');
-    assert.doesNotMatch(err, /\n {4}at /, 'no stack');
+    assert.doesNotMatch(err, /\n {4}at /, 'no stack trace is printed');
   }
   assert.deepEqual(readdirSync(join(path, 'empty')), []);
 });

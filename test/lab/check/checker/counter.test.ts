@@ -83,7 +83,7 @@ test('checkCounter reports final reads that are individually possible but disagr
   assert.equal(check('|-add 3-?  |==read 4==|', ' |-add 1-|   |==read 4==|').isDisputed, false);
 });
 
-const disorders: readonly (readonly [shows: string, kind: string | null, ...drawing: string[]])[] =
+const disorders: readonly (readonly [title: string, kind: string | null, ...diagram: string[]])[] =
   [
     ['a read includes an acknowledged add', null, '|-add 1-|  |-read 1-|'],
     ['a read misses an acknowledged add', 'stale', '|-add 1-|  |-read 0-|'],
@@ -125,7 +125,7 @@ for (const [shows, kind, ...drawing] of disorders) {
   test(`counter linearizability: ${shows} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
     const history = drawnCounter(...drawing);
     assert.equal(findCounterDisorder(history)?.kind ?? null, kind);
-    assert.equal(isLinearizable(history), kind === null, 'by trying all orders');
+    assert.equal(isLinearizable(history), kind === null, 'brute force agrees');
   });
 }
 

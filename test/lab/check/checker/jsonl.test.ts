@@ -248,7 +248,7 @@ test('readJsonlHistory parses a number with many zeros in linear time', async ()
   const event = `{"process":0,"type":"invoke","f":"write","key":1,"value":${value}}`;
   const works = await relativeCpuCost(() => readJsonlHistory([event]));
   // Quadratic time would take minutes, or thousands of times the reference workload.
-  assert.ok(works < 100, `${works} works`);
+  assert.ok(works < 100, `took ${works} times the reference workload`);
 });
 
 test('readJsonlHistory parses a string value with millions of characters', () => {

@@ -26,7 +26,7 @@ function firstBad({ keys }: CheckResult): Invalid | undefined {
 
 function minimal(history: History, strict = false): MinimalPart {
   const bad = firstBad(checkHistory(history, { strict }));
-  assert.ok(bad !== undefined, 'it is not linearizable');
+  assert.ok(bad !== undefined, 'expected a non-linearizable history');
   return minimize(bad.history, bad.counterexample, { strict });
 }
 
@@ -122,7 +122,7 @@ test('a minimized random history becomes linearizable once the originally failin
       );
     assert.ok(part.isMinimal);
   }
-  assert.ok(found > 100, `${found} were not linearizable`);
+  assert.ok(found > 100, `only ${found} histories were not linearizable`);
 });
 
 test('deadEndsOf shows where each order of a minimized history fails', () => {
@@ -139,7 +139,7 @@ test('deadEndsOf shows where each order of a minimized history fails', () => {
   );
   const many = timeline('|-write 1-| |-write 2-| |-write 3-| |-write 4-| |-write 5-| |-write 6-|');
   const more = [...(many.keys[0]?.operations ?? [])];
-  assert.equal(deadEndsOf([...more, ...more], false), null, 'too many to be shown');
+  assert.equal(deadEndsOf([...more, ...more], false), null, 'too many operations to list orders');
 });
 
 test('minimize stops at its work limit, and marks the result as not minimal', () => {

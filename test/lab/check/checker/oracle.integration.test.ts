@@ -62,7 +62,10 @@ for (const strict of [false, true]) {
         assertIsOrder(counterexample, operations, strict, `seed ${seed}`);
       }
     }
-    assert.ok(counts.valid > HISTORIES / 4 && counts.invalid > HISTORIES / 10, `${counts}`);
+    assert.ok(
+      counts.valid > HISTORIES / 4 && counts.invalid > HISTORIES / 10,
+      JSON.stringify(counts),
+    );
   });
 }
 
@@ -138,7 +141,7 @@ function assertIsOrder(
   for (const [at, { operation: it, leaves }] of ordering.entries()) {
     assert.ok(mustHappen(it) || it.outcome === 'info' || it.outcome === 'open', message);
     const overtaken = ordered.slice(at + 1).some((later) => endOf(later) < it.invoked.rank);
-    assert.ok(!overtaken, `${message}: ${it.f} ${it.id} is too early`);
+    assert.ok(!overtaken, `${message}: ${it.f} ${it.id} is ordered too early`);
     const after: Contents | undefined = apply(it, held);
     assert.deepEqual(after, leaves, `${message}: ${it.f} ${it.id}`);
     held = leaves;

@@ -1,6 +1,6 @@
 /**
- * A reference linearizability search: Wing and Gong's (1993), which remembers each set of ordered
- * operations with the value of the register (Lowe 2017; Porcupine and Knossos do the same). It
+ * A reference linearizability search: Wing and Gong's (1993), which memoizes each set of linearized
+ * operations with the register's value (Lowe 2017; Porcupine and Knossos do the same). It
  * knows only how to apply an operation to a register, and shares no code with src/lab/check/checker.
  */
 

@@ -1,6 +1,6 @@
 /** Seeded random numbers, and random histories. */
 
-/** A generator of numbers in [0, 1), the same for the same seed (mulberry32). */
+/** A seeded generator of numbers in [0, 1) (mulberry32). */
 export function seeded(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
@@ -16,9 +16,9 @@ export interface Load {
   readonly processes: number;
   /** Values range from 0 to `values - 1`. */
   readonly values: number;
-  /** Chance that an operation is never answered, or answered with `info`. */
+  /** The probability that an operation never completes, or completes with `info`. */
   readonly info: number;
-  /** Chance that an operation is refused, and does not happen. */
+  /** The probability that an operation is rejected and has no effect. */
   readonly refusal: number;
   /** The probability that a response is fabricated. */
   readonly lie: number;

@@ -17,7 +17,7 @@ const [soon, later, last] = flightsOf(
 );
 const flights = [last, soon, later];
 
-test('mostPromising first drops the search state that has not linearized the next operation to complete', () => {
+test('selectMostPromising first drops the search state that has not linearized the next operation to complete', () => {
   const owesSoon = having({ done: later.bit | last.bit });
   const owesLater = having({ done: soon.bit | last.bit });
   const owesLast = having({ done: soon.bit | later.bit });
@@ -27,13 +27,13 @@ test('mostPromising first drops the search state that has not linearized the nex
   ]);
 });
 
-test('mostPromising gives top priority to search states that have used fewer indeterminate operations', () => {
+test('selectMostPromising gives top priority to search states that have used fewer indeterminate operations', () => {
   const cheap = having({ done: 0n, cost: 1 });
   const dear = having({ done: soon.bit | later.bit | last.bit, cost: 2 });
   assert.deepEqual(selectMostPromising([dear, cheap], 1, flights), [cheap]);
 });
 
-test('mostPromising keeps the best search state for each register value', () => {
+test('selectMostPromising keeps the best search state for each register value', () => {
   const best = having({ done: soon.bit | later.bit });
   const good = having({ done: soon.bit });
   const other = having({ done: 0n, state: 2 });
@@ -41,7 +41,7 @@ test('mostPromising keeps the best search state for each register value', () => 
   assert.deepEqual(selectMostPromising([best, good, worse, other], 2, flights), [best, other]);
 });
 
-test('mostPromising returns all search states unchanged if they fit within the beam width', () => {
+test('selectMostPromising returns all search states unchanged if they fit within the beam width', () => {
   const all = [having({ cost: 2 }), having({ cost: 1 })];
   assert.equal(selectMostPromising(all, 2, flights), all);
 });

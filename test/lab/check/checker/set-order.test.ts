@@ -13,7 +13,7 @@ import { createRandom, nextInteger, type Random } from '../../../../src/raft/ind
 import { canBeOrdered, overlappingCalls, stepOf } from './all-orders.ts';
 import { drawnSet } from './drawn-calls.ts';
 
-const scenarios: readonly (readonly [shows: string, kind: string | null, ...drawing: string[]])[] =
+const scenarios: readonly (readonly [title: string, kind: string | null, ...diagram: string[]])[] =
   [
     ['a read includes an acknowledged add', null, '|-add 1-|  |-read 1-|'],
     [
@@ -59,7 +59,7 @@ for (const [shows, kind, ...drawing] of scenarios) {
   test(`set linearizability: ${shows} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
     const history = drawnSet(...drawing);
     assert.equal(findSetDisorder(history)?.kind ?? null, kind);
-    assert.equal(isLinearizable(history), kind === null, 'by trying all orders');
+    assert.equal(isLinearizable(history), kind === null, 'brute force agrees');
   });
 }
 

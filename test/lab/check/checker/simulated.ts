@@ -18,7 +18,7 @@ export interface Simulated {
   /** The fractions of reads and cas operations; the rest are writes. Default: one third each. */
   readonly reads?: number;
   readonly cas?: number;
-  /** Chance that an operation ends with info: it may still happen at any later time, or never. */
+  /** The probability that an operation ends with `info`. It may then take effect at any later time, or never. */
   readonly info?: number;
   readonly anomaly?: InjectedAnomaly;
 }

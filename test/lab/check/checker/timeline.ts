@@ -1,4 +1,4 @@
-/** Histories of a register drawn as timelines. */
+/** Parses register histories from ASCII timelines. */
 
 import { type History, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
 import { drawnCalls } from './drawn-calls.ts';

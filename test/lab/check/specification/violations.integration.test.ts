@@ -363,5 +363,5 @@ deepTest('the specification allows a snapshot that was reported as failed to be 
     }
   };
   assert.equal(brokenRule({}, fail), 'none');
-  assert.ok(failures > 20, `${failures} snapshots`);
+  assert.ok(failures > 20, `only ${failures} snapshot writes failed`);
 });

@@ -94,7 +94,7 @@ const wrong: readonly [
   what: string,
   calls: readonly Call[],
   history: readonly StoreEvent[],
-  fault: RegExp,
+  pattern: RegExp,
 ][] = [
   ['an acknowledged write is lost', writes, events.slice(1), /call 1 .* is lost/],
   [

@@ -112,10 +112,10 @@ function judge(events: readonly ClientEvent[], ...consistencyModels: readonly st
 
 const behaviours: readonly (readonly [
   what: string,
-  manner: NodeBehaviour,
-  strictly: readonly string[],
+  behaviour: NodeBehaviour,
+  strictAnomalies: readonly string[],
 ])[] = [
-  ['has the standard behaviour', {}, []],
+  ['follows the specification exactly', {}, []],
   ['returns 0 for a key without commits', { uncommitted: 0 }, ['committed-unknown']],
   ['returns -1 for a key without commits', { uncommitted: -1 }, []],
   ['returns null for an empty list', { hasNull: true }, []],

@@ -77,7 +77,7 @@ test('a kafka client polls from offset 0, continues where its last poll ended, a
     if (f === 'poll') {
       const pairs = Object.entries(value as { readonly [key: string]: readonly [number, Json][] });
       for (const [key, from] of Object.entries(operation.value as { [key: string]: number })) {
-        assert.equal(from, next.get(key) ?? 0, 'nothing is polled twice, or passed over');
+        assert.equal(from, next.get(key) ?? 0, 'no offset is polled twice or skipped');
       }
       for (const [key, messages] of pairs) next.set(key, (messages.at(-1)?.[0] ?? -1) + 1);
       if (pairs.length > 0) {
@@ -106,7 +106,7 @@ test('in the final phase, one kafka client per node polls all keys until a poll 
   const { load, answer, sent } = afterSomeTime();
   const ask = kafka.final?.(setup, load);
   assert.ok(ask !== undefined);
-  assert.deepEqual([...ask(2)], [], 'there are two nodes');
+  assert.deepEqual([...ask(2)], [], 'with two nodes, client 2 has no final operations');
   const seen = new Set<string>();
   for (const operation of ask(1)) {
     const value = answer(operation);
@@ -160,7 +160,7 @@ test('the kafka workload treats null as an empty list, and a negative committed 
   assert.deepEqual(answered('list_committed_offsets', listed), { type: 'ok', value: { k: -1 } });
 });
 
-const bad: readonly (readonly [f: string, body: Body, says: RegExp])[] = [
+const bad: readonly (readonly [f: string, body: Body, pattern: RegExp])[] = [
   ['send', { type: 'send_ok', offset: -1 }, /"offset" of send_ok is not an offset/],
   ['send', { type: 'send_ok', offset: '1' }, /is not an offset/],
   ['send', { type: 'send_ok', offset: 1, key: 'k' }, /must not have "key"/],

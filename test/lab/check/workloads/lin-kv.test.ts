@@ -50,10 +50,10 @@ test('a lin-kv group moves to a new key after enough indeterminate operations', 
     assert.equal(workload.next(2).key, 0);
     workload.replaceProcess(crashes % 6);
   }
-  assert.equal(workload.next(2).key, 0, '20 processes may work on a key');
+  assert.equal(workload.next(2).key, 0, 'up to 20 processes may use one key');
   workload.replaceProcess(0);
   assert.equal(workload.next(2).key, 2);
-  assert.equal(workload.next(8).key, 1, 'the other group keeps its own');
+  assert.equal(workload.next(8).key, 1, 'the other group keeps its key');
 });
 
 test('lin-kv writers send two compare-and-sets per write, with values from 0 to 4', () => {
@@ -96,7 +96,7 @@ test('a lin-kv reply must have exactly the expected fields, or be a definite or 
   assert.equal(linKvProtocol.unanswered(read, 'net-timeout').type, 'fail');
   assert.equal(linKvProtocol.unanswered(cas, 'net-timeout').type, 'info');
 
-  const malformed: [operation: Operation, body: object, fault: RegExp][] = [
+  const malformed: [operation: Operation, body: object, pattern: RegExp][] = [
     [read, { type: 'read_ok' }, /must have "value"/],
     [read, { type: 'read_ok', value: 1, index: 5 }, /must not have "index"/],
     [write, { type: 'write_ok', value: 3 }, /must not have "value"/],

@@ -58,7 +58,7 @@ test('transaction workloads write unique values to each key, and retire a key af
     assert.ok(values.length <= 8);
   }
   const open = [...written.values()].filter(({ length }) => length < 8);
-  assert.ok(open.length <= 5, 'no more than the pool has');
+  assert.ok(open.length <= 5, 'at most keyCount keys are active');
 });
 
 test('KeyPool picks keys with an exponential distribution, each half as often as the next', () => {
@@ -97,7 +97,7 @@ test('a txn reply repeats the steps of its request, with the read results filled
 const bad: readonly (readonly [
   what: string,
   body: { readonly [name: string]: Json },
-  says: RegExp,
+  pattern: RegExp,
 ])[] = [
   ['without a txn field', {}, /must have "txn"/],
   ['with an extra field', { txn: asked, at: 5 }, /must not have "at"/],
@@ -251,7 +251,7 @@ test('txn-rw-register accepts a read of 0 from an unwritten key, the default of 
   assert.equal(
     judge(txnRwRegister, [], ...read, ...write(0)).verdict,
     'invalid',
-    'not yet written',
+    '0 is read before it is written',
   );
 });
 
@@ -265,5 +265,5 @@ test('the consistency model determines whether a transaction needs a quorum', ()
   assert.deepEqual(both('snapshot-isolation'), ['sometimes', 'sometimes']);
   assert.deepEqual(both('serializable'), ['sometimes', 'sometimes']);
   assert.deepEqual(both('strong-snapshot-isolation'), [false, false]);
-  assert.equal(txnListAppend.answersAlone?.([]), false, 'strict serializability is asked for');
+  assert.equal(txnListAppend.answersAlone?.([]), false, 'the default is strict serializability');
 });

@@ -84,7 +84,7 @@ ${JSON.stringify(history, null, 1)}`,
     );
     if (!isOrdered) without++;
   }
-  assert.ok(without > seeds / 10 && without < (seeds * 9) / 10, `${without} have no order`);
+  assert.ok(without > seeds / 10 && without < (seeds * 9) / 10, `${without} are invalid`);
 });
 
 test('checkRwRegister has no false positives, and finds most violations that brute force finds', () => {
@@ -107,6 +107,6 @@ ${describeTransactions(result)}`,
       if (result.verdict === 'valid') missed++;
     }
   }
-  assert.ok(without > seeds / 10 && without < (seeds * 9) / 10, `${without} have no order`);
-  assert.ok(missed <= without / 100, `${missed} of ${without} are not condemned`);
+  assert.ok(without > seeds / 10 && without < (seeds * 9) / 10, `${without} are invalid`);
+  assert.ok(missed <= without / 100, `missed ${missed} of ${without} invalid histories`);
 });

@@ -64,7 +64,7 @@ for (const kind of ['list', 'register'] as const) {
         if (!isOrdered && result.verdict === 'valid') missed++;
       }
       assert.ok(without > 0);
-      assert.ok(missed <= without / 200, `${missed} of ${without} are not condemned`);
+      assert.ok(missed <= without / 200, `missed ${missed} of ${without} invalid histories`);
     });
   }
 }

@@ -13,10 +13,10 @@ type Read = readonly string[] | string | null;
 /**
  * Parses a history with one transaction per line: its start and end positions, and its operations.
  *
- *     0-1 append x 1, r y [1 2]        (of lists)
- *     2-5 info: w x 2, r y             (of registers; what it read is not known)
+ *     0-1 append x 1, r y [1 2]        (list-append)
+ *     2-5 info: w x 2, r y             (rw-register; the result of the read is unknown)
  *
- *     6-7 p0 r x [1]                   (of process 0)
+ *     6-7 p0 r x [1]                   (run by process 0)
  *
  * A transaction without a process gets a new one.
  */
@@ -76,11 +76,11 @@ export interface SimulationOptions {
   readonly processes: number;
   readonly keys: number;
   readonly maxLength: number;
-  /** How many writes a key takes before it is replaced by a new one. */
+  /** The number of writes after which a key is replaced by a new one. */
   readonly writesPerKey: number;
   /** The probability that a transaction's outcome is indeterminate. */
   readonly info: number;
-  /** Chance that a transaction fails. */
+  /** The probability that a transaction fails. */
   readonly fail: number;
 }
 

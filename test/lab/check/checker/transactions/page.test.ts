@@ -26,7 +26,7 @@ test('reports.md contains the exact report for every anomaly', () => {
     !name.endsWith('-process') || name === 'G-single-process';
   for (const name of anomalyNames.filter(isShown)) {
     const report = reports.get(name);
-    assert.ok(report !== undefined, `there is no example of ${name}`);
+    assert.ok(report !== undefined, `missing example of ${name}`);
     assert.ok(examples.includes(fenced(report)), `reports.md lacks:\n${report}`);
   }
 });

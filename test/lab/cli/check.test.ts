@@ -119,7 +119,12 @@ test('check reports unknown for a history without successful operations, in any 
 });
 
 test('check detects the workload from the operations if --workload is absent', () => {
-  const cases: readonly (readonly [f: string, asked: string, got: string, said: RegExp])[] = [
+  const cases: readonly (readonly [
+    f: string,
+    invokeValue: string,
+    okValue: string,
+    pattern: RegExp,
+  ])[] = [
     [':write', '7', '7', /^Linearizable/m],
     [':echo', '"hello"', '{:type "echo_ok", :echo "hello"}', /every echo matched its request/],
     [':generate', 'nil', '"n1-7"', /no id was given out twice/],

@@ -1,4 +1,4 @@
-/** `raftwright course`, as a learner runs it. */
+/** End-to-end tests of `raftwright course`. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

@@ -74,7 +74,7 @@ test('diagram names a missing or invalid trace file in its error', async () => {
   assert.match(
     stderr,
     /^raftwright diagram: diagram requires at least one trace file; .*\n$/,
-    'no stack',
+    'expected one line without a stack trace',
   );
   const wrong = fileOf(['{"a":1}']);
   const cases: [args: string[], message: RegExp][] = [

@@ -34,7 +34,7 @@ function copyOfMaelstrom(change: (directory: string) => void): string {
   return directory;
 }
 
-/** A new directory with these files. */
+/** Creates a directory with the given files. */
 function directoryOf(files: { readonly [name: string]: string }): string {
   const directory = join(scratch, `run-${copies++}`);
   mkdirSync(directory);
@@ -45,7 +45,7 @@ function directoryOf(files: { readonly [name: string]: string }): string {
 function edit(file: string, from: string | RegExp, to: string): void {
   const text = readFileSync(file, 'utf8');
   const edited = text.replace(from, to);
-  assert.notEqual(edited, text, `${file} has no ${from}`);
+  assert.notEqual(edited, text, `${from} not found in ${file}`);
   writeFileSync(file, edited);
 }
 
@@ -112,7 +112,7 @@ test('the report of a Maelstrom run shows statistics, faults, nodes, and the ver
 });
 
 test("the report begins with a warning if Maelstrom's verdict differs from raftwright's", () => {
-  // A read of a value that nobody has written.
+  // A read of a value that was never written.
   const lies = copyOfMaelstrom((directory) =>
     edit(
       join(directory, 'history.edn'),
@@ -154,7 +154,7 @@ test('a key that is lost after a kill makes a run invalid, although Maelstrom ac
   assert.equal(status, 1, stdout);
   assert.match(stdout, /Maelstrom says that the history is linearizable.*Nodes were killed/);
   const { results } = readMaelstromOutcome(new RunFiles(forgotten));
-  assert.equal(results.verdict, 'invalid', 'also for maelstrom/run');
+  assert.equal(results.verdict, 'invalid', 'maelstrom/run gets the same verdict');
   assert.equal(readMaelstromOutcome(new RunFiles(maelstrom)).results.verdict, 'valid');
 });
 
@@ -184,8 +184,8 @@ test('report renders an aborted Maelstrom run from the files that exist', () => 
   const text = pageText(crashed);
   assert.match(text, /unknown .*results\.edn is missing: the run was interrupted/);
   assert.match(text, /The availability bound is unknown/);
-  assert.match(text, /n2 \| n0 n1 n3 n4 \(partition\)/, 'nobody said which shape');
-  assert.equal(dataOf(crashed).lanes.length, 5, 'nodes are known by their logs');
+  assert.match(text, /n2 \| n0 n1 n3 n4 \(partition\)/, 'the partition shape is not recorded');
+  assert.equal(dataOf(crashed).lanes.length, 5, 'the nodes are inferred from their log files');
   const onlyResults = copyOfMaelstrom((directory) => rmSync(join(directory, 'history.edn')));
   assert.equal(report(onlyResults).status, 2);
   assert.match(
@@ -320,7 +320,7 @@ test('report names a malformed file and the location of the error', () => {
     const { status, stderr } = report(directory);
     assert.equal(status, 254, `${directory}: ${stderr}`);
     assert.match(stderr, message);
-    assert.doesNotMatch(stderr, /\n {4}at /, 'no stack');
+    assert.doesNotMatch(stderr, /\n {4}at /, 'no stack trace is printed');
   }
   assert.match(report().stderr, /report requires exactly one directory/);
   assert.match(report('a', 'b').stderr, /report requires exactly one directory/);

@@ -6,6 +6,7 @@ import { ensureResultsDirectory } from '../../../src/lab/cli/results-directory.t
 test('an unusable --store directory is rejected before the run, with an error that names the flag', () => {
   assert.throws(
     () => ensureResultsDirectory(process.execPath),
-    (error: unknown) => error instanceof UsageError && error.message.startsWith('--store'),
+    (error: unknown) =>
+      error instanceof UsageError && error.message.includes('the --store directory'),
   );
 });

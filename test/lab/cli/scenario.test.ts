@@ -1,4 +1,4 @@
-/** `raftwright scenario` with scripts as users paste them. */
+/** Tests `raftwright scenario` with scripts in the formats that users paste. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -27,15 +27,15 @@ expect leaders ${leader}
 const indented = (text: string, by: string): string => text.replaceAll(/^(?=.)/gm, by);
 
 const forms: readonly (readonly [how: string, of: (text: string) => string | Buffer])[] = [
-  ['as it is', (text) => text],
+  ['unchanged', (text) => text],
   ['indented by four spaces', (text) => indented(text, '    ')],
   ['indented by a tab', (text) => indented(text, '\t')],
-  ['with the line ends of Windows', (text) => text.replaceAll('\n', '\r\n')],
+  ['with CRLF line endings', (text) => text.replaceAll('\n', '\r\n')],
   ['in UTF-16', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
-  ['with comments behind commands', (text) => text.replaceAll(/(n\d)$/gm, '$1  # so it is')],
+  ['with trailing comments', (text) => text.replaceAll(/(n\d)$/gm, '$1  # so it is')],
   ['with commas between names', (text) => text.replace('n1 n2 n3', 'n1, n2, n3')],
-  ['with nothing but commas', (text) => text.replace('n1 n2 n3', 'n1,n2,n3')],
-  ['as a block of Markdown', (text) => `\`\`\`text\n${text}\`\`\`\n`],
+  ['with commas but no spaces', (text) => text.replace('n1 n2 n3', 'n1,n2,n3')],
+  ['as a Markdown code block', (text) => `\`\`\`text\n${text}\`\`\`\n`],
   ['with its trace', (text) => play(text).said.replace(/^\S.*:\d+: expect.*\n {2}but.*$/m, '')],
 ];
 
@@ -51,7 +51,7 @@ test('scenario runs a script regardless of encoding, line endings and indentatio
 });
 
 test('scenario rejects a script with indented commands or no commands', () => {
-  const cases: readonly (readonly [script: string, fault: RegExp])[] = [
+  const cases: readonly (readonly [script: string, pattern: RegExp])[] = [
     ['', /the script has no command/],
     ['# only words\n\n', /the script has no command/],
     [

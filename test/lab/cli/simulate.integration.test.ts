@@ -168,5 +168,5 @@ test('simulate writes HTML reports for the first ten failing seeds, and links to
   );
   assert.match(html, /n&lt;1&gt;/);
   assert.match(html, /For seeds without pages, run <code>raftwright simulate --seed N/);
-  assert.ok(existsSync(join(directory, 'seed-12.json')), 'and what the summary leaves of each');
+  assert.ok(existsSync(join(directory, 'seed-12.json')), 'every failing seed has a JSON file');
 });

@@ -96,7 +96,7 @@ test('trace show prints one line per significant event, and applies filters', ()
   assert.ok(all.some((line) => /c\d+ asks n\d: (read|write|cas) /.test(line)));
   assert.ok(
     all.every((line) => !line.includes(' tick')),
-    'ticks are left out',
+    'ticks are omitted',
   );
   const some = run('trace', 'show', simulated, '--from', '100', '--to', '200')
     .out.trimEnd()
@@ -109,7 +109,11 @@ test('trace show prints one line per significant event, and applies filters', ()
   const answers = run('trace', 'show', simulated, '--node', 'n2', '--kind', 'complete').out;
   const [, operation = ''] = /\(operation (\d+)\)/.exec(answers) ?? [];
   const asked = run('trace', 'show', simulated, '--kind', 'invoke').out;
-  assert.match(asked, new RegExp(` asks n2: .*\\(operation ${operation}\\)`), 'its own answers');
+  assert.match(
+    asked,
+    new RegExp(` asks n2: .*\\(operation ${operation}\\)`),
+    '--node shows its own completions',
+  );
   const every = run('trace', 'show', simulated, '--all').out;
   assert.match(every, /n1 tick \| follower 0 last=0@0 disk=0 commit=0/);
 });
@@ -150,7 +154,7 @@ test('scenario --trace writes a trace, and trace check skips invariants if the s
 });
 
 test('trace rejects invalid flags and files that are not traces', () => {
-  const refusals: readonly (readonly [args: readonly [string, ...string[]], fault: RegExp])[] = [
+  const refusals: readonly (readonly [args: readonly [string, ...string[]], pattern: RegExp])[] = [
     [['trace'], /^Usage: raftwright trace COMMAND/],
     [['trace', 'tell', simulated], /--trace must be one of|trace must be one of show, merge/],
     [['trace', 'show'], /trace show requires at least one file/],

@@ -10,7 +10,7 @@ const message =
 const results =
   '{:valid? false, :error-types (:lost-write), :lost-write {:count 3, :errs [1 2 3 4 5 6 7 8 9]}}';
 
-const cases: readonly (readonly [most: number, text: string, shown: string])[] = [
+const cases: readonly (readonly [maxLength: number, text: string, expected: string])[] = [
   [500, message, message],
   [112, message, message.replace('{:type "read_ok", :value [1 2 {:a 3}]}', '{…}')],
   [80, message, 'Invalid dest for message #maelstrom.net.message.Message{…}'],

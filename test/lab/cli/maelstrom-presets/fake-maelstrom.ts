@@ -1,6 +1,6 @@
 /**
  * A program that behaves like Maelstrom as far as `maelstrom/run` depends on it: its output, its
- * files in store/, and its exit status. FAKE selects the behaviour; see `endings`.
+ * files in store/, and its exit status. The environment variable FAKE selects the behaviour.
  */
 
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -18,7 +18,7 @@ function file(level: string, thread: string, logger: string, text: string): stri
   return `${time}{GMT}\t${level}\t[${thread}] ${logger}: ${text}`;
 }
 
-const counts = (log: string): [ofNodes: number, others: number] => {
+const counts = (log: string): [nodeWarnings: number, others: number] => {
   const { nodeWarnings: ofNodes, otherWarnings } = findingsIn(log);
   return [ofNodes.length, otherWarnings.length];
 };
@@ -123,7 +123,11 @@ test('LogReader tolerates replies to closed clients from a node that restarts at
   assert.deepEqual(counts([start, operation, complete, late].join('\n')), [0, 1]);
   assert.deepEqual(counts([start, operation, late, complete].join('\n')), [0, 1]);
   assert.deepEqual(counts([start, late, operation, complete].join('\n')), [1, 0]);
-  assert.deepEqual(counts([complete, start, late, operation].join('\n')), [1, 0], 'the next test');
+  assert.deepEqual(
+    counts([complete, start, late, operation].join('\n')),
+    [1, 0],
+    'a second test in the same log',
+  );
 });
 
 test('LogReader tolerates malformed output only from a node that is being killed', () => {

@@ -69,7 +69,7 @@ test('maelstrom/run fails if Maelstrom aborts, and prints its last output and th
   assert.equal(status, 1);
   assert.match(stdout, /\| clojure.lang.ExceptionInfo: Node n2 crashed with exit status 1/);
   assert.match(stdout, /WARNING about a node, 1 time: .*Node n2 crashed/);
-  assert.doesNotMatch(stdout, / (?:check|report) /, 'there is no history to read');
+  assert.doesNotMatch(stdout, / (?:check|report) /, 'no command is suggested without a history');
   assert.equal(table(stdout)[0]?.[5], 'aborted');
 });
 
@@ -159,7 +159,7 @@ test('a preset with an unsupported fault is skipped in a group, but fails if nam
     [['good', 'valid'], ...Array.from({ length: 3 }, () => ['-', 'not supported'])],
   );
   const alone = await installation.run(['restarts'], { fake: 'old' });
-  assert.equal(alone.status, 1, 'nothing has run, and so nothing is good');
+  assert.equal(alone.status, 1, 'skipping every preset is a failure');
   assert.match(alone.stdout, /Nothing ran: this Maelstrom supports none of these presets/);
 });
 
@@ -245,6 +245,6 @@ test('maelstrom/run --bench runs a preset under the built-in test harness instea
   assert.equal(status, 0, stdout + stderr);
   const [row] = table(stdout);
   assert.deepEqual(row?.slice(0, 6), ['good', 'partition3', 'lin-kv', '3', 'partition', 'valid']);
-  assert.match(stdout, /partitions: \d+ \S+/, 'the first comes at once');
+  assert.match(stdout, /partitions: \d+ \S+/, 'the first partition starts immediately');
   assert.match(stdout, /raftwright check -w lin-kv store\/lin-kv\/\S+\/history\.jsonl/);
 });

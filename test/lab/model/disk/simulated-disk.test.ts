@@ -55,7 +55,7 @@ test('a simulated disk keeps synced data across a crash, and loses unsynced data
   const { disk } = create();
   const file = await durableFile(mountDisk(disk), 'log', 'abc');
   await file.write(bytes('XYdef'), 1);
-  assert.equal(await textOf(disk, 'log'), 'aXYdef', 'a reader sees what was written');
+  assert.equal(await textOf(disk, 'log'), 'aXYdef', 'reads return unsynced data');
   disk.crash(nothingSurvives);
   assert.equal(await textOf(disk, 'log'), 'abc');
 });
@@ -210,7 +210,7 @@ test('a successful fsync does not make the data of an earlier failed fsync durab
     disk.faults = noFaults;
     await file.write(bytes('de'), 3);
     await file.sync();
-    assert.equal(await textOf(disk, 'log'), 'abcde', 'readers do not see what is lost');
+    assert.equal(await textOf(disk, 'log'), 'abcde', 'before the crash, reads return all data');
     disk.crash(allSurvives);
     texts.add(await textOf(disk, 'log'));
   }

@@ -1,4 +1,4 @@
-/** When faults begin and end, and which nodes they hit, on virtual time with fake processes. */
+/** Tests the timing and the targets of faults, in virtual time with fake processes. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -71,7 +71,7 @@ async function run(kinds: readonly FaultKind[], durationMs = 500_000, nodeCount 
   stop();
   const count = events.length;
   await clock.advance(100_000);
-  assert.equal(events.length, count, 'it has stopped');
+  assert.equal(events.length, count, 'a stopped nemesis emits no events');
   return { events, processes };
 }
 
@@ -140,7 +140,7 @@ test('in any cluster size, a fault hits at least one node, and the "majority" ta
     for (let seed = 0; seed < 50; seed++) {
       const { target, nodes } = randomTarget(names(size), createRandom(seed));
       assert.equal(nodes.length, { one: 1, minority, majority, all: size }[target]);
-      assert.deepEqual(nodes, [...nodes].sort(), 'in the order of the cluster');
+      assert.deepEqual(nodes, [...nodes].sort(), 'targets are listed in cluster order');
     }
   }
 });
@@ -154,9 +154,9 @@ test('kill and pause faults can overlap, and killing a paused node ends its paus
     if (event.f === 'kill') for (const node of event.nodes) down.add(node);
     if (event.f === 'start') down.clear();
     if (event.f === 'pause') {
-      assert.ok(event.nodes.length > 0, 'a pause of nobody is none');
+      assert.ok(event.nodes.length > 0, 'a pause affects at least one node');
       for (const node of event.nodes) {
-        assert.ok(!down.has(node), 'who is down is not paused');
+        assert.ok(!down.has(node), 'a killed node is not paused');
         paused.add(node);
       }
     }
@@ -179,7 +179,7 @@ test('stopping the nemesis resumes paused nodes, and leaves killed nodes down', 
     const lastOfKills = events.findLast(({ f }) => f === 'kill' || f === 'start');
     assert.equal(processes.down.size > 0, lastOfKills?.f === 'kill');
   }
-  assert.ok(ends > 5, 'and says so');
+  assert.ok(ends > 5, 'stopping emits a resume event');
 });
 
 test('a progress line lists the active faults, and those that started and ended since the last line', () => {
@@ -189,7 +189,7 @@ test('a progress line lists the active faults, and those that started and ended 
   faults.record({ f: 'kill', target: 'majority', nodes: ['n1', 'n2'] });
   const hears = 'n0 hears, n1 hears n0 n2, n2 hears n0 n1';
   assert.equal(faults.report(), `partition (one): ${hears}; kill n1 n2`);
-  assert.equal(faults.report(), 'partition (one); kill n1 n2', 'details are said once');
+  assert.equal(faults.report(), 'partition (one); kill n1 n2', 'details are printed only once');
   faults.record({ f: 'start', nodes: ['n1', 'n2'] });
   faults.record({ f: 'restarted', node: 'n1', tookMs: 100 });
   faults.record({ f: 'pause', target: 'one', nodes: ['n0'] });

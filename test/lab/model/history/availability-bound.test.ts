@@ -193,9 +193,13 @@ test('the availability analysis treats a request as lost if its node is killed o
   ] as const;
   const scenario = (ms: number): string[] =>
     attainability({ latencyMs: 20, faults, writes: [[ms, 0]] });
-  assert.deepEqual(scenario(0), ['attainable'], 'it takes five delays');
-  assert.deepEqual(scenario(1), ['uncertain'], 'killed too early');
-  assert.deepEqual(scenario(150), ['uncertain'], 'a few messages wait for a node that is down');
+  assert.deepEqual(scenario(0), ['attainable'], 'a request needs five message delays');
+  assert.deepEqual(scenario(1), ['uncertain'], 'the node is killed before it can reply');
+  assert.deepEqual(
+    scenario(150),
+    ['uncertain'],
+    'a few messages are buffered while a node is down',
+  );
   assert.deepEqual(scenario(300), ['attainable']);
 });
 
@@ -243,7 +247,7 @@ test('a blocked request counts as answerable only if the partition heals two rou
       ],
       writes: [[10, 0]],
     });
-  assert.deepEqual(healedAt(929), ['attainable'], '80 ms are left');
+  assert.deepEqual(healedAt(929), ['attainable'], '80 ms remain before the deadline');
   assert.deepEqual(healedAt(931), ['uncertain']);
   assert.deepEqual(healedAt(1011), ['unattainable']);
 });
@@ -337,7 +341,7 @@ test('requests to a partitioned node count as answerable if the workload needs n
   assert.deepEqual(
     attainability(scenario),
     Array(4).fill('unattainable'),
-    'a majority is not there',
+    'no majority is reachable',
   );
 });
 

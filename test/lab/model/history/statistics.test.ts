@@ -14,7 +14,7 @@ const write: Operation = { f: 'write', key: 0, value: 1 };
 const functions = ['read', 'write', 'cas'];
 const noMessages = { servers: 0, clients: 0, lost: 0, overflowed: 0 };
 
-/** 100 reads that take 1 to 100 ms, two writes that go wrong, and one partition. */
+/** 100 reads that take 1 to 100 ms, one failed write, one timed-out write, and one partition. */
 function someHistory(): History {
   const history = new History();
   history.fault(0, {

@@ -51,7 +51,7 @@ test('latency applies to messages between servers, but not to client messages', 
       ['request', 10],
       ['service', 10],
     ],
-    'and the request waits behind the message at the head of the queue',
+    'the request waits behind the message at the head of the queue',
   );
 });
 

@@ -1,4 +1,4 @@
-/** The nodes that a partition isolates. */
+/** Tests which nodes a partition isolates. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,7 +6,7 @@ import { isolatedNodes } from '../../../../src/lab/model/network/reachability.ts
 
 const nodes = ['n0', 'n1', 'n2'];
 
-/** @param ignored for each receiver, the senders that it does not hear */
+/** @param ignored for each receiver, the senders whose messages are dropped */
 const isolated = (ignored: { readonly [receiver: string]: readonly string[] }): string[] =>
   isolatedNodes(
     new Map(Object.entries(ignored).map(([node, senders]) => [node, new Set(senders)])),

@@ -9,7 +9,7 @@ import {
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 
-/** Writes to the streams of a wire, and returns when each write has arrived, in whole milliseconds. */
+/** Writes to the streams of a wire, and returns the arrival time of each write, in whole milliseconds. */
 function arrivals(link: Partial<Link>, streams: readonly (readonly number[])[]): number[][] {
   const clock = new VirtualClock();
   const random = createRandom(1);

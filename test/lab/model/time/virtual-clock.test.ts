@@ -1,4 +1,4 @@
-/** A clock that advances only when the test says so. */
+/** Tests the virtual clock, and the per-node clocks built on it. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -236,7 +236,7 @@ test('replying to a client that has timed out and been replaced throws ReceiverG
   await clock.advance(0);
   void write();
   assert.throws(() => answers[0]?.(), ReceiverGone);
-  assert.deepEqual(clients, ['c1', 'c2', 'c2'], 'a client that got an answer stays');
+  assert.deepEqual(clients, ['c1', 'c2', 'c2'], 'a client that got a reply is not replaced');
   answers[1]?.();
 });
 

@@ -26,7 +26,7 @@ class BrokenLogs extends LogsMachine {
 
   override apply(command: LogsCommand): LogsResult {
     if (command.kind === 'commit' && mode === 'commit-back' && ++this.#commits % 2 === 0) {
-      // The planted bug: forget the offsets that other clients had committed.
+      // The seeded bug: forget the offsets that other clients had committed.
       const { logs, committed } = this.snapshot();
       const keys = new Set(command.offsets.map(([key]) => key));
       this.restore({ logs, committed: committed.filter(([key]) => !keys.has(key)) });

@@ -28,14 +28,14 @@ const [mode = '', root = ''] = process.argv.slice(2);
 // Each run has its own directory, so that runs share no data.
 const directory = join(root, process.env['RAFTWRIGHT_RUN'] ?? 'no-run');
 const path = join(directory, 'values');
-/** A killed node loses the writes of this last period. */
+/** In "lazy" mode, the delay before a write reaches the disk. A kill loses the writes within it. */
 const lazyMs = 300;
 /** Must exceed the message latency on a busy machine, or the stale reads would be undetectable. */
 const staleMs = 100;
 const isOnDisk = ['durable', 'lazy', 'locked'].includes(mode);
 const node = new MaelstromNode();
 let values = new Map<Json | undefined, Json>();
-/** The values of a while ago. */
+/** The values as of `staleMs` ago. */
 const past = new Map<Json | undefined, Json>();
 
 node.onInit(() => {

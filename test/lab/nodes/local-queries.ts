@@ -10,7 +10,7 @@ import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
 
 const right = workloads.find(({ name }) => name === process.argv[2]);
-if (right === undefined) throw new Error('the argument is no workload');
+if (right === undefined) throw new Error(`unknown workload "${process.argv[2]}"`);
 let machine = right.machine.create();
 
 const wrong: AnyWorkload = {

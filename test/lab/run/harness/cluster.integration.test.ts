@@ -75,7 +75,7 @@ class PuppetCluster {
       this.client.call(node, { type, text }, 5000),
       this.cluster.failed,
     ]);
-    assert.ok(reply !== null, `${node} does not answer`);
+    assert.ok(reply !== null, `no reply from ${node}`);
     return reply;
   }
 
@@ -123,7 +123,7 @@ async function letPrint(puppets: PuppetCluster, node: string, text: string): Pro
   await puppets.turn();
   const moment = new Int32Array(new SharedArrayBuffer(4));
   for (let waitedMs = 0; !existsSync(file); waitedMs += 10) {
-    assert.ok(waitedMs < hangMs, 'it prints nothing');
+    assert.ok(waitedMs < hangMs, 'timed out waiting for the node to print');
     Atomics.wait(moment, 0, 0, 10);
   }
 }
@@ -146,8 +146,8 @@ test('a killed node is restarted with the same arguments and environment, and re
     const { cluster } = puppets;
     const before = await puppets.ask('n1', 'who');
     assert.deepEqual(cluster.kill(['n1']), ['n1']);
-    assert.deepEqual(cluster.kill(['n1']), [], 'it is down already');
-    assert.deepEqual(cluster.pause(['n1']), [], 'and cannot be paused');
+    assert.deepEqual(cluster.kill(['n1']), [], 'a killed node cannot be killed again');
+    assert.deepEqual(cluster.pause(['n1']), [], 'a killed node cannot be paused');
     assert.deepEqual(cluster.startAll(), ['n1']);
     await puppets.untilRestarted(1);
     const now = await puppets.ask('n1', 'who');
@@ -156,7 +156,11 @@ test('a killed node is restarted with the same arguments and environment, and re
     assert.deepEqual(now['heard'], ['init', 'who']);
     assert.deepEqual(now['args'], ['--colour', 'red']);
     assert.equal(now['run'], 'this run');
-    assert.deepEqual((await puppets.ask('n2', 'who'))['heard'], ['init', 'who'], 'n2 ran on');
+    assert.deepEqual(
+      (await puppets.ask('n2', 'who'))['heard'],
+      ['init', 'who'],
+      'n2 was not restarted',
+    );
   }));
 
 test('after a node replies to a client that has left the network, the harness silently ignores its further output', () =>
@@ -218,7 +222,7 @@ async function failureOf(
   await clock.advance(10_000);
   await started;
   await cluster.stop();
-  return (failure as Error | null)?.message ?? assert.fail('it has started');
+  return (failure as Error | null)?.message ?? assert.fail('expected startup to fail');
 }
 
 test('if a node does not reply to init, the error shows what it printed instead', async () => {
@@ -274,7 +278,7 @@ test('the harness adds an ID to a message and preserves its content, whatever it
     );
     const ids = notes.map(([id = '']) => Number(/^\{"id":(\d+)$/.exec(id)?.[1]));
     assert.equal(ids[0], Math.min(...ids));
-    assert.equal(new Set(ids).size, spellings.length, `each has its own: ${ids}`);
+    assert.equal(new Set(ids).size, spellings.length, `message IDs must be unique: ${ids}`);
   }));
 
 test('a restarted node receives init, then the first messages that arrived while it was down', () =>
@@ -382,7 +386,7 @@ test('a node may be killed again before it has answered init', () =>
     for (let times = 0; times < 4; times++) {
       assert.deepEqual(puppets.cluster.kill(['n1']), ['n1']);
       assert.deepEqual(puppets.cluster.startAll(), ['n1']);
-      assert.deepEqual(puppets.cluster.pause(['n1']), [], 'it is not there yet');
+      assert.deepEqual(puppets.cluster.pause(['n1']), [], 'a starting node cannot be paused');
       // The early kills arrive before the old process has exited. Later, wait so that the kill hits the new process.
       if (times > 1) await puppets.wait(times * 5);
     }

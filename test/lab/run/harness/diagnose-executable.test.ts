@@ -25,7 +25,7 @@ function program(content: string | Buffer, mode = 0o755): string {
 }
 
 test('startup diagnosis explains an invalid shebang line', () => {
-  const table: [content: string, fault: RegExp | null][] = [
+  const table: [content: string, pattern: RegExp | null][] = [
     ['#!/bin/sh\nexit 0\n', null],
     ['#!/usr/bin/env node\n', null],
     ['#! /usr/bin/env node\n', null],
@@ -76,7 +76,7 @@ test('startup diagnosis detects a wrong CPU architecture and a missing dynamic l
   other.writeUInt16LE(process.arch === 's390x' ? 62 : 22, 18);
   assert.match(diagnoseExecutable(program(other)) ?? '', /was built for .*, but this machine is/);
   const loader = /\/lib[^\0]*ld[^\0]*/.exec(head.toString('latin1'))?.[0];
-  if (loader === undefined) return; // a program that needs none
+  if (loader === undefined) return; // statically linked
   const strange = Buffer.from(head);
   strange.write('/bil', strange.indexOf(loader), 'latin1');
   assert.match(

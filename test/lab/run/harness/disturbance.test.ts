@@ -67,7 +67,7 @@ test('the network drops the configured share of messages, and reports the losses
 test('the network duplicates the configured share of messages, except at-most-once messages', async () => {
   const { numbers } = await sendThrough({ duplication: 0.5 });
   const copies = numbers.length - new Set(numbers).size;
-  assert.ok(copies > 190 && copies < 310, `${copies} of 500 doubled`);
+  assert.ok(copies > 190 && copies < 310, `${copies} of 500 duplicated`);
   const doubled = numbers.filter((number, at) => numbers.indexOf(number) !== at);
   assert.ok(doubled.every((number) => number % 2 === 1));
 });
@@ -87,7 +87,7 @@ test('a delayed message arrives later by the configured delay', async () => {
     spikeMs: 5000,
   });
   const heldUp = arrived.filter(({ number, atMs }) => atMs - number > 4000);
-  assert.ok(heldUp.length > 60 && heldUp.length < 150, `${heldUp.length} of 1000 held up`);
+  assert.ok(heldUp.length > 60 && heldUp.length < 150, `${heldUp.length} of 1000 delayed`);
   for (const { number, atMs } of heldUp) assert.equal(atMs - number, 5010);
 });
 

@@ -39,7 +39,7 @@ test('five raftwright nodes are linearizable under partitions, and the run write
   assert.equal(
     join(store, readlinkSync(join(store, 'latest'))),
     directory,
-    'store/latest leads to it',
+    'store/latest links to the run directory',
   );
   const results = JSON.parse(readFileSync(join(directory, 'results.json'), 'utf8'));
   assert.equal(results.verdict, 'valid');
@@ -49,7 +49,7 @@ test('five raftwright nodes are linearizable under partitions, and the run write
   const { attainable, attained, unattainable, uncertain } = results.bound;
   assert.equal(attainable + unattainable.invoked + uncertain.invoked, all.invoked);
   assert.ok(attained > 0);
-  assert.equal(unattainable.answered, 0, 'the bound holds');
+  assert.equal(unattainable.answered, 0, 'no unservable request was served');
   const history = readFileSync(join(directory, 'history.jsonl'), 'utf8').trimEnd().split('\n');
   assert.equal(history.filter((line) => JSON.parse(line).type === 'invoke').length, all.invoked);
   const events = [...readTrace(join(directory, 'trace.jsonl')).events];
@@ -61,12 +61,16 @@ test('five raftwright nodes are linearizable under partitions, and the run write
   }
   const report = readFileSync(join(directory, 'report.html'), 'utf8');
   assert.match(report, /<span class="verdict valid">linearizable/);
-  assert.match(report, /<h2>Leaders<\/h2>/, 'roles are known by the traces of nodes');
+  assert.match(report, /<h2>Leaders<\/h2>/, 'roles are read from the node traces');
   assert.match(report, /<a href="diagram.html">/);
   assert.ok(existsSync(join(directory, 'diagram.html')));
   const again = await run(raftwright, ['report', directory]);
   assert.equal(again.status, 0, again.stderr);
-  assert.equal(readFileSync(join(directory, 'report.html'), 'utf8'), report, 'the same page');
+  assert.equal(
+    readFileSync(join(directory, 'report.html'), 'utf8'),
+    report,
+    'the regenerated report is identical',
+  );
 
   const checked = await run(raftwright, ['check', '--strict', join(directory, 'history.jsonl')]);
   assert.equal(checked.status, 0, checked.stdout);
@@ -117,7 +121,7 @@ for (const [what, program, flags, args] of wrong) {
   });
 }
 
-const badLines: [manner: string, fault: RegExp][] = [
+const badLines: [mode: string, pattern: RegExp][] = [
   ['garbage', /not JSON.*Hello, this is a debugging message/],
   ['blank', /a blank line/],
   ['unknown-dest', /no such node in the network: n99/],

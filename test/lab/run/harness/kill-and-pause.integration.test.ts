@@ -42,11 +42,11 @@ deepTest('synced writes survive a kill, and runs share no data', async () => {
     );
     assert.equal(ended.status, 0, ended.stdout);
     assert.match(ended.stdout, /; kills every 0.6 s;/);
-    assert.match(ended.stdout, / {2}kill n0/, 'progress');
+    assert.match(ended.stdout, / {2}kill n0/, 'the progress line shows the kill');
     assert.match(ended.stdout, /nodes killed: \d+, paused: 0/);
     assert.match(ended.stdout, /nodes restarted: \d+; time to init_ok: median \d+ ms/);
   }
-  assert.equal(readdirSync(data).length, runs, 'each run has a name of its own');
+  assert.equal(readdirSync(data).length, runs, 'each run has its own data directory');
 });
 
 for (const [what, manner] of [
@@ -118,7 +118,8 @@ test('three raftwright nodes with default settings survive kills, pauses and par
     event.kind === 'send' && event.body.type === 'bundle' ? [event.body] : [],
   );
   assert.ok(bundles.length > 0);
-  for (const { parts } of bundles) assert.ok(Array.isArray(parts), 'the parts can be read');
+  for (const { parts } of bundles)
+    assert.ok(Array.isArray(parts), 'the parts of a bundle are decoded');
 });
 
 test('interrupting a run twice while a node is paused leaves no process behind', async () => {
@@ -146,7 +147,7 @@ test('two simultaneous signals, as sent by timeout(1), stop the run gracefully a
   assert.match((await child.ended).stdout, /interrupted.*report: /s);
 });
 
-test('a run that is interrupted before its nodes have started ends at once, and says so', async () => {
+test('a run that is interrupted before its nodes have started aborts immediately, and prints the reason', async () => {
   const flags = ['test', '-w', 'echo', '--bin', '/bin/cat', '--store', store, '--node-count', '1'];
   const child = new Child(raftwright, flags);
   await child.until(({ stdout }) => stdout.includes('1 node'));
@@ -159,7 +160,7 @@ test('a run that is interrupted before its nodes have started ends at once, and 
 /** Waits until the process with this PID has exited. */
 async function ended(pid: number): Promise<void> {
   for (let waitedMs = 0; isThere(pid); waitedMs += 20) {
-    assert.ok(waitedMs < hangMs, `process ${pid} has been left behind`);
+    assert.ok(waitedMs < hangMs, `process ${pid} is still running`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

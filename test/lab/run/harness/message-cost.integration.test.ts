@@ -11,7 +11,7 @@ import { createRandom } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import { linKv, nodeProgram, resultsOf, runHarnessUntil, store } from './run-harness.ts';
 
-test('--message-cost delays reading node output until earlier messages are paid for, and loses none if the node is killed', async () => {
+test('--message-cost delays reading node output until the CPU cost of earlier messages has been spent, and loses none if the node is killed', async () => {
   const directory = mkdtempSync(join(store, 'logs-'));
   const network = new MaelstromNetwork({
     clock: realClock,
@@ -92,5 +92,5 @@ test('--message-cost limits the rate at which operations start', async () => {
   // Two threads at 50 ms per operation allow about 40 operations per second. The limit leaves room for varying CPU
   // speed.
   const perSecond = statistics.all.invoked / options.timeLimitSeconds;
-  assert.ok(perSecond < 200, `${perSecond} operations a second`);
+  assert.ok(perSecond < 200, `${perSecond} operations per second`);
 });

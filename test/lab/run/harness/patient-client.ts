@@ -1,6 +1,6 @@
 /**
- * Importing this lets the harness wait much longer for nodes to start. Maelstrom's ten seconds are not
- * enough on a machine that is busy with other tests.
+ * Importing this module extends the harness's startup timeout for nodes. Maelstrom's ten seconds are not enough on a
+ * machine that is busy with other tests.
  */
 
 import { Client } from '../../../../src/lab/model/workload/client.ts';

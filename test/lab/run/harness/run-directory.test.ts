@@ -1,4 +1,4 @@
-/** The directories for the results of runs. */
+/** Tests the creation of results directories. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
@@ -24,5 +24,5 @@ test('runs that start simultaneously in one results directory do not conflict', 
   const names = readdirSync(join(store, 'echo')).filter((name) => name !== 'latest');
   assert.equal(names.length, processes * runs);
   assert.ok(names.includes(readlinkSync(join(store, 'echo', 'latest'))));
-  assert.deepEqual(readdirSync(store).sort(), ['echo', 'latest'], 'nothing is left over');
+  assert.deepEqual(readdirSync(store).sort(), ['echo', 'latest'], 'no temporary files remain');
 });

@@ -19,7 +19,7 @@ function programBeside(name: string): string {
   return path;
 }
 
-/** One of the node programs in test/lab/nodes. */
+/** Returns the path of a node program in test/lab/nodes, and makes it executable. */
 export function nodeProgram(name: string): string {
   return programBeside(`../../nodes/${name}`);
 }

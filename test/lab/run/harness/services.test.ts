@@ -64,9 +64,13 @@ test('seq-kv: each client reads its own writes and reads monotonically, but othe
     let seen = 0;
     for (let value = 1; value <= 10; value++) {
       ask('seq-kv', { type: 'write', key: 'k', value });
-      assert.equal(ask('seq-kv', { type: 'read', key: 'k' })['value'], value, 'its own');
+      assert.equal(
+        ask('seq-kv', { type: 'read', key: 'k' })['value'],
+        value,
+        'a client reads its own write',
+      );
       const other = Number(ask('seq-kv', { type: 'read', key: 'k' }, 'n1')['value'] ?? 0);
-      assert.ok(other >= seen, 'never back');
+      assert.ok(other >= seen, 'reads are monotonic');
       if (other < value) lagged++;
       seen = other;
     }

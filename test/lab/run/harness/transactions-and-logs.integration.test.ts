@@ -7,12 +7,12 @@ import { describe, test } from 'node:test';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
-  runHarnessUntil as benchOf,
   found,
   nodeProgram,
   type RunPredicate,
   raftwright,
   resultsOf,
+  runHarnessUntil,
 } from './run-harness.ts';
 
 const base = ['--node-count', '3', '--concurrency', '4n', '--quiet-time', '0.5'];
@@ -24,10 +24,10 @@ function bench(
   args: readonly string[],
   shows?: RunPredicate,
 ) {
-  return benchOf(bin, ['-w', workload, ...base, ...flags], args, shows);
+  return runHarnessUntil(bin, ['-w', workload, ...base, ...flags], args, shows);
 }
 
-const sound: [workload: string, claim: RegExp][] = [
+const sound: [workload: string, verdictPattern: RegExp][] = [
   ['txn-list-append', /VALID: the history is strict-serializable/],
   ['txn-rw-register', /VALID: nothing in the history contradicts that it is strict-serializable/],
   ['kafka', /VALID: no message was lost/],
@@ -54,7 +54,7 @@ for (const [workload, claim] of sound) {
   });
 }
 
-const broken: [what: string, workload: string, manner: string, finds: RegExp][] = [
+const broken: [what: string, workload: string, mode: string, anomaly: RegExp][] = [
   ['reads bypass the Raft log', 'txn-list-append', 'local-reads', /G-single-realtime/],
   ['half of a transaction is applied', 'txn-list-append', 'half', /G-single/],
   [

@@ -1,4 +1,4 @@
-/** Explanations for a missing reply, from the output of the node. */
+/** Tests how the harness explains a missing reply from the node's output. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ function line(dest: string, body: object): string {
 }
 
 test('the explanation of a missing reply describes what the node printed instead', () => {
-  const table: [words: Partial<RecentOutput>, said: RegExp][] = [
+  const table: [output: Partial<RecentOutput>, pattern: RegExp][] = [
     [{}, /printed nothing to stdout.*flush.*\nIt printed nothing to stderr/s],
     [{ stderr: ['no field nodeId'] }, /Its last lines on stderr:\n {2}no field nodeId/],
     [{ unfinished: '{"src"' }, /no newline after it.*\n {2}\{"src"/],

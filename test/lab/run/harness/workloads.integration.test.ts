@@ -79,12 +79,22 @@ describe('the harness accepts correct nodes', { concurrency: 3 }, () => {
       const page = readFileSync(join(directory, 'report.html'), 'utf8');
       const again = await run(raftwright, ['report', directory]);
       assert.equal(again.status, 0, again.stderr);
-      assert.equal(readFileSync(join(directory, 'report.html'), 'utf8'), page, 'the same page');
+      assert.equal(
+        readFileSync(join(directory, 'report.html'), 'utf8'),
+        page,
+        'the regenerated report is identical',
+      );
     });
   }
 });
 
-const wrong: [workload: string, program: string, flags: string[], args: string[], why: RegExp][] = [
+const wrong: [
+  workload: string,
+  program: string,
+  flags: string[],
+  args: string[],
+  pattern: RegExp,
+][] = [
   ['echo', 'plain', [], ['lies'], /Mismatch: "Please echo/],
   ['echo', 'plain', [], ['extra-key'], /echo_ok must not have "at"/],
   [

@@ -31,7 +31,7 @@ test('an unrecognized nemesis event is skipped and counted', () => {
 });
 
 const invoke = '{"process":0,"type":"invoke","f":"add","key":null,"value":1}';
-const wrong: readonly (readonly [lines: readonly string[], fault: RegExp])[] = [
+const wrong: readonly (readonly [lines: readonly string[], pattern: RegExp])[] = [
   [['nonsense'], /line 1: /],
   [[invoke, '7', invoke], /line 2: unexpected "7" between events/],
   [[invoke, '{"type":"invoke","f":"add"}'], /line 2: process is a number in some events/],

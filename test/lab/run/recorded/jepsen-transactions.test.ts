@@ -52,7 +52,7 @@ test('a stale read in a Maelstrom history is detected, and a current read passes
   const { verdict, reasons } = verdictOn(staleRead);
   assert.equal(verdict, 'invalid');
   assert.match(reasons, /G-single-realtime: a stale read/);
-  assert.match(reasons, /lines 4–5/, 'events of the nemesis count');
+  assert.match(reasons, /lines 4–5/, 'line numbers include nemesis events');
   const right = staleRead.replace(
     ':ok, :process 1, :f :txn, :value [[:r 1 nil]]',
     ':ok, :process 1, :f :txn, :value [[:r 1 [5]]]',

@@ -122,7 +122,7 @@ test('findRun picks the newest run with operations, even if it was interrupted',
   assert.equal(findRun(store)?.directory, join(store, '2'));
 });
 
-test('raftwright check reads the jepsen.log of an interrupted run, and says so', () => {
+test('raftwright check reads the jepsen.log of an interrupted run, and reports that the history was rebuilt', () => {
   const file = join(directoryWith(logOf(...staleCounter)), 'jepsen.log');
   const { status, stdout } = spawnSync(repositoryFile('bin/raftwright'), ['check', file], {
     encoding: 'utf8',

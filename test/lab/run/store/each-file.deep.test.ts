@@ -1,4 +1,4 @@
-/** Each kind of file of a running cluster is corrupted in turn, and the cluster must heal without help. */
+/** Corrupts each kind of file in a running cluster in turn. The cluster must repair it without an operator. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

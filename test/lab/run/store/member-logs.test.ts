@@ -1,4 +1,4 @@
-/** The checks of a member's log. */
+/** Tests the checks that the store test runs on a member's log. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -39,7 +39,7 @@ test('a disk fault can begin and end while a member is starting', async (t) => {
   members.breakDisk('n1', 'full');
   assert.ok(
     await resolvesInTime(realClock, members.repairDisk('n1')),
-    'the member has missed the order',
+    'the member did not acknowledge the disk repair',
   );
   await untilServing(members, 'n1');
   assert.deepEqual(members.violations, []);

@@ -102,7 +102,7 @@ test('an interrupted store test checks its partial history, and leaves no proces
       try {
         return readFileSync(`/proc/${name}/cmdline`, 'latin1').includes(join(directory, 'store'));
       } catch {
-        return false; // no process, or one that has just ended
+        return false; // not a process, or one that has just exited
       }
     });
   const child = spawn(

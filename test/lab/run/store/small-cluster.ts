@@ -1,4 +1,4 @@
-/** Three members with --rejoin, for tests that cause one fault at a time. */
+/** Three members with --rejoin, for tests that inject one fault at a time. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';

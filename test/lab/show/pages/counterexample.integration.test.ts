@@ -1,4 +1,4 @@
-/** The counterexample's page, made from histories that are not linearizable. */
+/** Tests the counterexample page for non-linearizable histories. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -50,7 +50,7 @@ function historyOf(rows: readonly EventRow[]): HistoryEvent[] {
   return [fault, ...events];
 }
 
-/** Keys 0 and 1 have a stale read each; key 2 is fine. A write is never answered. */
+/** Keys 0 and 1 have a stale read each; key 2 is linearizable. One write has an unknown outcome. */
 const events = historyOf([
   [0, 'invoke', 'write', 0, 1],
   [0, 'ok', 'write', 0, 1],
@@ -189,7 +189,7 @@ deepTest(
       await page.until(
         'Math.abs(document.getElementById("key=1").getBoundingClientRect().top) < 400',
       );
-      assert.ok((await page.evaluate<number>('scrollY')) > 0, 'the key is shown');
+      assert.ok((await page.evaluate<number>('scrollY')) > 0, 'the page scrolls to the key');
       const box = await page.evaluate<{ x: number; y: number }>(`(() => {
       const bar = document.querySelector('.bar.impossible');
       bar.scrollIntoView({ block: 'center', inline: 'center' });

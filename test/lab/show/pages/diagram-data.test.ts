@@ -1,4 +1,4 @@
-/** The data of a space-time diagram for a given trace. */
+/** Tests the conversion of a trace into the data of a space-time diagram. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -77,7 +77,7 @@ test('column encoding round-trips integers of any size and sign, and rejects inv
     assert.equal(countColumn(text), values.length);
     assert.deepEqual([...decodeColumn(text, values.length)], values);
   }
-  assert.equal(encodeColumn([0, 0, 1, 1, 2]), 'AACAC', 'a small step takes one character');
+  assert.equal(encodeColumn([0, 0, 1, 1, 2]), 'AACAC', 'a small delta takes one character');
   assert.throws(() => encodeColumn([0.5]), /must be an integer within ±2\^50: 0.5/);
   assert.throws(() => decodeColumn('AA', 3), /truncated or invalid/);
   assert.throws(() => decodeColumn('AAA', 2), /trailing data/);
@@ -316,7 +316,7 @@ test('a diagram lane follows the role of its node through a crash, a restart and
     ],
   );
   assert.equal(model.spanAt(0, 15)?.role, 'candidate');
-  assert.equal(model.spanAt(1, 15), null, 'nothing was heard of n2');
+  assert.equal(model.spanAt(1, 15), null, 'the trace has no events of n2');
   assert.deepEqual(
     model.marks.map(({ kind, node, text }) => `${kind} ${node} ${text}`),
     [
@@ -348,7 +348,7 @@ test('a killed node is shown as down until its restart, even if it writes no tra
   const roles = model.spans.map((spans) => spans.map((span) => `${span.role} ${span.fromMs}`));
   assert.deepEqual(roles[0], ['follower -3', 'down 10', 'unknown 20', 'follower 25']);
   assert.deepEqual(roles[1], ['down 10', 'unknown 20']);
-  assert.equal(model.startMs, -3, 'nodes begin before clients do');
+  assert.equal(model.startMs, -3, 'nodes start before the clients');
   assert.deepEqual(model.faults, [
     { kind: 'kill', text: 'n1 n2', nodes: [0, 1], fromMs: 10, toMs: 20 },
   ]);
@@ -443,15 +443,18 @@ test('over its message limit, the diagram keeps the messages near failures and a
   }
   const model = modelOf(events, { messages: 500, operations: 10 });
   const { count, sentMs } = model.messages;
-  assert.ok(count > 400 && count <= 500, `${count} are kept`);
+  assert.ok(count > 400 && count <= 500, `${count} messages are kept`);
   assert.equal(model.leftOut.messages, messages - count);
   const isKept = (ms: number) => sentMs.includes(ms);
-  assert.ok(isKept(10_000) && isKept(9500) && isKept(10_500), 'around the failure');
-  assert.ok(isKept(39_990), 'the end');
+  assert.ok(isKept(10_000) && isKept(9500) && isKept(10_500), 'messages near the failure are kept');
+  assert.ok(isKept(39_990), 'the last messages are kept');
   assert.ok(!isKept(0) && !isKept(20_000));
   const isLeftOut = (ms: number) =>
     model.leftOut.spans.some(({ fromUs, toUs }) => ms * 1000 >= fromUs && ms * 1000 < toUs);
-  assert.ok(isLeftOut(20_000) && !isLeftOut(10_000) && !isLeftOut(39_990), 'the page says where');
+  assert.ok(
+    isLeftOut(20_000) && !isLeftOut(10_000) && !isLeftOut(39_990),
+    'the omitted ranges are recorded',
+  );
 });
 
 test('TimeIndex finds the messages in flight during a range, including those sent long before', () => {
@@ -500,7 +503,7 @@ test('the diagram groups the message types of other node programs by name', () =
   assert.equal(nameOf('gossip'), 'other');
 });
 
-/** n1 asks n2 and n3 for votes; n2 answers; n1 leads and appends. */
+/** n1 requests votes from n2 and n3, n2 grants its vote, and n1 becomes the leader and appends. */
 const election: readonly TraceEvent[] = [
   send(10, 0, 'n1', 'n2', { type: 'voteRequest', term: 2 }),
   send(10, 1, 'n1', 'n3', { type: 'voteRequest', term: 2 }),
@@ -520,7 +523,7 @@ test('the diagram finds the response, the cause and the causal chain of a messag
   assert.equal(responseOf(model, 1), null, 'a lost request has no response');
   assert.equal(responseOf(model, 3), 4, 'matched by the echoed round');
   assert.equal(causeOf(model, 3), 2, 'the message received at the time of sending');
-  assert.equal(causeOf(model, 0), null, 'a timer');
+  assert.equal(causeOf(model, 0), null, 'a message sent on a timeout has no cause');
   assert.deepEqual([...chainOf(model, 4)].sort(), [0, 2, 3, 4]);
 });
 

@@ -108,7 +108,7 @@ deepTest(
         `({ drawnArrows: ${scene}.drawn.count, dense: ${scene}.drawn.denseCount,
           all: ${scene}.model.messages.count })`,
       );
-      assert.equal(drawnArrows + dense, all, 'each message is an arrow or counted');
+      assert.equal(drawnArrows + dense, all, 'each message is drawn or counted in a density bar');
       assert.ok(drawnArrows > 0 && drawnArrows < 3000 && dense > 90_000, `${drawnArrows} ${dense}`);
       assert.ok((await page.evaluate<number>(inkedPixels)) > 0.2, 'the canvas is not blank');
       assert.equal(await page.overflow(), 0);
@@ -139,7 +139,7 @@ test('when zoomed in, a message arrow shows a tooltip on hover and details on cl
     assert.equal(await page.evaluate(`${scene}.selection.message`), message);
     const detail = await page.evaluate<string>('document.querySelector("#detail").innerText');
     assert.match(detail, /answered by/);
-    assert.match(detail, /"value": "value \d+"/, 'the whole content');
+    assert.match(detail, /"value": "value \d+"/, 'the details show the full message');
     assert.ok((await page.evaluate<number>(`${scene}.related.chain.size`)) >= 2);
     const { hash } = await page.evaluate<{ hash: string }>('({ hash: location.hash })');
     assert.match(hash, new RegExp(`message=${message}`), 'the URL reflects the selection');
@@ -198,7 +198,7 @@ deepTest(
       await page.evaluate(`(() => { const input = document.querySelector('#search');
       input.value = 'appendRequest "value 1234"'; input.dispatchEvent(new Event('input')); })()`);
       await page.until('document.querySelector("#found").textContent === "4 found"');
-      assert.equal(await page.evaluate(shown), 4, 'one for each follower');
+      assert.equal(await page.evaluate(shown), 4, 'one message per follower');
     });
   },
 );
@@ -288,7 +288,7 @@ deepTest('dragging the frame in the overview pans the diagram', { skip }, async 
     const part = await page.evaluate<number>(
       `${scene}.view.centreMs / ${scene}.model.endMs - 0.5 - 50 / ${box.width}`,
     );
-    assert.ok(Math.abs(part) < 0.01, `${part} off`);
+    assert.ok(Math.abs(part) < 0.01, `the view is off by ${part} of the run`);
     assert.ok(Math.abs((await page.evaluate<number>(`${scene}.view.spanMs`)) - 1000) < 1);
   });
 });
@@ -325,7 +325,7 @@ deepTest(
   },
 );
 
-/** The diagram of a simulated run. */
+/** Renders the diagram of a simulated run, and returns its URL. */
 function simulatedRun(): string {
   const [trace, file] = [join(directory, 'run.jsonl'), join(directory, 'run.html')];
   const run = (...args: string[]) =>
@@ -357,7 +357,10 @@ test('the diagram opens at the first election, zoomed in to individual arrows', 
       }>(seen);
       assert.ok(isCampaignSeen && isLeaderSeen);
       assert.ok(Number(share) < 0.5, `${share} of the run`);
-      assert.ok(Number(arrows) > 10 && dense === 0, `${arrows} arrows, ${dense} without one`);
+      assert.ok(
+        Number(arrows) > 10 && dense === 0,
+        `${arrows} arrows, ${dense} messages in density bars`,
+      );
     },
     address,
   );

@@ -21,8 +21,8 @@ export const generatedHeader: TraceHeader = {
 const roundsOfTerm = 400;
 
 /**
- * Each round, 5 ms long, the leader sends an append or a heartbeat to all others, and is answered;
- * one message of a hundred is lost. Now and then there is an election, and a partition.
+ * In each 5 ms round, the leader sends an append or a heartbeat to every follower, and gets the responses. One request
+ * in a hundred is lost. Each term begins with an election, and with the start or end of a partition.
  */
 export function* generatedEvents(messages: number): Generator<TraceEvent, void, undefined> {
   const random = createRandom(7);

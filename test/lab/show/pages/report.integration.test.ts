@@ -264,12 +264,12 @@ test('the report plots latency quantiles, and links slow and unserved operations
   const html = renderReport(reportOf({ operations, diagram: 'diagram.html', durationMs: 2000 }));
   assert.match(html, /data-tip="read: 90.000 % within 90 ms"/);
   const links = [...html.matchAll(/href="diagram\.html#ms=([\d.]+)&amp;operation=(\d+)"/g)];
-  assert.deepEqual(links[0]?.slice(1), ['990.0', '99'], 'the slowest');
+  assert.deepEqual(links[0]?.slice(1), ['990.0', '99'], 'the slowest operation');
   assert.deepEqual(links.at(-1)?.slice(1), ['1200.0', '100'], 'the unserved operation');
   assert.equal(links.length, 21);
   assert.match(textOf(html), /negative reply 1 cas 22 the value is …/);
   const alone = renderReport(reportOf({ operations, durationMs: 2000 }));
-  assert.doesNotMatch(alone, /diagram\.html/, 'no diagram, no links to it');
+  assert.doesNotMatch(alone, /diagram\.html/, 'a report without a diagram does not link to one');
 });
 
 test('the report lists faults with a legend, and leaders with their terms', () => {
@@ -348,7 +348,7 @@ async function seek(page: Page, plot: string, share: number, pattern: RegExp) {
     const said = await page.evaluate<string>(tip);
     if (pattern.test(said)) return { x, y, said };
   }
-  return assert.fail(`nothing in the plot ${plot} says ${pattern}`);
+  return assert.fail(`no tooltip in the ${plot} plot matches ${pattern}`);
 }
 
 /** A small report: a two-second run with three operations and one partition. */
@@ -483,7 +483,7 @@ deepTest(
       const canvas = document.querySelector('[data-plot=lanes]');
       return [...canvas.getContext('2d').getImageData(120, 18, 1, 1).data.slice(0, 3)];
     })()`);
-      // n0 leads in the beginning.
+      // n0 is the first leader.
       assert.deepEqual(panel, colourOf('leader', scheme));
       assert.deepEqual(page.errors, []);
       await page.close();
@@ -557,10 +557,10 @@ deepTest(
     });
     const plain = await edge(box.x + box.width / 2);
     const begin = await edges();
-    assert.ok(begin.left === plain && begin.right !== plain, 'it goes on to the right');
+    assert.ok(begin.left === plain && begin.right !== plain, 'only the right edge has a shadow');
     await page.evaluate(`void (${table}.scrollLeft = 1e6)`);
     const end = await edges();
-    assert.ok(end.left !== plain && end.right === plain, 'it goes on to the left');
+    assert.ok(end.left !== plain && end.right === plain, 'only the left edge has a shadow');
     await page.close();
   },
 );

@@ -1,4 +1,4 @@
-/** The state of a node over time, from a trace, and from a history with faults. */
+/** Tests how a node's timeline is derived from a trace, or from the faults in a history. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -119,7 +119,7 @@ test('the report marks a node as cut off only if a partition separates it from e
       text: '',
     },
   ]);
-  assert.deepEqual([...conditions.keys()], isolated, 'by a trace');
+  assert.deepEqual([...conditions.keys()], isolated, 'a trace lists the isolated nodes itself');
 });
 
 test('the report counts server messages by type, and ignores client messages and lost duplicates', () => {

@@ -151,7 +151,7 @@ for (const [rule, bug] of Object.entries(bugs)) {
         await run.partitionRandomly().catch((error) => assert.match(String(error), /keep-running/));
         if (texts(run.traced.invariants?.violations).includes(rule)) return;
       }
-      assert.fail('no run reported it');
+      assert.fail('no seed caused the violation');
     },
   );
 }
